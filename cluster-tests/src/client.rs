@@ -28,7 +28,7 @@ const SILENCE_LIMIT: Duration = Duration::from_secs(60);
 pub struct Client {
     address: String,
     silence_limit: Duration,
-    way: Option<Arc<dyn Way>>,
+    way: Option<Arc<dyn SimTransport>>,
     is_https: bool,
     /// The certificate authorities, in PEM.
     trusted: String,
@@ -38,7 +38,7 @@ pub struct Client {
 }
 
 /// Carries the requests and the clock of a client thread into the simulation.
-pub trait Way: fmt::Debug + Send + Sync {
+pub trait SimTransport: fmt::Debug + Send + Sync {
     /// Sends a request to `host:port` and waits for the response, up to the timeout.
     ///
     /// # Errors
@@ -125,7 +125,7 @@ impl Client {
 
     /// Returns a client that is connected to a simulation.
     #[must_use]
-    pub fn through(self, way: Arc<dyn Way>) -> Self {
+    pub fn through(self, way: Arc<dyn SimTransport>) -> Self {
         Self { way: Some(way), ..self }
     }
 

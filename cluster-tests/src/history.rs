@@ -4,7 +4,7 @@
 //! requests. If a request gets no response, or an inconclusive one, its outcome is *unknown*: it may be applied now, later or never, but at
 //! most once.
 
-use crate::client::Way;
+use crate::client::SimTransport;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -86,7 +86,7 @@ pub struct RunClock(Time);
 #[derive(Clone, Debug)]
 enum Time {
     Real(Instant),
-    Simulated(Arc<dyn Way>, Duration),
+    Simulated(Arc<dyn SimTransport>, Duration),
 }
 
 impl RunClock {
@@ -96,7 +96,7 @@ impl RunClock {
     }
 
     /// Starts the clock, which may be that of a simulation.
-    pub fn through(way: Arc<dyn Way>) -> Self {
+    pub fn through(way: Arc<dyn SimTransport>) -> Self {
         let now = way.now();
         Self(Time::Simulated(way, now))
     }

@@ -24,7 +24,7 @@ pub(crate) async fn leave_root(config: &Config) -> Result<()> {
     let wanted = User::parse(&run_as).ok_or_else(malformed)?;
     if user::is_root() {
         match blocking::run(move || Ok(wanted.take_over(&data)?)).await {
-            Ok(()) => tracing::info!(user = run_as, "root is given up"),
+            Ok(()) => tracing::info!(user = run_as, "dropped root privileges"),
             // A container that lacks the capabilities to change user must still start.
             Err(error) => tracing::warn!(user = run_as, %error, "cannot change to node.run_as, so the node runs as root"),
         }

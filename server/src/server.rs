@@ -48,7 +48,7 @@ impl Server {
         let (services, stopping) = (node.services().clone(), doors.cancellation());
         doors.spawn_graceful("grpc listener", async move {
             if let Err(error) = grpc::serve(transport, services, stopping).await {
-                tracing::error!(%error, "the door for other nodes and clusters is closed");
+                tracing::error!(%error, "the transport server has stopped");
             }
         });
         node.join().await;

@@ -147,7 +147,7 @@ fn round(cluster: &mut TestCluster, workloads: &Workloads, options: &Options, fa
     let spread = usize::try_from((to.saturating_sub(from)).as_millis()).unwrap_or(0) + 1;
     let limit = from + Duration::from_millis(random.below(spread) as u64);
     let index = shared.records().register_index();
-    let told = nemesis::strike(cluster, fault, &index, limit, random);
+    let told = nemesis::inject(cluster, fault, &index, limit, random);
     let healed = Instant::now();
     let nodes = nodes_of(cluster);
     let green = survey::green(&nodes, GREEN_LIMIT);

@@ -126,7 +126,7 @@ impl Fault {
 ///
 /// # Panics
 /// When a node cannot be started, or a firewall rule cannot be added.
-pub fn strike(cluster: &mut TestCluster, fault: Fault, index: &str, limit: Duration, random: &mut Random) -> String {
+pub fn inject(cluster: &mut TestCluster, fault: Fault, index: &str, limit: Duration, random: &mut Random) -> String {
     let count = cluster.nodes.len();
     let any = random.below(count);
     let other = (any + 1 + random.below(count - 1)) % count;

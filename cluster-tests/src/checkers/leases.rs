@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// An idle copy of a leader shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Keeper {
+pub struct RetainedHistory {
     /// Its node.
     pub node: String,
     /// The lowest sequence number in its translog.
@@ -15,10 +15,10 @@ pub struct Keeper {
 }
 
 /// Checks the copies of a leader shard against the checkpoints of its followers.
-pub fn check(shard: u32, copies: &[Keeper], followers: &[i64]) -> Vec<Violation> {
+pub fn check(shard: u32, copies: &[RetainedHistory], followers: &[i64]) -> Vec<Violation> {
     let mut violations = Vec::new();
     let granted: BTreeSet<&String> = copies.iter().flat_map(|copy| copy.leases.keys()).collect();
-    for Keeper { node, lowest, leases } in copies {
+    for RetainedHistory { node, lowest, leases } in copies {
         for id in granted.iter().filter(|id| !leases.contains_key(**id)) {
             violations.push(Violation::new(Kind::LeaseBroken, format!("shard [{shard}] on [{node}] does not know the lease [{id}]")));
         }
@@ -49,8 +49,8 @@ mod tests {
     use super::*;
     use crate::checkers::kinds;
 
-    fn keeper(node: &str, lowest: i64, leases: &[(&str, i64)]) -> Keeper {
-        Keeper { node: node.into(), lowest, leases: leases.iter().map(|(id, retaining)| ((*id).to_owned(), *retaining)).collect() }
+    fn keeper(node: &str, lowest: i64, leases: &[(&str, i64)]) -> RetainedHistory {
+        RetainedHistory { node: node.into(), lowest, leases: leases.iter().map(|(id, retaining)| ((*id).to_owned(), *retaining)).collect() }
     }
 
     #[test]
@@ -62,7 +62,7 @@ mod tests {
 
     #[test]
     fn history_that_is_needed_and_not_kept_is_found() {
-        let one = |copies: &[Keeper], followers: &[i64]| kinds(&check(0, copies, followers));
+        let one = |copies: &[RetainedHistory], followers: &[i64]| kinds(&check(0, copies, followers));
         assert_eq!(one(&[keeper("n1", 6, &[("f", 5)])], &[9]), [Kind::LeaseBroken], "trimmed below the lease");
         assert_eq!(one(&[keeper("n1", 0, &[("f", 11)])], &[9]), [Kind::LeaseBroken], "the lease is ahead of its follower");
         assert_eq!(one(&[keeper("n1", 0, &[("f", 5)]), keeper("n2", 0, &[])], &[9]), [Kind::LeaseBroken], "a copy was not told");

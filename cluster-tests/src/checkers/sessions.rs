@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 /// One read of a session.
 #[derive(Clone, Debug)]
-pub struct Look {
+pub struct SessionRead {
     /// The client and the copy. The reads of one session are in order.
     pub session: String,
     /// The last operation seen of each document. Documents that were not found are omitted.
@@ -13,7 +13,7 @@ pub struct Look {
 }
 
 /// Checks each read against the previous one. Documents in these histories are never deleted.
-pub fn check(looks: &[Look]) -> Vec<Violation> {
+pub fn check(looks: &[SessionRead]) -> Vec<Violation> {
     let mut violations = Vec::new();
     let mut before: BTreeMap<&str, BTreeMap<&str, i64>> = BTreeMap::new();
     for look in looks {
@@ -38,8 +38,8 @@ mod tests {
     use super::*;
     use crate::checkers::kinds;
 
-    fn look(session: &str, seen: &[(&str, i64)]) -> Look {
-        Look { session: session.into(), seen: seen.iter().map(|(id, seq_no)| ((*id).to_owned(), *seq_no)).collect() }
+    fn look(session: &str, seen: &[(&str, i64)]) -> SessionRead {
+        SessionRead { session: session.into(), seen: seen.iter().map(|(id, seq_no)| ((*id).to_owned(), *seq_no)).collect() }
     }
 
     #[test]

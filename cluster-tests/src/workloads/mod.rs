@@ -13,7 +13,7 @@ mod sessions;
 mod set;
 
 use crate::checkers::register::History;
-use crate::checkers::sessions::Look;
+use crate::checkers::sessions::SessionRead;
 use crate::checkers::set::Element;
 use crate::client::{Client, Request};
 use crate::history::{Outcome, RunClock};
@@ -59,7 +59,7 @@ pub struct Records {
     /// Registers.
     pub registers: History,
     /// The reads of all sessions.
-    pub looks: Vec<Look>,
+    pub looks: Vec<SessionRead>,
     /// Names added to the metadata, over all generations.
     pub metadata: BTreeMap<String, Outcome>,
 }

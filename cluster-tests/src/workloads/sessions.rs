@@ -1,7 +1,7 @@
 //! Sessions: one client changes a few documents and repeatedly searches one copy for them.
 
 use super::{WRITE_TIMEOUT, Worker};
-use crate::checkers::sessions::Look;
+use crate::checkers::sessions::SessionRead;
 use serde_json::json;
 use std::collections::BTreeMap;
 
@@ -35,6 +35,6 @@ pub(super) fn step(worker: &mut Worker, counter: &mut u64) {
             hits.iter().filter_map(|hit| Some((hit["_id"].as_str()?.to_owned(), hit["_seq_no"].as_i64()?))).collect();
         worker.shared.count(true, 0);
         let session = format!("{generation}/{}/{node}/{counter}", worker.number);
-        worker.shared.records().looks.push(Look { session, seen });
+        worker.shared.records().looks.push(SessionRead { session, seen });
     }
 }

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster_tests::chaos::{self, STALENESS_MAX, survey};
 use tandem_cluster_tests::checkers::Violation;
-use tandem_cluster_tests::client::{Client, Way};
+use tandem_cluster_tests::client::{Client, SimTransport};
 use tandem_cluster_tests::history::RunClock;
 use tandem_cluster_tests::random::Random;
 use tandem_cluster_tests::workloads::{Load, Shared, Workloads};
@@ -125,7 +125,7 @@ impl Run {
             if survey::green(nodes, GREEN_LIMIT) { Ok(()) } else { Err("the first indices did not become green".to_owned()) }
         })?;
         let load = Load { set: 2, bulk: 8, registers: 3, sessions: 1, metadata: 1, pause: Duration::from_millis(40) };
-        let ways: Vec<Arc<dyn Way>> = (0..load.set + load.registers + load.sessions + load.metadata)
+        let ways: Vec<Arc<dyn SimTransport>> = (0..load.set + load.registers + load.sessions + load.metadata)
             .map(|number| self.threads.way(format!("client-{number}")))
             .collect();
         let clock = RunClock::through(self.threads.clock());

@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
-use tandem_cluster_tests::client::{Request, Response, Way};
+use tandem_cluster_tests::client::{Request, Response, SimTransport};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 /// The interval at which the simulation checks for new threads.
@@ -55,7 +55,7 @@ impl Threads {
     }
 
     /// Connects one thread to the simulation. The thread is registered under this name until it drops the handle.
-    pub(crate) fn way(&self, name: String) -> Arc<dyn Way> {
+    pub(crate) fn way(&self, name: String) -> Arc<dyn SimTransport> {
         let ((wishes, asked), (answers, told)) = (channel(), channel());
         self.fresh.borrow_mut().push(Outside { name, wishes: asked, answers });
         *self.running.borrow_mut() += 1;
@@ -63,7 +63,7 @@ impl Threads {
     }
 
     /// Returns a handle that can only read the time.
-    pub(crate) fn clock(&self) -> Arc<dyn Way> {
+    pub(crate) fn clock(&self) -> Arc<dyn SimTransport> {
         let ((wishes, _), (_, told)) = (channel(), channel());
         Arc::new(Inside { wishes, answers: Mutex::new(told), now: self.now.clone() })
     }
@@ -136,7 +136,7 @@ impl Inside {
     }
 }
 
-impl Way for Inside {
+impl SimTransport for Inside {
     fn send(&self, address: &str, request: &Request, limit: Duration) -> io::Result<Response> {
         self.wish(Wish::Send { address: address.to_owned(), request: request.clone(), limit })
     }

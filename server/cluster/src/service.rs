@@ -230,7 +230,7 @@ impl ClusterService {
     /// # Errors
     /// [`Error::Timeout`] if one is still a voter at the context's deadline.
     #[tandem_common::boxed]
-    pub async fn without_votes(&self, context: &Context, nodes: &[NodeId]) -> Result<()> {
+    pub async fn wait_until_not_voters(&self, context: &Context, nodes: &[NodeId]) -> Result<()> {
         let mut changes = self.raft.changes();
         let gone = async {
             loop {
@@ -414,11 +414,11 @@ impl ClusterService {
     /// This node is not the cluster manager; the caller belongs to another cluster.
     #[tandem_common::boxed]
     pub async fn answer_join(&self, _context: &Context, request: wire::JoinRequest) -> Result<()> {
-        self.let_in(request, false).await
+        self.admit_node(request, false).await
     }
 
     /// Admits a node, which may be this one. `full_restart` means that no process of an earlier member is still running.
-    pub(crate) async fn let_in(&self, request: wire::JoinRequest, full_restart: bool) -> Result<()> {
+    pub(crate) async fn admit_node(&self, request: wire::JoinRequest, full_restart: bool) -> Result<()> {
         let node = read_node(&request.node)?;
         if !self.is_manager() {
             return Err(not_discovered());

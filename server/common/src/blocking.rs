@@ -75,7 +75,7 @@ pub fn thread(name: &str, work: impl FnOnce() + Send + 'static) -> std::io::Resu
 const NICE_IN_BACKGROUND: i32 = 5;
 
 /// Lowers the scheduling priority of this thread.
-pub fn yield_to_others() {
+pub fn lower_thread_priority() {
     if let Err(error) = rustix::process::setpriority_process(Some(rustix::thread::gettid()), NICE_IN_BACKGROUND) {
         tracing::debug!(%error, "a thread keeps its priority");
     }

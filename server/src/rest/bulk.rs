@@ -12,7 +12,7 @@ use serde::ser::{SerializeMap as _, Serializer};
 use serde_json::Value;
 use tandem_common::env::clock;
 use tandem_common::json::{NodeValue, parse_partial, token_name};
-use tandem_common::mapping::field_types::dated_names;
+use tandem_common::mapping::field_types::date_math_names;
 use tandem_common::{Action, Error, Result};
 use tandem_engine::search::SourceFilter;
 use tandem_node::action::write::bulk::{self, BulkItemResponse, BulkRequest};
@@ -332,7 +332,7 @@ fn long(text: &str) -> Result<i64> {
 fn item(action: &str, fields: Fields, source: Bytes, defaults: &Defaults) -> Result<DocumentWrite> {
     let creates = action == "create" || (action == "index" && fields.op_type.as_deref() == Some("create"));
     let index = fields.index.or_else(|| defaults.index.clone());
-    let index = dated_names(index.unwrap_or_default(), clock::wall_millis)?;
+    let index = date_math_names(index.unwrap_or_default(), clock::wall_millis)?;
     let action = match action {
         "delete" => DocumentAction::Delete,
         "update" => DocumentAction::Update(UpdateBody {

@@ -1,10 +1,10 @@
 //! The request type that handlers receive, and the parsing that they share.
 
 use super::body::{self, Read};
-use super::guard::{self, Asked, Scope, Verdict};
+use super::guard::{self, GuardedRequest, Scope, Verdict};
 use super::params::{Params, decode, split_list};
 use super::respond::Outcome;
-use super::routes::At;
+use super::routes::RouteState;
 use axum::extract::{FromRequest, OriginalUri, Request};
 use bytes::Bytes;
 use http::header::CONTENT_TYPE;
@@ -13,7 +13,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 use tandem_common::context::{ACKNOWLEDGE_TIMEOUT, DEFAULT_TIMEOUT, FollowerWaits};
 use tandem_common::env::clock;
-use tandem_common::mapping::field_types::dated_names;
+use tandem_common::mapping::field_types::date_math_names;
 use tandem_common::{Context, Error, Result, Subject, json};
 use tandem_engine::search::SourceFilter;
 use tandem_node::action::memory::Permit;
@@ -62,10 +62,10 @@ pub(crate) struct Call {
     pub(crate) scope: Option<Scope>,
 }
 
-impl FromRequest<At> for Call {
+impl FromRequest<RouteState> for Call {
     type Rejection = Outcome;
 
-    async fn from_request(request: Request, at: &At) -> Result<Self, Outcome> {
+    async fn from_request(request: Request, at: &RouteState) -> Result<Self, Outcome> {
         Self::read(request, at).await.unwrap_or_else(|error| Err(Outcome(Err(error))))
     }
 }
@@ -75,7 +75,7 @@ impl Call {
     ///
     /// # Errors
     /// The request is invalid or not permitted. The inner `Err` is a ready response for a rejection that has no `Error` variant.
-    async fn read(request: Request, at: &At) -> Result<Result<Self, Outcome>> {
+    async fn read(request: Request, at: &RouteState) -> Result<Result<Self, Outcome>> {
         let (mut head, body) = request.into_parts();
         if head.headers.get_all(CONTENT_TYPE).iter().count() > 1 {
             return Err(Error::illegal_argument("only one Content-Type header should be provided"));
@@ -102,7 +102,7 @@ impl Call {
         context.followers = follower_waits(at, &params)?;
         let (values, accept) = (values(at.path, uri.path())?, text("accept"));
         let index = values.get("index").map_or("", String::as_str);
-        let scope = match guard::check(Asked { at, context: &context, params: &params, index, accept: accept.as_deref() })? {
+        let scope = match guard::check(GuardedRequest { at, context: &context, params: &params, index, accept: accept.as_deref() })? {
             Verdict::Pass(scope) => scope,
             Verdict::Answered(answer) => return Ok(Err(Outcome(Ok(answer)))),
         };
@@ -252,7 +252,7 @@ pub(super) fn index_parts(expression: &str) -> Vec<String> {
 }
 
 /// Parses `wait_for_followers` and `consistency=replicated`, on the routes that take them.
-fn follower_waits(at: &At, params: &Params) -> Result<FollowerWaits> {
+fn follower_waits(at: &RouteState, params: &Params) -> Result<FollowerWaits> {
     let is_get = matches!(at.action.0, "indices:data/read/get" | "indices:data/read/mget");
     let reads = match params.text("consistency") {
         None => false,
@@ -276,7 +276,7 @@ fn follower_waits(at: &At, params: &Params) -> Result<FollowerWaits> {
 
 /// Waits until this process has joined the cluster. Until then its cluster state may be stale, so only requests about the node itself skip
 /// the wait. An isolated node fails at once, unless the request asks to wait.
-async fn wait_for_join(at: &At, subject: &Subject, params: &Params, manager_timeout: Option<Duration>) -> Result<()> {
+async fn wait_for_join(at: &RouteState, subject: &Subject, params: &Params, manager_timeout: Option<Duration>) -> Result<()> {
     const ABOUT_THIS_NODE: [&str; 5] = ["main", "nodes/", "prometheus/", "remote/", "task"];
     let monitors = at.action.0.strip_prefix("cluster:monitor/").is_some_and(|what| ABOUT_THIS_NODE.iter().any(|own| what.starts_with(own)));
     if monitors || at.path.starts_with("/_health/") || params.bool("local", false)? {
@@ -316,7 +316,7 @@ fn values(pattern: &'static str, path: &str) -> Result<HashMap<&'static str, Str
         let mut value = decode(segment, false)?;
         if name == "index" && value.contains('<') {
             values.insert("provided_index", value.clone());
-            value = dated_names(value, clock::wall_millis)?;
+            value = date_math_names(value, clock::wall_millis)?;
         }
         values.insert(name, value);
     }

@@ -12,7 +12,7 @@ use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
 use tandem_common::env::clock;
 use tandem_common::json::token_name;
-use tandem_common::mapping::field_types::dated_names;
+use tandem_common::mapping::field_types::date_math_names;
 use tandem_common::{Action, Error, Result};
 use tandem_engine::search::SourceFilter;
 use tandem_node::action::read::get::{self, GetRequest, GetResponse};
@@ -207,7 +207,7 @@ impl Wanted {
                 (_, Value::Object(inner)) => return unknown(inner.keys().next().unwrap_or(name)),
                 ("stored_fields", Value::Array(names)) => wanted.stored_fields = Some(names.iter().map(id_text).collect()),
                 ("stored_fields", name) => wanted.stored_fields = Some(vec![id_text(name)]),
-                ("_index", value) => wanted.index = Some(dated_names(id_text(value), clock::wall_millis)?),
+                ("_index", value) => wanted.index = Some(date_math_names(id_text(value), clock::wall_millis)?),
                 ("_id", value) => wanted.id = Some(id_text(value)),
                 ("routing", value) => wanted.routing = Some(id_text(value)),
                 ("version", value) => {

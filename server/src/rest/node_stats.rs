@@ -4,7 +4,7 @@ use super::nodes::{answers_json, attributes_json};
 use super::params::split_list;
 use super::respond::Answer;
 use super::routes::Route;
-use super::stats::{self, Asked};
+use super::stats::{self, StatsSelection};
 use super::{App, Call, thread_pools};
 use http::Method;
 use serde_json::{Map, Value, json};
@@ -75,7 +75,7 @@ pub(super) fn routes() -> Vec<Route> {
 struct Wanted {
     metrics: Vec<&'static str>,
     /// The requested index metrics.
-    asked: Asked,
+    asked: StatsSelection,
     level: Level,
 }
 

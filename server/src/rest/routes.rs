@@ -27,12 +27,12 @@ pub struct Route {
     pub action: Action,
     /// The parameters that it takes besides the common ones, in groups.
     pub params: &'static [&'static [&'static str]],
-    served: MethodRouter<At>,
+    served: MethodRouter<RouteState>,
 }
 
 /// The state of a route's handler: the node, and what the route declares.
 #[derive(Clone)]
-pub(crate) struct At {
+pub(crate) struct RouteState {
     /// The node.
     pub(crate) app: App,
     /// The path pattern, with `{name}` placeholders.
@@ -43,8 +43,8 @@ pub(crate) struct At {
     pub(crate) params: &'static [&'static [&'static str]],
 }
 
-impl FromRef<At> for App {
-    fn from_ref(at: &At) -> Self {
+impl FromRef<RouteState> for App {
+    fn from_ref(at: &RouteState) -> Self {
         at.app.clone()
     }
 }
@@ -74,7 +74,7 @@ impl Route {
 /// A type-erased handler, so that axum's generic code is compiled once instead of once per handler.
 type Handler = Arc<dyn Fn(App, Call) -> Pin<Box<dyn Future<Output = Result<Answer>> + Send>> + Send + Sync>;
 
-fn served(methods: &[Method], handler: Handler) -> MethodRouter<At> {
+fn served(methods: &[Method], handler: Handler) -> MethodRouter<RouteState> {
     let handler = move |State(app): State<App>, call: Call| {
         let task = app.services.task_manager.begin(&call.context, CANCELLABLE.contains(&call.context.action.0));
         let counter = (call.context.action.0 == SEARCH).then(|| Arc::clone(&app.services.requests));
@@ -112,7 +112,7 @@ fn methods(app: &App, routes: Vec<Route>) -> MethodRouter {
     let allowed: Vec<&'static str> = routes.iter().flat_map(|route| route.methods).map(Method::as_str).collect();
     let mut methods = MethodRouter::new();
     for Route { path, action, params, served, .. } in routes {
-        methods = methods.merge(served.with_state(At { app: app.clone(), path, action, params }));
+        methods = methods.merge(served.with_state(RouteState { app: app.clone(), path, action, params }));
     }
     // axum would serve HEAD with the GET handler. OpenSearch allows HEAD only on routes that declare it.
     let names_head = allowed.contains(&Method::HEAD.as_str());

@@ -52,7 +52,7 @@ const METRICS: [(&str, &str); 16] = [
 ];
 
 /// The statistics that a request selects.
-pub(super) struct Asked {
+pub(super) struct StatsSelection {
     /// Indices into [`METRICS`].
     metrics: Vec<usize>,
     /// Patterns of search groups.
@@ -72,7 +72,7 @@ pub(super) fn routes() -> Vec<Route> {
         .collect()
 }
 
-fn asked(call: &Call) -> Result<Asked> {
+fn asked(call: &Call) -> Result<StatsSelection> {
     asked_among(&split_list(call.value("metric")), call, &path_of(call), "metric")
 }
 
@@ -100,14 +100,14 @@ pub(super) fn chosen(known: &[&'static str], named: &[String], path: &str, kind:
 ///
 /// # Errors
 /// As [`chosen`].
-pub(super) fn asked_among(named: &[String], call: &Call, path: &str, kind: &str) -> Result<Asked> {
+pub(super) fn asked_among(named: &[String], call: &Call, path: &str, kind: &str) -> Result<StatsSelection> {
     let names = chosen(&METRICS.map(|(name, _)| name), named, path, kind)?;
     let metrics = (0..METRICS.len()).filter(|at| names.contains(&METRICS[*at].0)).collect();
     let fields = |own: &str| {
         let named = call.params.list(own);
         if named.is_empty() { call.params.list("fields") } else { named }
     };
-    Ok(Asked {
+    Ok(StatsSelection {
         metrics,
         groups: call.params.list("groups"),
         fielddata_fields: fields("fielddata_fields"),
@@ -144,22 +144,22 @@ async fn index_stats(app: App, call: Call) -> Result<Answer> {
     Answer::ok(&body)
 }
 
-fn totals<'a>(copies: impl Iterator<Item = &'a ShardCopy> + Clone, asked: &Asked) -> Value {
+fn totals<'a>(copies: impl Iterator<Item = &'a ShardCopy> + Clone, asked: &StatsSelection) -> Value {
     let primaries = sum_json(copies.clone().filter(|copy| copy.primary), asked);
     json!({"primaries": primaries, "total": sum_json(copies, asked)})
 }
 
 /// The sum over copies.
-pub(super) fn sum_json<'a>(copies: impl Iterator<Item = &'a ShardCopy>, asked: &Asked) -> Map<String, Value> {
+pub(super) fn sum_json<'a>(copies: impl Iterator<Item = &'a ShardCopy>, asked: &StatsSelection) -> Map<String, Value> {
     figures(&stats::sum_of(copies).unwrap_or_default(), asked)
 }
 
-fn figures(stats: &ShardStats, asked: &Asked) -> Map<String, Value> {
+fn figures(stats: &ShardStats, asked: &StatsSelection) -> Map<String, Value> {
     asked.metrics.iter().map(|at| (METRICS[*at].1.to_owned(), figure(METRICS[*at].0, stats, asked))).collect()
 }
 
 /// Renders one metric in OpenSearch's format. Statistics of features that Tandem lacks are zero.
-fn figure(metric: &str, stats: &ShardStats, asked: &Asked) -> Value {
+fn figure(metric: &str, stats: &ShardStats, asked: &StatsSelection) -> Value {
     match metric {
         "docs" => json!({"count": stats.docs, "deleted": stats.deleted_docs}),
         "store" => json!({"size_in_bytes": stats.store_bytes, "reserved_in_bytes": 0}),
@@ -329,7 +329,7 @@ fn segments(stats: &ShardStats) -> Value {
     Value::Object(fields)
 }
 
-fn index_json(index: &IndexStats, asked: &Asked, with_shards: bool) -> Value {
+fn index_json(index: &IndexStats, asked: &StatsSelection, with_shards: bool) -> Value {
     let mut body = json!({"uuid": index.uuid});
     if let (Value::Object(fields), Value::Object(sums)) = (&mut body, totals(index.copies.iter(), asked)) {
         fields.extend(sums);
@@ -348,7 +348,7 @@ fn index_json(index: &IndexStats, asked: &Asked, with_shards: bool) -> Value {
 }
 
 /// Renders one shard copy with its routing, statistics and retention leases.
-pub(super) fn copy_json(copy: &ShardCopy, asked: &Asked) -> Value {
+pub(super) fn copy_json(copy: &ShardCopy, asked: &StatsSelection) -> Value {
     let mut body =
         json!({"routing": {"state": copy.state, "primary": copy.primary, "node": copy.node, "relocating_node": copy.relocating_to}});
     if let (Value::Object(fields), Some(stats)) = (&mut body, &copy.stats) {
@@ -418,7 +418,7 @@ mod tests {
         };
         let body = index_json(
             &index,
-            &Asked { metrics: vec![0], groups: Vec::new(), fielddata_fields: Vec::new(), completion_fields: Vec::new() },
+            &StatsSelection { metrics: vec![0], groups: Vec::new(), fielddata_fields: Vec::new(), completion_fields: Vec::new() },
             true,
         );
         assert_eq!((&body["primaries"]["docs"]["count"], &body["total"]["docs"]["count"]), (&json!(5), &json!(10)));

@@ -1,9 +1,9 @@
 //! Tests of the REST API in process, of the generated documentation, and of the source tree.
 
 mod disks;
-mod door;
 mod parameters;
 mod reference;
+mod rest_api;
 mod settings;
 mod test_door;
 mod tidy;

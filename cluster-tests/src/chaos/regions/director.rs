@@ -64,15 +64,15 @@ impl<'a> Director<'a> {
     fn set_up(&mut self) -> Answer<()> {
         let operator = self.operator;
         for region in Region::ALL {
-            self.insist("forming the clusters", || operator.is_whole(region))?;
+            self.retry_until_ok("forming the clusters", || operator.is_whole(region))?;
         }
         for region in Region::CONTENDERS {
-            self.insist("connecting", || operator.connect(region))?;
+            self.retry_until_ok("connecting", || operator.connect(region))?;
         }
         operator.create_index()?;
         let definition =
             if self.has_failover { operator.definition_with_failover(Region::West) } else { operator.definition(Region::West) };
-        self.insist("defining the group", || operator.define(Region::West, &definition))?;
+        self.retry_until_ok("defining the group", || operator.define(Region::West, &definition))?;
         self.settle()
     }
 
@@ -97,7 +97,7 @@ impl<'a> Director<'a> {
             self.shared.history().pace = Pace::Light;
             if !self.has_failover && self.leader != before {
                 let (operator, definition) = (self.operator, self.operator.definition(before));
-                self.insist("following the new leader", || operator.define(before, &definition))?;
+                self.retry_until_ok("following the new leader", || operator.define(before, &definition))?;
             }
             self.settle()?;
         }
@@ -107,7 +107,7 @@ impl<'a> Director<'a> {
     /// Waits until one cluster leads and the other could take its place.
     pub(super) fn settle(&mut self) -> Answer<()> {
         let (operator, shared, known, has_failover) = (self.operator, self.shared, self.leader, self.has_failover);
-        let leader = self.insist("settling", || {
+        let leader = self.retry_until_ok("settling", || {
             let leads = |region: &Region| !has_failover || shared.probe(*region, operator.client(*region)).is_some();
             let leader = [known, known.other()].into_iter().find(leads).ok_or("nobody leads")?;
             if has_failover {
@@ -118,7 +118,7 @@ impl<'a> Director<'a> {
         })?;
         self.saw_lead(leader);
         if self.plan.mode == Mode::Alone {
-            self.insist("allowing the leader to go on alone", || operator.allow_alone(leader))?;
+            self.retry_until_ok("allowing the leader to go on alone", || operator.allow_alone(leader))?;
         }
         self.note("settled");
         Ok(())
@@ -138,7 +138,7 @@ impl<'a> Director<'a> {
         let since = self.shared.clock.now();
         // On a busy machine the lead may move without a fault. Without forwarding, only the other region then acknowledges writes.
         let may_move = self.plan.travel_max_millis.is_none();
-        self.insist("writing", || {
+        self.retry_until_ok("writing", || {
             let newest = self.shared.history().acknowledged_at;
             let is_written = newest[region as usize] > since || (may_move && newest[region.other() as usize] > since);
             if is_written { Ok(()) } else { Err(format!("{} acknowledges nothing", region.name())) }
@@ -166,7 +166,7 @@ impl<'a> Director<'a> {
     fn judge_documents(&mut self, is_healed: bool) -> Answer<()> {
         let documents = self.shared.history().documents.clone();
         let (operator, leader, ids) = (self.operator, self.leader, Vec::from_iter(documents.keys()));
-        let found = self.insist("reading the documents", || {
+        let found = self.retry_until_ok("reading the documents", || {
             let found = operator.read(leader, &ids)?;
             if is_healed && operator.read(leader.other(), &ids)? != found {
                 return Err("the follower has other documents than the leader".to_owned());
@@ -182,7 +182,7 @@ impl<'a> Director<'a> {
     }
 
     /// Repeats `attempt` until it succeeds, for a minute at most.
-    pub(super) fn insist<T>(&self, what: &str, attempt: impl FnMut() -> Answer<T>) -> Answer<T> {
+    pub(super) fn retry_until_ok<T>(&self, what: &str, attempt: impl FnMut() -> Answer<T>) -> Answer<T> {
         self.insist_for(LIMIT, attempt).map_err(|problem| format!("{what} takes more than {LIMIT:?}: {problem}"))
     }
 

@@ -205,7 +205,7 @@ impl Director<'_> {
         let primary = operator.primary(leader)?;
         self.act(Act::Isolate(leader, primary));
         let definition = operator.definition_with_failover(follower);
-        self.insist("switching failover on", || operator.define(follower, &definition))?;
+        self.retry_until_ok("switching failover on", || operator.define(follower, &definition))?;
         self.has_failover = true;
         // The leader is cut off before, while or after the voters are told.
         self.pass_up_to(Duration::from_secs(15));
@@ -223,7 +223,7 @@ impl Director<'_> {
         let newest = || shared.history().claims.iter().max_by_key(|claim| claim.epoch).map(|claim| claim.cluster);
         let leads = || if newest() == Some(follower.name()) { Ok(()) } else { Err(format!("{} does not lead", follower.name())) };
         match takeover {
-            Takeover::Required => self.insist("the takeover", leads)?,
+            Takeover::Required => self.retry_until_ok("the takeover", leads)?,
             Takeover::Possible if self.insist_for(self.plan.lease() * WAIT_LEASES, leads).is_err() => return Ok(()),
             Takeover::Possible => {}
         }
@@ -234,7 +234,7 @@ impl Director<'_> {
         let (operator, shared, follower) = (self.operator, self.shared, self.leader.other());
         // A failed request may still have promoted the follower.
         let leads = || shared.probe(follower, operator.client(follower)).is_some();
-        self.insist("the promotion", || operator.promote(follower).or_else(|error| if leads() { Ok(()) } else { Err(error) }))?;
+        self.retry_until_ok("the promotion", || operator.promote(follower).or_else(|error| if leads() { Ok(()) } else { Err(error) }))?;
         self.go_on_in(follower)
     }
 

@@ -1,7 +1,7 @@
 //! The clients of the two clusters: writers on the leader, and watchers that search the follower.
 
+use super::history_recorder::value_of;
 use super::pair::NODES;
-use super::scribe::value_of;
 use crate::checkers::prefix::{Documents, Snapshot};
 use crate::client::{Client, Request};
 use crate::history::Written;

@@ -43,7 +43,7 @@ impl Fault {
     ];
 
     /// Whether the follower reaches its leader all the time.
-    pub const fn spares_the_way_to_the_leader(self) -> bool {
+    pub const fn keeps_leader_reachable(self) -> bool {
         matches!(self, Fault::KillFollowerPrimary)
     }
 }
@@ -52,7 +52,7 @@ impl Fault {
 ///
 /// # Panics
 /// When a node cannot be started, or a firewall rule cannot be added.
-pub fn strike(pair: &mut Pair, fault: Fault, index: &str, limit: Duration, random: &mut Random, during: &mut dyn FnMut(&Pair)) -> String {
+pub fn inject(pair: &mut Pair, fault: Fault, index: &str, limit: Duration, random: &mut Random, during: &mut dyn FnMut(&Pair)) -> String {
     let began = Instant::now();
     let shard = u32::from(random.percent(50));
     let cut = *random.pick(&[Cut::Silent, Cut::Refused]);

@@ -9,9 +9,9 @@
 
 pub mod clients;
 pub mod faults;
+pub mod history_recorder;
 pub mod pair;
 mod report;
-pub mod scribe;
 pub mod survey;
 
 pub use faults::Fault;
@@ -22,8 +22,8 @@ use crate::checkers::loss::{self, Found, Reported};
 use crate::checkers::{Kind, Violation, prefix};
 use crate::random::Random;
 use clients::{Clients, Places};
+use history_recorder::{HistoryRecorder, Shard};
 use pair::{Pair, Side};
-use scribe::{Scribe, Shard};
 use serde_json::{Value, json};
 use std::io;
 use std::sync::PoisonError;
@@ -121,7 +121,7 @@ pub fn run(program: &str, options: &Options) -> Report {
     let mut run = Run {
         pair,
         clients,
-        scribe: Scribe::new(),
+        scribe: HistoryRecorder::new(),
         random: Random::new(options.seed),
         index: String::new(),
         generation: 0,
@@ -161,7 +161,7 @@ pub fn run(program: &str, options: &Options) -> Report {
 struct Run {
     pair: Pair,
     clients: Clients,
-    scribe: Scribe,
+    scribe: HistoryRecorder,
     random: Random,
     /// The name of the replicated index, the same in both clusters.
     index: String,
@@ -194,12 +194,12 @@ impl Run {
     fn disturb(&mut self, phase: Phase, fault: Fault, limit: Duration, told: &mut String) -> Judged {
         // A mapping update must reach the follower even if no document uses the field.
         let field = json!({"properties": {format!("f{}", self.report.rounds): {"type": "keyword"}}});
-        self.pair.insist(Side::Leader, "PUT", &format!("/{}/_mapping", self.index), Some(&field), CHANGE_LIMIT)?;
+        self.pair.retry_until_ok(Side::Leader, "PUT", &format!("/{}/_mapping", self.index), Some(&field), CHANGE_LIMIT)?;
         match phase {
-            Phase::Sync => *told = self.strike(fault, limit, &mut |_| {}),
+            Phase::Sync => *told = self.inject(fault, limit, &mut |_| {}),
             Phase::Pause => {
                 self.verb("_pause", &json!({}))?;
-                *told = self.strike(fault, limit, &mut |_| {});
+                *told = self.inject(fault, limit, &mut |_| {});
                 self.verb("_resume", &json!({}))?;
             }
             Phase::Bootstrap => {
@@ -207,7 +207,7 @@ impl Run {
                 std::thread::sleep(Duration::from_millis(300));
                 self.pair.follow(&self.index, CHANGE_LIMIT)?;
                 self.delay();
-                *told = self.strike(fault, limit, &mut |_| {});
+                *told = self.inject(fault, limit, &mut |_| {});
             }
             Phase::Stop => return self.promote_meanwhile(fault, limit, told),
             Phase::Failback => return self.fail_back(fault, limit, told),
@@ -215,8 +215,8 @@ impl Run {
         Ok(Vec::new())
     }
 
-    fn strike(&mut self, fault: Fault, limit: Duration, during: &mut dyn FnMut(&Pair)) -> String {
-        faults::strike(&mut self.pair, fault, &self.index, limit, &mut self.random, during)
+    fn inject(&mut self, fault: Fault, limit: Duration, during: &mut dyn FnMut(&Pair)) -> String {
+        faults::inject(&mut self.pair, fault, &self.index, limit, &mut self.random, during)
     }
 
     fn delay(&mut self) {
@@ -225,7 +225,7 @@ impl Run {
 
     fn verb(&self, verb: &str, body: &Value) -> io::Result<()> {
         let target = format!("/_plugins/_replication/{}/{verb}", self.index);
-        self.pair.insist(Side::Follower, "POST", &target, Some(body), CHANGE_LIMIT).map(drop)
+        self.pair.retry_until_ok(Side::Follower, "POST", &target, Some(body), CHANGE_LIMIT).map(drop)
     }
 
     /// Replaces the current index with a new leader index that has no follower yet.
@@ -235,7 +235,7 @@ impl Run {
         if self.generation > 0 {
             self.verb("_stop", &json!({}))?;
             for side in [Side::Follower, Side::Leader] {
-                self.pair.insist(side, "DELETE", &format!("/{}", self.index), None, CHANGE_LIMIT)?;
+                self.pair.retry_until_ok(side, "DELETE", &format!("/{}", self.index), None, CHANGE_LIMIT)?;
             }
         }
         self.generation += 1;
@@ -246,7 +246,7 @@ impl Run {
             },
             "mappings": {"properties": {"id": {"type": "keyword"}, "v": {"type": "long"}}},
         });
-        self.pair.insist(Side::Leader, "PUT", &format!("/{}", self.index), Some(&body), CHANGE_LIMIT)?;
+        self.pair.retry_until_ok(Side::Leader, "PUT", &format!("/{}", self.index), Some(&body), CHANGE_LIMIT)?;
         self.go();
         // Discard the snapshots and writes since the last check: they belong to the deleted index.
         shared.take_snapshots();
@@ -274,12 +274,12 @@ impl Run {
     fn promote_meanwhile(&mut self, fault: Fault, limit: Duration, told: &mut String) -> Judged {
         let (target, body) = self.promotion();
         let mut answer = Value::Null;
-        *told = self.strike(fault, limit, &mut |pair| {
-            answer = pair.insist(Side::Follower, "POST", &target, Some(&body), Duration::ZERO).unwrap_or_default();
+        *told = self.inject(fault, limit, &mut |pair| {
+            answer = pair.retry_until_ok(Side::Follower, "POST", &target, Some(&body), Duration::ZERO).unwrap_or_default();
         });
         let shared = std::sync::Arc::clone(&self.clients.shared);
         let _closed = shared.gate.write().unwrap_or_else(PoisonError::into_inner);
-        let violations = self.judge_promotion(&answer, fault.spares_the_way_to_the_leader())?;
+        let violations = self.judge_promotion(&answer, fault.keeps_leader_reachable())?;
         shared.life.fetch_add(1, Ordering::Relaxed);
         self.pair.follow(&self.index, CHANGE_LIMIT)?;
         Ok(violations)
@@ -288,7 +288,7 @@ impl Run {
     /// Promotes the follower, then injects the fault while the old leader resyncs from it.
     fn fail_back(&mut self, fault: Fault, limit: Duration, told: &mut String) -> Judged {
         let (target, body) = self.promotion();
-        let answer = self.pair.insist(Side::Follower, "POST", &target, Some(&body), CHANGE_LIMIT)?;
+        let answer = self.pair.retry_until_ok(Side::Follower, "POST", &target, Some(&body), CHANGE_LIMIT)?;
         let shared = std::sync::Arc::clone(&self.clients.shared);
         let violations = {
             let _closed = shared.gate.write().unwrap_or_else(PoisonError::into_inner);
@@ -299,7 +299,7 @@ impl Run {
         };
         self.pair.follow(&self.index, CHANGE_LIMIT)?;
         self.delay();
-        *told = self.strike(fault, limit, &mut |_| {});
+        *told = self.inject(fault, limit, &mut |_| {});
         Ok(violations)
     }
 
@@ -345,7 +345,7 @@ impl Run {
     fn end_following(&self) -> io::Result<()> {
         let stopped = self.verb("_stop", &json!({}));
         let status = format!("/_plugins/_replication/{}/_status", self.index);
-        let status = self.pair.insist(Side::Follower, "GET", &status, None, CHANGE_LIMIT)?;
+        let status = self.pair.retry_until_ok(Side::Follower, "GET", &status, None, CHANGE_LIMIT)?;
         if status["status"] == "REPLICATION NOT IN PROGRESS" { Ok(()) } else { stopped }
     }
 
@@ -356,12 +356,12 @@ impl Run {
             }
             // Shards may still be rebalancing after the fault.
             let still = "/_cluster/health?wait_for_status=green&wait_for_no_relocating_shards=true&timeout=1s";
-            self.pair.insist(side, "GET", still, None, GREEN_LIMIT)?;
+            self.pair.retry_until_ok(side, "GET", still, None, GREEN_LIMIT)?;
         }
         Ok(())
     }
 
-    /// Returns the shards of one cluster, after reading their histories into `scribe`.
+    /// Returns the shards of one cluster, after reading their histories into `history_recorder`.
     fn known_shards(&mut self, side: Side) -> io::Result<Vec<Shard>> {
         let shards = survey::shards(&self.pair, side, &self.index)?;
         self.scribe.read(&self.pair, side, &shards)?;
@@ -394,7 +394,8 @@ impl Run {
             violations.extend(survey::settled(UPKEEP_LIMIT, || survey::upkeep(pair, index, true)));
             violations.extend(survey::settled(UPKEEP_LIMIT, || survey::mappings(pair, index)));
             violations.extend(survey::read_only(pair, index));
-            let digests = pair.insist(Side::Follower, "GET", &format!("/_plugins/_replication/{index}/_verify"), None, CHANGE_LIMIT)?;
+            let digests =
+                pair.retry_until_ok(Side::Follower, "GET", &format!("/_plugins/_replication/{index}/_verify"), None, CHANGE_LIMIT)?;
             if digests["equal"] != true {
                 violations.push(Violation::new(Kind::Diverged, format!("the digests differ: {digests}")));
             }

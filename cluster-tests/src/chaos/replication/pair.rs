@@ -132,7 +132,7 @@ impl Pair {
     ///
     /// # Errors
     /// The last response, if it is not 200.
-    pub fn insist(&self, side: Side, method: &str, target: &str, body: Option<&Value>, limit: Duration) -> io::Result<Value> {
+    pub fn retry_until_ok(&self, side: Side, method: &str, target: &str, body: Option<&Value>, limit: Duration) -> io::Result<Value> {
         let end = Instant::now() + limit;
         for attempt in 0.. {
             let running: Vec<&TestNode> = self.cluster(side).running().collect();
@@ -156,6 +156,6 @@ impl Pair {
     /// The request still fails at the timeout.
     pub fn follow(&self, index: &str, limit: Duration) -> io::Result<()> {
         let start = json!({"leader_alias": OTHER, "leader_index": index});
-        self.insist(Side::Follower, "PUT", &format!("/_plugins/_replication/{index}/_start"), Some(&start), limit).map(drop)
+        self.retry_until_ok(Side::Follower, "PUT", &format!("/_plugins/_replication/{index}/_start"), Some(&start), limit).map(drop)
     }
 }

@@ -1,9 +1,9 @@
 //! Inspects two idle clusters.
 
 use super::clients;
+use super::history_recorder::Shard;
 use super::pair::{Pair, Side};
-use super::scribe::Shard;
-use crate::checkers::leases::{self, Keeper};
+use crate::checkers::leases::{self, RetainedHistory};
 use crate::checkers::prefix::{self, Histories, Snapshot};
 use crate::checkers::{Kind, Violation};
 use serde_json::Value;
@@ -30,7 +30,7 @@ pub struct CopyFigures {
     /// Its global checkpoint.
     pub global_checkpoint: i64,
     /// The history that it retains, and its retention leases.
-    pub keeper: Keeper,
+    pub keeper: RetainedHistory,
 }
 
 /// Polls until there are no violations or the time is up. Returns the last violations.
@@ -82,7 +82,7 @@ fn copy_figures(copy: &Value) -> Option<CopyFigures> {
     let max_seq_no = copy["seq_no"]["max_seq_no"].as_i64()?;
     let leases = copy["retention_leases"]["leases"].as_array()?.iter();
     let leases = leases.filter_map(|lease| Some((lease["id"].as_str()?.to_owned(), lease["retaining_seq_no"].as_i64()?)));
-    let keeper = Keeper {
+    let keeper = RetainedHistory {
         node,
         lowest: max_seq_no + 1 - copy["tandem"]["history"]["operations"].as_i64()?,
         leases: leases.filter(|(id, _)| id.starts_with(OF_FOLLOWERS)).collect(),
@@ -118,7 +118,7 @@ pub fn shards(pair: &Pair, side: Side, index: &str) -> io::Result<Vec<Shard>> {
 /// A copy cannot be searched.
 pub fn copies(pair: &Pair, side: Side, shards: &[Shard], histories: &Histories) -> io::Result<Vec<Violation>> {
     let Some(index) = shards.first().map(|shard| &shard.index) else { return Ok(Vec::new()) };
-    pair.insist(side, "POST", &format!("/{index}/_refresh"), None, Duration::ZERO)?;
+    pair.retry_until_ok(side, "POST", &format!("/{index}/_refresh"), None, Duration::ZERO)?;
     let (mut violations, mut snapshots): (Vec<Violation>, Vec<Snapshot>) = Default::default();
     let nodes = pair.nodes(side);
     let held = nodes.iter().map(|(name, client)| clients::shards_of(client, name, index)).collect::<io::Result<Vec<_>>>()?;
@@ -165,7 +165,7 @@ pub fn upkeep(pair: &Pair, index: &str, follows: bool) -> io::Result<Vec<Violati
     let (leader, follower) = (figures(pair, Side::Leader, index)?, figures(pair, Side::Follower, index)?);
     let mut violations = Vec::new();
     for (number, copies) in &leader {
-        let keepers: Vec<Keeper> = copies.iter().map(|copy| copy.keeper.clone()).collect();
+        let keepers: Vec<RetainedHistory> = copies.iter().map(|copy| copy.keeper.clone()).collect();
         let primary = follower.get(number).and_then(|copies| copies.iter().find(|copy| copy.primary));
         let followers: Vec<i64> = primary.iter().filter(|_| follows).map(|copy| copy.global_checkpoint).collect();
         violations.extend(leases::check(*number, &keepers, &followers));

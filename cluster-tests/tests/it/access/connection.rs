@@ -6,7 +6,7 @@ use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpStream;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
-use tandem_cluster_tests::client::{Request, Response, Way, tls_config};
+use tandem_cluster_tests::client::{Request, Response, SimTransport, tls_config};
 use tandem_cluster_tests::process::TestNode;
 
 /// A connection that several clients share.
@@ -27,7 +27,7 @@ impl KeptOpen {
     }
 }
 
-impl Way for KeptOpen {
+impl SimTransport for KeptOpen {
     fn send(&self, address: &str, request: &Request, limit: Duration) -> io::Result<Response> {
         let mut stream = self.stream.lock().unwrap();
         stream.get_ref().sock.set_read_timeout(Some(limit))?;

@@ -3,7 +3,7 @@
 mod demo;
 mod failover;
 mod groups;
-mod looking;
+mod read_only;
 mod snapshots;
 
 use crate::NODE;

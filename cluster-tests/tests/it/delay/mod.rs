@@ -3,8 +3,8 @@
 mod copies;
 mod planted;
 mod release;
+mod rollback;
 mod secured;
-mod way_back;
 
 use crate::NODE;
 use serde_json::{Value, json};

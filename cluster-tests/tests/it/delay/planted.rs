@@ -1,6 +1,6 @@
 //! Checks that the tests in this folder find planted bugs. Runs with `TANDEM_ROUNDS=full`.
 
-use super::{release, runs_all_rounds, way_back};
+use super::{release, rollback, runs_all_rounds};
 
 fn finds(test: fn(&str), bug: &'static str, complaint: &str) {
     if !runs_all_rounds() || !cfg!(debug_assertions) {
@@ -13,7 +13,7 @@ fn finds(test: fn(&str), bug: &'static str, complaint: &str) {
 
 #[test]
 fn a_primary_that_starts_without_its_ceiling_is_found() {
-    finds(way_back::undo_through_crashes, "CeilingForgotten", "released before its time");
+    finds(rollback::undo_through_crashes, "CeilingForgotten", "released before its time");
 }
 
 #[test]
@@ -23,5 +23,5 @@ fn a_delay_by_the_wall_clock_is_found() {
 
 #[test]
 fn truncating_before_saving_is_found() {
-    finds(way_back::undo_through_crashes, "CutBeforeSaved", "given up without being saved");
+    finds(rollback::undo_through_crashes, "CutBeforeSaved", "given up without being saved");
 }

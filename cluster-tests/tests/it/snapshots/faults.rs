@@ -58,7 +58,7 @@ impl Drop for Stopping<'_> {
 }
 
 /// Injects a fault on `victim`, runs `meanwhile` against `witness`, and heals the cluster.
-fn strike(cluster: &mut TestCluster, fault: Fault, (victim, witness): (usize, usize), meanwhile: &dyn Fn(&TestNode)) {
+fn inject(cluster: &mut TestCluster, fault: Fault, (victim, witness): (usize, usize), meanwhile: &dyn Fn(&TestNode)) {
     match fault {
         Fault::Kill => cluster.nodes[victim].kill(),
         Fault::Pause => cluster.nodes[victim].pause(),
@@ -150,13 +150,13 @@ fn a_successful_snapshot_restores_completely_whichever_node_fails() {
                 cluster.nodes[victim].must(200, "PUT", &format!("/_snapshot/r/{name}"), Some(&json!({"indices": index})));
                 under_way(&cluster.nodes[witness], &name);
                 client.pause(delay);
-                strike(&mut cluster, fault, (victim, witness), &|node| assert_eq!(ended(node, &name)["state"], "SUCCESS", "{fault:?}"));
+                inject(&mut cluster, fault, (victim, witness), &|node| assert_eq!(ended(node, &name)["state"], "SUCCESS", "{fault:?}"));
                 assert_eq!(restore(&cluster.nodes[witness], &name, "copy"), 0);
             } else {
                 snapshot(&cluster.nodes[witness], &name, &index);
                 cluster.nodes[victim].must(200, "POST", &format!("/_snapshot/r/{name}/_restore"), Some(&renamed("copy")));
                 client.pause(delay / 2);
-                strike(&mut cluster, fault, (victim, witness), &await_restores);
+                inject(&mut cluster, fault, (victim, witness), &await_restores);
             }
         });
         cluster.wait_for_green();

@@ -3,8 +3,8 @@
 //!
 //! Rebalancing terminates because each move lowers the sum of the squares of the nodes' copy counts.
 
-use super::deciders::{Verdict, cluster_may_rebalance, may_allocate, may_mind, may_rebalance, may_remain};
-use super::landscape::{Landscape, NodeView, Subject};
+use super::deciders::{Verdict, cluster_may_rebalance, may_allocate, may_force_moves, may_rebalance, may_remain};
+use super::routing_nodes::{Landscape, NodeView, Subject};
 use crate::facts::Facts;
 use crate::state::{ClusterState, IndexMetadata, IndexRouting, IndexState, ShardRouting};
 use std::collections::BTreeMap;
@@ -47,7 +47,7 @@ pub(super) fn move_away(state: &mut ClusterState, landscape: &mut Landscape, fac
     if landscape.nodes.len() < 2 {
         return;
     }
-    for_each_index(state, landscape, may_mind, |landscape, index, routing| {
+    for_each_index(state, landscape, may_force_moves, |landscape, index, routing| {
         let mut of_index = Landscape::of_index(&routing.shards);
         for shard in 0..routing.shards.len() {
             for position in 0..routing.shards[shard].len() {

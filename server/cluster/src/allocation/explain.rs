@@ -3,7 +3,7 @@
 use super::balance::weight;
 use super::deciders::{Decision, Verdict, attempts_max, explain_allocate, explain_rebalance, explain_remain};
 use super::describe;
-use super::landscape::{Landscape, NodeView, Subject};
+use super::routing_nodes::{Landscape, NodeView, Subject};
 use crate::state::{ClusterState, CopyState, DiscoveryNode, IndexMetadata, ShardRouting, Unassigned};
 use std::sync::Arc;
 use tandem_common::{Error, NodeId, Result};

@@ -1,7 +1,7 @@
 //! Shard allocation and rebalancing.
 //!
 //! - *What it is*: [`allocate`], a pure function that runs while a command is applied.
-//! - *Types to know*: [`ShardRouting`], `landscape::Landscape`, the [`deciders`].
+//! - *Types to know*: [`ShardRouting`], `routing_nodes::Landscape`, the [`deciders`].
 //! - **Invariants**: no clock, randomness or I/O, and integer weights. Two copies of a shard never share a node. Only an in-sync copy
 //!   becomes the primary, unless the shard is new. A relocating copy serves until its target has started.
 //! - *How it fails*: a copy that no node accepts stays unassigned.
@@ -12,7 +12,7 @@ pub mod deciders;
 pub(crate) mod describe;
 pub mod explain;
 pub(crate) mod filters;
-pub(crate) mod landscape;
+pub(crate) mod routing_nodes;
 pub(crate) mod rules;
 #[cfg(test)]
 mod tests;
@@ -20,7 +20,7 @@ mod tests;
 use crate::facts::Facts;
 use crate::state::{AllocationAttempt, ClusterState, CopyState, IndexMetadata, ShardRouting, Unassigned, UnassignedReason};
 use deciders::{Verdict, may_allocate};
-use landscape::{Landscape, NodeView, Subject};
+use routing_nodes::{Landscape, NodeView, Subject};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::planted::{self, Bug};
@@ -297,7 +297,7 @@ impl Allocation<'_> {
 
 /// When to retry unassigned copies even if the state has not changed, in epoch milliseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct NextLook {
+pub struct NextRetry {
     /// When the earliest allocation delay expires.
     pub delayed_until: Option<i64>,
     /// The earliest retry of a copy that exhausted its attempts. It is automatic, because the cause of the failures may have gone away.
@@ -305,8 +305,8 @@ pub struct NextLook {
 }
 
 /// Returns when allocation must next be retried. Pure.
-pub fn next_look(state: &ClusterState) -> NextLook {
-    let mut next = NextLook::default();
+pub fn next_retry(state: &ClusterState) -> NextRetry {
+    let mut next = NextRetry::default();
     let sooner = |known: Option<i64>, at: i64| Some(known.map_or(at, |known| known.min(at)));
     for (uuid, routing) in &state.routing {
         for why in routing.shards.iter().flatten().filter(|copy| !copy.is_assigned()).filter_map(|copy| copy.unassigned.as_ref()) {

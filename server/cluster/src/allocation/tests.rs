@@ -262,7 +262,7 @@ fn a_replica_that_keeps_failing_is_tried_on_another_node_and_again_after_a_delay
     let mut tried = Vec::new();
     while let Some(node) = replica(&state).node {
         tried.push(node.0 == home);
-        assert_eq!(super::next_look(&state), super::NextLook::default());
+        assert_eq!(super::next_retry(&state), super::NextRetry::default());
         let allocation_id = replica(&state).allocation_id.unwrap();
         let failed =
             ShardFailed { uuid: IndexUuid("i".into()), shard: 0, allocation_id, by: None, reason: "no space".into(), in_favour_of: None };
@@ -270,7 +270,7 @@ fn a_replica_that_keeps_failing_is_tried_on_another_node_and_again_after_a_delay
     }
     // The first failure is that of the started replica. The last two attempts alternate between the nodes.
     assert_eq!(tried, [true, true, true, false, true]);
-    assert_eq!(super::next_look(&state).given_up_until, Some(1_000 + super::GIVEN_UP_MILLIS));
+    assert_eq!(super::next_retry(&state).given_up_until, Some(1_000 + super::GIVEN_UP_MILLIS));
     apply(&mut state, Command::Reroute(Reroute { retry_failed: true, ..Reroute::default() })).unwrap();
     settle(&mut state);
     assert!(replica(&state).is_started());

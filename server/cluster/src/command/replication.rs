@@ -1,7 +1,7 @@
 //! The durable steps of cross-cluster replication, each fenced by the entry's epoch.
 
 use super::delete_index::DeleteIndex;
-use super::shards::term_apart;
+use super::shards::random_term_in_next_block;
 use super::{CreateIndex, Facts, WantedDeltas};
 use crate::state::groups::Group;
 use crate::state::{ClusterState, IndexOrigin, LeaderVersions, ReplicationEntry, ReplicationState, UseRoles};
@@ -177,7 +177,7 @@ impl PauseReplication {
         entry.still_since_millis = Some(facts.at_millis);
         entry.epoch += 1;
         let uuid = entry.follower_uuid.clone();
-        if self.state == ReplicationState::Failed && state.index_by_uuid(&uuid).is_some_and(|index| !index.was_whole()) {
+        if self.state == ReplicationState::Failed && state.index_by_uuid(&uuid).is_some_and(|index| !index.all_shards_have_started()) {
             // A partly bootstrapped index is unusable and would block the next start.
             return DeleteIndex { uuids: vec![uuid] }.apply(state);
         }
@@ -217,7 +217,7 @@ impl StopReplication {
             return Ok(());
         };
         // An index that never finished bootstrapping is unusable.
-        if !index.was_whole() {
+        if !index.all_shards_have_started() {
             let uuid = index.uuid.clone();
             return DeleteIndex { uuids: vec![uuid] }.apply(state);
         }
@@ -228,7 +228,7 @@ impl StopReplication {
         index.origin = IndexOrigin::Empty;
         for (shard, history) in index.shards.iter_mut().zip(&self.histories) {
             shard.history = history.clone();
-            shard.primary_term = term_apart(shard.primary_term.max(self.highest_op_term), self.term_offset);
+            shard.primary_term = random_term_in_next_block(shard.primary_term.max(self.highest_op_term), self.term_offset);
         }
         Ok(())
     }

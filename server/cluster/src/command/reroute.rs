@@ -1,11 +1,11 @@
 //! Reroute: reruns allocation, on a timer or on request, and executes manual allocation commands.
 
 use super::Facts;
-use super::shards::{copies_of, metadata_of, term_apart};
+use super::shards::{copies_of, metadata_of, random_term_in_next_block};
 use crate::allocation::balance::relocate;
 use crate::allocation::deciders::{self, Decision, Verdict};
 use crate::allocation::describe;
-use crate::allocation::landscape::{Landscape, Subject};
+use crate::allocation::routing_nodes::{Landscape, Subject};
 use crate::allocation::{Scope, allocate};
 use crate::state::NODE_LEASE;
 use crate::state::{ClusterState, DiscoveryNode, IndexMetadata, Unassigned, UnassignedReason};
@@ -390,7 +390,7 @@ impl RerouteCommand {
         metadata.in_sync = if from_stale_data { BTreeSet::from([id]) } else { BTreeSet::new() };
         metadata.history = facts.history_id();
         if !never {
-            metadata.primary_term = term_apart(metadata.primary_term, facts.number());
+            metadata.primary_term = random_term_in_next_block(metadata.primary_term, facts.number());
         }
         super::lead::pause_after_data_loss(state, name, facts);
         Ok(vec![Decision { decider: self.decider(), verdict: Verdict::Yes, explanation: "ignore deciders".into() }])

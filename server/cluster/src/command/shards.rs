@@ -71,7 +71,7 @@ const TERM_SPREAD: u64 = 1 << 16;
 
 /// Returns a random term in the block after the one that contains `highest`. New operations then do not share a term with other operations,
 /// even those of another cluster that continues the same history.
-pub(super) fn term_apart(highest: PrimaryTerm, random: u64) -> PrimaryTerm {
+pub(super) fn random_term_in_next_block(highest: PrimaryTerm, random: u64) -> PrimaryTerm {
     PrimaryTerm((highest.0 / TERM_BLOCK + 1) * TERM_BLOCK + random % TERM_BLOCK)
 }
 
@@ -150,8 +150,9 @@ impl ShardStarted {
 /// Makes a restored or resized index a regular one once all its shards have started. Follower clusters of an earlier release can then read
 /// its metadata.
 fn forget_origin(state: &mut ClusterState, uuid: &IndexUuid) {
-    let filled =
-        |index: &&Arc<IndexMetadata>| matches!(index.origin, IndexOrigin::Snapshot(_) | IndexOrigin::Resize { .. }) && index.was_whole();
+    let filled = |index: &&Arc<IndexMetadata>| {
+        matches!(index.origin, IndexOrigin::Snapshot(_) | IndexOrigin::Resize { .. }) && index.all_shards_have_started()
+    };
     let name = state.index_by_uuid(uuid).filter(filled).map(|index| index.name.clone());
     if let Some(index) = name.and_then(|name| state.indices.get_mut(&name)) {
         Arc::make_mut(index).origin = IndexOrigin::Empty;

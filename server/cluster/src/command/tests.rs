@@ -417,7 +417,7 @@ fn a_replica_waits_for_its_node_before_it_is_rebuilt_elsewhere() {
     let home = replica.node.clone().unwrap();
     left(home.as_str(), 1).apply(&mut state, &mut facts()).unwrap();
     assert!(copies(&state).iter().any(|copy| !copy.is_assigned()));
-    let at = crate::allocation::next_look(&state).delayed_until.unwrap();
+    let at = crate::allocation::next_retry(&state).delayed_until.unwrap();
     assert_eq!(at, 61_000);
 
     let mut returned = state.clone();

@@ -64,7 +64,7 @@ impl Contacts {
         let is_news = warned.is_none() && is_isolated(&self.outcomes.borrow());
         if !self.has_joined() && (is_news || now >= warned.unwrap_or(self.started) + WARN_INTERVAL) {
             *warned = Some(now);
-            tracing::warn!(reason = %self.not_discovered(), "cluster manager not discovered; the search goes on");
+            tracing::warn!(reason = %self.not_discovered(), "cluster manager not discovered yet");
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Discovery: probes seed hosts and known members, bootstraps a cluster if this node is the one to do so, and joins.
 
-use super::formation::{Found, voters_to_begin_with};
+use super::formation::{Found, bootstrap_voters};
 use super::rollback_check;
 use crate::service::{ClusterService, read_node};
 use crate::state::{ClusterState, DiscoveryNode};
@@ -57,7 +57,7 @@ pub(crate) fn start(service: &ClusterService, config: DiscoveryConfig, tasks: &T
                 if states.wait_for(|state| !is_member(state, &service.node)).await.is_err() {
                     return;
                 }
-                tracing::warn!("this node is no longer a member of the cluster; it joins again");
+                tracing::warn!("this node is no longer a member of the cluster; rejoining");
             }
             let mut pause = backoff.step();
             match run_round(&service, &config, was_member).await {
@@ -141,12 +141,12 @@ async fn run_round(service: &ClusterService, config: &DiscoveryConfig, was_membe
     if config.alone && !me.initialized {
         service.raft.begin_cluster(BTreeMap::from([(me.raft_id, me.address.clone())])).await?;
     }
-    let answers: Vec<_> = ask_everybody(service, config).collect().await;
+    let answers: Vec<_> = probe_all(service, config).collect().await;
     let found: Vec<Found> = answers.iter().map(|(found, _)| found.clone()).collect();
     if !config.alone
-        && let Some(voters) = voters_to_begin_with(&me, &config.initial_nodes, &found)
+        && let Some(voters) = bootstrap_voters(&me, &config.initial_nodes, &found)
     {
-        tracing::info!(voters = voters.len(), "a new cluster begins");
+        tracing::info!(voters = voters.len(), "bootstrapping a new cluster");
         service.raft.begin_cluster(voters).await?;
     }
     let mine = service.state().cluster_uuid.clone();
@@ -162,10 +162,10 @@ async fn run_round(service: &ClusterService, config: &DiscoveryConfig, was_membe
     match service.manager_address() {
         Ok(None) => {
             if let Some(error) = elsewhere {
-                tracing::error!(%error, "this node goes on in the cluster that it belongs to");
+                tracing::error!(%error, "this node rejoins its existing cluster");
             }
             let full_restart = !was_member && !found.iter().any(|node| node.member);
-            return service.let_in(service.join_request()?, full_restart).await;
+            return service.admit_node(service.join_request()?, full_restart).await;
         }
         Ok(Some(address)) => {
             managers.insert(address);
@@ -185,7 +185,7 @@ async fn run_round(service: &ClusterService, config: &DiscoveryConfig, was_membe
 }
 
 /// Probes all seed hosts and known peers concurrently, and yields the responses as they arrive.
-pub(super) fn ask_everybody(service: &ClusterService, config: &DiscoveryConfig) -> impl Stream<Item = (Found, wire::DiscoverResponse)> {
+pub(super) fn probe_all(service: &ClusterService, config: &DiscoveryConfig) -> impl Stream<Item = (Found, wire::DiscoverResponse)> {
     let mut addresses: BTreeSet<String> = config.seed_hosts.iter().map(|host| with_port(host)).collect();
     addresses.extend(service.peers.addresses());
     addresses.extend(service.raft.members().1.into_values());

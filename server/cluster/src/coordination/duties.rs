@@ -2,7 +2,7 @@
 //! configuration, and rerouting when a delayed or failed allocation is due.
 
 use super::voters;
-use crate::allocation::next_look;
+use crate::allocation::next_retry;
 use crate::command::{Command, Configure, Reroute};
 use crate::service::ClusterService;
 use crate::state::{ClusterState, DiscoveryNode, VotingExclusion};
@@ -58,7 +58,7 @@ async fn check_duties(service: &ClusterService) -> Result<()> {
     let excluded = excluded_voters(&state);
     let wanted = voters::wanted(&current, &live, &excluded);
     if wanted != current && wanted.iter().all(|id| members.contains_key(id)) {
-        tracing::info!(from = current.len(), to = wanted.len(), "the voters change");
+        tracing::info!(from = current.len(), to = wanted.len(), "changing the voting configuration");
         service.raft.set_voters(wanted.clone()).await?;
     }
     // A joining node is added to Raft before the cluster state, so reconcile the two only while no join is in progress.
@@ -69,7 +69,7 @@ async fn check_duties(service: &ClusterService) -> Result<()> {
         let configured = (*service.configured).clone();
         service.submit(&Context::background(ACTION), Command::Configure(Configure { configured })).await?;
     }
-    let (now, next) = (clock::wall_millis(), next_look(&state));
+    let (now, next) = (clock::wall_millis(), next_retry(&state));
     let is_over = |until: Option<i64>| until.is_some_and(|until| until <= now);
     let retry_failed = is_over(next.given_up_until);
     if retry_failed || is_over(next.delayed_until) {

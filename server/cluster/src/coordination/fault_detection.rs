@@ -153,7 +153,7 @@ async fn watch_member(service: ClusterService, node: DiscoveryNode, ends: tandem
             found.id == node.id && found.session == session
         }) => reason,
     };
-    tracing::warn!(node = node.name, reason, "a node is gone");
+    tracing::warn!(node = node.name, reason, "a node has left the cluster");
     let left = NodeLeft { node: node.id, session, reason: reason.to_owned() };
     let context = Context::background(ACTION);
     let submit = service.submit(&context, Command::NodeLeft(left));
@@ -190,7 +190,7 @@ async fn watch_manager(service: ClusterService) {
             biased;
             () = other_leader => continue,
             reason = await_failure(&service, &address, Check::Leader, |found| found.id.raft_id() == leader.id) => {
-                tracing::warn!(reason, "the cluster manager is gone");
+                tracing::warn!(reason, "the cluster manager has failed");
             }
         }
         run_for_election(&service, leader).await;

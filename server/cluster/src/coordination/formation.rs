@@ -20,7 +20,7 @@ pub(crate) struct Found {
 /// Only the node whose name sorts first among the configured names ever bootstraps, because two nodes that did so at the same time would
 /// form two clusters. It waits until it has found a majority of the named nodes, and none of them may know of a cluster. This keeps a node
 /// that has lost its disk from bootstrapping a second cluster.
-pub(crate) fn voters_to_begin_with(me: &Found, initial: &[String], found: &[Found]) -> Option<BTreeMap<u64, String>> {
+pub(crate) fn bootstrap_voters(me: &Found, initial: &[String], found: &[Found]) -> Option<BTreeMap<u64, String>> {
     if me.initialized || initial.iter().min() != Some(&me.name) || found.iter().any(|node| node.initialized) {
         return None;
     }
@@ -42,19 +42,19 @@ mod tests {
     fn the_first_named_node_bootstraps_once_it_has_found_a_majority() {
         let initial: Vec<String> = ["b", "a", "c"].map(str::to_owned).into();
         let (a, b, c) = (node("a", 1, false), node("b", 2, false), node("c", 3, false));
-        assert_eq!(voters_to_begin_with(&a, &initial, &[]), None, "one of three is not enough");
-        let voters = voters_to_begin_with(&a, &initial, &[a.clone(), b.clone()]).unwrap();
+        assert_eq!(bootstrap_voters(&a, &initial, &[]), None, "one of three is not enough");
+        let voters = bootstrap_voters(&a, &initial, &[a.clone(), b.clone()]).unwrap();
         assert_eq!(voters.keys().copied().collect::<Vec<_>>(), [1, 2]);
-        assert_eq!(voters_to_begin_with(&a, &initial, &[b.clone(), c.clone()]).unwrap().len(), 3);
-        assert_eq!(voters_to_begin_with(&b, &initial, &[a.clone(), c]), None, "only the first begins");
-        assert_eq!(voters_to_begin_with(&a, &initial, &[node("x", 9, false)]), None, "strangers do not count");
+        assert_eq!(bootstrap_voters(&a, &initial, &[b.clone(), c.clone()]).unwrap().len(), 3);
+        assert_eq!(bootstrap_voters(&b, &initial, &[a.clone(), c]), None, "only the first begins");
+        assert_eq!(bootstrap_voters(&a, &initial, &[node("x", 9, false)]), None, "strangers do not count");
     }
 
     #[test]
     fn no_node_bootstraps_if_a_cluster_already_exists() {
         let initial: Vec<String> = ["a", "b", "c"].map(str::to_owned).into();
         let a = node("a", 1, false);
-        assert_eq!(voters_to_begin_with(&a, &initial, &[node("b", 2, true), node("c", 3, false)]), None);
-        assert_eq!(voters_to_begin_with(&node("a", 1, true), &initial, &[node("b", 2, false)]), None);
+        assert_eq!(bootstrap_voters(&a, &initial, &[node("b", 2, true), node("c", 3, false)]), None);
+        assert_eq!(bootstrap_voters(&node("a", 1, true), &initial, &[node("b", 2, false)]), None);
     }
 }

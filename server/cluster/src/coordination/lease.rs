@@ -83,7 +83,7 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
 /// Rejoins the cluster. A removed non-voter receives no more log entries, so its own cluster state may never show the removal.
 async fn join_again(service: &ClusterService) -> Result<()> {
     let address = service.manager_address()?.ok_or_else(crate::raft::not_discovered)?;
-    tracing::warn!("the cluster manager has removed this node; it joins again");
+    tracing::warn!("the cluster manager has removed this node; rejoining");
     service.peers.join(&address, service.join_request()?, JOIN_LIMIT).await.map(drop)
 }
 

@@ -2,7 +2,7 @@
 //!
 //! Every log entry records how far each node had acknowledged the log, so a restarting node asks its peers for its own position.
 
-use super::discovery::{DiscoveryConfig, ask_everybody, is_another_cluster};
+use super::discovery::{DiscoveryConfig, is_another_cluster, probe_all};
 use super::quorum::is_majority;
 use crate::raft::{LogPosition, not_discovered};
 use crate::service::ClusterService;
@@ -27,7 +27,7 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
     let mut confirmed = None;
     // The voters may have changed, so a peer that has a cluster manager counts as a quorum.
     let mut managed = false;
-    let mut answers = pin!(ask_everybody(service, config));
+    let mut answers = pin!(probe_all(service, config));
     loop {
         let enough = managed || is_majority(&heard, &voters);
         // A slow peer may be the only one that knows the position.
@@ -52,7 +52,7 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
         if !config.accept_old_metadata {
             return Err(forgotten);
         }
-        tracing::warn!(%forgotten, "this node takes part all the same, as it is told to");
+        tracing::warn!(%forgotten, "this node joins anyway, as configured");
     }
     service.raft.take_part(!managed, owed).await;
     Ok(())

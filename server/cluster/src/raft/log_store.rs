@@ -101,7 +101,7 @@ impl LogStore {
         })?;
         let file = File::open(&path)?;
         if length < bytes.len() as u64 {
-            tracing::warn!(file = %path.display(), offset = length, "cut a torn end of the raft log");
+            tracing::warn!(file = %path.display(), offset = length, "truncated a torn tail of the raft log");
             // Overwrite with zeros rather than truncate, to keep the preallocated space.
             file.write_all_at(&vec![0; bytes.len() - length as usize], length)?;
         }

@@ -61,7 +61,7 @@ impl ClusterService {
             Ok(Arc::clone(&state))
         };
         let state = clock::timeout(context.remaining(), applied).await.unwrap_or_else(|| Err(timed_out()))?;
-        guarded.iter().try_for_each(|index| self.lost_lead(index))?;
+        guarded.iter().try_for_each(|index| self.check_still_holds_lead(index))?;
         Ok(state)
     }
 

@@ -53,7 +53,7 @@ impl ClusterService {
     ///
     /// # Errors
     /// The block [`crate::state::lead::LEAD_BLOCK`].
-    pub fn lost_lead(&self, index: &str) -> Result<()> {
+    pub fn check_still_holds_lead(&self, index: &str) -> Result<()> {
         if is_planted(Bug::LeadCheckedBeforeWait) {
             return Ok(());
         }
@@ -171,7 +171,7 @@ impl ClusterService {
         granted.retain(|id, _| state.leads.votes.contains_key(id));
         let left = |seat: Seat<'_>| {
             let epoch = seat.open_epoch().ok()?;
-            let left = match seat.leads_unasked() {
+            let left = match seat.needs_no_grants() {
                 true => seat.record().terms.lease,
                 false => granted.get(&seat.lead.id).filter(|held| held.epoch == epoch)?.until.saturating_duration_since(clock::lease_now()),
             };

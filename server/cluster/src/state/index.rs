@@ -128,7 +128,7 @@ impl IndexMetadata {
     }
 
     /// Whether every shard has been started at least once. For a follower, this means that its bootstrap has finished.
-    pub fn was_whole(&self) -> bool {
+    pub fn all_shards_have_started(&self) -> bool {
         self.shards.iter().all(|shard| !shard.in_sync.is_empty())
     }
 

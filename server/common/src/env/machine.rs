@@ -13,7 +13,7 @@ const TICKS_PER_SECOND: u64 = 100;
 
 /// A snapshot of the statistics. Figures that the kernel does not report are zero.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct MachineFigures {
+pub struct MachineStats {
     /// The recent CPU usage of the machine, 0 to 100.
     pub cpu_percent: u32,
     /// The recent CPU usage of this process, 0 to 100.
@@ -73,12 +73,12 @@ impl Machine {
     }
 
     /// Returns the current statistics. Reads a few small files in `/proc`, which never block on disk I/O.
-    pub fn figures(&self) -> MachineFigures {
+    pub fn figures(&self) -> MachineStats {
         let text = |path: &str| std::fs::read_to_string(path).unwrap_or_default();
         let (meminfo, status, stat) = (text("/proc/meminfo"), text("/proc/self/status"), text("/proc/self/stat"));
         let process_ticks = ticks_of_process(&stat);
         let (cpu_percent, process_cpu_percent) = self.cpu_percentages(&text("/proc/stat"), process_ticks);
-        MachineFigures {
+        MachineStats {
             cpu_percent,
             process_cpu_percent,
             process_cpu_millis: process_ticks * 1000 / TICKS_PER_SECOND,

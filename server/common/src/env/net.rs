@@ -40,7 +40,7 @@ pub enum Direction {
 
 /// The traffic of this process with other nodes and clusters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct TransportFigures {
+pub struct TransportStats {
     /// The accepted connections that are open.
     pub server_open: u64,
     /// The connections that this process has ever opened.
@@ -62,9 +62,9 @@ static RECEIVED: [AtomicU64; 2] = [const { AtomicU64::new(0) }; 2];
 static SENT: [AtomicU64; 2] = [const { AtomicU64::new(0) }; 2];
 
 /// Returns the traffic statistics of the [metered](TcpStream::metered) connections.
-pub fn transport_figures() -> TransportFigures {
+pub fn transport_figures() -> TransportStats {
     let read = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
-    TransportFigures {
+    TransportStats {
         server_open: read(&SERVER_OPEN),
         outbound_total: read(&OUTBOUND_TOTAL),
         rx_count: read(&RECEIVED[0]),

@@ -10,7 +10,7 @@ use serde_json::{Map, Value};
 ///
 /// # Errors
 /// A field would replace an object.
-pub fn lay_over(base: &mut Map<String, Value>, over: &Map<String, Value>) -> Result<()> {
+pub fn merge_over(base: &mut Map<String, Value>, over: &Map<String, Value>) -> Result<()> {
     for (key, value) in over {
         match (key.as_str(), base.get_mut(key), value) {
             ("properties", Some(Value::Object(base)), Value::Object(over)) => lay_fields_over(base, over)?,
@@ -42,7 +42,7 @@ fn lay_fields_over(base: &mut Map<String, Value>, over: &Map<String, Value>) -> 
                         "can't merge a non object mapping [{name}] with an object mapping [{name}]"
                     )));
                 }
-                lay_over(known, &field)?;
+                merge_over(known, &field)?;
             }
             (_, field) => {
                 base.insert(name, field);
@@ -139,7 +139,7 @@ mod tests {
 
     fn laid(base: Value, over: Value) -> Result<Value> {
         let mut fields = base.as_object().cloned().unwrap_or_default();
-        lay_over(&mut fields, over.as_object().unwrap())?;
+        merge_over(&mut fields, over.as_object().unwrap())?;
         Ok(Value::Object(fields))
     }
 

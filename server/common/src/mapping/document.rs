@@ -7,7 +7,7 @@ mod single_valued;
 mod unmapped;
 
 use super::dynamic::Guessed;
-use super::field_types::{FieldType, Misfit, is_point_array};
+use super::field_types::{FieldType, ValueError, is_point_array};
 use super::merge::join;
 use super::{
     Dynamic, FieldNode, FieldValue, LeafField, Mapping, MappingRules, Nested, NestedDocument, Node, ObjectNode, ParseMode, ParsedDocument,
@@ -490,7 +490,7 @@ impl<'m> Reader<'m> {
         Ok(())
     }
 
-    fn misfit(&self, leaf: &LeafField, value: &Json<'_>, misfit: Misfit) -> Error {
+    fn misfit(&self, leaf: &LeafField, value: &Json<'_>, misfit: ValueError) -> Error {
         match leaf.field_type {
             field_type if field_type.is_spatial() => Error::MapperParsing {
                 reason: format!("failed to parse field [{}] of type [{}]", leaf.path, field_type.name()),

@@ -188,7 +188,7 @@ pub enum FieldValue {
     /// An IP address.
     Ip(Ipv6Addr),
     /// The tokens of a multi-valued text field, already analyzed.
-    Words(Vec<PlacedWord>),
+    Words(Vec<PositionedToken>),
     /// A leaf of a flat object, with its path.
     Flat(String),
     /// An input of a `completion` field.
@@ -214,7 +214,7 @@ pub struct Suggestion {
 
 /// A token with its position.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PlacedWord {
+pub struct PositionedToken {
     /// The term text.
     pub text: String,
     /// The position, from 0.

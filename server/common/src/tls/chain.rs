@@ -102,11 +102,11 @@ pub(super) fn roots(authorities: &[CertificateDer<'static>]) -> RootCertStore {
 /// Trust depends on the cluster state, changes while a connection is open, and may need a DNS lookup, so the [`Chain`] is verified after
 /// the handshake. This also lets a rejected peer learn the reason.
 #[derive(Debug)]
-pub(super) struct JudgedLater;
+pub(super) struct DeferredVerifier;
 
 type Signed = Result<HandshakeSignatureValid, rustls::Error>;
 
-impl ServerCertVerifier for JudgedLater {
+impl ServerCertVerifier for DeferredVerifier {
     fn verify_server_cert(
         &self,
         _leaf: &CertificateDer<'_>,
@@ -131,7 +131,7 @@ impl ServerCertVerifier for JudgedLater {
     }
 }
 
-impl ClientCertVerifier for JudgedLater {
+impl ClientCertVerifier for DeferredVerifier {
     /// A node that joins with a token has no certificate yet.
     fn client_auth_mandatory(&self) -> bool {
         false

@@ -2,7 +2,7 @@
 
 use super::authority::NODE_NAMES;
 use super::certificate::DNS_NAME;
-use super::chain::{JudgedLater, Side};
+use super::chain::{DeferredVerifier, Side};
 use super::port::certified;
 use super::{Chain, Issued, PROVIDER, RemoteCertificates, Stream, Tls, names, read_certificates, sha256};
 use crate::env::{http, net};
@@ -160,7 +160,7 @@ async fn check_host(tls: &Tls, chain: &Chain, host: &ServerName<'static>) -> Res
 
 fn transport_config(own: Option<&Arc<Tls>>) -> io::Result<ClientConfig> {
     let builder = ClientConfig::builder_with_provider(Arc::clone(&PROVIDER)).with_protocol_versions(&[&rustls::version::TLS13]);
-    let builder = builder.map_err(io::Error::other)?.dangerous().with_custom_certificate_verifier(Arc::new(JudgedLater));
+    let builder = builder.map_err(io::Error::other)?.dangerous().with_custom_certificate_verifier(Arc::new(DeferredVerifier));
     let mut config = match own {
         Some(tls) => builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(Arc::clone(&tls.transport.load().own)))),
         None => builder.with_no_client_auth(),

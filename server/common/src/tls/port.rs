@@ -1,6 +1,6 @@
 //! Loads the certificates of one port, from files or from the node's own authority.
 
-use super::chain::{JudgedLater, Side, roots};
+use super::chain::{DeferredVerifier, Side, roots};
 use super::options::ClientAuth;
 use super::{Authority, Chain, Description, Issued, Options, PROVIDER, Port, read_certificates, sha256};
 use crate::env::{clock, fs};
@@ -96,7 +96,7 @@ fn check(
 fn server_config(port: Port, options: &Options, own: &Arc<CertifiedKey>, trusted: &[CertificateDer<'static>]) -> Result<ServerConfig> {
     let (versions, verifier, protocols): (_, Arc<dyn ClientCertVerifier>, _) = match port {
         Port::Http => (options.http_versions.clone(), http_verifier(options, trusted)?, vec![b"h2".to_vec(), b"http/1.1".to_vec()]),
-        Port::Transport => (vec![&rustls::version::TLS13], Arc::new(JudgedLater), vec![b"h2".to_vec()]),
+        Port::Transport => (vec![&rustls::version::TLS13], Arc::new(DeferredVerifier), vec![b"h2".to_vec()]),
     };
     let builder = ServerConfig::builder_with_provider(Arc::clone(&PROVIDER)).with_protocol_versions(&versions);
     let builder = builder.map_err(|error| refused("the versions of TLS", &error))?.with_client_cert_verifier(verifier);

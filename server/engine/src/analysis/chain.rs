@@ -20,7 +20,7 @@ pub(super) trait Tokenizer: Send + Sync + std::fmt::Debug {
 }
 
 /// Whether a filter keeps a token.
-pub(super) enum Fate {
+pub(super) enum FilterOutcome {
     Kept,
     /// The token is removed and leaves a position gap.
     Dropped,
@@ -29,7 +29,7 @@ pub(super) enum Fate {
 /// A stateless token filter.
 pub(super) trait WordFilter: Send + Sync + std::fmt::Debug {
     /// Changes the token in place, and returns whether it is kept.
-    fn apply(&self, word: &mut Word) -> Fate;
+    fn apply(&self, word: &mut Word) -> FilterOutcome;
 
     /// Whether the filter also applies to partial terms, such as a prefix in a query string.
     fn normalizes(&self) -> bool {
@@ -236,11 +236,11 @@ fn pull<F: Feed>(source: &mut F, stages: &mut [Stage<'_>], word: &mut Word, trai
             let mut skipped = 0;
             while pull(source, before, word, trailing) {
                 match filter.apply(word) {
-                    Fate::Kept => {
+                    FilterOutcome::Kept => {
                         word.increment += skipped;
                         return true;
                     }
-                    Fate::Dropped => skipped += word.increment,
+                    FilterOutcome::Dropped => skipped += word.increment,
                 }
             }
             *trailing += skipped;

@@ -122,7 +122,7 @@ impl<'s> AnalyzerFactory<'s> {
         match part {
             Part::Ready(filter) => Ok(filter),
             Part::Synonyms(settings) => {
-                if let Some(bad) = before.filters.iter().find(|filter| filters::spoils_synonyms(&filter.type_name)) {
+                if let Some(bad) = before.filters.iter().find(|filter| filters::is_invalid_before_synonyms(&filter.type_name)) {
                     return Err(Error::illegal_argument(format!("Token filter [{}] cannot be used to parse synonyms", bad.name)));
                 }
                 let mut all: Vec<Filter> = before.own_filter.cloned().into_iter().collect();

@@ -34,4 +34,4 @@ pub use token::{Token, TokenKind};
 pub use word_files::{has_word_file, set_config_folder};
 
 #[cfg(test)]
-mod learnt_tests;
+mod recorded_tests;

@@ -4,7 +4,7 @@ use super::analyzer::{Analyzer, IndexTokenizer};
 use super::chain::Filter;
 use super::factory::{AnalyzerFactory, Bare, POSITION_INCREMENT_GAP, lowercase_normalizer};
 use super::filters::letters::Lowercase;
-use super::filters::typed::TypedRuns;
+use super::filters::search_as_you_type::SearchAsYouTypeShingles;
 use super::filters::words::{Stop, WordSet};
 use super::filters::{self, folding::AsciiFolding};
 use super::languages;
@@ -190,7 +190,7 @@ impl AnalyzerRegistry {
     pub fn typed(&self, name: &str) -> Option<Analyzer> {
         let (base, size, keeps_beginnings) = split_typed_analyzer(name)?;
         let mut analyzer = Analyzer::clone(self.analyzers.get(base)?);
-        analyzer.filters.push(Filter::expand(TypedRuns { size, beginnings: keeps_beginnings }));
+        analyzer.filters.push(Filter::expand(SearchAsYouTypeShingles { size, beginnings: keeps_beginnings }));
         Some(analyzer)
     }
 

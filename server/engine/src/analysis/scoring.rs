@@ -139,7 +139,7 @@ pub struct WordStatistics {
     occurrences: f64,
     /// The number of tokens in the field, over all documents.
     tokens: f64,
-    /// See [`WordStatistics::rarity`].
+    /// See [`WordStatistics::idf`].
     rarity: f64,
 }
 
@@ -152,7 +152,7 @@ impl WordStatistics {
     }
 
     /// The IDF of BM25, which is the limit of the score as the term frequency grows.
-    pub fn rarity(&self) -> f64 {
+    pub fn idf(&self) -> f64 {
         self.rarity
     }
 

@@ -1,9 +1,9 @@
 //! Aggregations over the matches of a shard.
 
 use super::aggregations::{Aggregating, Held, Limits, Partial};
+use super::deadline::Cancellation;
 use super::filter::{Filter, NO_BLOCK, Order, SegmentContext};
 use super::matches::{Docs, Matches, each_block};
-use super::patience::Wanted;
 use super::query::{Query, QueryContext, without_nested};
 use super::sort_keys::index_error;
 use super::source::SearchSource;
@@ -22,35 +22,41 @@ pub(super) fn aggregate(
     query: &dyn IndexQuery,
     source: &SearchSource,
     limits: &Limits,
-    wanted: &Wanted,
+    cancellation: &Cancellation,
 ) -> Result<(Option<Vec<Partial>>, Held)> {
     let Some(aggregations) = &source.aggregations else { return Ok((None, Held::default())) };
     let mut aggregating = Aggregating::new(aggregations, context.clone(), limits.clone())?;
-    let (looks_at_all, looks_at_matches) = aggregating.looks_at();
+    let (looks_at_all, looks_at_matches) = aggregating.global_and_scoped();
     let with_scores = aggregating.needs_scores() || source.min_score.is_some();
     if looks_at_all {
         let of_alias = source.alias_filter.as_ref().unwrap_or(&Query::match_all()).build_on_shard(context)?;
         let everything = Filter::of(context.shard, &*without_nested(context, of_alias))?;
-        filtered(context, &everything, &mut aggregating, true, wanted)?;
+        filtered(context, &everything, &mut aggregating, true, cancellation)?;
     }
     if looks_at_matches && with_scores {
-        scored(context, query, source.min_score, &mut aggregating, wanted)?;
+        scored(context, query, source.min_score, &mut aggregating, cancellation)?;
     } else if looks_at_matches {
-        filtered(context, &Filter::of(context.shard, query)?.recurring(), &mut aggregating, false, wanted)?;
+        filtered(context, &Filter::of(context.shard, query)?.cacheable(), &mut aggregating, false, cancellation)?;
     }
     let (found, held) = aggregating.finish()?;
     Ok((Some(found), held))
 }
 
-fn check(wanted: &Wanted) -> Result<()> {
-    if !wanted.is_over() {
+fn check(cancellation: &Cancellation) -> Result<()> {
+    if !cancellation.is_over() {
         return Ok(());
     }
     Err(Error::TaskCancelled { reason: "nobody waits for the aggregations".to_owned() })
 }
 
 /// Feeds a filter's matches to the aggregations. Fully matching blocks are passed as doc id ranges.
-fn filtered(context: &QueryContext<'_>, filter: &Filter, aggregating: &mut Aggregating<'_>, all: bool, wanted: &Wanted) -> Result<()> {
+fn filtered(
+    context: &QueryContext<'_>,
+    filter: &Filter,
+    aggregating: &mut Aggregating<'_>,
+    all: bool,
+    cancellation: &Cancellation,
+) -> Result<()> {
     let mut docs: Vec<DocId> = Vec::with_capacity(BLOCK);
     for place in SegmentContext::all(context.shard) {
         aggregating.open(place, all)?;
@@ -63,7 +69,7 @@ fn filtered(context: &QueryContext<'_>, filter: &Filter, aggregating: &mut Aggre
         let mut run: Range<DocId> = 0..0;
         let mut block = matches.next(0);
         while block != NO_BLOCK {
-            check(wanted)?;
+            check(cancellation)?;
             let bits = matches.block(block)?;
             let first = u32::try_from(block * BLOCK).unwrap_or(u32::MAX);
             let end = first.saturating_add(BLOCK as u32).min(documents);
@@ -92,14 +98,14 @@ fn scored(
     query: &dyn IndexQuery,
     min_score: Option<f32>,
     aggregating: &mut Aggregating<'_>,
-    wanted: &Wanted,
+    cancellation: &Cancellation,
 ) -> Result<()> {
     let weight = query.weight(EnableScoring::enabled_from_searcher(&context.shard.searcher)).map_err(index_error)?;
     let (mut good, mut scores) = (Vec::new(), Vec::new());
     for place in SegmentContext::all(context.shard) {
         aggregating.open(place, false)?;
         each_block(&*weight, place.segment, true, &mut |matches| {
-            check(wanted)?;
+            check(cancellation)?;
             match (min_score, &matches.docs) {
                 (Some(least), Docs::List(docs)) => {
                     good.clear();

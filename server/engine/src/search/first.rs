@@ -4,8 +4,8 @@
 //! a whole run is skipped once enough matches with lower sequence numbers have been found.
 
 use super::collect::{Best, Candidate};
+use super::deadline::Deadline;
 use super::filter::{NO_BLOCK, Segment};
-use super::patience::Patience;
 use crate::shard::columns::{BLOCK, GROUP, Run, places, seq_no_of};
 use smallvec::SmallVec;
 use std::cmp::Reverse;
@@ -17,7 +17,7 @@ use tantivy::DocId;
 ///
 /// # Errors
 /// The index cannot be read.
-pub(super) fn first_sequenced(segments: &mut [Segment<'_>], limit: usize, patience: &Patience<'_>) -> Result<Vec<Candidate>> {
+pub(super) fn first_sequenced(segments: &mut [Segment<'_>], limit: usize, deadline: &Deadline<'_>) -> Result<Vec<Candidate>> {
     let mut runs: Vec<(Run, bool, usize)> = Vec::new();
     for (at, segment) in segments.iter().enumerate() {
         let place = segment.place;
@@ -31,7 +31,7 @@ pub(super) fn first_sequenced(segments: &mut [Segment<'_>], limit: usize, patien
     for (run, rises, at) in runs {
         let is_worse =
             |best: &BinaryHeap<(i64, u32, DocId)>, seq_no: i64| best.len() >= limit && best.peek().is_none_or(|worst| worst.0 < seq_no);
-        if is_worse(&best, run.seq_no) || patience.ends() {
+        if is_worse(&best, run.seq_no) || deadline.ends() {
             break;
         }
         let Some(segment) = segments.get_mut(at) else { continue };
@@ -39,7 +39,7 @@ pub(super) fn first_sequenced(segments: &mut [Segment<'_>], limit: usize, patien
         let matches = segment.matches()?;
         let numbers = place.view.numbers(place.segment, "_seq_no")?;
         let mut block = matches.next(run.start as usize / BLOCK);
-        'run: while block != NO_BLOCK && block * BLOCK < run.end as usize && !patience.ends() {
+        'run: while block != NO_BLOCK && block * BLOCK < run.end as usize && !deadline.ends() {
             for found in places(&matches.block(block)?) {
                 let doc = u32::try_from(block * BLOCK + found).unwrap_or(DocId::MAX);
                 if !(run.start..run.end).contains(&doc) {
@@ -69,7 +69,7 @@ pub(super) fn first_sequenced(segments: &mut [Segment<'_>], limit: usize, patien
 ///
 /// # Errors
 /// The index cannot be read.
-pub(super) fn sequenced_after(segments: &mut [Segment<'_>], after: i64, limit: usize, patience: &Patience<'_>) -> Result<Vec<Candidate>> {
+pub(super) fn sequenced_after(segments: &mut [Segment<'_>], after: i64, limit: usize, deadline: &Deadline<'_>) -> Result<Vec<Candidate>> {
     let after = tantivy::i64_to_u64(after);
     let lowest = |(bounds, _): (Option<(u64, u64)>, bool)| bounds.filter(|(_, high)| *high > after).map(|(low, _)| low);
     // Entries are the lowest sequence number, the segment, and the first block and length of a run of blocks.
@@ -82,7 +82,7 @@ pub(super) fn sequenced_after(segments: &mut [Segment<'_>], after: i64, limit: u
     }
     let mut best = Best::new(limit);
     while let Some(Reverse((low, at, first, length))) = queue.pop() {
-        let Some(segment) = segments.get_mut(at).filter(|_| !best.refuses(low) && !patience.ends()) else { break };
+        let Some(segment) = segments.get_mut(at).filter(|_| !best.refuses(low) && !deadline.ends()) else { break };
         let place = segment.place;
         let Some(column) = place.view.numbers(place.segment, "_seq_no")? else { continue };
         if length > 1 {

@@ -5,7 +5,7 @@
 use super::index_sort::DocNumbers;
 use super::sort::{SortMode, SortValue};
 use super::sort_cast::Cast;
-use super::sort_columns::{Entries, IdOrder, Spot, pick_double, pick_end, pick_long, pick_unsigned, values};
+use super::sort_columns::{Entries, IdOrder, OrdinalLookup, pick_double, pick_end, pick_long, pick_unsigned, values};
 use super::sort_geo::Distances;
 use super::sort_nested::Children;
 use super::sort_script::ScriptKeys;
@@ -179,14 +179,14 @@ impl KeyReader {
             KeyReader::Number(numbers) => numbers.key(docs),
             KeyReader::Text { texts, mode, missing, entries } => {
                 let ord = texts.as_ref().and_then(|(column, _)| text_ord(column, *mode, entries.as_ref(), docs));
-                ord.map_or(missing.key, |ord| Spot::At(ord).key(Ordering::Equal))
+                ord.map_or(missing.key, |ord| OrdinalLookup::At(ord).key(Ordering::Equal))
             }
             KeyReader::Words { data, mode, missing } => {
-                word_ord(data, *mode, docs).map_or(missing.key, |ord| Spot::At(ord).key(Ordering::Equal))
+                word_ord(data, *mode, docs).map_or(missing.key, |ord| OrdinalLookup::At(ord).key(Ordering::Equal))
             }
             KeyReader::Ip { column, mode, missing } => {
                 let code = column.as_ref().and_then(|column| pick_end(values(column, docs), *mode));
-                code.map_or(*missing, |code| Spot::At(code).key(Ordering::Equal))
+                code.map_or(*missing, |code| OrdinalLookup::At(code).key(Ordering::Equal))
             }
         }
     }
@@ -318,7 +318,7 @@ impl<'r> BlockKeys<'r> {
     fn key_of(&self, number: u64) -> u64 {
         self.apply_direction(match self.of {
             KeyOf::Number(numbers) => numbers.key_of(number),
-            KeyOf::Ordinal => Spot::At(number).key(Ordering::Equal),
+            KeyOf::Ordinal => OrdinalLookup::At(number).key(Ordering::Equal),
         })
     }
 

@@ -3,7 +3,7 @@
 //! - *What it is*: [`query_phase`] finds the top documents of a shard, [`reduce`] merges those of several shards, [`fetch_phase`] loads
 //!   the hits.
 //! - *Types to know*: [`SearchSource`], [`Query`], [`QueryResult`], [`TopDoc`], [`Hit`], [`SourceFilter`].
-//! - **Invariants**: the phases are synchronous and run on the blocking pool; only [`reduce`] and searches that [`Wanted`] keeps short
+//! - **Invariants**: the phases are synchronous and run on the blocking pool; only [`reduce`] and searches that [`Cancellation`] keeps short
 //!   run inline. A [`TopDoc`] is valid only for the searcher that found it, so both phases use the same one. Ties are broken by shard,
 //!   then by index sort, then by sequence number.
 //! - *How it fails*: an invalid request body gives OpenSearch's parsing errors. A query that does not fit the mapping gives
@@ -14,6 +14,7 @@ mod aggregate;
 mod aggregations;
 mod collect;
 mod constant;
+mod deadline;
 mod explain;
 mod failure;
 mod fetch;
@@ -26,7 +27,6 @@ mod key_reader;
 mod matches;
 mod named;
 mod object_field;
-mod patience;
 pub mod query;
 mod query_phase;
 mod reduce;
@@ -61,12 +61,12 @@ pub use aggregations::{
     AggregationMemory, AggregationResult as AggregationAnswer, Aggregations, Held as HeldMemory, Limits as AggregationLimits,
     Partial as AggregationPartial, Rendered as RenderedAggregations, from_wire, to_wire,
 };
+pub use deadline::Cancellation;
 pub use explain::{describe_query, explain_document};
 pub use fetch::{Hit, HitFormat, HitOrigin, InnerHits, RenderedHit, fetch_phase};
 pub use fusion::Fusion;
 pub use highlight::Highlight;
 pub use index_sort::check_index_sort;
-pub use patience::Wanted;
 pub use query::Query;
 pub use query_phase::{QueryResult, TopDoc, TotalRelation, count, query_phase, query_phase_cancellable};
 pub use reduce::{Reduced, reduce};
@@ -87,10 +87,10 @@ pub use shard_order::compare_shards;
 use sort_keys::index_error;
 
 #[cfg(test)]
+mod fast_path_tests;
+#[cfg(test)]
 mod field_type_tests;
 #[cfg(test)]
 mod paging_tests;
 #[cfg(test)]
 mod search_tests;
-#[cfg(test)]
-mod ways_tests;

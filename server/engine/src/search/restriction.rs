@@ -91,7 +91,7 @@ impl Restriction {
         let search = SearchSource { resolved: Arc::clone(&self.resolved), ..Self::search_of(&self.rules)? };
         let context = QueryContext::of(&whole, settings, now_millis, &search);
         let query = search.query.as_ref().unwrap_or(&Query::match_all()).build_on_shard(&context)?;
-        let filter = Filter::of(&whole, &*without_nested(&context, query))?.recurring();
+        let filter = Filter::of(&whole, &*without_nested(&context, query))?.cacheable();
         let live = SegmentContext::all(&whole).map(|place| live_documents(&filter, place, &hidden_paths)).collect::<Result<_>>()?;
         context.failure.check()?;
         let Restrictions { dls, fls, masked_fields, salt } = &*self.rules;

@@ -4,9 +4,9 @@
 //! matches. When the scoring part leads, dynamic pruning skips documents that cannot reach the minimum competitive score.
 
 use super::collect::Best;
+use super::deadline::Deadline;
 use super::filter::{Filter, Matches, NO_BLOCK, Order, Segment, SegmentContext, are_rare};
 use super::key_reader::key_of_score;
-use super::patience::Patience;
 use super::query::scoring::FeatureQuery;
 use super::query::{Boosted, Constant, matching};
 use super::sort_keys::index_error;
@@ -66,7 +66,7 @@ impl SplitQuery {
 
     /// Returns whether the filter should lead: matches are few, or the scoring part is optional and would miss some. `total` is the exact
     /// match count, if known.
-    pub(super) fn are_filtered(&self, segments: &mut [Segment<'_>], total: Option<u64>) -> Result<bool> {
+    pub(super) fn filter_should_lead(&self, segments: &mut [Segment<'_>], total: Option<u64>) -> Result<bool> {
         if self.filter.is_none() {
             return Ok(false);
         }
@@ -80,16 +80,16 @@ pub(super) struct Scored<'p> {
     weight: Box<dyn Weight>,
     words: Option<Words>,
     pub(super) best: Best,
-    patience: &'p Patience<'p>,
+    deadline: &'p Deadline<'p>,
 }
 
 impl<'p> Scored<'p> {
     /// # Errors
     /// A query that does not fit the index.
-    pub(super) fn new(shard: &ShardSearcher, split: &'p SplitQuery, limit: usize, patience: &'p Patience<'p>) -> Result<Self> {
+    pub(super) fn new(shard: &ShardSearcher, split: &'p SplitQuery, limit: usize, deadline: &'p Deadline<'p>) -> Result<Self> {
         let scoring = EnableScoring::enabled_from_searcher(&shard.searcher);
         let weight = split.scored.weight(scoring).map_err(index_error)?;
-        Ok(Scored { split, weight, words: Words::of(shard, &*split.scored)?, best: Best::new(limit), patience })
+        Ok(Scored { split, weight, words: Words::of(shard, &*split.scored)?, best: Best::new(limit), deadline })
     }
 
     /// Scores every match of the segment, with the filter leading.
@@ -102,7 +102,7 @@ impl<'p> Scored<'p> {
         let mut scorer = self.weight.scorer(place.segment, 1.0).map_err(index_error)?;
         let matches = segment.matches()?;
         let mut block = matches.next(0);
-        while block != NO_BLOCK && !self.patience.ends() {
+        while block != NO_BLOCK && !self.deadline.ends() {
             for at in places(&matches.block(block)?) {
                 let doc = u32::try_from(block * BLOCK + at).unwrap_or(TERMINATED);
                 let reached = if scorer.doc() < doc { scorer.seek(doc) } else { scorer.doc() };
@@ -124,10 +124,10 @@ impl<'p> Scored<'p> {
         if let Some(words) = &self.words
             && let Some(mut lists) = words.open(place.segment)?
         {
-            return lists.find(place, &mut self.best, &mut sequence, &mut admitted, self.patience);
+            return lists.find(place, &mut self.best, &mut sequence, &mut admitted, self.deadline);
         }
         let floor = self.floor(place, &mut admitted)?;
-        let (best, patience) = (&mut self.best, self.patience);
+        let (best, deadline) = (&mut self.best, self.deadline);
         let defers_ties = sequence.runs.is_some() && matching(&*self.split.scored).is::<TermQuery>();
         let at_first = best.score_wanted(sequence.lowest()).max(floor);
         let (mut wanted, mut failed, mut ties) = (at_first, None, Ties::default());
@@ -136,7 +136,7 @@ impl<'p> Scored<'p> {
                 Ok(true) => {
                     let seq_no = sequence.seq_no(doc);
                     best.offer_scored(seq_no, (place.ord, doc, score));
-                    wanted = best.score_wanted(sequence.lowest_behind(doc, seq_no)).max(floor);
+                    wanted = best.score_wanted(sequence.lowest_after(doc, seq_no)).max(floor);
                 }
                 Ok(false) => {}
                 Err(error) => failed = Some(error),
@@ -146,7 +146,7 @@ impl<'p> Scored<'p> {
                 wanted = ties.deferred().map_or(wanted, |(_, tied)| tied);
             }
             // An infinite threshold prunes all remaining documents, which ends the pass.
-            if failed.is_some() || (doc.is_multiple_of(64) && patience.ends()) { Score::INFINITY } else { wanted }
+            if failed.is_some() || (doc.is_multiple_of(64) && deadline.ends()) { Score::INFINITY } else { wanted }
         };
         self.weight.for_each_pruning(at_first, place.segment, &mut callback).map_err(index_error)?;
         failed.map_or_else(|| self.collect_ties(place, &ties, &sequence, &mut admitted), Err)
@@ -184,7 +184,7 @@ impl<'p> Scored<'p> {
             }
             let mut scorer = self.weight.scorer(place.segment, 1.0).map_err(index_error)?;
             let mut doc = scorer.seek(run.start.max(after + 1).max(scorer.doc()));
-            while doc < run.end && !(doc.is_multiple_of(64) && self.patience.ends()) {
+            while doc < run.end && !(doc.is_multiple_of(64) && self.deadline.ends()) {
                 let score = scorer.score();
                 if score == tied {
                     let seq_no = sequence.seq_no(doc);
@@ -262,7 +262,7 @@ impl<'s> Sequence<'s> {
     }
 
     /// Returns a lower bound on the sequence numbers of the documents after `doc`, which has `seq_no`. Call it in doc id order.
-    pub(super) fn lowest_behind(&mut self, doc: DocId, seq_no: i64) -> i64 {
+    pub(super) fn lowest_after(&mut self, doc: DocId, seq_no: i64) -> i64 {
         let Some(runs) = self.runs else { return i64::MIN };
         while runs.get(self.at).is_some_and(|run| run.end <= doc) {
             self.at += 1;

@@ -17,7 +17,7 @@ pub(super) fn keys_after(keys: &[SortKey<'_>], readers: &[KeyReader], values: Op
         remaining -= 1;
         if let Some(script) = reader.text_script() {
             let text = (!value.is_null()).then(|| text_of(value));
-            after.extend(script.words(text.as_deref()).map(|word| key.turned(word)));
+            after.extend(script.words(text.as_deref()).map(|word| key.in_sort_order(word)));
             continue;
         }
         let Some(number) = between_integers(reader, value) else {
@@ -30,7 +30,7 @@ pub(super) fn keys_after(keys: &[SortKey<'_>], readers: &[KeyReader], values: Op
             // No integer precedes the value. Return the keys so far: as a prefix, they sort before every document that shares them.
             return Ok(Some(after).filter(|after| !after.is_empty()));
         }
-        after.push(key.turned(key_of_long(before as i64)));
+        after.push(key.in_sort_order(key_of_long(before as i64)));
         break;
     }
     after.extend(std::iter::repeat_n(u64::MAX, remaining));

@@ -18,25 +18,25 @@ use tantivy::{DocId, DocSet, InvertedIndexReader, SegmentReader, TERMINATED};
 
 /// The result of looking a value up in a segment's dictionary.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Spot {
+pub(super) enum OrdinalLookup {
     /// The value has this ordinal.
     At(u64),
     /// The value is absent, and the next greater one has this ordinal.
     Before(u64),
 }
 
-impl Spot {
+impl OrdinalLookup {
     /// Converts the result of a binary search.
     pub(super) fn of(place: std::result::Result<u64, u64>) -> Self {
-        place.map_or_else(Spot::Before, Spot::At)
+        place.map_or_else(OrdinalLookup::Before, OrdinalLookup::At)
     }
 
     /// Returns a sort key between the keys for `_first` and `_last`. Each gap between ordinals has three keys, so that an absent value can
     /// sort before, with or after a custom `missing` value in the same gap.
     pub(super) fn key(self, compared_with_missing: Ordering) -> u64 {
         match self {
-            Spot::At(ord) => ord * 4 + 4,
-            Spot::Before(ord) => match compared_with_missing {
+            OrdinalLookup::At(ord) => ord * 4 + 4,
+            OrdinalLookup::Before(ord) => match compared_with_missing {
                 Ordering::Less => ord * 4 + 1,
                 Ordering::Equal => ord * 4 + 2,
                 Ordering::Greater => ord * 4 + 3,
@@ -54,7 +54,7 @@ pub(super) struct Entries {
 impl Entries {
     pub(super) fn find(texts: Option<&StrColumn>, path: &str) -> Result<Entries> {
         let (first, last) = flat_path_bounds(path);
-        let place = |text: &str| spot_of(texts, text).map(|(Spot::At(ord) | Spot::Before(ord))| ord);
+        let place = |text: &str| spot_of(texts, text).map(|(OrdinalLookup::At(ord) | OrdinalLookup::Before(ord))| ord);
         let places = if texts.is_some() { place(&first)?..place(&last)? } else { 0..0 };
         Ok(Entries { path: path.to_owned(), places })
     }
@@ -65,11 +65,11 @@ impl Entries {
 }
 
 /// Looks a string up in the dictionary of a column.
-pub(super) fn spot_of(texts: Option<&StrColumn>, text: &str) -> Result<Spot> {
-    let Some(texts) = texts else { return Ok(Spot::Before(0)) };
+pub(super) fn spot_of(texts: Option<&StrColumn>, text: &str) -> Result<OrdinalLookup> {
+    let Some(texts) = texts else { return Ok(OrdinalLookup::Before(0)) };
     let dictionary = texts.dictionary();
     if let Some(ord) = dictionary.term_ord(text.as_bytes())? {
-        return Ok(Spot::At(ord));
+        return Ok(OrdinalLookup::At(ord));
     }
     let (lower, _) = dictionary.term_bounds_to_ord(Bound::Included(text.as_bytes()), Bound::Unbounded)?;
     let ord = match lower {
@@ -78,16 +78,16 @@ pub(super) fn spot_of(texts: Option<&StrColumn>, text: &str) -> Result<Spot> {
         Bound::Unbounded => 0,
     };
     // For a string after the last term, tantivy returns an ordinal that is out of range.
-    Ok(Spot::Before(ord.min(dictionary.num_terms() as u64)))
+    Ok(OrdinalLookup::Before(ord.min(dictionary.num_terms() as u64)))
 }
 
 /// Looks an IP address up among the values of a column.
-pub(super) fn spot_of_address(column: Option<&NumberColumn>, address: Ipv6Addr) -> Spot {
-    let Some(addresses) = column.and_then(NumberColumn::addresses) else { return Spot::Before(0) };
+pub(super) fn spot_of_address(column: Option<&NumberColumn>, address: Ipv6Addr) -> OrdinalLookup {
+    let Some(addresses) = column.and_then(NumberColumn::addresses) else { return OrdinalLookup::Before(0) };
     match addresses.u128_to_next_compact(address.to_bits()) {
-        CompactHit::Exact(code) => Spot::At(code.into()),
-        CompactHit::Next(code) => Spot::Before(code.into()),
-        CompactHit::AfterLast => Spot::Before(u64::from(u32::MAX) + 1),
+        CompactHit::Exact(code) => OrdinalLookup::At(code.into()),
+        CompactHit::Next(code) => OrdinalLookup::Before(code.into()),
+        CompactHit::AfterLast => OrdinalLookup::Before(u64::from(u32::MAX) + 1),
     }
 }
 

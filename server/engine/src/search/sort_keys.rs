@@ -10,7 +10,7 @@ use super::query::{QueryContext, column_type};
 use super::scripts::ShardScript;
 use super::sort::{Computed, Missing, SortMode, SortOrder, SortSpec, SortValue};
 use super::sort_cast::{Cast, NumericType};
-use super::sort_columns::{Entries, IdOrder, Spot, spot_of, spot_of_address, unsigned_of};
+use super::sort_columns::{Entries, IdOrder, OrdinalLookup, spot_of, spot_of_address, unsigned_of};
 use super::sort_fields::check_leaf;
 use super::sort_geo::GeoSort;
 use super::sort_script::ScriptSort;
@@ -208,7 +208,7 @@ impl<'s> SortKey<'s> {
             }
             KeySource::Words(field) => {
                 let data = context.shard.field_data.get(&context.shard.searcher, segment, *field)?;
-                let missing = self.missing_text(|text| data.place_of(text).map(Spot::of))?;
+                let missing = self.missing_text(|text| data.place_of(text).map(OrdinalLookup::of))?;
                 KeyReader::Words { data, mode: self.mode(), missing }
             }
             KeySource::Leaf(leaf) if leaf.field_type == FieldType::ConstantKeyword => KeyReader::Same(context.shard.shard.index.clone()),
@@ -284,7 +284,7 @@ impl<'s> SortKey<'s> {
     }
 
     /// Returns the substitute for a missing string, and its sort key.
-    fn missing_text(&self, spot_of: impl Fn(&str) -> Result<Spot>) -> Result<MissingText> {
+    fn missing_text(&self, spot_of: impl Fn(&str) -> Result<OrdinalLookup>) -> Result<MissingText> {
         let text = match &self.spec.missing {
             Missing::First | Missing::Last => None,
             Missing::Value(value) => Some(text_of(value)),
@@ -299,7 +299,7 @@ impl<'s> SortKey<'s> {
 
     /// Returns the key of a document. Lower keys come first.
     pub(super) fn key(&self, reader: &KeyReader, doc: DocId, score: Score) -> u64 {
-        self.turned(reader.key(doc, score))
+        self.in_sort_order(reader.key(doc, score))
     }
 
     /// Whether the key of a document is known to be above `worst` without computing it.
@@ -308,7 +308,7 @@ impl<'s> SortKey<'s> {
     }
 
     /// Applies the sort order to a key from a reader.
-    pub(super) fn turned(&self, key: u64) -> u64 {
+    pub(super) fn in_sort_order(&self, key: u64) -> u64 {
         if self.is_ascending() { key } else { !key }
     }
 
@@ -349,7 +349,7 @@ impl<'s> SortKey<'s> {
             KeyReader::Ids(ids) => ids.key_of(&text)?,
             KeyReader::Distance(_) | KeyReader::Script(_) => key_of_double(number_of_query(&text).map_err(failed)?),
             KeyReader::Text { missing, .. } | KeyReader::Words { missing, .. } if value.is_null() => missing.key,
-            KeyReader::Words { data, missing, .. } => Spot::of(data.place_of(&text)?).key(missing.compared(&text)),
+            KeyReader::Words { data, missing, .. } => OrdinalLookup::of(data.place_of(&text)?).key(missing.compared(&text)),
             KeyReader::Text { texts, entries, missing, .. } => {
                 let dictionary = texts.as_ref().map(|(_, texts)| texts);
                 let spot = match entries {
@@ -370,7 +370,7 @@ impl<'s> SortKey<'s> {
                 NumberKind::Long | NumberKind::Bool => key_of_long(self.whole_after(value, &text).map_err(failed)?),
             },
         };
-        Ok(self.turned(key))
+        Ok(self.in_sort_order(key))
     }
 
     fn whole_after(&self, value: &Value, text: &str) -> Result<i64> {
@@ -425,7 +425,7 @@ pub(super) fn all_keys(keys: &[SortKey<'_>], readers: &[KeyReader], doc: DocId, 
             None => words.push(key.key(reader, doc, score)),
             Some(script) => {
                 let text = if let SortValue::Text(text) = reader.value(doc, score) { Some(text) } else { None };
-                words.extend(script.words(text.as_deref()).map(|word| key.turned(word)));
+                words.extend(script.words(text.as_deref()).map(|word| key.in_sort_order(word)));
             }
         }
     }

@@ -4,9 +4,9 @@
 //! when no remaining block can beat the worst top doc. Blocks are queued in groups first, so most are never examined individually.
 
 use super::collect::{Best, Candidate, SegmentCollector};
+use super::deadline::Deadline;
 use super::filter::{self, NO_BLOCK, SegmentContext};
 use super::key_reader::{BlockKeys, KeyReader};
-use super::patience::Patience;
 use super::query::QueryContext;
 use super::search_after::keys_after;
 use super::sort_keys::{SortKey, keys_from};
@@ -78,7 +78,7 @@ impl Sorting<'_, '_> {
         context: &QueryContext<'_>,
         segments: &mut [filter::Segment<'_>],
         limit: usize,
-        patience: &Patience<'_>,
+        deadline: &Deadline<'_>,
     ) -> Result<Vec<Candidate>> {
         let are_rare = filter::are_rare(segments, None, RARE)?;
         let mut segments = segments.iter_mut().map(|segment| self.open(context, segment)).collect::<Result<Vec<_>>>()?;
@@ -86,7 +86,7 @@ impl Sorting<'_, '_> {
         let mut found = Vec::new();
         let groups: Vec<&mut [Segment<'_, '_>]> = if is_shared { vec![segments.as_mut_slice()] } else { segments.chunks_mut(1).collect() };
         for group in groups {
-            found.extend(self.collect(group, are_rare, Best::new(limit), patience)?);
+            found.extend(self.collect(group, are_rare, Best::new(limit), deadline)?);
         }
         Ok(found)
     }
@@ -96,13 +96,13 @@ impl Sorting<'_, '_> {
         &self,
         context: &QueryContext<'_>,
         segments: &mut [filter::Segment<'_>],
-        patience: &Patience<'_>,
+        deadline: &Deadline<'_>,
         open: impl Fn(SegmentContext<'_>) -> Result<C>,
     ) -> Result<Vec<Candidate>> {
         let (are_rare, mut found) = (filter::are_rare(segments, None, RARE)?, Vec::new());
         for segment in segments {
             let collector = open(segment.place)?;
-            found.extend(self.collect(&mut [self.open(context, segment)?], are_rare, collector, patience)?);
+            found.extend(self.collect(&mut [self.open(context, segment)?], are_rare, collector, deadline)?);
         }
         Ok(found)
     }
@@ -112,12 +112,12 @@ impl Sorting<'_, '_> {
         segments: &mut [Segment<'_, '_>],
         are_rare: bool,
         mut best: impl SegmentCollector,
-        patience: &Patience<'_>,
+        deadline: &Deadline<'_>,
     ) -> Result<Vec<Candidate>> {
         if !are_rare && segments.iter().all(|segment| self.blocks(segment).is_some()) {
-            self.best_first(segments, &mut best, patience)?;
+            self.best_first(segments, &mut best, deadline)?;
         } else {
-            self.each(segments, &mut best, patience)?;
+            self.each(segments, &mut best, deadline)?;
         }
         Ok(best.finish())
     }
@@ -135,10 +135,10 @@ impl Sorting<'_, '_> {
     }
 
     /// Visits every match.
-    fn each(&self, segments: &mut [Segment<'_, '_>], best: &mut impl SegmentCollector, patience: &Patience<'_>) -> Result<()> {
+    fn each(&self, segments: &mut [Segment<'_, '_>], best: &mut impl SegmentCollector, deadline: &Deadline<'_>) -> Result<()> {
         for segment in segments {
             let mut block = segment.found.matches()?.next(0);
-            while block != NO_BLOCK && !patience.ends() {
+            while block != NO_BLOCK && !deadline.ends() {
                 for at in places(&segment.found.matches()?.block(block)?) {
                     let doc = u32::try_from(block * BLOCK + at).unwrap_or(DocId::MAX);
                     if let (Some(key), Some(reader)) = (self.keys.first(), segment.readers.first())
@@ -153,7 +153,7 @@ impl Sorting<'_, '_> {
         Ok(())
     }
 
-    fn best_first(&self, segments: &mut [Segment<'_, '_>], best: &mut impl SegmentCollector, patience: &Patience<'_>) -> Result<()> {
+    fn best_first(&self, segments: &mut [Segment<'_, '_>], best: &mut impl SegmentCollector, deadline: &Deadline<'_>) -> Result<()> {
         let mut groups = Vec::new();
         for (ord, segment) in (0..).zip(segments.iter()) {
             groups.extend(self.pending_blocks(segment, ord, Level::Group, (0..segment.block_count()).step_by(GROUP)));
@@ -161,7 +161,7 @@ impl Sorting<'_, '_> {
         let mut queue = BinaryHeap::from(groups);
         let (mut keys, mut visited) = (Box::new([0; BLOCK]), 0);
         while let Some(Reverse(promise)) = queue.pop() {
-            if promise.low > best.worst_key() || patience.ends() {
+            if promise.low > best.worst_key() || deadline.ends() {
                 break;
             }
             let Some(segment) = segments.get_mut(promise.segment as usize) else { continue };
@@ -177,7 +177,7 @@ impl Sorting<'_, '_> {
                 }
             }
             if visited >= BEST_FIRST_BLOCKS && best.worst_key() < u64::MAX {
-                return self.in_doc_order(segments, queue.into_vec(), &mut keys, best, patience);
+                return self.in_doc_order(segments, queue.into_vec(), &mut keys, best, deadline);
             }
         }
         Ok(())
@@ -189,7 +189,7 @@ impl Sorting<'_, '_> {
         mut queued: Vec<Reverse<PendingBlock>>,
         keys: &mut [u64; BLOCK],
         best: &mut impl SegmentCollector,
-        patience: &Patience<'_>,
+        deadline: &Deadline<'_>,
     ) -> Result<()> {
         queued.retain(|Reverse(promise)| promise.low <= best.worst_key());
         queued.sort_unstable_by_key(|Reverse(promise)| (promise.segment, promise.block));
@@ -197,7 +197,7 @@ impl Sorting<'_, '_> {
             let Some(segment) = segments.get_mut(promise.segment as usize) else { continue };
             let blocks = (promise.block..segment.block_count()).take(if promise.level == Level::Group { GROUP } else { 1 });
             for Reverse(block) in self.pending_blocks(segment, promise.segment, Level::Block, blocks).collect::<Vec<_>>() {
-                if patience.ends() {
+                if deadline.ends() {
                     return Ok(());
                 }
                 if block.low <= best.worst_key() {

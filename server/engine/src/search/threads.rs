@@ -4,8 +4,8 @@
 //! are compared only in those.
 
 use super::collect::Best;
+use super::deadline::Deadline;
 use super::filter::{Filter, NO_BLOCK, Order, SegmentContext};
-use super::patience::Patience;
 use super::query::matching;
 use super::sort_keys::index_error;
 use crate::shard::columns::{BLOCK, NumberColumn, places, seq_no_of};
@@ -108,7 +108,7 @@ impl Scored {
 ///
 /// # Errors
 /// A query that does not fit the index, or an index that cannot be read.
-pub(super) fn score_all(shard: &ShardSearcher, query: &dyn IndexQuery, limit: usize, patience: &Patience<'_>) -> Result<Scored> {
+pub(super) fn score_all(shard: &ShardSearcher, query: &dyn IndexQuery, limit: usize, deadline: &Deadline<'_>) -> Result<Scored> {
     let query = &Unknown::of(shard, query)?;
     let documents: u32 = SegmentContext::all(shard).map(|place| place.segment.max_doc()).sum();
     let helper = if documents < LARGE { None } else { Searching::join() };
@@ -122,10 +122,10 @@ pub(super) fn score_all(shard: &ShardSearcher, query: &dyn IndexQuery, limit: us
         theirs.push((place, middle..end));
         before += end;
     }
-    let Some(helper) = helper else { return score_some(&mine, query, limit, patience) };
-    let their_patience = patience.share();
+    let Some(helper) = helper else { return score_some(&mine, query, limit, deadline) };
+    let their_deadline = deadline.share();
     let (mut first, second) = helper
-        .beside(|| score_some(&mine, query, limit, patience), move || score_some(&theirs, query, limit, &their_patience.patience()))?;
+        .beside(|| score_some(&mine, query, limit, deadline), move || score_some(&theirs, query, limit, &their_deadline.deadline()))?;
     first.total += second.total;
     first.max_score = first.max_score.into_iter().chain(second.max_score).reduce(Score::max);
     first.timed_out |= second.timed_out;
@@ -133,12 +133,12 @@ pub(super) fn score_all(shard: &ShardSearcher, query: &dyn IndexQuery, limit: us
     Ok(first)
 }
 
-fn score_some(parts: &[(SegmentContext<'_>, Range<DocId>)], query: &Unknown, limit: usize, patience: &Patience<'_>) -> Result<Scored> {
+fn score_some(parts: &[(SegmentContext<'_>, Range<DocId>)], query: &Unknown, limit: usize, deadline: &Deadline<'_>) -> Result<Scored> {
     let mut found = Scored { total: 0, max_score: None, best: Best::new(limit), timed_out: false };
     for (place, docs) in parts.iter().filter(|(_, docs)| !docs.is_empty()) {
         match &query.words {
-            Some(words) => score_among(&mut found, (*place, docs), &*query.weight, words, patience)?,
-            None => score_each(&mut found, (*place, docs), &*query.weight, patience)?,
+            Some(words) => score_among(&mut found, (*place, docs), &*query.weight, words, deadline)?,
+            None => score_each(&mut found, (*place, docs), &*query.weight, deadline)?,
         }
         if found.timed_out {
             break;
@@ -152,7 +152,7 @@ fn score_each(
     found: &mut Scored,
     (place, docs): (SegmentContext<'_>, &Range<DocId>),
     weight: &dyn Weight,
-    patience: &Patience<'_>,
+    deadline: &Deadline<'_>,
 ) -> Result<()> {
     let seq_nos = place.view.numbers(place.segment, "_seq_no")?;
     let alive = place.segment.alive_bitset();
@@ -162,7 +162,7 @@ fn score_each(
         if alive.is_none_or(|alive| alive.is_alive(doc)) {
             found.add(place, seq_nos.as_deref(), doc, scorer.score());
         }
-        if found.total.is_multiple_of(BLOCK as u64) && patience.ends() {
+        if found.total.is_multiple_of(BLOCK as u64) && deadline.ends() {
             found.timed_out = true;
             return Ok(());
         }
@@ -177,14 +177,14 @@ fn score_among(
     (place, docs): (SegmentContext<'_>, &Range<DocId>),
     weight: &dyn Weight,
     words: &Filter,
-    patience: &Patience<'_>,
+    deadline: &Deadline<'_>,
 ) -> Result<()> {
     let seq_nos = place.view.numbers(place.segment, "_seq_no")?;
     let mut matches = words.open(place, Order::Ascending)?;
     let mut scorer = None;
     let mut block = matches.next(docs.start as usize / BLOCK);
     while block != NO_BLOCK && block * BLOCK < docs.end as usize {
-        if patience.ends() {
+        if deadline.ends() {
             found.timed_out = true;
             return Ok(());
         }

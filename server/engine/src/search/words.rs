@@ -5,8 +5,8 @@
 //! competitive score, it only adds to documents that other terms have matched.
 
 use super::collect::Best;
+use super::deadline::Deadline;
 use super::filter::SegmentContext;
-use super::patience::Patience;
 use super::query::{Boosted, DisMax, FieldScored, matching};
 use super::scored::{Admitted, Sequence};
 use super::sort_keys::index_error;
@@ -190,14 +190,14 @@ impl WordLists {
         best: &mut Best,
         sequence: &mut Sequence<'_>,
         admitted: &mut Admitted<'_>,
-        patience: &Patience<'_>,
+        deadline: &Deadline<'_>,
     ) -> Result<()> {
         // tantivy's block maxima can be too low for a field that many documents lack, which is common in searches across fields.
         let is_one_field = self.maxima.is_empty() && self.lists.windows(2).all(|pair| pair[0].field == pair[1].field);
         let mut scores = vec![0.0; STRETCH];
         let mut wanted = best.score_wanted(sequence.lowest());
         for first in (0..place.segment.max_doc()).step_by(STRETCH) {
-            if patience.ends() {
+            if deadline.ends() {
                 break;
             }
             self.add(first, &mut scores, is_one_field.then_some(wanted));
@@ -212,7 +212,7 @@ impl WordLists {
                     if *score > wanted && admitted.has(doc)? {
                         let seq_no = sequence.seq_no(doc);
                         best.offer_scored(seq_no, (place.ord, doc, *score));
-                        wanted = best.score_wanted(sequence.lowest_behind(doc, seq_no));
+                        wanted = best.score_wanted(sequence.lowest_after(doc, seq_no));
                     }
                 }
             }

@@ -481,7 +481,7 @@ impl Inner {
     fn note_space(&self, full: bool, part: &AtomicBool) {
         if part.swap(full, Ordering::AcqRel) != full {
             if full {
-                tracing::warn!(shard = %self.shard, "the disk is full, no operation is taken");
+                tracing::warn!(shard = %self.shard, "the disk is full; writes are rejected");
             } else {
                 tracing::info!(shard = %self.shard, "the disk has space again");
             }

@@ -23,7 +23,7 @@ use smallvec::SmallVec;
 use std::collections::HashMap;
 use std::sync::Arc;
 use tandem_common::mapping::field_types::split_flat_entry;
-use tandem_common::mapping::{FieldType, FieldValue, Mapping, ParsedDocument, PlacedWord, RangeBounds, Suggestion};
+use tandem_common::mapping::{FieldType, FieldValue, Mapping, ParsedDocument, PositionedToken, RangeBounds, Suggestion};
 use tandem_common::{PrimaryTerm, SeqNo};
 use tantivy::schema::{FAST, Field, FieldEntry, FieldType as TypeOfField, NumericOptions, STORED, Schema};
 use tantivy::tokenizer::{PreTokenizedString, Token};
@@ -105,7 +105,7 @@ pub(crate) fn suggestions_name(path: &str) -> String {
     format!("{path}..suggestions")
 }
 
-fn token_of(word: PlacedWord) -> Token {
+fn token_of(word: PositionedToken) -> Token {
     Token { text: word.text, position: word.position, position_length: word.length, ..Token::default() }
 }
 

@@ -6,7 +6,7 @@ use super::monitor::hot_threads::{self, BusyThreads};
 use super::monitor::node_stats::{NodeFigures, local_figures};
 use super::monitor::stores::{self, Store};
 use super::monitor::tasks::{self, NodeTasksRequest, Task, TaskInfo};
-use crate::indices::recovery::progress::Numbers;
+use crate::indices::recovery::progress::RecoveryCounters;
 use crate::indices::{Role, ShardKey};
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
@@ -79,7 +79,7 @@ pub enum NodeAnswer {
     /// Node statistics.
     NodeFigures(Box<NodeFigures>),
     /// Recovery progress, by copy.
-    Recoveries(Vec<(ShardKey, Numbers)>),
+    Recoveries(Vec<(ShardKey, RecoveryCounters)>),
     /// Yes or no.
     Flag(bool),
     /// Pending cluster state changes, in queue order.
@@ -244,7 +244,7 @@ async fn answer(services: &Services, context: &Context, question: NodeQuestion) 
         NodeQuestion::Stores(uuids) => return Ok(NodeAnswer::Stores(stores::local(services, &uuids).await?)),
         NodeQuestion::PendingChanges => return Ok(NodeAnswer::PendingChanges(services.cluster.pending_changes())),
         NodeQuestion::HotThreads(interval) => return Ok(NodeAnswer::HotThreads(hot_threads::watch(interval).await?)),
-        NodeQuestion::Tasks(order) => return Ok(NodeAnswer::Tasks(tasks::obey(services, order).await?)),
+        NodeQuestion::Tasks(order) => return Ok(NodeAnswer::Tasks(tasks::handle_local(services, order).await?)),
         NodeQuestion::Task(id, wait) => return Ok(NodeAnswer::Task(Box::new(tasks::find(services, id, wait).await?))),
         NodeQuestion::NodeFigures => return Ok(NodeAnswer::NodeFigures(Box::new(local_figures(services).await?))),
         NodeQuestion::Segments(uuids) => {

@@ -210,7 +210,7 @@ impl Authenticator {
         let hash = compiled.document.users.get(&basic.name).map(|user| user.hash.clone());
         let (password, decoys) = (basic.password.clone(), compiled.decoys.clone());
         let work = move || {
-            let is_right = passwords::verify_evenly(&password, hash.as_deref(), &decoys);
+            let is_right = passwords::verify_at_constant_cost(&password, hash.as_deref(), &decoys);
             let Some(hash) = hash.filter(|_| is_right) else { return Vec::new() };
             let new = if passwords::needs_rehash(&password, &hash) { passwords::hash(&password).ok() } else { None };
             std::iter::once(hash).chain(new).collect::<Vec<String>>()

@@ -99,7 +99,7 @@ pub(super) fn decoys<'a>(hashes: impl Iterator<Item = &'a str>) -> Vec<String> {
 }
 
 /// Like [`verify`], but a failure always computes one hash of each cost, so its duration reveals nothing about the user.
-pub(super) fn verify_evenly(password: &str, hash: Option<&str>, decoys: &[String]) -> bool {
+pub(super) fn verify_at_constant_cost(password: &str, hash: Option<&str>, decoys: &[String]) -> bool {
     if hash.is_some_and(|hash| verify(password, hash)) {
         return true;
     }
@@ -163,9 +163,9 @@ mod tests {
         assert_eq!(decoys.len(), 2);
         for hash in &hashes {
             assert_eq!(check_hash(hash), Ok(()));
-            assert!(verify_evenly("pässword:1", Some(hash), &decoys) && !verify("other", hash));
+            assert!(verify_at_constant_cost("pässword:1", Some(hash), &decoys) && !verify("other", hash));
         }
-        assert!(!verify_evenly("pässword:1", None, &decoys), "a decoy lets nobody in");
+        assert!(!verify_at_constant_cost("pässword:1", None, &decoys), "a decoy lets nobody in");
         for broken in
             ["", "plain", "$2y$12$short", "$2é", old.replacen("$04$", "$31$", 1).as_str(), hashes[0].replace("t=2", "t=9999").as_str()]
         {

@@ -2,7 +2,7 @@
 
 use regex::{Regex, RegexBuilder};
 use tandem_common::env::clock;
-use tandem_common::mapping::field_types::dated_names;
+use tandem_common::mapping::field_types::date_math_names;
 use tandem_common::{Error, Result};
 
 /// The largest compiled regular expression.
@@ -52,7 +52,7 @@ impl Pattern {
         if !is_dated(text) {
             return Self::parse(text);
         }
-        dated_names(text.to_owned(), || 0).map(|_| Pattern::Dated(text.to_owned()))
+        date_math_names(text.to_owned(), || 0).map(|_| Pattern::Dated(text.to_owned()))
     }
 
     fn matches(&self, text: &str) -> bool {
@@ -61,7 +61,7 @@ impl Pattern {
             Pattern::Prefix(prefix) => text.starts_with(prefix.as_str()),
             Pattern::Glob(glob) => glob_matches(glob, text),
             Pattern::Regex(regex) => regex.is_match(text),
-            Pattern::Dated(dated) => dated_names(dated.clone(), clock::wall_millis).is_ok_and(|glob| glob_matches(&glob, text)),
+            Pattern::Dated(dated) => date_math_names(dated.clone(), clock::wall_millis).is_ok_and(|glob| glob_matches(&glob, text)),
         }
     }
 

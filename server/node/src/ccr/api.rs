@@ -205,7 +205,7 @@ fn check_leader(
 /// `is_write_index` turned off.
 fn follower_index(request: &StartRequest, alias: &str, leader: &str, leader_metadata: &IndexMetadata) -> CreateIndex {
     let uuid = IndexUuid::random();
-    let mut settings = metadata::handed_on(leader_metadata);
+    let mut settings = metadata::replicated_settings(leader_metadata);
     settings.apply(&request.settings);
     // Stored overrides may have stale shard counts if the leader index has been recreated.
     for key in overrides::ROUTING {
@@ -359,7 +359,7 @@ pub async fn pause(services: &CcrServices, context: &Context, index: &str, reaso
     entry_of(&state, index)?;
     refuse_member(&state, context, index, "_pause")?;
     let waiting = Context::with_timeout(context.subject.clone(), context.action, BOOTSTRAP_WAIT);
-    let bootstrapped = |state: &ClusterState| state.indices.get(index).is_none_or(|found| found.was_whole()).then_some(());
+    let bootstrapped = |state: &ClusterState| state.indices.get(index).is_none_or(|found| found.all_shards_have_started()).then_some(());
     if services.cluster.wait_for(&waiting, bootstrapped).await.is_none() {
         return Err(Error::illegal_argument(format!(
             "Index is in restore phase currently for index: {index}. You can pause after restore completes."
@@ -379,14 +379,14 @@ pub async fn pause(services: &CcrServices, context: &Context, index: &str, reaso
 /// index that replaces the old one under the same name.
 ///
 /// # Errors
-/// As [`way_on`].
+/// As [`plan_resume`].
 #[tandem_common::boxed]
 pub async fn resume(services: &CcrServices, context: &Context, index: &str, force: bool) -> Result<()> {
     let state = services.cluster.state();
     refuse_member(&state, context, index, "_resume")?;
-    let command = match way_on(services, context, &state, index, force).await? {
+    let command = match plan_resume(services, context, &state, index, force).await? {
         Some(command) => Command::ResumeReplication(command),
-        None => Command::StartReplication(Box::new(start_anew(services, context, entry_of(&state, index)?, index).await?)),
+        None => Command::StartReplication(Box::new(rebootstrap_command(services, context, entry_of(&state, index)?, index).await?)),
     };
     services.cluster.submit(context, command).await.map(|_| ())
 }
@@ -395,7 +395,7 @@ pub async fn resume(services: &CcrServices, context: &Context, index: &str, forc
 ///
 /// # Errors
 /// Replication is not in progress or is already running; the alias, the leader index or its history is gone.
-pub(super) async fn way_on(
+pub(super) async fn plan_resume(
     services: &CcrServices,
     context: &Context,
     state: &ClusterState,
@@ -468,7 +468,7 @@ async fn take_leases(
 
 /// Returns the command that replaces the follower with a new bootstrap from the leader index, keeping the stored overrides. If the leader's
 /// writes wait for the old copy, the leader is notified first.
-pub(super) async fn start_anew(
+pub(super) async fn rebootstrap_command(
     services: &CcrServices,
     context: &Context,
     entry: &ReplicationEntry,

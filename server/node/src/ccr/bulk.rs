@@ -229,7 +229,7 @@ async fn refusals(services: &CcrServices, state: &ClusterState, order: &Order, n
 async fn resume_obstacle(services: &CcrServices, state: &ClusterState, index: &str, until: Instant) -> Option<String> {
     let left = until.saturating_duration_since(clock::now());
     let context = Context::with_timeout(Subject::Node, Verb::Resume.action(), left);
-    let error = clock::timeout(left, Box::pin(api::way_on(services, &context, state, index, false))).await?.err()?;
+    let error = clock::timeout(left, Box::pin(api::plan_resume(services, &context, state, index, false))).await?.err()?;
     match error {
         Error::ResourceNotFound { .. } => Some(format!("Retention lease doesn't exist. Replication can't be resumed for {index}")),
         error if error.is_retryable() => None,
@@ -324,7 +324,7 @@ async fn apply_to_index(services: &CcrServices, order: &Order, index: &str, task
         match outcome {
             Err(error) if error.is_retryable() && tries < RETRIES && !task.is_cancelled() => {
                 tries += 1;
-                tracing::info!(index, %error, "a bulk verb is tried again");
+                tracing::info!(index, %error, "retrying a bulk replication task");
                 clock::timeout(RETRY_WAIT, task.cancelled()).await;
             }
             other => return other,

@@ -78,7 +78,7 @@ impl FollowProgress {
     ///
     /// # Cancel safety
     /// The future may be dropped and the call repeated at any time.
-    pub(super) async fn let_through(&self, first: SeqNo) -> SeqNo {
+    pub(super) async fn wait_until_writable(&self, first: SeqNo) -> SeqNo {
         let mut held = self.held.subscribe();
         let open = held.wait_for(|held| held.is_none_or(|last| last >= first)).await;
         // The wait cannot fail, because `self` owns the sender.
@@ -175,12 +175,12 @@ mod tests {
     #[tokio::test]
     async fn no_operation_above_a_hold_is_written() {
         let progress = FollowProgress::default();
-        assert_eq!(progress.let_through(SeqNo(3)).await, SeqNo(i64::MAX));
+        assert_eq!(progress.wait_until_writable(SeqNo(3)).await, SeqNo(i64::MAX));
         assert!(progress.hold() && !progress.hold());
-        assert!(clock::timeout(Duration::from_millis(5), progress.let_through(SeqNo(3))).await.is_none());
+        assert!(clock::timeout(Duration::from_millis(5), progress.wait_until_writable(SeqNo(3))).await.is_none());
         progress.hold_at(Some(SeqNo(4)));
-        assert_eq!(progress.let_through(SeqNo(3)).await, SeqNo(4));
-        assert!(clock::timeout(Duration::from_millis(5), progress.let_through(SeqNo(5))).await.is_none());
+        assert_eq!(progress.wait_until_writable(SeqNo(3)).await, SeqNo(4));
+        assert!(clock::timeout(Duration::from_millis(5), progress.wait_until_writable(SeqNo(5))).await.is_none());
         progress.hold_at(None);
         assert!(progress.hold());
     }

@@ -90,7 +90,7 @@ impl RuleProgress {
     }
 
     /// Records a poll of the leader.
-    pub fn looked(&self, key: &str, failure: Option<Error>) {
+    pub fn record_poll(&self, key: &str, failure: Option<Error>) {
         let mut rules = self.rules.lock();
         let figures = rules.entry(key.to_owned()).or_default();
         figures.looked_millis = clock::wall_millis();

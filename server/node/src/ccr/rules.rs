@@ -1,6 +1,6 @@
 //! Creates, pauses, deletes and lists auto-follow rules.
 
-use super::follower::kept;
+use super::follower::definitions;
 use super::{names, overrides, roles, synchronous};
 use crate::action::{Services, access, resolve};
 use std::time::Duration;
@@ -86,7 +86,7 @@ pub(super) async fn authorized(
     let there =
         remote.watch_indices(wire::WatchIndicesRequest { user: roles::user_of(context)?, ..watch_request(&rule) }, ASK_LIMIT).await?;
     if !rule.kept.is_empty() {
-        kept::read(&there.definitions)?;
+        definitions::read(&there.definitions)?;
     }
     resolve::refuse_read_only(&state)?;
     overrides::check(&rule.settings)?;

@@ -141,7 +141,9 @@ pub(crate) fn local(services: &CcrServices) -> ReplicationFigures {
 fn copies(services: &CcrServices, state: &ClusterState) -> Vec<(String, CopyingFigures)> {
     let mut found = Vec::new();
     for (name, entry) in state.replications.iter().filter(|(_, entry)| entry.state == ReplicationState::Running) {
-        let Some(index) = state.indices.get(name).filter(|index| entry.follows(index) && !index.was_whole()) else { continue };
+        let Some(index) = state.indices.get(name).filter(|index| entry.follows(index) && !index.all_shards_have_started()) else {
+            continue;
+        };
         let progress = (0..index.number_of_shards()).filter_map(|shard| services.indices.recovery_progress(&(index.uuid.clone(), shard)));
         found.extend(progress.map(|progress| {
             let numbers = progress.get();

@@ -106,7 +106,7 @@ pub(crate) async fn verify_shard(services: &CcrServices, index: &str, number: u3
     let release = wire::ReleaseSearcherRequest { shard: Some(leader.clone()), pin_id: pinned.pin_id };
     let verified = compare_at(&remote, (&shard, number), pinned, leader, held).await;
     if let Err(error) = remote.release_searcher(release, RELEASE_LIMIT).await {
-        tracing::info!(index, shard = number, %error, "the leader keeps a searcher until nobody has asked it for a while");
+        tracing::info!(index, shard = number, %error, "the leader keeps a searcher open until its keep-alive expires");
     }
     verified
 }

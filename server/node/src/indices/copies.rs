@@ -141,7 +141,7 @@ fn end_leases(indices: &IndicesService, shard: &Arc<IndexShard>, copies: &BTreeS
         indices.tasks.spawn("end-lease", async move {
             match shard.remove_lease(&lease.id).await {
                 Ok(()) | Err(Error::RetentionLeaseNotFound { .. }) => {}
-                Err(error) => tracing::info!(lease = lease.id, %error, "the lease of a copy that came to nothing stays"),
+                Err(error) => tracing::info!(lease = lease.id, %error, "the retention lease of a failed recovery was not removed"),
             }
         });
     }
@@ -265,7 +265,7 @@ impl Stream {
             tokio::select! {
                 _ = states.wait_for(|state| routing_of(state, &self.key, &self.id).is_some() != assigned) => {}
                 // Wake on new operations: an unassigned replica is tolerated only until it blocks a write.
-                _ = self.shard.wait_for_copy_news(history.max_seq_no, history.global_checkpoint, PAUSE_MAX), if !assigned => {}
+                _ = self.shard.wait_for_operations_or_checkpoint(history.max_seq_no, history.global_checkpoint, PAUSE_MAX), if !assigned => {}
             }
         };
         let limit = if assigned { pause } else { PAUSE_MAX };
@@ -319,7 +319,7 @@ impl Stream {
                 (false, Some(_)) => REPORT_LOOK,
                 (false, None) => IDLE_INTERVAL,
             };
-            let (end, global) = self.shard.wait_for_copy_news(sent, known_global, limit).await;
+            let (end, global) = self.shard.wait_for_operations_or_checkpoint(sent, known_global, limit).await;
             if let Some(error) = self.shard.failure() {
                 return Err(error);
             }
@@ -435,7 +435,7 @@ impl Stream {
 
     /// Reports the replica as failed. Returns true if that was committed, or if this copy is no longer the primary.
     async fn fail(&self, error: &Error) -> bool {
-        tracing::warn!(shard = %self.shard.shard_id(), copy = %self.id, %error, "a copy is given up");
+        tracing::warn!(shard = %self.shard.shard_id(), copy = %self.id, %error, "failing a shard copy");
         let failed = ShardFailed {
             uuid: self.key.0.clone(),
             shard: self.key.1,
@@ -452,7 +452,7 @@ impl Stream {
                 true
             }
             Err(error) => {
-                tracing::warn!(shard = %self.shard.shard_id(), %error, "the failure of a copy could not be agreed on");
+                tracing::warn!(shard = %self.shard.shard_id(), %error, "the failure of a shard copy could not be committed");
                 false
             }
         }

@@ -4,7 +4,7 @@
 //! new state and its replicas in the old one. This is safe: the replicas cannot continue from that primary, so they are rebuilt anyway, and
 //! the switch is reported when the delta resync is retried.
 
-use super::reconcile::{give_up, open_shard};
+use super::reconcile::{fail_copy, open_shard};
 use super::{IndicesService, Role, ShardKey};
 use std::sync::Arc;
 use std::time::Duration;
@@ -129,7 +129,7 @@ impl IndicesService {
                 }
             }
             Err(error) if shard.is_closed() => {
-                give_up(self, &delta.key, Some((&delta.index.name, &by.allocation_id)), &error).await;
+                fail_copy(self, &delta.key, Some((&delta.index.name, &by.allocation_id)), &error).await;
                 Err(error)
             }
             Err(error) => {
@@ -164,11 +164,11 @@ impl IndicesService {
                 Ok(_) => {
                     let DeltaOutcome { shared, checkpoint, dropped, bytes_moved, .. } = finish.outcome;
                     let shard = shard.shard_id().to_string();
-                    tracing::info!(shard, shared, checkpoint, dropped, bytes_moved, "a shard has come to its leader's state by a delta");
+                    tracing::info!(shard, shared, checkpoint, dropped, bytes_moved, "delta resync from the leader completed");
                     return Ok(());
                 }
                 Err(error) if !error.is_retryable() || attempts >= REPORTS_MAX => return Err(error),
-                Err(error) => tracing::warn!(shard = %shard.shard_id(), %error, "a delta could not be reported yet"),
+                Err(error) => tracing::warn!(shard = %shard.shard_id(), %error, "a delta resync could not be reported yet"),
             }
             clock::sleep(backoff.step()).await;
         }

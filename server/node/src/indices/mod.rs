@@ -271,7 +271,7 @@ impl IndicesService {
     }
 
     /// Returns the running and completed recoveries of the local copies of these indices.
-    pub fn recoveries(&self, uuids: &[IndexUuid]) -> Vec<(ShardKey, recovery::progress::Numbers)> {
+    pub fn recoveries(&self, uuids: &[IndexUuid]) -> Vec<(ShardKey, recovery::progress::RecoveryCounters)> {
         let slots = self.slots.lock();
         slots.iter().filter(|(key, _)| uuids.contains(&key.0)).map(|(key, slot)| (key.clone(), slot.recovery.get())).collect()
     }

@@ -497,7 +497,7 @@ impl Job {
     async fn fail(&self, error: &Error) {
         let desired = self.desired.as_ref();
         let reported = desired.map(|desired| (desired.index.name.as_str(), &desired.allocation_id));
-        give_up(&self.indices, &self.key, reported, error).await;
+        fail_copy(&self.indices, &self.key, reported, error).await;
     }
 
     fn name(&self) -> String {
@@ -507,7 +507,7 @@ impl Job {
 }
 
 /// Closes a failed copy and, if the cluster still expects it, reports the failure. `reported` is its index name and allocation id.
-pub(super) async fn give_up(indices: &IndicesService, key: &ShardKey, reported: Option<(&str, &AllocationId)>, error: &Error) {
+pub(super) async fn fail_copy(indices: &IndicesService, key: &ShardKey, reported: Option<(&str, &AllocationId)>, error: &Error) {
     let name = format!("[{}][{}]", reported.map_or(key.0.as_str(), |(index, _)| index), key.1);
     tracing::error!(shard = name, %error, "shard copy failed");
     // Keep the slot until the copy is closed and reported, so that nothing else opens its store.
@@ -578,7 +578,7 @@ async fn open_store(indices: &IndicesService, key: &ShardKey, desired: &Desired)
             saved: indices.saved_file(&index.name, key.1),
             cut_file: indices.cut_file(index, key.1),
         };
-        return recovery::peer::bring_up(&indices.cluster, &replica).await;
+        return recovery::peer::recover(&indices.cluster, &replica).await;
     }
     let leftover = indices.shard_folder(key);
     blocking::run(move || Ok(fs::remove_folder(&leftover)?)).await?;

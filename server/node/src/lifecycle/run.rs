@@ -24,7 +24,7 @@ const FORCE_MERGES_MAX: usize = 2;
 
 /// Why a run ended.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Rest {
+pub(super) struct RunEnd {
     /// The revision of the entry when it ended.
     pub(super) revision: u64,
     pub(super) since: Instant,
@@ -36,7 +36,7 @@ pub(super) struct Rest {
 
 enum Next {
     GoOn,
-    Rest(Option<Duration>),
+    Wait(Option<Duration>),
 }
 
 pub(super) struct Runner<'a> {
@@ -49,7 +49,7 @@ struct Turn<'a> {
     runner: &'a Runner<'a>,
     index: &'a IndexMetadata,
     managed: &'a ManagedIndex,
-    rest: &'a mut Rest,
+    rest: &'a mut RunEnd,
 }
 
 impl<'a> Runner<'a> {
@@ -57,21 +57,21 @@ impl<'a> Runner<'a> {
         Self { services, force_merges: Semaphore::new(FORCE_MERGES_MAX) }
     }
 
-    pub(super) async fn run(&self, uuid: &IndexUuid, before: Option<Rest>) -> Rest {
+    pub(super) async fn run(&self, uuid: &IndexUuid, before: Option<RunEnd>) -> RunEnd {
         let checks = before.map_or(0, |before| before.checks.saturating_add(1));
-        let mut rest = Rest { revision: 0, since: clock::now(), at_most: Some(Duration::MAX), checks };
+        let mut rest = RunEnd { revision: 0, since: clock::now(), at_most: Some(Duration::MAX), checks };
         for _ in 0..STEPS_MAX {
             let state = self.services.cluster.state();
             let Some((index, managed)) = state.index_by_uuid(uuid).zip(state.lifecycle.managed.get(uuid)) else { break };
             rest.revision = managed.revision;
             match Box::pin(Turn { runner: self, index, managed, rest: &mut rest }.take()).await {
                 Ok(Next::GoOn) => continue,
-                Ok(Next::Rest(at_most)) => rest.at_most = at_most,
+                Ok(Next::Wait(at_most)) => rest.at_most = at_most,
                 Err(error) => tracing::debug!(index = index.name, %error, "a lifecycle step is repeated later"),
             }
             break;
         }
-        Rest { since: clock::now(), ..rest }
+        RunEnd { since: clock::now(), ..rest }
     }
 }
 
@@ -82,8 +82,8 @@ impl Turn<'_> {
         let requested = managed.change.as_ref().map(|change| Policy::parse(&change.policy.definition)).transpose()?;
         let wanted = managed.change.as_ref().and_then(|change| change.state.as_deref());
         match plan(&policy, requested.as_ref().map(|policy| (policy, wanted)), &managed.progress, clock::wall_millis()) {
-            Plan::Idle => Ok(Next::Rest(None)),
-            Plan::BackOff(wait) => Ok(Next::Rest(Some(wait))),
+            Plan::Idle => Ok(Next::Wait(None)),
+            Plan::BackOff(wait) => Ok(Next::Wait(Some(wait))),
             Plan::Record(progress) => self.record(progress).await,
             Plan::ChangePolicy(progress) => self.advance(progress, Effect::ChangesPolicy).await,
             Plan::Attempt(action) => self.attempt(action).await,
@@ -113,7 +113,7 @@ impl Turn<'_> {
         if is_news || (progress.info != info && self.rest.checks >= CHECKS_PER_UPDATE) {
             self.record(with_status(progress, StepStatus::ConditionNotMet, info)).await?;
         }
-        Ok(Next::Rest(Some(due_in.unwrap_or(Duration::MAX))))
+        Ok(Next::Wait(Some(due_in.unwrap_or(Duration::MAX))))
     }
 
     async fn attempt(&mut self, action: &Action) -> Result<Next> {

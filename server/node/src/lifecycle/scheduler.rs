@@ -1,6 +1,6 @@
 //! The loop on the cluster manager: attaches policies by their templates, and runs each managed index when it is due or has changed.
 
-use super::run::{Rest, Runner};
+use super::run::{RunEnd, Runner};
 use super::templates::Templates;
 use super::{MANAGE, context_of, submit};
 use crate::action::access;
@@ -84,7 +84,7 @@ fn attachments(services: &CcrServices, state: &ClusterState) -> Vec<LifecycleCom
 
 async fn run_while_active(services: &CcrServices) {
     let (runner, mut states) = (Runner::new(services), services.cluster.watch());
-    let mut resting: BTreeMap<IndexUuid, Rest> = BTreeMap::new();
+    let mut resting: BTreeMap<IndexUuid, RunEnd> = BTreeMap::new();
     let (mut running, mut runs) = (BTreeSet::new(), FuturesUnordered::new());
     loop {
         let state = states.borrow_and_update().clone();
@@ -120,6 +120,6 @@ async fn run_while_active(services: &CcrServices) {
 }
 
 /// Returns when a waiting index runs again; `None` if it waits for its entry to change.
-fn due(rest: &Rest, revision: u64, interval: Duration) -> Option<Instant> {
+fn due(rest: &RunEnd, revision: u64, interval: Duration) -> Option<Instant> {
     if rest.revision != revision { Some(rest.since) } else { rest.at_most.map(|wait| rest.since + wait.min(interval)) }
 }

@@ -134,7 +134,7 @@ impl Repository {
 
     /// Deletes a finished or unfinished snapshot by writing a tombstone, and leaves its data. The tombstone also overrides a manifest that
     /// a paused process writes later.
-    pub(crate) async fn bury(&self, uuid: &str) -> Result<()> {
+    pub(crate) async fn write_tombstone(&self, uuid: &str) -> Result<()> {
         self.put(&layout::tombstone_key(uuid, clock::wall_millis()), Bytes::new()).await?;
         self.remove(&layout::manifest_key(uuid)).await?;
         self.remove(&layout::marker_key(uuid)).await

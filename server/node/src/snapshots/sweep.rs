@@ -55,7 +55,7 @@ impl Repository {
             let marker = self.read::<Marker>(&layout::marker_key(uuid)).await?;
             if let Some(marker) = marker.filter(|marker| clock::wall_millis().saturating_sub(marker.renewed_millis) > ABANDONED_AFTER) {
                 tracing::info!(repository = self.name, snapshot = marker.name, "removing an abandoned snapshot");
-                self.bury(uuid).await?;
+                self.write_tombstone(uuid).await?;
             }
         }
         Ok(())

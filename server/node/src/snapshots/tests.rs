@@ -57,12 +57,12 @@ async fn a_file_stays_while_another_cluster_builds_on_its_deleted_snapshot() {
     let (east, west) = (open(&folder).await, open(&folder).await);
     take(&east, "a").await;
     assert!(begin(&east, "b", &["a"], clock::wall_millis()).await);
-    west.bury("a").await.unwrap();
+    west.write_tombstone("a").await.unwrap();
     assert_eq!(swept(&west).await, "ab", "the marker protects its base and its own folder");
     finish(&east, "b", &["a"]).await;
     assert_eq!(swept(&west).await, "ab", "now the list of keys does");
     assert!(!begin(&east, "c", &["a"], clock::wall_millis()).await, "a deleted snapshot is no base");
-    west.bury("b").await.unwrap();
+    west.write_tombstone("b").await.unwrap();
     assert_eq!(swept(&west).await, "c");
 }
 
@@ -71,7 +71,7 @@ async fn a_manifest_that_comes_after_its_tombstone_does_not_count() {
     let folder = tempfile::tempdir().unwrap();
     let repository = open(&folder).await;
     begin(&repository, "a", &[], clock::wall_millis()).await;
-    repository.bury("a").await.unwrap();
+    repository.write_tombstone("a").await.unwrap();
     finish(&repository, "a", &[]).await;
     assert!(repository.snapshots().await.unwrap().is_empty());
     assert_eq!(swept(&repository).await, "");

@@ -1,7 +1,7 @@
 //! `tandem replication pause`, `resume` and `stop`: one call for each follower, and the outcome of each.
 
 use super::follower::{self, Follower};
-use super::wait::{self, Goal, Patience};
+use super::wait::{self, Goal, WaitOptions};
 use super::{Group, Selection, one_selection, path_of};
 use crate::cli::answer::texts;
 use crate::cli::api::Api;
@@ -47,7 +47,7 @@ pub(super) struct Resume {
     #[command(flatten)]
     consent: Consent,
     #[command(flatten)]
-    patience: Patience,
+    patience: WaitOptions,
 }
 
 #[derive(Debug, clap::Args)]

@@ -1,7 +1,7 @@
 //! `tandem replication start`: by name with `_start`, by pattern with `_bulk_start`.
 
 use super::change::Outcomes;
-use super::wait::{self, Goal, Patience};
+use super::wait::{self, Goal, WaitOptions};
 use super::{API, Follower, Roles, Selection, matches, one_selection, open_indices};
 use crate::cli::answer::{items, number, text};
 use crate::cli::api::{Api, segment};
@@ -33,7 +33,7 @@ pub(super) struct Start {
     #[command(flatten)]
     consent: Consent,
     #[command(flatten)]
-    patience: Patience,
+    patience: WaitOptions,
 }
 
 impl Start {

@@ -14,7 +14,7 @@ const SHARDS: &str = "index.number_of_shards";
 
 /// The options of a command that starts a bootstrap or a delta resync.
 #[derive(Debug, clap::Args)]
-pub(super) struct Patience {
+pub(super) struct WaitOptions {
     /// Return at once, without waiting until the indices are syncing
     #[arg(long)]
     pub(super) no_wait: bool,

@@ -9,7 +9,7 @@ use super::call::index_parts;
 use super::params::Params;
 use super::replication::metrics;
 use super::respond::Answer;
-use super::routes::At;
+use super::routes::RouteState;
 use needs::{Needs, Reach};
 use serde_json::json;
 use std::fmt;
@@ -22,8 +22,8 @@ use tandem_node::ccr::CcrServices;
 const DRY_RUN: &str = "perform_permission_check";
 
 /// The parts of a request that the guard checks.
-pub(super) struct Asked<'a> {
-    pub(super) at: &'a At,
+pub(super) struct GuardedRequest<'a> {
+    pub(super) at: &'a RouteState,
     pub(super) context: &'a Context,
     pub(super) params: &'a Params,
     /// The `{index}` of the path; empty if it has none.
@@ -65,7 +65,7 @@ impl Scope {
 }
 
 /// Returns the parameters that the guard adds to those of a route.
-pub(super) fn params(at: &At, subject: &Subject) -> &'static [&'static str] {
+pub(super) fn params(at: &RouteState, subject: &Subject) -> &'static [&'static str] {
     if matches!(subject, Subject::User(_)) && !needs::checks_itself(at.path, at.action.0) { &[DRY_RUN] } else { &[] }
 }
 
@@ -73,8 +73,8 @@ pub(super) fn params(at: &At, subject: &Subject) -> &'static [&'static str] {
 ///
 /// # Errors
 /// `security_exception`.
-pub(super) fn check(asked: Asked<'_>) -> Result<Verdict> {
-    let Asked { at, context, params, .. } = asked;
+pub(super) fn check(asked: GuardedRequest<'_>) -> Result<Verdict> {
+    let GuardedRequest { at, context, params, .. } = asked;
     if !matches!(context.subject, Subject::User(_)) || needs::checks_itself(at.path, at.action.0) {
         return Ok(Verdict::Pass(None));
     }

@@ -5,7 +5,7 @@ use serde_json::{Map, Value};
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::json::{self, Location, Node};
-use tandem_common::mapping::field_types::dated_names;
+use tandem_common::mapping::field_types::date_math_names;
 use tandem_common::settings::nearest;
 use tandem_common::{Error, Result, units};
 use tandem_engine::script::Script;
@@ -78,7 +78,7 @@ fn source(request: &mut ByScrollRequest, source: Value) -> Result<()> {
         fields.retain(|key, _| key != "query" && key != "sort");
         request.remote = Some(remote);
     } else {
-        names = names.into_iter().map(|name| dated_names(name, clock::wall_millis)).collect::<Result<_>>()?;
+        names = names.into_iter().map(|name| date_math_names(name, clock::wall_millis)).collect::<Result<_>>()?;
     }
     request.search.indices.names = names;
     request.search.source = SearchSource::parse(&fields.into())?;
@@ -129,7 +129,7 @@ fn destination(node: &Node<'_>) -> Result<Destination> {
     let mut destination = Destination::default();
     read_object("dest", node, DESTINATION, &mut |key, value| {
         match (key, value.as_str().unwrap_or_default()) {
-            ("index", name) => destination.index = Some(dated_names(name.to_owned(), clock::wall_millis)?),
+            ("index", name) => destination.index = Some(date_math_names(name.to_owned(), clock::wall_millis)?),
             ("op_type", kind) if kind.eq_ignore_ascii_case("create") => destination.creates = true,
             ("op_type", kind) if kind.eq_ignore_ascii_case("index") => destination.creates = false,
             ("op_type", kind) => return Err(Error::illegal_argument(format!("opType must be 'create' or 'index', found: [{kind}]"))),

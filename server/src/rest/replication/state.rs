@@ -30,7 +30,7 @@ pub(in crate::rest) fn tasks_json(state: &ClusterState, manager: Option<&NodeId>
 
 /// Returns the task of a follower index and, after its bootstrap, the tasks of its shards.
 fn of_index<'a>(state: &'a ClusterState, name: &'a str, entry: &ReplicationEntry) -> Vec<(PersistentTask<'a>, Value)> {
-    let whole = state.index_by_uuid(&entry.follower_uuid).filter(|index| index.was_whole());
+    let whole = state.index_by_uuid(&entry.follower_uuid).filter(|index| index.all_shards_have_started());
     let node = |shard| state.primary(&entry.follower_uuid, shard).and_then(|copy| copy.node.as_ref());
     let (leader, leader_uuid) = (&entry.leader_index, &entry.leader_uuid);
     let task = PersistentTask::Index(name);

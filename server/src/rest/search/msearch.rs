@@ -11,7 +11,7 @@ use serde::Serialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
 use tandem_common::env::clock;
-use tandem_common::mapping::field_types::dated_names;
+use tandem_common::mapping::field_types::date_math_names;
 use tandem_common::{Error, Result, json};
 use tandem_node::action::read::msearch;
 use tandem_node::action::read::search::SearchRequest;
@@ -109,7 +109,7 @@ fn with_header(call: &Call, line: &[u8]) -> Result<Call> {
     let Value::Object(header) = json::parse(line)? else { return Err(Error::illegal_argument("the metadata section must be an object")) };
     for (key, value) in header.iter().filter(|(_, value)| !value.is_null()) {
         if key == "index" || key == "indices" {
-            item.values.insert("index", dated_names(parameter(value), clock::wall_millis)?);
+            item.values.insert("index", date_math_names(parameter(value), clock::wall_millis)?);
             continue;
         }
         let known = HEADER.iter().find(|(name, other)| name == key || other == key);

@@ -5,7 +5,7 @@ use crate::rest::params::split_list;
 use serde_json::Value;
 use tandem_cluster::state::snapshots::RepositoryMetadata;
 use tandem_common::env::clock;
-use tandem_common::mapping::field_types::dated_names;
+use tandem_common::mapping::field_types::date_math_names;
 use tandem_common::settings::parse_bool;
 use tandem_common::{Error, Result, Settings};
 use tandem_node::action::snapshots::create::{CreateSnapshotRequest, DEFAULT_OPTIONS};
@@ -51,7 +51,7 @@ pub(super) fn create(call: &Call) -> Result<CreateSnapshotRequest> {
     }
     Ok(CreateSnapshotRequest {
         repository: call.value("repository").to_owned(),
-        snapshot: dated_names(call.value("snapshot").to_owned(), clock::wall_millis)?,
+        snapshot: date_math_names(call.value("snapshot").to_owned(), clock::wall_millis)?,
         indices: indices(&body, DEFAULT_OPTIONS)?,
         include_global_state: flag(&body, "include_global_state", true)?,
         partial: flag(&body, "partial", false)?,
@@ -103,7 +103,7 @@ pub(super) fn indices(body: &Value, defaults: IndicesOptions) -> Result<IndexNam
         let has = |wanted: &str| kinds.iter().any(|kind| kind == wanted || kind == "all");
         (options.expand_open, options.expand_closed, options.expand_hidden) = (has("open"), has("closed"), has("hidden"));
     }
-    let names = list(body, "indices")?.into_iter().map(|name| dated_names(name, clock::wall_millis)).collect::<Result<_>>()?;
+    let names = list(body, "indices")?.into_iter().map(|name| date_math_names(name, clock::wall_millis)).collect::<Result<_>>()?;
     Ok(IndexNames { names, options })
 }
 

@@ -9,7 +9,7 @@ use http::Method;
 use serde_json::{Map, Value, json};
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::mapping::field_types::dated_names;
+use tandem_common::mapping::field_types::date_math_names;
 use tandem_common::{Action, Error, Result};
 use tandem_node::action::streams::read_rollover;
 use tandem_node::action::streams::resize::{self, ResizeKind, ResizeRequest};
@@ -60,7 +60,7 @@ async fn resize_index(app: App, mut call: Call, kind: ResizeKind) -> Result<Answ
     let request = ResizeRequest {
         kind,
         source: call.value("index").to_owned(),
-        target: dated_names(call.value("target").to_owned(), clock::wall_millis)?,
+        target: date_math_names(call.value("target").to_owned(), clock::wall_millis)?,
         body: resize::read_body(&call.body)?,
         wait_for_active_shards: call.active_shards()?,
     };

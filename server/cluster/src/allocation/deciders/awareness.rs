@@ -1,8 +1,8 @@
 //! Spreads the copies of a shard over the values of a node attribute, so that one survives the loss of a rack or zone
 //! (`cluster.routing.allocation.awareness`).
 
-use super::{Said, no, yes};
-use crate::allocation::landscape::{Landscape, NodeView, Subject};
+use super::{LazyDecision, no, yes};
+use crate::allocation::routing_nodes::{Landscape, NodeView, Subject};
 use crate::state::IndexMetadata;
 use std::collections::BTreeSet;
 use tandem_common::NodeId;
@@ -12,15 +12,15 @@ pub(super) fn minds(landscape: &Landscape, _: &IndexMetadata) -> bool {
     !landscape.rules.awareness.is_empty()
 }
 
-pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> Said<'a> {
+pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
     judge(landscape, subject, node, true)
 }
 
-pub(super) fn remain<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> Said<'a> {
+pub(super) fn remain<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
     judge(landscape, subject, node, false)
 }
 
-fn judge<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView, moves_there: bool) -> Said<'a> {
+fn judge<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView, moves_there: bool) -> LazyDecision<'a> {
     let rules = &landscape.rules;
     if rules.awareness.is_empty() {
         return yes(|| format!("allocation awareness is not enabled, set cluster setting [{AWARENESS}] to enable it"));

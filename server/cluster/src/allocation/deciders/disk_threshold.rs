@@ -1,8 +1,8 @@
 //! A node above the low disk watermark gets no more copies, except new primaries. Above the high watermark, its copies move away. The
 //! cluster manager reports disk usage as watermark levels.
 
-use super::{Said, no, yes};
-use crate::allocation::landscape::{Landscape, NodeView, Subject};
+use super::{LazyDecision, no, yes};
+use crate::allocation::routing_nodes::{Landscape, NodeView, Subject};
 use crate::state::{DiskLevel, DiskPressure, IndexMetadata};
 use tandem_common::settings::catalogue::{DISK_HIGH, DISK_LOW};
 
@@ -10,7 +10,7 @@ pub(super) fn minds(landscape: &Landscape, _: &IndexMetadata) -> bool {
     landscape.nodes.values().any(|view| view.disk.is_some())
 }
 
-pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> Said<'a> {
+pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
     if let Some(said) = not_looked_at(landscape) {
         return said;
     }
@@ -29,7 +29,7 @@ pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, n
     no(move || above("low", DISK_LOW.key, low, disk))
 }
 
-pub(super) fn remain<'a>(landscape: &'a Landscape, _: &'a Subject<'a>, node: &'a NodeView) -> Said<'a> {
+pub(super) fn remain<'a>(landscape: &'a Landscape, _: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
     if let Some(said) = not_looked_at(landscape) {
         return said;
     }
@@ -48,7 +48,7 @@ pub(super) fn remain<'a>(landscape: &'a Landscape, _: &'a Subject<'a>, node: &'a
     }
 }
 
-fn not_looked_at<'a>(landscape: &Landscape) -> Option<Said<'a>> {
+fn not_looked_at<'a>(landscape: &Landscape) -> Option<LazyDecision<'a>> {
     if !landscape.rules.disk {
         return Some(yes(|| "the disk threshold decider is disabled".into()));
     }

@@ -1,11 +1,11 @@
 //! Lets operators disable allocation or rebalancing (`cluster.routing.allocation.enable`, `cluster.routing.rebalance.enable`).
 
-use super::{Said, no, yes};
-use crate::allocation::landscape::{Landscape, NodeView, Subject};
+use super::{LazyDecision, no, yes};
+use crate::allocation::routing_nodes::{Landscape, NodeView, Subject};
 use crate::allocation::rules::{Enable, Rebalance};
 use tandem_common::settings::catalogue::{ALLOCATION_ENABLE, INDEX_ALLOCATION_ENABLE, INDEX_REBALANCE_ENABLE, REBALANCE_ENABLE};
 
-pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, _: &'a NodeView) -> Said<'a> {
+pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, _: &'a NodeView) -> LazyDecision<'a> {
     if subject.by_hand {
         return yes(|| "explicitly ignoring any disabling of allocation due to manual allocation commands via the reroute API".into());
     }
@@ -22,7 +22,7 @@ pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, _
     }
 }
 
-pub(super) fn rebalance<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>) -> Said<'a> {
+pub(super) fn rebalance<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>) -> LazyDecision<'a> {
     let of_index = INDEX_REBALANCE_ENABLE.explicit_text(&subject.index.settings).map(Rebalance::parse);
     let rebalance = of_index.unwrap_or(landscape.rules.rebalance);
     let due_to = move || setting(of_index.map(|_| INDEX_REBALANCE_ENABLE.key), REBALANCE_ENABLE.key, rebalance.as_str());

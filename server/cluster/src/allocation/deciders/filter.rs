@@ -1,15 +1,15 @@
 //! Restricts copies to nodes that pass the allocation filters (`index.routing.allocation.*`, `cluster.routing.allocation.*`).
 
-use super::{Said, no, yes};
+use super::{LazyDecision, no, yes};
 use crate::allocation::filters::{Filters, OF_INDEX};
-use crate::allocation::landscape::{Landscape, NodeView, Subject};
+use crate::allocation::routing_nodes::{Landscape, NodeView, Subject};
 use crate::state::IndexMetadata;
 
 pub(super) fn minds(landscape: &Landscape, index: &IndexMetadata) -> bool {
     !landscape.rules.filters.are_empty() || index.settings.has_below(OF_INDEX)
 }
 
-pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> Said<'a> {
+pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
     let of_index = Filters::of_index(&subject.index.settings);
     let of_cluster = &landscape.rules.filters;
     refused(of_cluster, node, "cluster", "cluster.routing.allocation", "")

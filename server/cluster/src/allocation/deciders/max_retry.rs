@@ -1,8 +1,8 @@
 //! Stops allocating a copy after too many consecutive failures, until its failure count is reset, as by `retry_failed`.
 
-use super::{Said, no, yes};
+use super::{LazyDecision, no, yes};
 use crate::allocation::describe;
-use crate::allocation::landscape::{Landscape, NodeView, Subject};
+use crate::allocation::routing_nodes::{Landscape, NodeView, Subject};
 use crate::state::IndexMetadata;
 use tandem_common::settings::catalogue::ALLOCATION_MAX_RETRIES;
 
@@ -11,7 +11,7 @@ pub(crate) fn attempts_max(index: &IndexMetadata) -> u32 {
     ALLOCATION_MAX_RETRIES.get(&index.settings)
 }
 
-pub(super) fn allocate<'a>(_: &'a Landscape, subject: &'a Subject<'a>, _: &'a NodeView) -> Said<'a> {
+pub(super) fn allocate<'a>(_: &'a Landscape, subject: &'a Subject<'a>, _: &'a NodeView) -> LazyDecision<'a> {
     let max = attempts_max(subject.index);
     if subject.copy.failed_moves >= max && subject.copy.is_assigned() && !subject.by_hand {
         return no(move || {

@@ -22,7 +22,7 @@ mod throttling;
 
 pub(crate) use max_retry::attempts_max;
 
-use super::landscape::{Landscape, NodeView, Subject};
+use super::routing_nodes::{Landscape, NodeView, Subject};
 use crate::state::IndexMetadata;
 
 /// The verdict of a decider, from the mildest to the most severe.
@@ -59,17 +59,17 @@ pub struct Decision {
 }
 
 /// A verdict and its explanation, which is formatted only on demand.
-pub(crate) type Said<'a> = (Verdict, Box<dyn FnOnce() -> String + 'a>);
+pub(crate) type LazyDecision<'a> = (Verdict, Box<dyn FnOnce() -> String + 'a>);
 
-fn yes<'a>(sentence: impl FnOnce() -> String + 'a) -> Said<'a> {
+fn yes<'a>(sentence: impl FnOnce() -> String + 'a) -> LazyDecision<'a> {
     (Verdict::Yes, Box::new(sentence))
 }
 
-fn throttle<'a>(sentence: impl FnOnce() -> String + 'a) -> Said<'a> {
+fn throttle<'a>(sentence: impl FnOnce() -> String + 'a) -> LazyDecision<'a> {
     (Verdict::Throttle, Box::new(sentence))
 }
 
-fn no<'a>(sentence: impl FnOnce() -> String + 'a) -> Said<'a> {
+fn no<'a>(sentence: impl FnOnce() -> String + 'a) -> LazyDecision<'a> {
     (Verdict::No, Box::new(sentence))
 }
 
@@ -77,7 +77,7 @@ fn no<'a>(sentence: impl FnOnce() -> String + 'a) -> Said<'a> {
 struct Decider {
     name: &'static str,
     /// Whether the copy may be put on the node.
-    allocate: for<'a> fn(&'a Landscape, &'a Subject<'a>, &'a NodeView) -> Said<'a>,
+    allocate: for<'a> fn(&'a Landscape, &'a Subject<'a>, &'a NodeView) -> LazyDecision<'a>,
     /// Whether it may remain there; `None` for a decider that does not check that.
     remain: Option<Remain>,
 }
@@ -86,7 +86,7 @@ struct Decider {
 #[derive(Clone, Copy)]
 struct Remain {
     /// Whether the copy may stay on the node.
-    judge: for<'a> fn(&'a Landscape, &'a Subject<'a>, &'a NodeView) -> Said<'a>,
+    judge: for<'a> fn(&'a Landscape, &'a Subject<'a>, &'a NodeView) -> LazyDecision<'a>,
     /// Whether any setting could force copies of an index to move. Usually none does, and no copy is checked.
     minds: fn(&Landscape, &IndexMetadata) -> bool,
 }
@@ -118,7 +118,7 @@ const DECIDERS: &[Decider] = &[
 ];
 
 /// A decider for rebalancing.
-type RebalanceRule = for<'a> fn(&'a Landscape, &'a Subject<'a>) -> Said<'a>;
+type RebalanceRule = for<'a> fn(&'a Landscape, &'a Subject<'a>) -> LazyDecision<'a>;
 
 const REBALANCE_DECIDERS: &[(&str, RebalanceRule)] = &[
     ("rebalance_only_when_active", rebalance::only_when_active),
@@ -145,7 +145,7 @@ pub(crate) fn may_remain(landscape: &Landscape, subject: &Subject<'_>, node: &No
 }
 
 /// Whether any copy of the index might have to move.
-pub(crate) fn may_mind(landscape: &Landscape, index: &IndexMetadata) -> bool {
+pub(crate) fn may_force_moves(landscape: &Landscape, index: &IndexMetadata) -> bool {
     DECIDERS.iter().filter_map(|decider| decider.remain).any(|remain| (remain.minds)(landscape, index))
 }
 
@@ -159,7 +159,7 @@ pub(crate) fn may_rebalance(landscape: &Landscape, subject: &Subject<'_>) -> Ver
     REBALANCE_DECIDERS.iter().map(|(_, rule)| rule(landscape, subject).0).max().unwrap_or(Verdict::Yes)
 }
 
-fn said(decider: &'static str, (verdict, sentence): Said<'_>) -> Decision {
+fn said(decider: &'static str, (verdict, sentence): LazyDecision<'_>) -> Decision {
     Decision { decider, verdict, explanation: sentence() }
 }
 

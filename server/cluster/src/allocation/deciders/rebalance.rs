@@ -1,18 +1,18 @@
 //! Blocks rebalancing while copies are inactive, and limits the number of concurrent rebalances.
 
-use super::{Said, no, throttle, yes};
-use crate::allocation::landscape::{Landscape, Subject};
+use super::{LazyDecision, no, throttle, yes};
+use crate::allocation::routing_nodes::{Landscape, Subject};
 use crate::allocation::rules::AllowRebalance;
 use tandem_common::settings::catalogue::{ALLOW_REBALANCE, CONCURRENT_REBALANCE};
 
-pub(super) fn only_when_active<'a>(_: &'a Landscape, subject: &'a Subject<'a>) -> Said<'a> {
+pub(super) fn only_when_active<'a>(_: &'a Landscape, subject: &'a Subject<'a>) -> LazyDecision<'a> {
     match subject.copies.iter().all(|copy| copy.is_started() || copy.is_target()) {
         true => yes(|| "rebalancing is allowed as all replicas are active in the cluster".into()),
         false => no(|| "rebalancing is not allowed until all replicas in the cluster are active".into()),
     }
 }
 
-pub(super) fn cluster<'a>(landscape: &'a Landscape, _: &'a Subject<'a>) -> Said<'a> {
+pub(super) fn cluster<'a>(landscape: &'a Landscape, _: &'a Subject<'a>) -> LazyDecision<'a> {
     let allow = landscape.rules.allow_rebalance;
     match refused(landscape) {
         Some(what) => no(move || format!("the cluster has {what} and cluster setting [{ALLOW_REBALANCE}] is set to [{}]", allow.as_str())),
@@ -32,7 +32,7 @@ pub(super) fn refused(landscape: &Landscape) -> Option<&'static str> {
     }
 }
 
-pub(super) fn concurrent<'a>(landscape: &'a Landscape, _: &'a Subject<'a>) -> Said<'a> {
+pub(super) fn concurrent<'a>(landscape: &'a Landscape, _: &'a Subject<'a>) -> LazyDecision<'a> {
     let moving = landscape.relocating;
     match landscape.rules.concurrent_rebalance {
         None => yes(|| "unlimited concurrent rebalances are allowed".into()),

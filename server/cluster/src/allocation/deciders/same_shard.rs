@@ -1,10 +1,10 @@
 //! Keeps the copies of a shard on different nodes, so that one node failure cannot lose two of them.
 
-use super::{Said, no, yes};
+use super::{LazyDecision, no, yes};
 use crate::allocation::describe;
-use crate::allocation::landscape::{Landscape, NodeView, Subject};
+use crate::allocation::routing_nodes::{Landscape, NodeView, Subject};
 
-pub(super) fn allocate<'a>(_: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> Said<'a> {
+pub(super) fn allocate<'a>(_: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
     let Some(held) = subject.copies.iter().find(|copy| copy.node.as_ref() == Some(&node.node.id)) else {
         return yes(|| "this node does not hold a copy of this shard".into());
     };

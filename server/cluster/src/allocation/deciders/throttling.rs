@@ -1,13 +1,13 @@
 //! Limits the concurrent recoveries of a node, to leave capacity for client requests.
 
-use super::{Said, no, throttle, yes};
-use crate::allocation::landscape::{Landscape, NodeView, Subject};
+use super::{LazyDecision, no, throttle, yes};
+use crate::allocation::routing_nodes::{Landscape, NodeView, Subject};
 use crate::state::UnassignedReason;
 use tandem_common::settings::catalogue::{
     CONCURRENT_RECOVERIES, INCOMING_RECOVERIES, INITIAL_PRIMARIES, INITIAL_REPLICAS, OUTGOING_RECOVERIES,
 };
 
-pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> Said<'a> {
+pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
     let rules = &landscape.rules;
     if subject.copy.primary && !subject.copy.is_assigned() {
         let (busy, limit) = (node.initial_primaries, rules.initial_primaries);

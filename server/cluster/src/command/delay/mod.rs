@@ -14,7 +14,7 @@ mod tests;
 
 pub use journal::{LevelCeilings, NoteMetadata};
 pub(in crate::command) use journal::{begin_holding, note_moment, note_resync};
-pub use promotion::WayBack;
+pub use promotion::PromotionTarget;
 pub(in crate::command) use promotion::{begin_promotion, stop_holding};
 pub use release::ReleaseMoment;
 

@@ -12,7 +12,7 @@ use tandem_common::{Error, IndexUuid, Result, SeqNo};
 
 /// The point in time to which the indices of a delayed group are promoted.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct WayBack {
+pub struct PromotionTarget {
     /// The moment whose metadata the indices get; `None` for the newest metadata.
     pub moment: Option<u64>,
     /// Whether only some indices are promoted, while the rest of the group keeps following.
@@ -45,7 +45,7 @@ pub(in crate::command) fn begin_promotion(
     facts: &mut Facts,
     group: &str,
     stops: &[StopReplication],
-    way_back: Option<&WayBack>,
+    way_back: Option<&PromotionTarget>,
 ) -> Result<Promotion> {
     let members = journal::members(state, group);
     let group = Arc::clone(state.followed_group(group)?);

@@ -95,7 +95,7 @@ impl West {
         self.apply(Command::Delay(Box::new(DelayCommand::ReleaseMoment(release))))
     }
 
-    fn promote(&mut self, followers: &[&str], way_back: Option<WayBack>) -> Result<()> {
+    fn promote(&mut self, followers: &[&str], way_back: Option<PromotionTarget>) -> Result<()> {
         let indices = followers.iter().map(|follower| OpenedIndex { uuid: uuid(follower), highest_op_term: PrimaryTerm(1) }).collect();
         let epoch = self.0.groups["g"].epoch;
         let promote = PromoteGroup { group: "g".into(), epoch, indices, whole: true, way_back };
@@ -109,8 +109,8 @@ impl West {
     }
 }
 
-fn back_to(moment: u64, follower: &str, seq_no: i64) -> Option<WayBack> {
-    Some(WayBack { moment: Some(moment), partial: false, places: [(uuid(follower), vec![Some(SeqNo(seq_no))])].into() })
+fn back_to(moment: u64, follower: &str, seq_no: i64) -> Option<PromotionTarget> {
+    Some(PromotionTarget { moment: Some(moment), partial: false, places: [(uuid(follower), vec![Some(SeqNo(seq_no))])].into() })
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Promotes the indices of a group in one step.
 
-use super::super::delay::{self, WayBack};
+use super::super::delay::{self, PromotionTarget};
 use super::super::{Facts, StopReplication};
 use super::pause::pause_entry;
 use super::{member_names, stale};
@@ -25,7 +25,7 @@ pub struct PromoteGroup {
     /// Whether this cluster leads the group from now on. Otherwise the members that are not in `indices` keep following.
     pub whole: bool,
     /// Where a delayed group is truncated; `None` to keep everything that was received.
-    pub way_back: Option<WayBack>,
+    pub way_back: Option<PromotionTarget>,
 }
 
 /// A member to promote.
@@ -48,7 +48,8 @@ impl PromoteGroup {
         }
         let (mut stops, mut leaders) = (Vec::new(), Vec::new());
         for opened in &self.indices {
-            let index = state.index_by_uuid(&opened.uuid).filter(|index| index.was_whole()).ok_or_else(|| stale(&self.group))?;
+            let index =
+                state.index_by_uuid(&opened.uuid).filter(|index| index.all_shards_have_started()).ok_or_else(|| stale(&self.group))?;
             let entry = state.replications.get(&index.name).filter(|entry| group.has_follower(&index.name, entry));
             leaders.push(entry.ok_or_else(|| stale(&self.group))?.leader_uuid.clone());
             stops.push(StopReplication {
@@ -91,7 +92,7 @@ impl PromoteGroup {
         for name in member_names(state, &self.group)? {
             if self.way_back.is_some() {
                 pause_entry(state, facts, &name, LEFT_BEHIND);
-            } else if state.indices.get(&name).is_some_and(|index| index.was_whole()) {
+            } else if state.indices.get(&name).is_some_and(|index| index.all_shards_have_started()) {
                 // Its bootstrap has finished since the promotion was planned.
                 return Err(stale(&self.group));
             } else {

@@ -4,7 +4,7 @@ use super::{GlobalState, concurrent, is_being_deleted};
 use crate::allocation::deciders::attempts_max;
 use crate::allocation::{Scope, allocate};
 use crate::command::replicas;
-use crate::command::shards::term_apart;
+use crate::command::shards::random_term_in_next_block;
 use crate::facts::Facts;
 use crate::state::snapshots::{RESTORED, Restore};
 use crate::state::{AllocationAttempt, ClusterState, IndexMetadata, IndexRouting, IndexState, ShardRouting, Unassigned, UnassignedReason};
@@ -65,7 +65,7 @@ impl StartRestore {
         }
         for shard in &mut index.shards {
             shard.history = HistoryId(format!("{RESTORED}{}", facts.history_id()));
-            shard.primary_term = term_apart(shard.primary_term, facts.number());
+            shard.primary_term = random_term_in_next_block(shard.primary_term, facts.number());
         }
         replicas::expand(&mut index, state.data_nodes());
         state.check_shards_limit(index.copies_configured())?;

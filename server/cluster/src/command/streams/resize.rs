@@ -34,7 +34,7 @@ impl Resize {
             let reason = format!("index {name} must block write operations to resize index. use \"index.blocks.write=true\"");
             return Err(Error::IllegalState { reason });
         }
-        if !source.was_whole() {
+        if !source.all_shards_have_started() {
             return Err(Error::IllegalState { reason: format!("index {name} must have started all its shards to resize index") });
         }
         Ok(())
@@ -60,7 +60,7 @@ impl Resize {
 
 /// Refuses to delete or close the source of an unfinished resize, unless the request includes the target.
 pub(in crate::command) fn refuse_sources_in_use(state: &ClusterState, uuids: &[IndexUuid], verb: &str) -> Result<()> {
-    for target in state.indices.values().filter(|index| !index.was_whole()) {
+    for target in state.indices.values().filter(|index| !index.all_shards_have_started()) {
         if let IndexOrigin::Resize { index, uuid } = &target.origin
             && uuids.contains(uuid)
             && !uuids.contains(&target.uuid)

@@ -68,7 +68,7 @@ impl<'a> Seat<'a> {
     }
 
     /// Whether the holder needs no grants: an operator has forced the lead, or no voter would elect another cluster.
-    pub fn leads_unasked(self) -> bool {
+    pub fn needs_no_grants(self) -> bool {
         self.lead.is_forced || !(self.record().is_automatic() || self.lead.settled.as_ref().is_none_or(|settled| settled.is_automatic()))
     }
 

@@ -4,8 +4,9 @@ use super::Reader;
 use crate::error::{Error, Result};
 use crate::json::{Node as Json, NodeValue, java_double};
 use crate::mapping::field_types::{
-    FieldType, Misfit, Number, RangeReader, Rounding, pack_query, parse_ip, read_base64, read_bool, read_date, read_feature, read_features,
-    read_flat_object, read_geo_point, read_number, read_range, read_scaled, read_text, read_unsigned, round_to_float, shown_range,
+    FieldType, Number, RangeReader, Rounding, ValueError, pack_query, parse_ip, read_base64, read_bool, read_date, read_feature,
+    read_features, read_flat_object, read_geo_point, read_number, read_range, read_scaled, read_text, read_unsigned, round_to_float,
+    shown_range,
 };
 use crate::mapping::geometry::{Geometry, Shape, Surface};
 use crate::mapping::{FieldValue, LeafField, ParseMode};
@@ -45,7 +46,7 @@ impl Reader<'_> {
         leaf: &LeafField,
         value: &Json<'_>,
         array_depth: usize,
-    ) -> Result<Option<FieldValue>, Misfit> {
+    ) -> Result<Option<FieldValue>, ValueError> {
         let options = leaf.options();
         let coerce = options.coerce.unwrap_or(self.mapping.value_defaults.coerce);
         let source = self.source;
@@ -143,10 +144,10 @@ impl Reader<'_> {
                 None
             }
             FieldType::Completion => {
-                self.completion(number, leaf, value, array_depth).map_err(Misfit::grave)?;
+                self.completion(number, leaf, value, array_depth).map_err(ValueError::grave)?;
                 None
             }
-            FieldType::KnnVector => self.vector(leaf, value).map_err(|cause| Misfit::grave(cause).showing("null"))?,
+            FieldType::KnnVector => self.vector(leaf, value).map_err(|cause| ValueError::grave(cause).showing("null"))?,
             FieldType::Join => Some(self.relation(leaf, value)?),
             FieldType::RankFeature => Some(FieldValue::Unsigned(read_feature(value, &leaf.path, leaf, source)?.into())),
             FieldType::RankFeatures => Some(FieldValue::Words(read_features(value, leaf, source)?)),
@@ -157,7 +158,7 @@ impl Reader<'_> {
             FieldType::ConstantKeyword => {
                 let constant = options.constant.as_deref().unwrap_or_default();
                 let refused =
-                    |what: String| Misfit::grave(Error::illegal_argument(format!("constant keyword field [{}] {what}", leaf.path)));
+                    |what: String| ValueError::grave(Error::illegal_argument(format!("constant keyword field [{}] {what}", leaf.path)));
                 if value.is_absent() {
                     return Err(refused("must have a value".to_owned()));
                 }
@@ -167,7 +168,7 @@ impl Reader<'_> {
                 None
             }
             FieldType::Alias => {
-                return Err(Misfit::grave(Error::illegal_argument(format!("Cannot write to a field alias [{}].", leaf.path))));
+                return Err(ValueError::grave(Error::illegal_argument(format!("Cannot write to a field alias [{}].", leaf.path))));
             }
         })
     }

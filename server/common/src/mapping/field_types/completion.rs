@@ -2,7 +2,7 @@
 
 use crate::error::{Error, Result};
 use crate::json::{Node, NodeValue};
-use crate::mapping::{LeafField, PlacedWord};
+use crate::mapping::{LeafField, PositionedToken};
 
 /// The weight of an input that has none.
 const WEIGHT_DEFAULT: u32 = 1;
@@ -37,7 +37,7 @@ const KEYS_MAX: usize = 256;
 
 impl LeafField {
     /// Returns the key of each path through the token graph, which has several paths if there are synonyms.
-    pub fn completion_keys(&self, tokens: &[PlacedWord]) -> Vec<String> {
+    pub fn completion_keys(&self, tokens: &[PositionedToken]) -> Vec<String> {
         let keeps_gaps = self.parameters.get("preserve_position_increments").is_none_or(|keeps| keeps != false);
         // Each path has its key so far, and the position at which it continues.
         let mut paths = vec![(String::new(), 0)];

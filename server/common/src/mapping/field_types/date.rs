@@ -5,7 +5,7 @@
 //! whole day, and `lte: 2024-01` includes only 1 January.
 
 use super::civil::{DAY_MILLIS, civil_from_days};
-use super::date_parts::{Impossible, Parts};
+use super::date_parts::{InvalidDate, Parts};
 use super::date_pattern::{Pattern, Zone};
 use super::moment::{Moment, print_instant};
 use crate::error::{Error, Result};
@@ -163,8 +163,8 @@ impl DateFormat {
         for alternative in &self.alternatives {
             match alternative.parse(text).map(|parts| parts.resolve(rounding, zone)) {
                 Some(Ok(moment)) => return Ok(moment),
-                Some(Err(Impossible::Late(reason))) => return Err(Error::DateTime { reason }),
-                Some(Err(Impossible::Early(reason))) => last = Some(reason),
+                Some(Err(InvalidDate::Late(reason))) => return Err(Error::DateTime { reason }),
+                Some(Err(InvalidDate::Early(reason))) => last = Some(reason),
                 None => {}
             }
         }

@@ -33,7 +33,7 @@ pub(super) struct Parts {
 
 /// Why the fields are not a valid date.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Impossible {
+pub(super) enum InvalidDate {
     /// Java detects it while parsing, so another format may still match.
     Early(String),
     /// Java detects it after parsing, when it resolves the date, and tries no other format.
@@ -67,16 +67,16 @@ fn valid_day(year: i64, month: i64, day: i64) -> Result<i64, String> {
 
 impl Parts {
     /// Resolves the fields to an instant. Absent fields take their lowest or highest value, depending on the rounding.
-    pub(super) fn resolve(&self, rounding: Rounding, zone: Option<&TimeZone>) -> Result<Moment, Impossible> {
+    pub(super) fn resolve(&self, rounding: Rounding, zone: Option<&TimeZone>) -> Result<Moment, InvalidDate> {
         if let Some(moment) = self.epoch {
             return Ok(moment);
         }
-        let (time, nanos) = self.time(rounding).map_err(Impossible::Early)?;
+        let (time, nanos) = self.time(rounding).map_err(InvalidDate::Early)?;
         if self.is_of_era && self.year == Some(0) {
-            return Err(Impossible::Early("Invalid value for YearOfEra (valid values 1 - 999999999/1000000000): 0".to_owned()));
+            return Err(InvalidDate::Early("Invalid value for YearOfEra (valid values 1 - 999999999/1000000000): 0".to_owned()));
         }
-        let days = self.days().map_err(if self.is_of_era { Impossible::Late } else { Impossible::Early })?;
-        let too_far = || Impossible::Early("Instant exceeds minimum or maximum instant".to_owned());
+        let days = self.days().map_err(if self.is_of_era { InvalidDate::Late } else { InvalidDate::Early })?;
+        let too_far = || InvalidDate::Early("Instant exceeds minimum or maximum instant".to_owned());
         let local = days.checked_mul(DAY_MILLIS).and_then(|start| start.checked_add(time)).ok_or_else(too_far)?;
         Ok(Moment { millis: to_utc(local, self.zone.as_ref().or(zone), None), nanos })
     }

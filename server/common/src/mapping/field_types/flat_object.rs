@@ -1,6 +1,6 @@
 //! The values of `flat_object` fields. Each leaf of the object becomes one keyword entry, which contains its path and its value.
 
-use super::Misfit;
+use super::ValueError;
 use crate::error::Error;
 use crate::json::{Node, NodeValue};
 
@@ -29,10 +29,10 @@ struct Pending<'n, 'a> {
 }
 
 /// The entries of an object, in no particular order.
-pub(in crate::mapping) fn read_flat_object(node: &Node<'_>, field: &str) -> Result<Vec<String>, Misfit> {
+pub(in crate::mapping) fn read_flat_object(node: &Node<'_>, field: &str) -> Result<Vec<String>, ValueError> {
     if !node.is_object() {
         let reason = format!("[{field}] unexpected token [{}] in flat_object field value", node.kind_name());
-        return Err(Misfit::grave(Error::Parsing { reason, position: Some(node.place), cause: None }));
+        return Err(ValueError::grave(Error::Parsing { reason, position: Some(node.place), cause: None }));
     }
     let mut entries = Vec::new();
     // An explicit stack is used, because objects may nest too deep for recursion.

@@ -1,6 +1,6 @@
 //! Geo points: the formats that clients send, and their encoding as integers.
 
-use super::Misfit;
+use super::ValueError;
 use super::values::{java_parse_double, not_numeric};
 use crate::error::{Error, Result};
 use crate::json::{Node, NodeValue, java_double};
@@ -108,7 +108,7 @@ pub(in crate::mapping) fn is_point_array(items: &[Node<'_>]) -> bool {
 }
 
 /// Reads a point without checking the range of its coordinates.
-pub(in crate::mapping) fn read_geo_point(node: &Node<'_>, ignore_z: bool, source: &[u8]) -> Result<GeoPoint, Misfit> {
+pub(in crate::mapping) fn read_geo_point(node: &Node<'_>, ignore_z: bool, source: &[u8]) -> Result<GeoPoint, ValueError> {
     match &node.value {
         NodeValue::Text(text) => Ok(from_text(text, ignore_z)?),
         NodeValue::Object(fields) => Ok(from_object(fields, ignore_z, source)?),

@@ -1,7 +1,7 @@
 //! The values of range fields. Both bounds are stored as inclusive, so that queries compare plain numbers.
 
 use super::values::{Number, not_numeric, read_number, round_to_float};
-use super::{DateFormat, FieldType, Misfit, Rounding, parse_cidr, parse_date_math, parse_ip, print_ip};
+use super::{DateFormat, FieldType, Rounding, ValueError, parse_cidr, parse_date_math, parse_ip, print_ip};
 use crate::error::{Error, Result};
 use crate::json::{Node, NodeValue, java_double};
 use std::net::Ipv6Addr;
@@ -91,7 +91,7 @@ pub(in crate::mapping) struct RangeReader<'r> {
 }
 
 /// Reads a range.
-pub(in crate::mapping) fn read_range(node: &Node<'_>, reader: RangeReader<'_>) -> Result<RangeBounds, Misfit> {
+pub(in crate::mapping) fn read_range(node: &Node<'_>, reader: RangeReader<'_>) -> Result<RangeBounds, ValueError> {
     let field = reader.field;
     let fields = match &node.value {
         NodeValue::Object(fields) => fields,
@@ -101,7 +101,7 @@ pub(in crate::mapping) fn read_range(node: &Node<'_>, reader: RangeReader<'_>) -
         }
         _ => {
             let reason = format!("error parsing field [{field}], expected an object but got {field}");
-            return Err(Misfit::grave(Error::mapper_parsing(reason)));
+            return Err(ValueError::grave(Error::mapper_parsing(reason)));
         }
     };
     let (mut low, mut high) = reader.bound.unbounded_range();
@@ -113,7 +113,7 @@ pub(in crate::mapping) fn read_range(node: &Node<'_>, reader: RangeReader<'_>) -
             "lt" => (false, false),
             other => {
                 let reason = format!("error parsing field [{field}], with unknown parameter [{other}]");
-                return Err(Misfit::grave(Error::mapper_parsing(reason)).showing(value.preview()));
+                return Err(ValueError::grave(Error::mapper_parsing(reason)).showing(value.preview()));
             }
         };
         if value.is_absent() {
@@ -128,11 +128,11 @@ pub(in crate::mapping) fn read_range(node: &Node<'_>, reader: RangeReader<'_>) -
         (End::Number(low), End::Number(high)) => {
             let (low, high) = (reader.shown(low), reader.shown(high));
             let reason = format!("min value ({low}) is greater than max value ({high})");
-            Err(Misfit::grave(Error::illegal_argument(reason)).showing("null"))
+            Err(ValueError::grave(Error::illegal_argument(reason)).showing("null"))
         }
         _ => {
             let reason = "min value cannot be greater than max value for InetAddressRange field";
-            Err(Misfit::grave(Error::illegal_argument(reason)).showing("null"))
+            Err(ValueError::grave(Error::illegal_argument(reason)).showing("null"))
         }
     }
 }
@@ -154,7 +154,7 @@ pub(in crate::mapping) fn shown_range(node: &Node<'_>, bounds: RangeBounds, boun
 }
 
 impl RangeReader<'_> {
-    fn end(&self, node: &Node<'_>, includes: bool, is_low: bool) -> Result<End, Misfit> {
+    fn end(&self, node: &Node<'_>, includes: bool, is_low: bool) -> Result<End, ValueError> {
         let read = match self.bound {
             FieldType::Ip => self.text(node).and_then(|text| parse_ip(&text)).map(End::Ip),
             FieldType::Date => self.text(node).and_then(|text| self.date(&text)).map(End::Number),
@@ -165,7 +165,7 @@ impl RangeReader<'_> {
                 Err(cause) => Err(cause),
             },
         };
-        let end = read.map_err(|cause| Misfit::from(cause).showing(self.preview(node)))?;
+        let end = read.map_err(|cause| ValueError::from(cause).showing(self.preview(node)))?;
         Ok(match end {
             end if includes => end,
             End::Number(value) => End::Number(self.bound.next_bound(value, is_low)),
@@ -205,7 +205,7 @@ mod tests {
     use super::*;
     use crate::json::parse_tree as parse;
 
-    fn read(source: &str, bound: FieldType) -> Result<RangeBounds, Misfit> {
+    fn read(source: &str, bound: FieldType) -> Result<RangeBounds, ValueError> {
         let reader = RangeReader { bound, field: "r", coerce: true, format: &DateFormat::default(), source: source.as_bytes() };
         read_range(&parse(source.as_bytes()).unwrap(), reader)
     }

@@ -6,7 +6,7 @@
 use super::vector::read_float;
 use crate::error::{Error, Result};
 use crate::json::{Node, NodeValue, java_double};
-use crate::mapping::{FieldType, LeafField, PlacedWord};
+use crate::mapping::{FieldType, LeafField, PositionedToken};
 
 /// The number of low bits of a float that its code drops.
 const DROPPED_BITS: u32 = 15;
@@ -28,7 +28,7 @@ pub(in crate::mapping) fn read_feature(node: &Node<'_>, feature: &str, leaf: &Le
 }
 
 /// Reads an object of features, or an array of them. Each feature becomes a term whose position is its code.
-pub(in crate::mapping) fn read_features(node: &Node<'_>, leaf: &LeafField, source: &[u8]) -> Result<Vec<PlacedWord>> {
+pub(in crate::mapping) fn read_features(node: &Node<'_>, leaf: &LeafField, source: &[u8]) -> Result<Vec<PositionedToken>> {
     let refuse = |what: String| Err(Error::illegal_argument(format!("[rank_features] fields {what}")));
     let mut words = Vec::new();
     for object in if let NodeValue::Array(items) = &node.value { items.as_slice() } else { std::slice::from_ref(node) } {
@@ -40,7 +40,7 @@ pub(in crate::mapping) fn read_features(node: &Node<'_>, leaf: &LeafField, sourc
                 let token = value.kind_name();
                 return refuse(format!("take hashes that map a feature to a strictly positive float, but got unexpected token {token}"));
             }
-            words.push(PlacedWord { text: name.to_string(), position: read_feature(value, name, leaf, source)? as usize, length: 1 });
+            words.push(PositionedToken { text: name.to_string(), position: read_feature(value, name, leaf, source)? as usize, length: 1 });
         }
     }
     words.sort_unstable_by(|one, other| one.text.cmp(&other.text));

@@ -1,6 +1,6 @@
 //! `asciifolding`: replaces characters with their ASCII equivalents.
 
-use crate::analysis::chain::{Expander, ExpanderFactory, Fate, Queue, WordFilter};
+use crate::analysis::chain::{Expander, ExpanderFactory, FilterOutcome, Queue, WordFilter};
 use crate::analysis::token::Word;
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -35,21 +35,21 @@ impl WordFilter for AsciiFolding {
         true
     }
 
-    fn apply(&self, word: &mut Word) -> Fate {
+    fn apply(&self, word: &mut Word) -> FilterOutcome {
         if let Some(text) = folded(&word.text) {
             word.text = text;
         }
-        Fate::Kept
+        FilterOutcome::Kept
     }
 }
 
 /// Emits each folded token followed by the original (`preserve_original`).
 #[derive(Debug)]
-pub(in crate::analysis) struct FoldingBeside;
+pub(in crate::analysis) struct FoldingWithOriginal;
 
 struct PreserveOriginalExpander;
 
-impl ExpanderFactory for FoldingBeside {
+impl ExpanderFactory for FoldingWithOriginal {
     fn start(&self) -> Box<dyn Expander + '_> {
         Box::new(PreserveOriginalExpander)
     }

@@ -1,7 +1,7 @@
 //! Filters that change the characters of a token: `lowercase`, `uppercase`, `trim`, `reverse`, `truncate`, `length`, `decimal_digit`,
 //! `apostrophe`, `classic`, `elision`, `cjk_width`.
 
-use crate::analysis::chain::{Fate, WordFilter, utf16_length};
+use crate::analysis::chain::{FilterOutcome, WordFilter, utf16_length};
 use crate::analysis::charset::{lowercase, lowercase_word, uppercase};
 use crate::analysis::token::{TokenKind, Word};
 use std::collections::HashSet;
@@ -21,14 +21,14 @@ impl WordFilter for Lowercase {
         true
     }
 
-    fn apply(&self, word: &mut Word) -> Fate {
+    fn apply(&self, word: &mut Word) -> FilterOutcome {
         match self {
             Lowercase::Plain => lowercase_word(&mut word.text),
             Lowercase::Greek => word.text = word.text.chars().map(greek).collect(),
             Lowercase::Irish => irish(&mut word.text),
             Lowercase::Turkish => turkish(&mut word.text),
         }
-        Fate::Kept
+        FilterOutcome::Kept
     }
 }
 
@@ -104,13 +104,13 @@ impl WordFilter for Uppercase {
         true
     }
 
-    fn apply(&self, word: &mut Word) -> Fate {
+    fn apply(&self, word: &mut Word) -> FilterOutcome {
         if word.text.is_ascii() {
             word.text.make_ascii_uppercase();
         } else {
             word.text = word.text.chars().map(uppercase).collect();
         }
-        Fate::Kept
+        FilterOutcome::Kept
     }
 }
 
@@ -123,12 +123,12 @@ impl WordFilter for Trim {
         true
     }
 
-    fn apply(&self, word: &mut Word) -> Fate {
+    fn apply(&self, word: &mut Word) -> FilterOutcome {
         let trimmed = word.text.trim_matches(crate::analysis::charset::is_blank);
         if trimmed.len() != word.text.len() {
             word.text = trimmed.to_owned();
         }
-        Fate::Kept
+        FilterOutcome::Kept
     }
 }
 
@@ -137,9 +137,9 @@ impl WordFilter for Trim {
 pub(in crate::analysis) struct Reverse;
 
 impl WordFilter for Reverse {
-    fn apply(&self, word: &mut Word) -> Fate {
+    fn apply(&self, word: &mut Word) -> FilterOutcome {
         word.text = word.text.chars().rev().collect();
-        Fate::Kept
+        FilterOutcome::Kept
     }
 }
 
@@ -148,7 +148,7 @@ impl WordFilter for Reverse {
 pub(in crate::analysis) struct Truncate(pub(in crate::analysis) usize);
 
 impl WordFilter for Truncate {
-    fn apply(&self, word: &mut Word) -> Fate {
+    fn apply(&self, word: &mut Word) -> FilterOutcome {
         if !word.keyword && word.text.len() > self.0 {
             let mut units = 0;
             let cut = word.text.char_indices().find_map(|(byte, letter)| {
@@ -159,7 +159,7 @@ impl WordFilter for Truncate {
                 word.text.truncate(byte);
             }
         }
-        Fate::Kept
+        FilterOutcome::Kept
     }
 }
 
@@ -171,8 +171,8 @@ pub(in crate::analysis) struct Length {
 }
 
 impl WordFilter for Length {
-    fn apply(&self, word: &mut Word) -> Fate {
-        if (self.min..=self.max).contains(&utf16_length(&word.text)) { Fate::Kept } else { Fate::Dropped }
+    fn apply(&self, word: &mut Word) -> FilterOutcome {
+        if (self.min..=self.max).contains(&utf16_length(&word.text)) { FilterOutcome::Kept } else { FilterOutcome::Dropped }
     }
 }
 
@@ -185,11 +185,11 @@ impl WordFilter for DecimalDigit {
         true
     }
 
-    fn apply(&self, word: &mut Word) -> Fate {
+    fn apply(&self, word: &mut Word) -> FilterOutcome {
         if !word.text.is_ascii() {
             word.text = word.text.chars().map(ascii_digit).collect();
         }
-        Fate::Kept
+        FilterOutcome::Kept
     }
 }
 
@@ -210,11 +210,11 @@ fn ascii_digit(letter: char) -> char {
 pub(in crate::analysis) struct Apostrophe;
 
 impl WordFilter for Apostrophe {
-    fn apply(&self, word: &mut Word) -> Fate {
+    fn apply(&self, word: &mut Word) -> FilterOutcome {
         if let Some(at) = word.text.find(['\'', '\u{2019}']) {
             word.text.truncate(at);
         }
-        Fate::Kept
+        FilterOutcome::Kept
     }
 }
 
@@ -223,13 +223,13 @@ impl WordFilter for Apostrophe {
 pub(in crate::analysis) struct Classic;
 
 impl WordFilter for Classic {
-    fn apply(&self, word: &mut Word) -> Fate {
+    fn apply(&self, word: &mut Word) -> FilterOutcome {
         if word.kind == TokenKind::APOSTROPHE && (word.text.ends_with("'s") || word.text.ends_with("'S")) {
             word.text.truncate(word.text.len() - 2);
         } else if word.kind == TokenKind::ACRONYM {
             word.text.retain(|letter| letter != '.');
         }
-        Fate::Kept
+        FilterOutcome::Kept
     }
 }
 
@@ -245,7 +245,7 @@ impl WordFilter for Elision {
         true
     }
 
-    fn apply(&self, word: &mut Word) -> Fate {
+    fn apply(&self, word: &mut Word) -> FilterOutcome {
         if let Some(at) = word.text.find(['\'', '\u{2019}']) {
             let article = word.text.get(..at).unwrap_or_default();
             let known = if self.ignore_case {
@@ -259,7 +259,7 @@ impl WordFilter for Elision {
                 word.text.drain(..at + apostrophe);
             }
         }
-        Fate::Kept
+        FilterOutcome::Kept
     }
 }
 
@@ -276,9 +276,9 @@ impl WordFilter for CjkWidth {
         true
     }
 
-    fn apply(&self, word: &mut Word) -> Fate {
+    fn apply(&self, word: &mut Word) -> FilterOutcome {
         if !word.text.chars().any(|letter| matches!(letter, '\u{FF01}'..='\u{FF5E}' | '\u{FF65}'..='\u{FF9F}')) {
-            return Fate::Kept;
+            return FilterOutcome::Kept;
         }
         let mut out = String::with_capacity(word.text.len());
         for letter in word.text.chars() {
@@ -300,7 +300,7 @@ impl WordFilter for CjkWidth {
             }
         }
         word.text = out;
-        Fate::Kept
+        FilterOutcome::Kept
     }
 }
 

@@ -15,12 +15,12 @@ mod multiplexer;
 mod normalizations;
 mod patterns;
 mod repeats;
+pub(super) mod search_as_you_type;
 mod shingles;
 mod subwords;
 mod synonym_map;
 mod synonym_rules;
 mod synonyms;
-pub(super) mod typed;
 mod word_delimiter;
 pub(super) mod words;
 
@@ -86,7 +86,7 @@ pub(super) fn is_for_normalizers(type_name: &str) -> bool {
 }
 
 /// Whether the filter must not precede a synonym filter, because synonym rules cannot be analyzed with it.
-pub(super) fn spoils_synonyms(type_name: &str) -> bool {
+pub(super) fn is_invalid_before_synonyms(type_name: &str) -> bool {
     matches!(
         type_name,
         "ngram"
@@ -159,7 +159,7 @@ pub(super) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Par
             }
             Filter::word(letters::Length { min: section.count("min", 0)?, max: section.count("max", i32::MAX as usize)? })
         }
-        "asciifolding" if section.flag("preserve_original", false)? => Filter::expand(folding::FoldingBeside),
+        "asciifolding" if section.flag("preserve_original", false)? => Filter::expand(folding::FoldingWithOriginal),
         "asciifolding" => Filter::word(folding::AsciiFolding),
         "elision" => {
             let Some(articles) = section.words("articles")? else {

@@ -1,6 +1,6 @@
 //! Language-specific normalization: the `*_normalization` filters and `scandinavian_folding`.
 
-use crate::analysis::chain::{Fate, WordFilter};
+use crate::analysis::chain::{FilterOutcome, WordFilter};
 use crate::analysis::token::Word;
 
 /// The language whose spelling is normalized.
@@ -42,7 +42,7 @@ impl WordFilter for Normalization {
         true
     }
 
-    fn apply(&self, word: &mut Word) -> Fate {
+    fn apply(&self, word: &mut Word) -> FilterOutcome {
         let plain = word.text.is_ascii();
         match self {
             Normalization::German => german(&mut word.text),
@@ -57,7 +57,7 @@ impl WordFilter for Normalization {
             Normalization::Bengali => bengali(&mut word.text),
             Normalization::Indic => indic(&mut word.text),
         }
-        Fate::Kept
+        FilterOutcome::Kept
     }
 }
 

@@ -1,6 +1,6 @@
 //! Filters with regular expressions: `pattern_replace`, `pattern_capture`.
 
-use crate::analysis::chain::{Expander, ExpanderFactory, Fate, Queue, WordFilter};
+use crate::analysis::chain::{Expander, ExpanderFactory, FilterOutcome, Queue, WordFilter};
 use crate::analysis::token::Word;
 use crate::script::java_regex::JavaRegex;
 
@@ -13,7 +13,7 @@ pub(in crate::analysis) struct PatternReplace {
 }
 
 impl WordFilter for PatternReplace {
-    fn apply(&self, word: &mut Word) -> Fate {
+    fn apply(&self, word: &mut Word) -> FilterOutcome {
         let text = std::mem::take(&mut word.text);
         let (mut out, mut at, mut copied) = (String::with_capacity(text.len()), 0, 0);
         while let Some(groups) = self.regex.groups_at(&text, at) {
@@ -28,7 +28,7 @@ impl WordFilter for PatternReplace {
         }
         out.push_str(text.get(copied..).unwrap_or_default());
         word.text = out;
-        Fate::Kept
+        FilterOutcome::Kept
     }
 }
 

@@ -1,6 +1,6 @@
 //! Token filters that use a list of words or token types: `stop`, `keep`, `keep_types`, `keyword_marker`, `stemmer_override`.
 
-use crate::analysis::chain::{End, Expander, ExpanderFactory, Fate, Queue, WordFilter};
+use crate::analysis::chain::{End, Expander, ExpanderFactory, FilterOutcome, Queue, WordFilter};
 use crate::analysis::charset::lowercase;
 use crate::analysis::token::Word;
 use crate::script::java_regex::JavaRegex;
@@ -38,8 +38,8 @@ impl WordSet {
 pub(in crate::analysis) struct Stop(pub(in crate::analysis) WordSet);
 
 impl WordFilter for Stop {
-    fn apply(&self, word: &mut Word) -> Fate {
-        if self.0.contains(&word.text) { Fate::Dropped } else { Fate::Kept }
+    fn apply(&self, word: &mut Word) -> FilterOutcome {
+        if self.0.contains(&word.text) { FilterOutcome::Dropped } else { FilterOutcome::Kept }
     }
 }
 
@@ -82,8 +82,8 @@ impl Expander for StopBeforeExpander<'_> {
 pub(in crate::analysis) struct Keep(pub(in crate::analysis) WordSet);
 
 impl WordFilter for Keep {
-    fn apply(&self, word: &mut Word) -> Fate {
-        if self.0.contains(&word.text) { Fate::Kept } else { Fate::Dropped }
+    fn apply(&self, word: &mut Word) -> FilterOutcome {
+        if self.0.contains(&word.text) { FilterOutcome::Kept } else { FilterOutcome::Dropped }
     }
 }
 
@@ -95,8 +95,8 @@ pub(in crate::analysis) struct KeepTypes {
 }
 
 impl WordFilter for KeepTypes {
-    fn apply(&self, word: &mut Word) -> Fate {
-        if self.types.contains(word.kind.name()) == self.include { Fate::Kept } else { Fate::Dropped }
+    fn apply(&self, word: &mut Word) -> FilterOutcome {
+        if self.types.contains(word.kind.name()) == self.include { FilterOutcome::Kept } else { FilterOutcome::Dropped }
     }
 }
 
@@ -109,12 +109,12 @@ pub(in crate::analysis) enum KeywordMarker {
 }
 
 impl WordFilter for KeywordMarker {
-    fn apply(&self, word: &mut Word) -> Fate {
+    fn apply(&self, word: &mut Word) -> FilterOutcome {
         word.keyword |= match self {
             KeywordMarker::Words(words) => words.contains(&word.text),
             KeywordMarker::Pattern(pattern) => pattern.is_in(&word.text),
         };
-        Fate::Kept
+        FilterOutcome::Kept
     }
 }
 
@@ -150,13 +150,13 @@ impl StemmerOverride {
 }
 
 impl WordFilter for StemmerOverride {
-    fn apply(&self, word: &mut Word) -> Fate {
+    fn apply(&self, word: &mut Word) -> FilterOutcome {
         if !word.keyword
             && let Some(stem) = self.rules.get(&word.text)
         {
             word.text.clone_from(stem);
             word.keyword = true;
         }
-        Fate::Kept
+        FilterOutcome::Kept
     }
 }

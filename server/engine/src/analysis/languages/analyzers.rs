@@ -1,7 +1,7 @@
 //! The language analyzers.
 
 use super::stemmers::{Stemmer, named, stemming};
-use super::{CATALAN_ARTICLES, FRENCH_ARTICLES, IRISH_ARTICLES, ITALIAN_ARTICLES, elision, small};
+use super::{CATALAN_ARTICLES, FRENCH_ARTICLES, IRISH_ARTICLES, ITALIAN_ARTICLES, elision, miscellaneous};
 use crate::analysis::analyzer::Analyzer;
 use crate::analysis::chain::Filter;
 use crate::analysis::filters::letters::{CjkWidth, DecimalDigit, Lowercase};
@@ -24,7 +24,7 @@ pub(in crate::analysis) fn analyzer(language: &str, section: &Section<'_>) -> Re
     }
     let list = if language == "cjk" { "english" } else { language };
     let words = if language == "cjk" && !section.has("stopwords") {
-        small::CJK_STOP_WORDS.iter().map(|word| (*word).to_owned()).collect()
+        miscellaneous::CJK_STOP_WORDS.iter().map(|word| (*word).to_owned()).collect()
     } else {
         stop_words(section, list)?
     };
@@ -56,7 +56,7 @@ pub(in crate::analysis) fn analyzer(language: &str, section: &Section<'_>) -> Re
         "catalan" => {
             filters.extend([Some(Filter::word(elision(CATALAN_ARTICLES))), Some(lower()), Some(stop), marker, stemmer("catalan")]);
         }
-        "cjk" => filters.extend([Some(Filter::word(CjkWidth)), Some(lower()), Some(small::cjk_bigram()), Some(stop)]),
+        "cjk" => filters.extend([Some(Filter::word(CjkWidth)), Some(lower()), Some(miscellaneous::cjk_bigram()), Some(stop)]),
         "dutch" => {
             let irregular = ["fiets => fiets", "bromfiets => bromfiets", "ei => eier", "kind => kinder"].map(str::to_owned);
             let irregular = StemmerOverride::new(&irregular)?;
@@ -135,7 +135,7 @@ pub(in crate::analysis) fn analyzer(language: &str, section: &Section<'_>) -> Re
     let standard = || Arc::new(Standard { token_length_max: TOKEN_LENGTH_MAX });
     let mut analyzer = if language == "thai" { Analyzer::new(Arc::new(Thai), filters) } else { Analyzer::new(standard(), filters) };
     if language == "persian" {
-        analyzer.char_filters.push(Arc::new(small::HalfSpaces));
+        analyzer.char_filters.push(Arc::new(miscellaneous::ZeroWidthNonJoinerFilter));
     }
     Ok(Some(analyzer))
 }

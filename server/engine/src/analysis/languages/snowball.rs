@@ -3,7 +3,7 @@
 //! OpenSearch has the algorithms from before Snowball 3. Where that release changed them, the older ones in `rust_stemmers` are closer, and
 //! the remaining differences are patched here.
 
-use super::small;
+use super::miscellaneous;
 use super::stemmers::Stemmer;
 use rust_stemmers::Algorithm as Older;
 use waken_snowball::Algorithm;
@@ -18,7 +18,7 @@ pub(super) fn class(name: &str) -> Option<Stemmer> {
         "german" | "german2" => return Some(Stemmer::Text(german)),
         "norwegian" => return Some(Stemmer::Text(|word| older(Older::Norwegian, word))),
         "spanish" => return Some(Stemmer::Text(|word| older(Older::Spanish, word))),
-        "swedish" => return Some(Stemmer::Letters(small::swedish)),
+        "swedish" => return Some(Stemmer::Letters(miscellaneous::swedish)),
         "turkish" => return Some(Stemmer::Text(|word| older(Older::Turkish, word))),
         "arabic" => Algorithm::Arabic,
         "armenian" => Algorithm::Armenian,

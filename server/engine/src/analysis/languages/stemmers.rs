@@ -1,7 +1,7 @@
 //! Stemmers by their names, and the filters that use them.
 
-use super::{arabic, brazilian, greek, indic, kstem, light, light_romance, minimal, nordic, porter, rslp, small, snowball};
-use crate::analysis::chain::{Fate, Filter, WordFilter};
+use super::{arabic, brazilian, greek, indic, kstem, light, light_romance, minimal, miscellaneous, nordic, porter, rslp, snowball};
+use crate::analysis::chain::{Filter, FilterOutcome, WordFilter};
 use crate::analysis::section::Section;
 use crate::analysis::token::Word;
 use tandem_common::{Error, Result};
@@ -22,9 +22,9 @@ pub(super) enum Stemmer {
 const STEMMED_BYTES_MAX: usize = 1_024;
 
 impl WordFilter for Stemmer {
-    fn apply(&self, word: &mut Word) -> Fate {
+    fn apply(&self, word: &mut Word) -> FilterOutcome {
         if word.keyword || word.text.len() > STEMMED_BYTES_MAX {
-            return Fate::Kept;
+            return FilterOutcome::Kept;
         }
         match self {
             Stemmer::Snowball(algorithm) => {
@@ -41,7 +41,7 @@ impl WordFilter for Stemmer {
             }
             Stemmer::Text(stem) => stem(&mut word.text),
         }
-        Fate::Kept
+        FilterOutcome::Kept
     }
 }
 
@@ -79,8 +79,8 @@ pub(super) fn named(name: &str) -> Option<Stemmer> {
         "greek" => Letters(greek::greek),
         "hindi" => Letters(indic::hindi),
         "light_hungarian" | "lighthungarian" => Letters(light::hungarian),
-        "indonesian" => Letters(small::indonesian),
-        "light_indonesian" | "lightindonesian" => Letters(small::light_indonesian),
+        "indonesian" => Letters(miscellaneous::indonesian),
+        "light_indonesian" | "lightindonesian" => Letters(miscellaneous::light_indonesian),
         "light_italian" | "lightitalian" => Letters(light_romance::italian),
         "latvian" => Letters(light::latvian),
         "light_norwegian" | "lightnorwegian" => Letters(nordic::light_norwegian),

@@ -6,7 +6,7 @@
 //! what OpenSearch answers.
 
 mod grams;
-mod machine;
+mod longest_match;
 mod path;
 pub(super) mod pattern;
 pub(super) mod runs;
@@ -36,8 +36,8 @@ pub(super) type Made = (Arc<dyn Tokenizer>, Option<Filter>);
 pub(super) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Made>> {
     let tokenizer: Arc<dyn Tokenizer> = match type_name {
         "standard" => Arc::new(standard::Standard { token_length_max: standard_length(section)? }),
-        "classic" => Arc::new(machine::Classic { token_length_max: standard_length(section)? }),
-        "uax_url_email" => Arc::new(machine::UrlEmail { token_length_max: standard_length(section)? }),
+        "classic" => Arc::new(longest_match::Classic { token_length_max: standard_length(section)? }),
+        "uax_url_email" => Arc::new(longest_match::UrlEmail { token_length_max: standard_length(section)? }),
         "whitespace" => Arc::new(Runs { sort: Sort::NoBlanks, length_max: run_length(section)? }),
         "thai" => Arc::new(thai::Thai),
         "letter" => Arc::new(Runs { sort: Sort::Letters, length_max: TOKEN_LENGTH_MAX }),
@@ -54,8 +54,8 @@ pub(super) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Mad
             let group = usize::try_from(section.integer("group", -1)?).ok();
             Arc::new(pattern::Pattern { regex, group })
         }
-        "simple_pattern" => Arc::new(machine::SimplePattern::new(section.text("pattern").unwrap_or_default(), false)?),
-        "simple_pattern_split" => Arc::new(machine::SimplePattern::new(section.text("pattern").unwrap_or_default(), true)?),
+        "simple_pattern" => Arc::new(longest_match::SimplePattern::new(section.text("pattern").unwrap_or_default(), false)?),
+        "simple_pattern_split" => Arc::new(longest_match::SimplePattern::new(section.text("pattern").unwrap_or_default(), true)?),
         "edgeNGram" | "nGram" => return Err(old_name(type_name, "tokenizer")),
         _ => return Ok(None),
     };

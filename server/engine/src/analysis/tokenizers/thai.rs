@@ -72,7 +72,7 @@ fn dictionary_matches(text: &str) -> (Vec<usize>, usize) {
 
 /// How the segmentation reached an offset in a run.
 #[derive(Clone, Copy)]
-struct Way {
+struct Step {
     from: usize,
     /// Whether a word ends here. It is false if an unknown letter was skipped.
     is_end: bool,
@@ -80,8 +80,8 @@ struct Way {
 
 /// The ends of the words in a run of Thai letters.
 fn ends_of_words(run: &str) -> Vec<usize> {
-    let mut ways: HashMap<usize, Way> = HashMap::new();
-    let mut open = vec![(0, Way { from: 0, is_end: false })];
+    let mut ways: HashMap<usize, Step> = HashMap::new();
+    let mut open = vec![(0, Step { from: 0, is_end: false })];
     let (mut farthest, mut best) = (0, 0);
     let mut last = loop {
         let Some((at, way)) = open.pop() else {
@@ -95,7 +95,7 @@ fn ends_of_words(run: &str) -> Vec<usize> {
                 }
                 break ways.get(&best).map_or(0, |way| way.from);
             }
-            open.push((next, Way { from: best, is_end: false }));
+            open.push((next, Step { from: best, is_end: false }));
             continue;
         };
         if ways.contains_key(&at) {
@@ -109,7 +109,7 @@ fn ends_of_words(run: &str) -> Vec<usize> {
         if at + reached > farthest {
             (farthest, best) = (at + reached, at);
         }
-        open.extend(ends.into_iter().map(|end| (at + end, Way { from: at, is_end: true })));
+        open.extend(ends.into_iter().map(|end| (at + end, Step { from: at, is_end: true })));
     };
     let mut ends = vec![run.len()];
     while let Some(way) = ways.get(&last).filter(|_| last > 0) {

@@ -96,7 +96,7 @@ pub(super) const STATICS: Statics = &[
 
 /// The first argument, which is about to be changed.
 fn list<'c>(call: &Call<'c, '_>) -> Flow<&'c Value> {
-    Some(&call.args[0]).filter(|list| list.is(ANY_LIST)).ok_or_else(|| call.args[0].is_no("java.util.List"))
+    Some(&call.args[0]).filter(|list| list.is(ANY_LIST)).ok_or_else(|| call.args[0].class_cast_fault("java.util.List"))
 }
 
 /// The index range that the arguments of `subList` denote.

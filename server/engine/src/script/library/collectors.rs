@@ -22,7 +22,7 @@ pub(super) const STATICS: Statics = &[
 ];
 
 pub(super) fn collect(machine: &mut Machine<'_>, collector: &Value, items: Vec<Value>) -> Flow<Value> {
-    let ListKind::Collector(name) = collector.row()?.kind else { return Err(collector.is_no("java.util.stream.Collector")) };
+    let ListKind::Collector(name) = collector.row()?.kind else { return Err(collector.class_cast_fault("java.util.stream.Collector")) };
     let parts = collector.elements()?;
     match name {
         "toList" => ListKind::List.of(items),

@@ -83,7 +83,7 @@ fn formatter(value: &Value) -> Flow<Formatter> {
     match value.as_object() {
         Some(Object::Formatter(formatter)) => Ok(formatter.clone()),
         Some(Object::SimpleDateFormat(formatter)) => Ok(formatter.lock().clone()),
-        _ => Err(value.is_no("java.time.format.DateTimeFormatter")),
+        _ => Err(value.class_cast_fault("java.time.format.DateTimeFormatter")),
     }
 }
 

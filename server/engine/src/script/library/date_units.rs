@@ -85,7 +85,7 @@ fn nanos(value: &Value) -> Flow<i128> {
 fn unit(value: &Value) -> Flow<Unit> {
     match value {
         Value::Constant(enumeration, ordinal) if enumeration.class == UNIT.class => Ok(UNITS[*ordinal].1),
-        _ => Err(value.is_no("java.time.temporal.TemporalUnit")),
+        _ => Err(value.class_cast_fault("java.time.temporal.TemporalUnit")),
     }
 }
 

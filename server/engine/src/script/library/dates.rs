@@ -94,11 +94,11 @@ pub(super) fn constant(class: &str, name: &str) -> Option<Value> {
 }
 
 pub(super) fn time(value: &Value) -> Flow<Time> {
-    if let Value::Time(time) = value { Ok(*time) } else { Err(value.is_no("java.time.temporal.Temporal")) }
+    if let Value::Time(time) = value { Ok(*time) } else { Err(value.class_cast_fault("java.time.temporal.Temporal")) }
 }
 
 pub(super) fn zone(value: &Value) -> Flow<Zone> {
-    if let Value::Zone(zone) = value { Ok(*zone) } else { Err(value.is_no("java.time.ZoneId")) }
+    if let Value::Zone(zone) = value { Ok(*zone) } else { Err(value.class_cast_fault("java.time.ZoneId")) }
 }
 
 /// Converts to one of [`CLASSES`].

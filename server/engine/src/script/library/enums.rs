@@ -78,7 +78,11 @@ pub(super) fn constant(class: &str, name: &str) -> Option<Value> {
 }
 
 fn parts(value: &Value) -> Flow<(&'static Enumeration, usize)> {
-    if let Value::Constant(enumeration, ordinal) = value { Ok((enumeration, *ordinal)) } else { Err(value.is_no("java.lang.Enum")) }
+    if let Value::Constant(enumeration, ordinal) = value {
+        Ok((enumeration, *ordinal))
+    } else {
+        Err(value.class_cast_fault("java.lang.Enum"))
+    }
 }
 
 pub(super) fn name(value: &Value) -> Flow<&'static str> {

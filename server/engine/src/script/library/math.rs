@@ -71,7 +71,7 @@ pub(in crate::script) fn binary(name: &str) -> Option<fn(f64, f64) -> f64> {
 }
 
 fn draw(call: &mut Call<'_, '_>) -> Flow<Value> {
-    let Some(Object::Random(seed)) = call.this.as_object() else { return Err(call.this.is_no("java.util.Random")) };
+    let Some(Object::Random(seed)) = call.this.as_object() else { return Err(call.this.class_cast_fault("java.util.Random")) };
     let mut seed = seed.lock();
     let mut bits = |count: u32| {
         *seed = seed.wrapping_mul(MULTIPLIER).wrapping_add(11) % (1 << 48);

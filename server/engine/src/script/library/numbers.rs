@@ -134,7 +134,7 @@ fn big(number: i128) -> Flow<Value> {
 
 fn big_arithmetic(call: &mut Call<'_, '_>) -> Flow<Value> {
     if !call.args[0].is(BIG_INTEGER) {
-        return Err(call.args[0].is_no("java.math.BigInteger"));
+        return Err(call.args[0].class_cast_fault("java.math.BigInteger"));
     }
     let result = call.this.big_integer().zip(call.args[0].big_integer()).and_then(|(a, b)| match call.name {
         "add" => a.checked_add(b),

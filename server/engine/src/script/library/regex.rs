@@ -85,7 +85,7 @@ pub struct Matcher {
 
 impl Matcher {
     fn new(pattern: &Value, text: &Value) -> Flow<Matcher> {
-        let Some(Object::Pattern(pattern)) = pattern.as_object() else { return Err(pattern.is_no("java.util.regex.Pattern")) };
+        let Some(Object::Pattern(pattern)) = pattern.as_object() else { return Err(pattern.class_cast_fault("java.util.regex.Pattern")) };
         Ok(Matcher { pattern: Arc::clone(pattern), text: text.characters()?, next: 0, groups: None })
     }
 
@@ -120,7 +120,11 @@ impl Matcher {
 }
 
 fn matcher(value: &Value) -> Flow<MutexGuard<'_, Matcher>> {
-    if let Some(Object::Matcher(matcher)) = value.as_object() { Ok(matcher.lock()) } else { Err(value.is_no("java.util.regex.Matcher")) }
+    if let Some(Object::Matcher(matcher)) = value.as_object() {
+        Ok(matcher.lock())
+    } else {
+        Err(value.class_cast_fault("java.util.regex.Matcher"))
+    }
 }
 
 fn group(call: &mut Call<'_, '_>) -> Flow<Value> {

@@ -51,7 +51,7 @@ pub(super) fn point(value: &Value) -> Flow<GeoPoint> {
     match value {
         Value::Point(latitude, longitude) => Ok(GeoPoint { latitude: *latitude, longitude: *longitude }),
         Value::List(values) if values.kind == ListKind::DocValues => point(&values.get(0)?),
-        _ => Err(value.is_no("org.opensearch.common.geo.GeoPoint")),
+        _ => Err(value.class_cast_fault("org.opensearch.common.geo.GeoPoint")),
     }
 }
 

@@ -108,7 +108,7 @@ fn letter(call: &Call<'_, '_>) -> Flow<char> {
 }
 
 fn builder(value: &Value) -> Flow<&Mutex<String>> {
-    if let Some(Object::Builder(text)) = value.as_object() { Ok(text) } else { Err(value.is_no("java.lang.StringBuilder")) }
+    if let Some(Object::Builder(text)) = value.as_object() { Ok(text) } else { Err(value.class_cast_fault("java.lang.StringBuilder")) }
 }
 
 /// Runs a method on the text of a string or a builder.

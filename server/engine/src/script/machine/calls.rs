@@ -45,7 +45,7 @@ impl Machine<'_> {
 
     /// Calls a function value.
     pub(crate) fn apply(&mut self, function: &Value, arguments: &[Value]) -> Flow<Value> {
-        let Value::List(closure) = function else { return Err(function.is_no("java.util.function.Function")) };
+        let Value::List(closure) = function else { return Err(function.class_cast_fault("java.util.function.Function")) };
         self.check_stack()?;
         budget::steps(4)?;
         // Nothing writes to a function value, so its lock can be held.
@@ -53,7 +53,7 @@ impl Machine<'_> {
             ListKind::Lambda(function) => self.call_function(function, arguments, &closure.read()),
             ListKind::Reference(reference) => self.call_reference(reference, &[&closure.read(), arguments].concat()),
             ListKind::Function(name) => functions::apply(self, name, &closure.read(), arguments),
-            _ => Err(function.is_no("java.util.function.Function")),
+            _ => Err(function.class_cast_fault("java.util.function.Function")),
         }
     }
 

@@ -134,5 +134,5 @@ impl Machine<'_> {
 }
 
 fn thrown(value: &Value) -> Box<Fault> {
-    if let Some(Object::Exception(fault)) = value.as_object() { fault.clone() } else { value.is_no("java.lang.Exception") }
+    if let Some(Object::Exception(fault)) = value.as_object() { fault.clone() } else { value.class_cast_fault("java.lang.Exception") }
 }

@@ -108,15 +108,15 @@ impl Value {
             (Value::Bool(a), Value::Bool(b)) => a.cmp(b) as i32,
             (Value::Int(a), Value::Int(b)) => a.cmp(b) as i32,
             (Value::Long(a), Value::Long(b)) => a.cmp(b) as i32,
-            (Value::Null, _) => return Err(self.is_no("java.lang.Comparable")),
-            _ if self.class_name() != other.class_name() => return Err(other.is_no(self.class_name())),
+            (Value::Null, _) => return Err(self.class_cast_fault("java.lang.Comparable")),
+            _ if self.class_name() != other.class_name() => return Err(other.class_cast_fault(self.class_name())),
             (Value::Byte(_) | Value::Short(_) | Value::Char(_), _) => self.int()? - other.int()?,
             (Value::Time(a), Value::Time(b)) => a.total_nanos().cmp(&b.total_nanos()) as i32,
             (Value::Constant(_, a), Value::Constant(_, b)) => *a as i32 - *b as i32,
             _ => match (self.big_integer().zip(other.big_integer()), self.as_f64().zip(other.as_f64())) {
                 (Some((a, b)), _) => a.cmp(&b) as i32,
                 (_, Some((a, b))) => compare_doubles(a, b),
-                _ => return Err(self.is_no("java.lang.Comparable")),
+                _ => return Err(self.class_cast_fault("java.lang.Comparable")),
             },
         })
     }

@@ -228,7 +228,7 @@ impl Value {
     }
 
     pub(super) fn text(&self) -> Flow<&str> {
-        self.as_str().ok_or_else(|| self.is_no("java.lang.String"))
+        self.as_str().ok_or_else(|| self.class_cast_fault("java.lang.String"))
     }
 
     /// The text of a `CharSequence`.
@@ -236,16 +236,16 @@ impl Value {
         match self {
             Value::Text(text) => Ok(Arc::clone(text)),
             _ if self.is(family::BUILDER) => Ok(self.string()?.into()),
-            _ => Err(self.is_no("java.lang.CharSequence")),
+            _ => Err(self.class_cast_fault("java.lang.CharSequence")),
         }
     }
 
     pub(super) fn map(&self) -> Flow<&Arc<Map>> {
-        if let Value::Map(map) = self { Ok(map) } else { Err(self.is_no("java.util.Map")) }
+        if let Value::Map(map) = self { Ok(map) } else { Err(self.class_cast_fault("java.util.Map")) }
     }
 
     pub(super) fn row(&self) -> Flow<&List> {
-        if let Value::List(list) = self { Ok(list) } else { Err(self.is_no("java.util.List")) }
+        if let Value::List(list) = self { Ok(list) } else { Err(self.class_cast_fault("java.util.List")) }
     }
 
     /// Returns a snapshot of the elements, which script code cannot change.
@@ -253,7 +253,7 @@ impl Value {
         match self {
             Value::List(list) => budget::steps(list.len()).map(|()| list.read().clone()),
             Value::Set(set) => set.keys(),
-            _ => Err(self.is_no("java.util.Collection")),
+            _ => Err(self.class_cast_fault("java.util.Collection")),
         }
     }
 

@@ -278,7 +278,7 @@ impl Value {
             _ if self.is_instance(target) => Ok(self),
             (Value::Char(_), Type::STRING) if cast == Cast::Explicit => Value::new_text(&self.string()?),
             (_, Type::STRING) => Err(self.cannot_cast(target, cast)),
-            _ => Err(self.is_no(target.name())),
+            _ => Err(self.class_cast_fault(target.name())),
         }
     }
 
@@ -322,7 +322,7 @@ impl Value {
 
     /// The exception for a value that is not of the expected class.
     #[cold]
-    pub(crate) fn is_no(&self, class: &str) -> Box<Fault> {
+    pub(crate) fn class_cast_fault(&self, class: &str) -> Box<Fault> {
         if self.is_null() {
             Value::null_fault("value")
         } else {

@@ -302,7 +302,7 @@ impl<'s> Aggregating<'s> {
     }
 
     /// Returns whether there are `global` aggregations, and whether there are non-global ones.
-    pub(in crate::search) fn looks_at(&self) -> (bool, bool) {
+    pub(in crate::search) fn global_and_scoped(&self) -> (bool, bool) {
         (self.collectors.iter().any(|(_, is_global)| *is_global), self.collectors.iter().any(|(_, is_global)| !is_global))
     }
 

@@ -51,7 +51,7 @@ impl Limits {
     }
 
     /// Returns the default bucket limit with no memory limit.
-    pub fn usual() -> Self {
+    pub fn without_memory_limit() -> Self {
         Limits::new(65_535, Arc::default(), u64::MAX)
     }
 }

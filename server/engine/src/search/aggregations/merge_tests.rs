@@ -98,7 +98,7 @@ fn shards_merge_in_any_order_and_grouping() {
             let source = SearchSource::parse(&json!({"size": 0, "aggs": aggs})).unwrap();
             let aggregations = source.aggregations.as_ref().unwrap();
             let shown = |partials| -> Value {
-                let answers = aggregations.reduce(partials, Limits::usual(), &source.resolved.scripts).unwrap().0;
+                let answers = aggregations.reduce(partials, Limits::without_memory_limit(), &source.resolved.scripts).unwrap().0;
                 json!(super::Rendered { part: answers.as_slice(), typed_keys: true })
             };
             let expected = shown(aggregations.merge([partials(&whole, &source)]).unwrap());

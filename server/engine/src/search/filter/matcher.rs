@@ -1,7 +1,7 @@
 //! Matchers, which find the matching documents of one segment, a block at a time.
 
 use super::super::sort_keys::index_error;
-use crate::shard::columns::{BLOCK, BlockBits, KeptMatches};
+use crate::shard::columns::{BLOCK, BlockBits, CachedMatches};
 use std::sync::Arc;
 use tandem_common::Result;
 use tantivy::query::Scorer;
@@ -68,9 +68,9 @@ impl Matcher for Found {
 }
 
 /// Matches that were cached by earlier searches.
-pub(super) struct Kept(pub(super) Arc<KeptMatches>);
+pub(super) struct Cached(pub(super) Arc<CachedMatches>);
 
-impl Matcher for Kept {
+impl Matcher for Cached {
     fn keep(&mut self, block: usize, bits: &mut BlockBits) -> Result<()> {
         let found = self.0.blocks.get(block).copied().unwrap_or_default();
         bits.iter_mut().zip(found).for_each(|(bits, found)| *bits &= found);

@@ -9,14 +9,14 @@ mod postings;
 
 pub(super) use matcher::NO_BLOCK;
 
-use super::patience::Patience;
+use super::deadline::Deadline;
 use super::query::{Between, DisMax, Fitting, Glob, matching};
-use super::sort_columns::{Spot, spot_of_address};
+use super::sort_columns::{OrdinalLookup, spot_of_address};
 use super::sort_keys::index_error;
-use crate::shard::columns::{Asked, BLOCK, BlockBits, KeptMatches, NumberColumn, SegmentView, first_bits, places};
+use crate::shard::columns::{BLOCK, BlockBits, CacheLookup, CachedMatches, NumberColumn, SegmentView, first_bits, places};
 use crate::shard::searcher::ShardSearcher;
 use column::{AmongTexts, InColumn};
-use matcher::{Any, Every, Found, Kept, Matcher, Not, Same, count, is_empty, scan};
+use matcher::{Any, Cached, Every, Found, Matcher, Not, Same, count, is_empty, scan};
 use postings::Postings;
 use std::net::Ipv6Addr;
 use std::ops::Bound;
@@ -137,7 +137,7 @@ impl Filter {
         if let Some(fitting) = query.downcast_ref::<Fitting>() {
             let entry = shard.schema.tantivy().get_field_entry(fitting.field);
             if entry.is_fast() {
-                return Ok(Filter::Fitting(entry.name().to_owned(), fitting.glob.clone(), Arc::clone(&fitting.inner)).recurring());
+                return Ok(Filter::Fitting(entry.name().to_owned(), fitting.glob.clone(), Arc::clone(&fitting.inner)).cacheable());
             }
         }
         if let Some(best) = query.downcast_ref::<DisMax>() {
@@ -182,7 +182,7 @@ impl Filter {
     }
 
     /// Wraps a cacheable filter so that its matches are cached once it has been used often.
-    pub(super) fn recurring(self) -> Filter {
+    pub(super) fn cacheable(self) -> Filter {
         match self.key() {
             Some(key) => Filter::Recurring(Box::new(self), key.into()),
             None => self,
@@ -190,18 +190,18 @@ impl Filter {
     }
 
     /// Returns the filter's cached matches in a segment, computing them first if it has now been used often enough.
-    fn kept(&self, key: &str, place: SegmentContext<'_>) -> Result<Option<Arc<KeptMatches>>> {
+    fn kept(&self, key: &str, place: SegmentContext<'_>) -> Result<Option<Arc<CachedMatches>>> {
         if place.segment.max_doc() < LARGE {
             return Ok(None);
         }
         match place.view.filters.ask(key) {
-            Asked::Seldom => Ok(None),
-            Asked::Kept(matches) => Ok(Some(matches)),
-            Asked::Often => {
+            CacheLookup::Seldom => Ok(None),
+            CacheLookup::Cached(matches) => Ok(Some(matches)),
+            CacheLookup::Often => {
                 let documents = place.segment.max_doc();
                 let mut matches = Matches { matcher: self.matcher(place, Order::Ascending)?, alive: None, documents, counted: Vec::new() };
                 let blocks = (0..matches.blocks()).map(|block| matches.block(block)).collect::<Result<_>>()?;
-                let matches = KeptMatches::new(blocks);
+                let matches = CachedMatches::new(blocks);
                 matches.iter().for_each(|matches| place.view.filters.keep(key, matches));
                 Ok(matches)
             }
@@ -227,7 +227,7 @@ impl Filter {
                 Bound::Excluded(_) | Bound::Unbounded => None,
             };
             let bounds = (address(&between.lower)?, address(&between.upper)?);
-            return Some(Filter::Addresses(path, bounds, between.clone()).recurring());
+            return Some(Filter::Addresses(path, bounds, between.clone()).cacheable());
         }
         let number = |bound: &Bound<Term>| match bound {
             Bound::Included(term) => number_of(term).map(Bound::Included),
@@ -272,7 +272,7 @@ impl Filter {
         if every.len() == 1 {
             return Ok(Some(every.remove(0)));
         }
-        Ok(Some(Filter::Every(every.into_iter().map(Filter::recurring).collect())))
+        Ok(Some(Filter::Every(every.into_iter().map(Filter::cacheable).collect())))
     }
 
     /// Returns the matches in one segment, excluding deleted documents.
@@ -327,10 +327,10 @@ impl Filter {
                 Some(column) if column.cardinality() == Cardinality::Multivalued => Self::scan(place, between),
                 Some(column) => {
                     // Find the segment's first address at or above `low`, and its last at or below `high`.
-                    let (Spot::At(first) | Spot::Before(first)) = spot_of_address(Some(&column), *low);
+                    let (OrdinalLookup::At(first) | OrdinalLookup::Before(first)) = spot_of_address(Some(&column), *low);
                     let codes = match spot_of_address(Some(&column), *high) {
-                        Spot::At(last) => Some((first, last)),
-                        Spot::Before(behind) => behind.checked_sub(1).map(|last| (first, last)),
+                        OrdinalLookup::At(last) => Some((first, last)),
+                        OrdinalLookup::Before(behind) => behind.checked_sub(1).map(|last| (first, last)),
                     };
                     match codes.filter(|(first, last)| first <= last) {
                         Some((first, last)) => Ok(match column.find_between(first, last) {
@@ -344,7 +344,7 @@ impl Filter {
             },
             Filter::Fitting(path, glob, query) => self.fitting((path, glob, query), place),
             Filter::Recurring(inner, key) => match inner.kept(key, place)? {
-                Some(matches) => Ok(Box::new(Kept(matches))),
+                Some(matches) => Ok(Box::new(Cached(matches))),
                 None => inner.matcher(place, order),
             },
             Filter::Every(parts) => Ok(Box::new(Every::new(Self::cheapest(parts, all(parts)?, place)?))),
@@ -384,7 +384,7 @@ impl Filter {
             return scan(&*query.weight(scoring).map_err(index_error)?, place.segment);
         }
         let dictionary = texts.dictionary();
-        let first = glob.beginning().as_bytes();
+        let first = glob.literal_prefix().as_bytes();
         // 0xFF never occurs in UTF-8, so `end` sorts after every term with the prefix.
         let end = [first, &[u8::MAX]].concat();
         if glob.is_prefix() {
@@ -437,16 +437,16 @@ impl<'s> Segment<'s> {
 ///
 /// # Errors
 /// The index cannot be read.
-pub(super) fn count_matches(segments: &mut [Segment<'_>], limit: u64, patience: &Patience<'_>) -> Result<u64> {
+pub(super) fn count_matches(segments: &mut [Segment<'_>], limit: u64, deadline: &Deadline<'_>) -> Result<u64> {
     let mut by_size: Vec<&mut Segment<'_>> = segments.iter_mut().collect();
     // Largest segment first: it usually exceeds the limit on its own.
     by_size.sort_by_key(|segment| std::cmp::Reverse(segment.place.segment.max_doc()));
     let mut total = 0;
     for segment in by_size {
-        if total > limit || patience.ends() {
+        if total > limit || deadline.ends() {
             break;
         }
-        total += segment.matches()?.count(limit - total, patience)?;
+        total += segment.matches()?.count(limit - total, deadline)?;
     }
     Ok(total)
 }
@@ -534,14 +534,14 @@ impl Matches<'_> {
     ///
     /// # Errors
     /// The index cannot be read.
-    fn count(&mut self, limit: u64, patience: &Patience<'_>) -> Result<u64> {
+    fn count(&mut self, limit: u64, deadline: &Deadline<'_>) -> Result<u64> {
         let least = u64::from(self.least());
         if least > limit || (self.alive.is_none() && self.matcher.least() == self.matcher.most()) {
             return Ok(least);
         }
         let mut total = 0;
         let mut block = self.next(0);
-        while block != NO_BLOCK && total <= limit && !patience.ends() {
+        while block != NO_BLOCK && total <= limit && !deadline.ends() {
             let found = self.block(block)?;
             total += u64::from(count(&found));
             if block >= self.counted.len() {

@@ -5,7 +5,7 @@ use super::request::{BoundaryScanner, Options};
 use super::text::Text;
 use super::values::Document;
 use super::{fvh, plain, unified};
-use crate::search::query::{QueryContext, Sought};
+use crate::search::query::{HighlightLeaf, QueryContext};
 use crate::shard::searcher::ShardSearcher;
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -43,7 +43,7 @@ impl<'h> FieldHighlighter<'h> {
         name: &'h str,
         leaf: &'h LeafField,
         options: &Arc<Options>,
-        sought: &[Rc<Sought>],
+        sought: &[Rc<HighlightLeaf>],
     ) -> Result<Self> {
         let (shard, scope) = (context.shard, context.scope);
         let mapping = shard.schema.mapping();

@@ -2,7 +2,7 @@
 
 use super::text::Text;
 use crate::analysis::Analyzer;
-use crate::search::query::{QueryContext, Sought, SoughtKind};
+use crate::search::query::{HighlightLeaf, QueryContext, SoughtKind};
 use foldhash::HashMap;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -25,7 +25,7 @@ pub(super) struct Token {
 pub(super) struct Occurrences<'o> {
     /// The number of the leaf among those of the field.
     pub(super) number: usize,
-    pub(super) leaf: &'o Sought,
+    pub(super) leaf: &'o HighlightLeaf,
     /// For each slot of the leaf, the tokens by ascending position.
     pub(super) slots: Vec<Vec<&'o Token>>,
 }
@@ -36,13 +36,13 @@ pub(super) struct Matcher {
     analyzer: Option<Arc<Analyzer>>,
     position_gap: usize,
     has_positions: bool,
-    leaves: Vec<Rc<Sought>>,
+    leaves: Vec<Rc<HighlightLeaf>>,
     /// The leaves and slots that each term occurs in.
     by_term: HashMap<String, Vec<(usize, usize)>>,
 }
 
 impl Matcher {
-    pub(super) fn new(context: &QueryContext<'_>, field: &LeafField, leaves: Vec<Rc<Sought>>) -> Self {
+    pub(super) fn new(context: &QueryContext<'_>, field: &LeafField, leaves: Vec<Rc<HighlightLeaf>>) -> Self {
         let (analysis, options) = (&context.shard.analysis, field.options());
         let analyzer = analysis.analyzer(&options.analyzer).cloned().or_else(|| analysis.typed(&options.analyzer).map(Arc::new));
         let mut by_term: HashMap<String, Vec<(usize, usize)>> = HashMap::default();

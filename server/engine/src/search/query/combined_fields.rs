@@ -176,7 +176,7 @@ impl Weight for CombinedTerm {
         if scorer.seek(doc) != doc {
             return Err(TantivyError::InvalidArgument(format!("document [{doc}] does not match")));
         }
-        let (score, frequency, idf) = (scorer.score(), scorer.frequency(), self.statistics.rarity() as Score);
+        let (score, frequency, idf) = (scorer.score(), scorer.frequency(), self.statistics.idf() as Score);
         let mut tf = Explanation::new("tf, computed as freq / (freq + k1 * (1 - b + b * dl / avgdl)) from:", score / idf);
         tf.add_detail(Explanation::new_with_string(format!("termFreq={frequency:?}"), frequency));
         tf.add_const("dl, length of field", scorer.length() as Score);

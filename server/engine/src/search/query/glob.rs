@@ -42,7 +42,7 @@ impl Glob {
     }
 
     /// The common prefix of all matching terms.
-    pub(in crate::search) fn beginning(&self) -> &str {
+    pub(in crate::search) fn literal_prefix(&self) -> &str {
         self.parts.first().map_or("", String::as_str)
     }
 
@@ -87,7 +87,7 @@ mod tests {
             let glob = Glob::wildcard(pattern);
             assert!(fitting.iter().all(|term| glob.fits(term.as_bytes())), "{pattern}");
             assert!(others.iter().all(|term| !glob.fits(term.as_bytes())), "{pattern}");
-            assert!(fitting.iter().all(|term| term.starts_with(glob.beginning())), "{pattern}");
+            assert!(fitting.iter().all(|term| term.starts_with(glob.literal_prefix())), "{pattern}");
         }
         assert!(Glob::prefix("li").is_prefix() && Glob::prefix("li").fits(b"lib") && !Glob::prefix("li").fits(b"l"));
     }

@@ -103,7 +103,7 @@ impl Weight for RescoredWeight {
             inner: self.inner.scorer(reader, 1.0)?,
             lengths: norms(reader, self.first.field())?,
             average_length: self.average_length,
-            rarity: self.words.iter().map(|word| word.rarity() as Score).sum(),
+            rarity: self.words.iter().map(|word| word.idf() as Score).sum(),
             words: Arc::clone(&self.words),
             boost,
             model: self.model,

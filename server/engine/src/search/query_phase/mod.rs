@@ -20,11 +20,11 @@ pub(super) use result::{compare_top_docs, counted, sort_top_docs};
 
 use super::aggregate::aggregate;
 use super::aggregations::Limits;
+use super::deadline::{Cancellation, Deadline};
 use super::failure::Failure;
 use super::fetch::check_fetch;
 use super::filter::{Filter, Order, Segment, SegmentContext, count_matches};
 use super::index_sort::index_sort;
-use super::patience::{Patience, Wanted};
 use super::query::{Boosted, Built, Query, QueryContext, without_nested};
 use super::shard_order::best_value;
 use super::source::SearchSource;
@@ -44,10 +44,10 @@ use tandem_common::{Error, Result, Settings};
 /// # Errors
 /// The result window is too large, or a query or a sort does not fit the mapping.
 pub fn query_phase(shard: &ShardSearcher, source: &SearchSource, now_millis: i64, settings: &Settings) -> Result<QueryResult> {
-    query_phase_cancellable(shard, source, now_millis, settings, (&Limits::usual(), &Wanted::default()))
+    query_phase_cancellable(shard, source, now_millis, settings, (&Limits::without_memory_limit(), &Cancellation::default()))
 }
 
-/// As `query_phase`, with aggregation limits and cancellation through `wanted`. The result of a cancelled search must not be used.
+/// As `query_phase`, with aggregation limits and cancellation through `cancellation`. The result of a cancelled search must not be used.
 ///
 /// # Errors
 /// As [`query_phase`].
@@ -56,7 +56,7 @@ pub fn query_phase_cancellable(
     source: &SearchSource,
     now_millis: i64,
     settings: &Settings,
-    (limits, wanted): (&Limits, &Wanted),
+    (limits, cancellation): (&Limits, &Cancellation),
 ) -> Result<QueryResult> {
     let _searching = Searching::begin();
     source.check(settings)?;
@@ -67,19 +67,21 @@ pub fn query_phase_cancellable(
     let profile = Profile::new(source);
     let context = QueryContext {
         search: Some(source),
-        failure: Failure::watching(wanted),
+        failure: Failure::watching(cancellation),
         profile: profile.aggregations.clone(),
         ..QueryContext::of(shard, settings, now_millis, source)
     };
-    let phase = QueryPhase { context, wanted, profile };
+    let phase = QueryPhase { context, cancellation, profile };
     let subsearches = subsearches(source)?;
     // The hybrid query itself is run only to count hits and to aggregate.
     let counting = (!subsearches.is_empty()).then(|| SearchSource { from: None, size: Some(0), min_score: None, ..source.clone() });
     let main = counting.as_ref().unwrap_or(source);
     let matching = phase.select(main, main.query.as_ref())?;
     check_fetch(&phase.context, source)?;
-    let (aggregations, held) =
-        phase.profile.aggregating.time(1, || aggregate(&phase.context, matching.query(), main, &limits.of_index(settings), wanted))?;
+    let (aggregations, held) = phase
+        .profile
+        .aggregating
+        .time(1, || aggregate(&phase.context, matching.query(), main, &limits.of_index(settings), cancellation))?;
     let (mut result, _) = phase.rank(main, matching)?;
     for subsearch in &subsearches {
         subsearch.check(settings)?;
@@ -94,13 +96,13 @@ pub fn query_phase_cancellable(
 
 /// Ranks the hits again to learn which of them were rescored. Only explanations need that, so top docs do not record it.
 pub(super) fn rescore_windows(context: &QueryContext<'_>, source: &SearchSource) -> Result<Windows> {
-    let phase = QueryPhase { context: context.clone(), wanted: &Wanted::default(), profile: Profile::default() };
+    let phase = QueryPhase { context: context.clone(), cancellation: &Cancellation::default(), profile: Profile::default() };
     Ok(phase.rank(source, phase.select(source, source.query.as_ref())?)?.1)
 }
 
 struct QueryPhase<'c> {
     context: QueryContext<'c>,
-    wanted: &'c Wanted,
+    cancellation: &'c Cancellation,
     profile: Profile,
 }
 
@@ -113,13 +115,13 @@ impl QueryPhase<'_> {
 
     /// Counts the hits among the `matching` documents and finds the best.
     fn rank(&self, source: &SearchSource, matching: Selection) -> Result<(QueryResult, Windows)> {
-        let QueryPhase { context, wanted, profile } = self;
+        let QueryPhase { context, cancellation, profile } = self;
         let selection = match &source.post_filter {
             Some(filter) => self.select(source, Some(&Query::filtered(source.query.as_ref(), filter)?))?,
             None => matching,
         };
         let (index_sort, rescoring) = (index_sort(context), Rescoring::new(context, &source.rescore)?);
-        let mut search = Search::new(context, source, &selection, &index_sort, wanted)?;
+        let mut search = Search::new(context, source, &selection, &index_sort, cancellation)?;
         let limit = source.from() + source.size();
         let (top_docs, groups) = profile.collecting.time(1, || match &source.collapse {
             Some(collapse) => CollapseField::resolve(context, collapse)?.top_groups(&mut search, limit),
@@ -178,7 +180,7 @@ pub fn count(shard: &ShardSearcher, query: Option<&Query>, now_millis: i64) -> R
     let settings = Settings::new();
     let context = QueryContext::new(shard, &settings, now_millis);
     let filter = Selection::new(&context, &SearchSource::default(), query)?.filter(shard)?;
-    let count = count_matches(&mut segments(shard, &filter, Order::Ascending), u64::MAX, &Patience::new(&Wanted::default(), None))?;
+    let count = count_matches(&mut segments(shard, &filter, Order::Ascending), u64::MAX, &Deadline::new(&Cancellation::default(), None))?;
     context.failure.check()?;
     Ok(count)
 }

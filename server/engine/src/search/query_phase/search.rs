@@ -4,10 +4,10 @@ use super::ranking::Ranking;
 use super::{QueryResult, Selection, TopDoc, counted, segments};
 use crate::search::collect::{Best, Candidate, SegmentCollector};
 use crate::search::constant::same_score;
+use crate::search::deadline::{Cancellation, Deadline};
 use crate::search::filter::{Filter, Order, Segment, SegmentContext, count_matches};
 use crate::search::first::{first_sequenced, sequenced_after};
 use crate::search::key_reader::KeyReader;
-use crate::search::patience::{Patience, Wanted};
 use crate::search::query::QueryContext;
 use crate::search::scored::{Scored, SplitQuery};
 use crate::search::search_after::keys_after;
@@ -40,7 +40,7 @@ pub(super) struct Search<'c> {
     total: u64,
     max_score: Option<Score>,
     ended: Option<Ended>,
-    patience: Patience<'c>,
+    deadline: Deadline<'c>,
 }
 
 impl<'c> Search<'c> {
@@ -49,7 +49,7 @@ impl<'c> Search<'c> {
         source: &'c SearchSource,
         selection: &'c Selection,
         index_sort: &'c [SortSpec],
-        wanted: &'c Wanted,
+        cancellation: &'c Cancellation,
     ) -> Result<Self> {
         let mut ranking = Ranking::new(context, source)?;
         let uses_scores = source.track_scores || ranking.needs_scores();
@@ -62,8 +62,8 @@ impl<'c> Search<'c> {
         if let Some(last) = source.scroll.as_ref().and_then(|cursor| cursor.after.as_ref()) {
             ranking.resume(context, last)?;
         }
-        let patience = Patience::new(wanted, source.timeout.map(|timeout| clock::now() + timeout));
-        Ok(Search { context, source, selection, ranking, needs_scores, same_score, total: 0, max_score: None, ended: None, patience })
+        let deadline = Deadline::new(cancellation, source.timeout.map(|timeout| clock::now() + timeout));
+        Ok(Search { context, source, selection, ranking, needs_scores, same_score, total: 0, max_score: None, ended: None, deadline })
     }
 
     /// Whether matches that cannot be among the top docs need not be visited.
@@ -94,7 +94,7 @@ impl<'c> Search<'c> {
     /// As [`Search::scan`], but skips the blocks in which a collector would keep nothing.
     pub(super) fn sorted<C: SegmentCollector>(&mut self, open: impl Fn(SegmentContext<'_>) -> Result<C>) -> Result<Vec<TopDoc>> {
         let mut top_docs = self.with_same_score(self.same_score.unwrap_or_default(), Order::Any, |search, segments| {
-            search.sorting().collect_each(search.context, segments, &search.patience, open)
+            search.sorting().collect_each(search.context, segments, &search.deadline, open)
         })?;
         self.ranking.sort(&mut top_docs);
         Ok(top_docs)
@@ -107,7 +107,7 @@ impl<'c> Search<'c> {
             relation,
             max_score: self.max_score.filter(|_| self.source.shows_max_score()),
             top_docs: top_docs.into_iter().map(|top_doc| top_doc.trimmed_for(self.source)).collect(),
-            timed_out: self.ended == Some(Ended::TimedOut) || self.patience.was_over(),
+            timed_out: self.ended == Some(Ended::TimedOut) || self.deadline.was_over(),
             terminated_early: self.ended == Some(Ended::Enough),
             ..QueryResult::nothing()
         }
@@ -126,12 +126,12 @@ impl<'c> Search<'c> {
     fn unscored(&mut self, score: Score, limit: usize) -> Result<Vec<TopDoc>> {
         let is_first = self.ranking.by_score && self.ranking.after.is_none();
         self.with_same_score(score, if is_first { Order::Ascending } else { Order::Any }, |search, segments| {
-            let Search { context, source, ranking, patience, .. } = search;
+            let Search { context, source, ranking, deadline, .. } = search;
             match source.scroll.as_ref().and_then(|cursor| cursor.after.as_ref()) {
                 _ if limit == 0 => Ok(Vec::new()),
-                Some(last) if ranking.by_score || ranking.by_seq_no => sequenced_after(segments, last.seq_no, limit, patience),
-                _ if is_first => first_sequenced(segments, limit, patience),
-                _ => search.sorting().find(context, segments, limit, patience),
+                Some(last) if ranking.by_score || ranking.by_seq_no => sequenced_after(segments, last.seq_no, limit, deadline),
+                _ if is_first => first_sequenced(segments, limit, deadline),
+                _ => search.sorting().find(context, segments, limit, deadline),
             }
         })
     }
@@ -151,7 +151,7 @@ impl<'c> Search<'c> {
         let mut segments = segments(self.context.shard, &filter, order);
         // `max_score` is reported even past the last page, which requires knowing whether anything matches.
         if self.count_limit() > 0 || (self.needs_scores && self.source.search_after.is_some()) {
-            self.total = count_matches(&mut segments, self.count_limit(), &self.patience)?;
+            self.total = count_matches(&mut segments, self.count_limit(), &self.deadline)?;
         }
         let mut candidates = find(self, &mut segments)?;
         self.max_score = (self.total > 0 || !candidates.is_empty()).then_some(score);
@@ -173,7 +173,7 @@ impl<'c> Search<'c> {
         let best = if filter.is_known() {
             self.pruned(&filter, limit)?
         } else {
-            let found = score_all(self.context.shard, self.selection.query(), limit, &self.patience)?;
+            let found = score_all(self.context.shard, self.selection.query(), limit, &self.deadline)?;
             (self.total, self.ended) = (found.total, found.timed_out.then_some(Ended::TimedOut));
             found.best
         };
@@ -186,12 +186,12 @@ impl<'c> Search<'c> {
     fn pruned(&mut self, filter: &Filter, limit: usize) -> Result<Best> {
         let shard = self.context.shard;
         let mut segments = segments(shard, filter, Order::Ascending);
-        self.total = count_matches(&mut segments, self.count_limit(), &self.patience)?;
+        self.total = count_matches(&mut segments, self.count_limit(), &self.deadline)?;
         let split = SplitQuery::of(shard, self.selection.query())?;
-        let mut scored = Scored::new(shard, &split, limit, &self.patience)?;
-        let are_filtered = split.are_filtered(&mut segments, (self.total <= self.count_limit()).then_some(self.total))?;
+        let mut scored = Scored::new(shard, &split, limit, &self.deadline)?;
+        let filter_leads = split.filter_should_lead(&mut segments, (self.total <= self.count_limit()).then_some(self.total))?;
         for segment in &mut segments {
-            if are_filtered { scored.among(segment)? } else { scored.leading(segment.place)? }
+            if filter_leads { scored.among(segment)? } else { scored.leading(segment.place)? }
         }
         Ok(scored.best)
     }
@@ -234,7 +234,7 @@ impl<'c> Search<'c> {
             if doc == TERMINATED {
                 break;
             }
-            if (visited + 1).is_multiple_of(BLOCK) && self.patience.ends() {
+            if (visited + 1).is_multiple_of(BLOCK) && self.deadline.ends() {
                 return Ok(Some(Ended::TimedOut));
             }
             if place.segment.is_deleted(doc) {

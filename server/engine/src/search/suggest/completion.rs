@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashSet};
 use std::ops::Range;
 use tandem_common::json::Node;
 use tandem_common::mapping::field_types::{completion_key, split_completion_context, split_completion_entry};
-use tandem_common::mapping::{FieldType, PlacedWord};
+use tandem_common::mapping::{FieldType, PositionedToken};
 use tandem_common::{Error, Result};
 use tantivy::schema::IndexRecordOption;
 use tantivy::{DocSet as _, InvertedIndexReader, SegmentReader, TERMINATED};
@@ -110,7 +110,7 @@ fn keys(input: &Input<'_>) -> BTreeSet<String> {
     }
     let tokens = input.analyze(input.text).into_iter().take(TOKENS_MAX);
     let tokens: Vec<_> =
-        tokens.map(|token| PlacedWord { text: token.text, position: token.position, length: token.position_length }).collect();
+        tokens.map(|token| PositionedToken { text: token.text, position: token.position, length: token.position_length }).collect();
     // Older versions indexed a single key, with all synonyms concatenated and all gaps kept.
     let in_a_row: Vec<_> = tokens.iter().map(|token| (token.position, token.text.clone())).collect();
     input.leaf.completion_keys(&tokens).into_iter().chain([completion_key(&in_a_row, input.leaf.options().preserve_separators)]).collect()

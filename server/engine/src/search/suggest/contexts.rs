@@ -1,6 +1,6 @@
 //! The `contexts` of a completion request: the category values and geohash cells to match, and their boosts.
 
-use super::weights::past;
+use super::weights::prefix_end;
 use crate::search::object_field::ObjectField;
 use crate::search::source::text_of;
 use serde_json::Value;
@@ -45,11 +45,11 @@ impl ContextFilter {
         for (start, boost) in boosts {
             let mut next = start.clone().into_bytes();
             loop {
-                let mut terms = dictionary.range().ge(&next).lt(past(start.as_bytes())).into_stream()?;
+                let mut terms = dictionary.range().ge(&next).lt(prefix_end(start.as_bytes())).into_stream()?;
                 let entry = terms.next().and_then(|(entry, _)| std::str::from_utf8(entry).ok());
                 let Some((whole, _, _)) = entry.and_then(split_completion_context) else { break };
                 matching.insert(whole.to_owned(), *boost);
-                next = past(whole.as_bytes());
+                next = prefix_end(whole.as_bytes());
             }
         }
         Ok(matching)

@@ -1,6 +1,6 @@
 //! Matches the start of a completion key against an exact prefix, a fuzzy prefix or a regular expression.
 
-use super::weights::past;
+use super::weights::prefix_end;
 use crate::search::object_field::ObjectField;
 use crate::search::query::Fuzziness;
 use crate::search::query::automaton::TermAutomaton;
@@ -84,7 +84,7 @@ impl<'p> Prefix<'p> {
         while has_term && let Some(entry) = terms.key().strip_prefix(start.as_slice()) {
             let (first, verdict) = (terms.term_ord() as usize, self.match_key(entry.split(|byte| *byte == 0).next().unwrap_or_default()));
             if let Some(verdict) = &verdict {
-                let next = past(terms.key().split_at(start.len() + verdict.length).0);
+                let next = prefix_end(terms.key().split_at(start.len() + verdict.length).0);
                 terms = dictionary.range().ge(next).into_stream()?;
             }
             has_term = terms.advance();

@@ -3,7 +3,7 @@
 use super::Correction;
 use super::distance::StringDistance;
 use super::request::{at_least, float};
-use super::weights::past;
+use super::weights::prefix_end;
 use crate::search::index_error;
 use crate::search::object_field::ObjectField;
 use crate::shard::searcher::ShardSearcher;
@@ -211,7 +211,7 @@ impl Dictionary {
         let automaton = FuzzyTermQuery::new(Term::from_field_text(field, token), edits, true).automaton().map_err(index_error)?;
         let prefix: String = token.chars().take(prefix_length).collect();
         for (segment, reader) in self.segments.iter().zip(self.shard.searcher.segment_readers()) {
-            let mut terms = segment.terms().search(&automaton).ge(&prefix).lt(past(prefix.as_bytes())).into_stream()?;
+            let mut terms = segment.terms().search(&automaton).ge(&prefix).lt(prefix_end(prefix.as_bytes())).into_stream()?;
             while terms.advance() {
                 let documents = self.shard.doc_freq_in(reader, segment, terms.value())?;
                 if documents > 0 {

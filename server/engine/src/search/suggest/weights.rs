@@ -48,7 +48,7 @@ fn first_maximum(values: &[u32], range: Range<usize>) -> Option<(usize, u32)> {
 }
 
 /// Returns a key greater than all terms that start with `prefix`. UTF-8 never has the byte 0xff.
-pub(super) fn past(prefix: &[u8]) -> Vec<u8> {
+pub(super) fn prefix_end(prefix: &[u8]) -> Vec<u8> {
     [prefix, &[0xff]].concat()
 }
 

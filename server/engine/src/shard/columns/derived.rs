@@ -1,6 +1,6 @@
 //! A cache of results that are computed over all documents of a segment.
 
-use super::kept::Reserved;
+use super::filter_cache::Reserved;
 use parking_lot::Mutex;
 use std::any::Any;
 use std::sync::Arc;

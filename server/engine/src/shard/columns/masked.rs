@@ -1,7 +1,7 @@
 //! The column of a masked field: an in-memory copy with every string masked. Sorts, aggregations and scripts see only the masked strings.
 
 use super::files::SegmentFiles;
-use super::kept::Reserved;
+use super::filter_cache::Reserved;
 use crate::shard::searcher::Mask;
 use parking_lot::Mutex;
 use std::sync::Arc;

@@ -8,7 +8,7 @@
 
 mod derived;
 mod files;
-mod kept;
+mod filter_cache;
 mod masked;
 mod numbers;
 mod packed;
@@ -17,7 +17,7 @@ mod runs;
 mod tests;
 
 pub(crate) use derived::Derived;
-pub(crate) use kept::{Asked, KeptFilters, KeptMatches};
+pub(crate) use filter_cache::{CacheLookup, CachedMatches, FilterCache};
 pub(crate) use masked::MaskedColumn;
 pub(crate) use numbers::{BlockBits, GROUP, NumberColumn, first_bits, places};
 pub(crate) use packed::{BLOCK, Steps};
@@ -57,7 +57,7 @@ pub(crate) struct SegmentView {
     texts: Mutex<HashMap<Box<str>, Option<StrColumn>>>,
     runs: OnceLock<Option<Box<[Run]>>>,
     vectors: OnceLock<Vec<Arc<SegmentVectors>>>,
-    pub(crate) filters: KeptFilters,
+    pub(crate) filters: FilterCache,
     pub(crate) derived: Derived,
     pub(crate) files: SegmentFiles,
     /// By path.

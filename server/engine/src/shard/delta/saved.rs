@@ -122,7 +122,7 @@ impl Drop for SavedFile {
         if self.file.is_some()
             && let Err(error) = fs::remove_file_if_exists(&self.partial)
         {
-            tracing::warn!(file = %self.partial.display(), %error, "what an attempt at a delta has saved was not removed");
+            tracing::warn!(file = %self.partial.display(), %error, "the saved documents of an earlier delta resync attempt were not removed");
         }
     }
 }

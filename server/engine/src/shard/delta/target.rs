@@ -389,7 +389,7 @@ impl IndexShard {
     #[tandem_common::boxed]
     pub async fn applied_delta(&self) -> Result<Option<PreparedGeneration>> {
         let base = self.inner.base.clone();
-        blocking::run(move || generation::about_present(&base)).await
+        blocking::run(move || generation::current_metadata(&base)).await
     }
 
     /// Switches to a prepared generation. Closes this copy and reopens the store with `open`: inactive, at the source's checkpoint and with

@@ -159,7 +159,7 @@ impl Inner {
         match outcome {
             // A timeout or a full disk: the shard itself is healthy.
             Err(error) if error.is_retryable() => {
-                tracing::warn!(shard = %self.shard, %error, "background work of a shard is tried again");
+                tracing::warn!(shard = %self.shard, %error, "retrying background work of a shard");
                 clock::sleep(RETRY_PAUSE).await;
                 true
             }

@@ -234,7 +234,7 @@ impl Inner {
             });
             if let Err(error) = &stored {
                 let mut leases = owned.leases.lock();
-                *leases = leases.taken_back(before);
+                *leases = leases.rolled_back(before);
                 drop(leases);
                 // The state on disk is unknown and a failed sync is never retried, so fail the shard.
                 if matches!(error, Error::Io { .. }) {

@@ -8,5 +8,5 @@ mod primary;
 mod promotion;
 pub(super) mod replica;
 mod retention;
+mod rollback;
 mod truncation;
-mod way_back;

@@ -123,7 +123,7 @@ impl IndexShard {
     /// # Cancel safety
     /// Dropping the call changes nothing.
     #[tandem_common::boxed]
-    pub async fn wait_for_copy_news(&self, end: SeqNo, global: SeqNo, limit: Duration) -> (SeqNo, SeqNo) {
+    pub async fn wait_for_operations_or_checkpoint(&self, end: SeqNo, global: SeqNo, limit: Duration) -> (SeqNo, SeqNo) {
         let inner = &self.inner;
         let until = clock::now() + limit;
         loop {

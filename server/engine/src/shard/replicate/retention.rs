@@ -64,9 +64,9 @@ impl Inner {
             let (max, bound) = bytes_max(kept, settings.retention_bytes_max, disk);
             while grants && kept > max {
                 let reason = format!("it kept [{}] of history, more than [{}]: {bound}", format_bytes(kept), format_bytes(max));
-                for lease in leases.end_lowest(&reason) {
+                for lease in leases.revoke_lowest(&reason) {
                     let retaining = lease.retaining_seq_no.0;
-                    tracing::warn!(shard = %self.shard, lease = lease.id, retaining, reason, "retention lease ended before its time");
+                    tracing::warn!(shard = %self.shard, lease = lease.id, retaining, reason, "retention lease revoked before its expiry");
                 }
                 kept = kept_by(leases.lowest());
             }

@@ -42,7 +42,7 @@ impl Inner {
         match &cut {
             Err(error) if !matches!(error, tandem_common::Error::HistoryMismatch { .. }) => self.fail(error.clone()),
             Err(_) => {}
-            Ok(()) => tracing::info!(shard = %self.shard, last = last.0, end = end.0, "log cut"),
+            Ok(()) => tracing::info!(shard = %self.shard, last = last.0, end = end.0, "translog truncated"),
         }
         cut
     }

@@ -5,7 +5,7 @@ use crate::analysis::AnalyzerRegistry;
 use smallvec::SmallVec;
 use std::collections::{HashMap, HashSet};
 use tandem_common::mapping::field_types::completion_entry;
-use tandem_common::mapping::{FieldType, FieldValue, IndexOptions, LeafField, LeafOptions, ParsedDocument, PlacedWord};
+use tandem_common::mapping::{FieldType, FieldValue, IndexOptions, LeafField, LeafOptions, ParsedDocument, PositionedToken};
 use tantivy::tokenizer::TokenizerManager;
 
 /// The highest position that a token can have.
@@ -65,7 +65,7 @@ impl ShardSchema {
         if counts.is_empty() {
             return;
         }
-        let mut joined: HashMap<u32, (Vec<PlacedWord>, usize)> = HashMap::new();
+        let mut joined: HashMap<u32, (Vec<PositionedToken>, usize)> = HashMap::new();
         for (number, value) in values.iter() {
             let (FieldValue::Text(text), true) = (value, counts.contains_key(number)) else { continue };
             let Some(options) = self.mapping.leaf(*number).map(LeafField::options) else { continue };
@@ -75,7 +75,7 @@ impl ShardSchema {
             for word in words_of(tokenizers, &options.analyzer, text) {
                 let position = begin.saturating_add(word.position).min(POSITION_MAX);
                 *next = position.saturating_add(1);
-                words.push(PlacedWord { position, ..word });
+                words.push(PositionedToken { position, ..word });
             }
             *next = next.saturating_add(gap);
         }
@@ -93,7 +93,7 @@ impl ShardSchema {
     }
 
     /// Returns the tokens to index: only the first of each term if the field has no frequencies.
-    fn kept_words(&self, number: u32, mut words: Vec<PlacedWord>) -> Vec<PlacedWord> {
+    fn kept_words(&self, number: u32, mut words: Vec<PositionedToken>) -> Vec<PositionedToken> {
         if self.mapping.leaf(number).is_some_and(|leaf| leaf.options().index_options == IndexOptions::Documents) {
             let mut seen = HashSet::new();
             words.retain(|word| seen.insert(word.text.clone()));
@@ -116,13 +116,13 @@ impl ShardSchema {
 }
 
 /// Analyzes a text with the named analyzer. Returns no tokens if there is no such analyzer.
-fn words_of(tokenizers: &TokenizerManager, analyzer: &str, text: &str) -> Vec<PlacedWord> {
+fn words_of(tokenizers: &TokenizerManager, analyzer: &str, text: &str) -> Vec<PositionedToken> {
     let Some(mut tokenizer) = tokenizers.get(&AnalyzerRegistry::tokenizer_name(analyzer)) else { return Vec::new() };
     let mut stream = tokenizer.token_stream(text);
     let mut words = Vec::new();
     while stream.advance() {
         let token = stream.token();
-        words.push(PlacedWord { text: token.text.clone(), position: token.position, length: token.position_length });
+        words.push(PositionedToken { text: token.text.clone(), position: token.position, length: token.position_length });
     }
     words
 }

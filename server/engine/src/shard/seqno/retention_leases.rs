@@ -61,7 +61,7 @@ impl RetentionLeases {
 
     /// Rolls back a failed change: returns `before` with a new version.
     #[must_use]
-    pub fn taken_back(&self, before: RetentionLeases) -> RetentionLeases {
+    pub fn rolled_back(&self, before: RetentionLeases) -> RetentionLeases {
         RetentionLeases { version: self.version + 1, ..before }
     }
 
@@ -143,7 +143,7 @@ impl RetentionLeases {
     }
 
     /// Revokes the leases that retain the lowest operation, and returns them. Their holders get the reason with their next request.
-    pub fn end_lowest(&mut self, reason: &str) -> Vec<RetentionLease> {
+    pub fn revoke_lowest(&mut self, reason: &str) -> Vec<RetentionLease> {
         let Some(lowest) = self.lowest() else { return Vec::new() };
         let ends: Vec<String> =
             self.held.values().filter(|held| held.lease.retaining_seq_no == lowest).map(|held| held.lease.id.clone()).collect();
@@ -200,7 +200,7 @@ mod tests {
             other => panic!("{other:?}"),
         };
         assert_eq!(why(&mut leases, "old").as_deref(), Some("the history below [5] was dropped"));
-        assert_eq!(leases.end_lowest("too much"), [lease("a", 5), lease("b", 5)]);
+        assert_eq!(leases.revoke_lowest("too much"), [lease("a", 5), lease("b", 5)]);
         assert_eq!(leases.list(), [lease("c", 9)]);
         assert_eq!(why(&mut leases, "b").as_deref(), Some("too much"));
         assert_eq!(why(&mut leases, "x"), None);
@@ -209,7 +209,7 @@ mod tests {
         assert_eq!(why(&mut leases, "b"), None, "a new lease has a new life");
         for round in 0..200 {
             leases.add(lease(&format!("n{round}"), 1), now).unwrap();
-            leases.end_lowest("again");
+            leases.revoke_lowest("again");
         }
         assert_eq!(leases.ended.len(), ENDED_MAX);
     }

@@ -98,7 +98,7 @@ impl Drop for FilesLease {
     fn drop(&mut self) {
         self.directory.inner.state.lock().leased.remove(&self.number);
         if let Err(error) = self.directory.remove_unreferenced() {
-            tracing::warn!(%error, "cannot remove files of an ended lease");
+            tracing::warn!(%error, "cannot remove the files of a released lease");
         }
     }
 }
@@ -466,7 +466,7 @@ fn lower_merge_thread_priority() {
         static ASKED: Cell<bool> = const { Cell::new(false) };
     }
     if !ASKED.replace(true) && std::thread::current().name().is_some_and(|name| name.starts_with(MERGE_THREADS)) {
-        blocking::yield_to_others();
+        blocking::lower_thread_priority();
     }
 }
 

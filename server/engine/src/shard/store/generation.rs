@@ -52,7 +52,7 @@ pub(in crate::shard) fn waiting<T: DeserializeOwned>(base: &Path) -> Result<Opti
 }
 
 /// Returns the metadata of the current generation, or `None` for generation 0. Blocking.
-pub(in crate::shard) fn about_present<T: DeserializeOwned>(base: &Path) -> Result<Option<T>> {
+pub(in crate::shard) fn current_metadata<T: DeserializeOwned>(base: &Path) -> Result<Option<T>> {
     match present(base)? {
         0 => Ok(None),
         generation => checked_file::read(&prepared(base, generation)),
@@ -104,7 +104,7 @@ mod tests {
         make(2);
         clean(base).unwrap();
         assert_eq!((present(base).unwrap(), waiting::<String>(base).unwrap(), there()), (1, None, vec![1]));
-        assert_eq!(about_present::<String>(base).unwrap().as_deref(), Some("done"));
+        assert_eq!(current_metadata::<String>(base).unwrap().as_deref(), Some("done"));
         discard_next(base).unwrap();
     }
 }

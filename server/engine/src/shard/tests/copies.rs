@@ -345,9 +345,9 @@ async fn a_replica_accepts_operations_even_when_its_memory_is_full() {
     assert_eq!(b.stats().docs, 40);
 }
 
-/// Returns the result of `wait_for_copy_news`, and panics if nothing wakes it long before its timeout.
+/// Returns the result of `wait_for_operations_or_checkpoint`, and panics if nothing wakes it long before its timeout.
 async fn news(shard: &IndexShard, end: i64, global: i64) -> (i64, i64) {
-    let waiting = shard.wait_for_copy_news(SeqNo(end), SeqNo(global), Duration::from_secs(300));
+    let waiting = shard.wait_for_operations_or_checkpoint(SeqNo(end), SeqNo(global), Duration::from_secs(300));
     let (end, global) = clock::timeout(Duration::from_secs(20), waiting).await.expect("nothing came");
     (end.0, global.0)
 }
@@ -356,7 +356,11 @@ async fn news(shard: &IndexShard, end: i64, global: i64) -> (i64, i64) {
 async fn replication_wakes_on_a_new_operation_without_waiting_for_its_sync() {
     let place = TestStore::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
     let shard = primary_with(&place, &["b"]).await;
-    assert_eq!(shard.wait_for_copy_news(SeqNo::NONE, SeqNo::NONE, PATIENCE).await, (SeqNo::NONE, SeqNo::NONE), "there are none");
+    assert_eq!(
+        shard.wait_for_operations_or_checkpoint(SeqNo::NONE, SeqNo::NONE, PATIENCE).await,
+        (SeqNo::NONE, SeqNo::NONE),
+        "there are none"
+    );
     let waiter = shard.clone();
     let waiting = in_background(async move { news(&waiter, -1, -1).await });
     tokio::task::yield_now().await;
@@ -517,7 +521,7 @@ async fn a_new_primary_refreshes_inherited_operations_once_committed_whatever_th
     let place = TestStore::new().with("index.refresh_interval", "-1");
     let shard = primary_with(&place, &["b"]).await;
     let write = writing(&shard, vec![index("1", "a")]);
-    assert_eq!(shard.wait_for_copy_news(SeqNo::NONE, SeqNo::NONE, PATIENCE).await.0, SeqNo(0));
+    assert_eq!(shard.wait_for_operations_or_checkpoint(SeqNo::NONE, SeqNo::NONE, PATIENCE).await.0, SeqNo(0));
     shard.close().await.unwrap();
     assert!(write.await.unwrap().is_err());
     drop(shard);

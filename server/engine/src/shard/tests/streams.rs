@@ -36,7 +36,7 @@ async fn connection(primary: &IndexShard, primary_term: PrimaryTerm, to: usize, 
     let mut end = matched;
     let mut global = SeqNo::NONE;
     while primary.primary_term() == Some(primary_term) {
-        primary.wait_for_copy_news(end, global, POLL).await;
+        primary.wait_for_operations_or_checkpoint(end, global, POLL).await;
         let operations = primary.operations_for_copy(end.next(), 2000).await?;
         global = primary.history().global_checkpoint;
         let previous = end;

@@ -74,7 +74,7 @@ struct Queue {
 
 /// Files that were trimmed in memory and still have to be deleted.
 #[must_use]
-pub(super) struct Forgotten(Vec<u64>);
+pub(super) struct TrimmedFiles(Vec<u64>);
 
 struct Generation {
     range: GenerationRange,
@@ -265,8 +265,8 @@ impl Translog {
             if position.offset < durable || !newest || reader.highest_mark_after()? > position.offset {
                 return Err(reader.corrupt(detail));
             }
-            if !reader.at_reserved_room() {
-                tracing::info!(generation = generation.range.generation, offset = position.offset, detail, "cutting a torn log tail");
+            if !reader.at_preallocated_space() {
+                tracing::info!(generation = generation.range.generation, offset = position.offset, detail, "truncating a torn translog tail");
             }
         }
         generation.range.last_seq_no = SeqNo(expected.0 - 1);
@@ -402,7 +402,7 @@ impl Translog {
 
     /// Trims, in memory only, the files that end below `keep_from` and have been closed for at least `window`. The caller must hold the
     /// retention lease lock, and afterwards pass the result to `remove`.
-    pub(super) fn forget(&self, keep_from: SeqNo, window: Duration, now: Instant) -> Forgotten {
+    pub(super) fn forget(&self, keep_from: SeqNo, window: Duration, now: Instant) -> TrimmedFiles {
         let mut queue = self.queue.lock();
         let mut forgotten = Vec::new();
         while queue.generations.len() > 1 {
@@ -415,11 +415,11 @@ impl Translog {
             }
             forgotten.extend(queue.generations.pop_front().map(|oldest| oldest.range.generation));
         }
-        Forgotten(forgotten)
+        TrimmedFiles(forgotten)
     }
 
     /// Writes a checkpoint without the trimmed files, then deletes them. Blocking.
-    pub(super) fn remove(&self, forgotten: Forgotten) -> Result<()> {
+    pub(super) fn remove(&self, forgotten: TrimmedFiles) -> Result<()> {
         let mut writer = self.writer.lock();
         let mut doomed = self.doomed.lock();
         doomed.extend(forgotten.0);

@@ -124,7 +124,7 @@ impl FrameReader {
     }
 
     /// Whether the bytes here are the zeros of preallocated space.
-    pub(super) fn at_reserved_room(&self) -> bool {
+    pub(super) fn at_preallocated_space(&self) -> bool {
         self.buffer.iter().take(FRAME_HEADER).all(|byte| *byte == 0)
     }
 

@@ -10,7 +10,7 @@ use tandem_cluster::state::{AliasMetadata, CopyState, IndexOrigin, Layers};
 use tandem_cluster::{ClusterState, Command, index_names, settings};
 use tandem_common::env::clock;
 use tandem_common::mapping::Mapping;
-use tandem_common::mapping::field_types::dated_names;
+use tandem_common::mapping::field_types::date_math_names;
 use tandem_common::settings::Definition;
 use tandem_common::settings::catalogue::{
     AUTO_EXPAND_REPLICAS, CREATION_DATE, INDEX_HIDDEN, INDEX_UUID, INDEX_VERSION_CREATED, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS,
@@ -84,7 +84,7 @@ pub struct CreateIndexResponse {
 /// A bad name, setting, mapping or alias; `resource_already_exists_exception`.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: CreateIndexRequest) -> Result<CreateIndexResponse> {
-    let name = dated_names(request.index.clone(), clock::wall_millis)?;
+    let name = date_math_names(request.index.clone(), clock::wall_millis)?;
     index_names::validate(&name)?;
     let new = NewIndex { name: &name, provided_name: &request.index, body: &request.body };
     new.require_aliases(services, context)?;
@@ -105,7 +105,7 @@ pub async fn execute(services: &Services, context: &Context, request: CreateInde
 }
 
 /// Parses `wait_for_active_shards` for an index that is about to be created, so that a bad value changes nothing.
-pub(crate) fn wanted_of(state: &ClusterState, index: &CreateIndex, text: Option<&str>) -> Result<usize> {
+pub(crate) fn parse_active_shards(state: &ClusterState, index: &CreateIndex, text: Option<&str>) -> Result<usize> {
     let expands = AUTO_EXPAND_REPLICAS.text(&index.settings) != AUTO_EXPAND_REPLICAS.default;
     match text {
         // The number of replicas is not known yet.

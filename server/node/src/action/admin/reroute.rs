@@ -62,7 +62,7 @@ pub async fn execute(services: &Services, context: &Context, request: RerouteReq
         | RerouteCommand::AllocateEmptyPrimary { index, shard, node, accept_data_loss: true } = command
         {
             let (subject, command) = (&context.subject, command.name());
-            tracing::warn!(?subject, command, index, shard, node, "a loss of data was accepted by hand");
+            tracing::warn!(?subject, command, index, shard, node, "an operator accepted data loss");
         }
     }
     let now = clock::wall_millis();

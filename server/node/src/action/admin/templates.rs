@@ -256,7 +256,7 @@ pub(crate) fn mapping_of(layers: &Layers, own: &Value) -> Result<Mapping> {
     for layer in layers.mappings.iter().chain([own]).filter_map(Value::as_object) {
         // Validate each layer separately, so that later layers cannot hide its errors.
         Mapping::parse(&Value::Object(layer.clone()), &rules)?;
-        compose::lay_over(&mut merged, layer)?;
+        compose::merge_over(&mut merged, layer)?;
     }
     Mapping::parse(&Value::Object(merged), &rules)
 }

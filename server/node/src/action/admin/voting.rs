@@ -37,7 +37,7 @@ pub async fn add(services: &Services, context: &Context, ids: &[String], names: 
         ids.iter().map(|id| member(id, true)).chain(names.iter().map(|name| member(name, false))).collect();
     let nodes: Vec<NodeId> = exclusions.iter().map(|exclusion| NodeId(exclusion.node_id.clone())).collect();
     let done = submit(services, context, ChangeVotingExclusions::Add(exclusions.clone())).await?;
-    services.cluster.without_votes(context, &nodes).await.map_err(|error| match error {
+    services.cluster.wait_until_not_voters(context, &nodes).await.map_err(|error| match error {
         Error::Timeout { .. } => {
             let shown: Vec<String> = exclusions.iter().map(|e| format!("{{{}}}{{{}}}", e.node_name, e.node_id)).collect();
             Error::Timeout { reason: format!("timed out waiting for voting config exclusions [{}] to take effect", shown.join(", ")) }

@@ -16,7 +16,7 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::Ordering;
-use tandem_common::env::machine::MachineFigures;
+use tandem_common::env::machine::MachineStats;
 use tandem_common::env::{clock, fs, memory, net};
 use tandem_common::settings::catalogue::{DATA_PATH, INDEX_BUFFER_SIZE};
 use tandem_common::{Context, Error, Result, blocking};
@@ -31,7 +31,7 @@ pub struct NodeFigures {
     /// The process id.
     pub process_id: u32,
     /// Operating system and process statistics.
-    pub machine: MachineFigures,
+    pub machine: MachineStats,
     /// The memory available to the process, in bytes.
     pub memory_max: u64,
     /// The disk space of the data directory.

@@ -7,7 +7,7 @@ use crate::action::resolve::{self, Purpose};
 use crate::action::snapshots::origin_of;
 use crate::action::{IndexNames, Services};
 use crate::indices::ShardKey;
-use crate::indices::recovery::progress::Numbers;
+use crate::indices::recovery::progress::RecoveryCounters;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_cluster::IndexMetadata;
@@ -91,7 +91,7 @@ pub struct ShardRecovery {
     /// The source node, if it is in this cluster.
     pub from: Option<NodeDescription>,
     /// Progress counters and timestamps.
-    pub numbers: Numbers,
+    pub numbers: RecoveryCounters,
 }
 
 /// Returns the recoveries of each index, sorted by index name. Omits indices with no assigned copy.
@@ -142,7 +142,7 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
 }
 
 /// Fetches the recovery progress of these indices, by node and shard. Omits nodes that do not respond.
-async fn numbers(services: &Services, context: &Context, uuids: Vec<IndexUuid>) -> BTreeMap<(NodeId, ShardKey), Numbers> {
+async fn numbers(services: &Services, context: &Context, uuids: Vec<IndexUuid>) -> BTreeMap<(NodeId, ShardKey), RecoveryCounters> {
     let nodes = nodes_of(services, &uuids);
     let asked = nodes.iter().map(async |node| {
         let answer = ask(services, context, node, NodeQuestion::Recoveries(uuids.clone()), FIGURES_LIMIT).await;
@@ -159,7 +159,12 @@ async fn numbers(services: &Services, context: &Context, uuids: Vec<IndexUuid>) 
     found
 }
 
-fn source_of(services: &Services, index: &IndexMetadata, copy: &ShardRouting, mut numbers: Numbers) -> (RecoverySource, Numbers) {
+fn source_of(
+    services: &Services,
+    index: &IndexMetadata,
+    copy: &ShardRouting,
+    mut numbers: RecoveryCounters,
+) -> (RecoverySource, RecoveryCounters) {
     let uptime = i64::try_from(services.machine.uptime().as_millis()).unwrap_or(i64::MAX);
     let started = clock::wall_millis().saturating_sub(uptime);
     let source = if let (IndexOrigin::Leader { alias, index: leader, .. }, true) = (&index.origin, numbers.from_leader) {

@@ -134,7 +134,7 @@ pub(in crate::action) fn as_seen(services: &Services, context: &Context, task: T
 ///
 /// # Errors
 /// A task to cancel by id is missing or not cancellable; a list request times out waiting for completion.
-pub(in crate::action) async fn obey(services: &Services, order: NodeTasksRequest) -> Result<Vec<TaskInfo>> {
+pub(in crate::action) async fn handle_local(services: &Services, order: NodeTasksRequest) -> Result<Vec<TaskInfo>> {
     let manager = &services.task_manager;
     let local = &services.cluster.local_node().id;
     let mut tasks = manager.list(&order.filter);

@@ -139,7 +139,7 @@ pub(in crate::action) async fn of_shard(
     // An index copied from another cluster is not readable until all of its shards have been copied.
     let is_part = |state: &ClusterState| {
         let is_copied = |index: &IndexMetadata| !matches!(index.origin, IndexOrigin::Empty | IndexOrigin::Snapshot(_));
-        is_copied(index) && state.index_by_uuid(&index.uuid).is_some_and(|now| is_copied(now) && !now.was_whole())
+        is_copied(index) && state.index_by_uuid(&index.uuid).is_some_and(|now| is_copied(now) && !now.all_shards_have_started())
     };
     let find = |state: &ClusterState| {
         if is_part(state) {
@@ -159,7 +159,7 @@ pub(in crate::action) async fn of_shard(
 
 /// Iterates over the copies of a shard until one serves a read. If all fail and the last one was missing from its node, the shard may have
 /// moved, so the copies are resolved again until `patience` runs out.
-pub(super) struct Round<'a> {
+pub(super) struct CopyIterator<'a> {
     services: &'a Services,
     context: &'a Context,
     index: &'a IndexMetadata,
@@ -172,7 +172,7 @@ pub(super) struct Round<'a> {
     missed: Option<Error>,
 }
 
-impl<'a> Round<'a> {
+impl<'a> CopyIterator<'a> {
     pub(super) fn new(
         services: &'a Services,
         context: &'a Context,

@@ -149,7 +149,7 @@ async fn find(
     };
     let key = (index.uuid.clone(), number);
     // A get has no partial result, so retry until the request's deadline.
-    let mut copies = copies::Round::new(services, context, (index, number), &preference, context.remaining());
+    let mut copies = copies::CopyIterator::new(services, context, (index, number), &preference, context.remaining());
     loop {
         let found = match copies.next().await?.address {
             None => get_local(services, context, &key, request, restriction).await,
@@ -229,7 +229,7 @@ async fn get_whole(services: &Services, context: &Context, key: &ShardKey, reque
     }
     let found = shard.get(&request.id, request.realtime, context.deadline).await?;
     if request.linearizable {
-        services.cluster.lost_lead(&shard.shard_id().index)?;
+        services.cluster.check_still_holds_lead(&shard.shard_id().index)?;
     }
     Ok((shard, found))
 }

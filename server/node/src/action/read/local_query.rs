@@ -15,7 +15,7 @@ use tandem_common::settings::catalogue::{
 };
 use tandem_common::{Checkpoint, Error, Result, Settings, blocking};
 use tandem_engine::search::{
-    AggregationLimits, Awaited, HeldMemory, Hit, QueryResult, Restriction, SearchSource, Suggested, Wanted, fetch_phase,
+    AggregationLimits, Awaited, Cancellation, HeldMemory, Hit, QueryResult, Restriction, SearchSource, Suggested, fetch_phase,
     query_phase_cancellable, reduce, suggest, to_wire,
 };
 use tandem_engine::shard::{IndexShard, ShardSearcher};
@@ -103,9 +103,9 @@ impl LocalQuery {
         let Some(light) = light.filter(|_| self.restriction.is_none()) else { return self.run_on_blocking_pool(awaited).await };
         let kind = light::kind_of(self.shard.shard_id(), &self.source);
         if light.expects(kind) && self.is_promptly_cancellable() && !simulation::is_active() {
-            let wanted = Wanted::within(light::LIMIT);
+            let wanted = Cancellation::within(light::LIMIT);
             let queried = blocking::here(|| self.search(&wanted, awaited));
-            if !wanted.was_given_up() {
+            if !wanted.is_cancelled() {
                 queried.iter().for_each(|queried| light.took(kind, queried.took));
                 return queried;
             }
@@ -131,7 +131,7 @@ impl LocalQuery {
         queried
     }
 
-    fn search(&self, wanted: &Wanted, awaited: usize) -> Result<QueriedHere> {
+    fn search(&self, wanted: &Cancellation, awaited: usize) -> Result<QueriedHere> {
         let Self { shard, source, settings, now_millis, .. } = self;
         let _running = shard.running_query();
         let began = clock::now();
@@ -145,7 +145,7 @@ impl LocalQuery {
                 self.cached(&searcher, || query_phase_cancellable(&searcher, source, *now_millis, settings, (&self.limits, wanted)))?
             }
         };
-        if wanted.was_given_up() {
+        if wanted.is_cancelled() {
             return Err(Error::TaskCancelled { reason: "nobody waits for the search".to_owned() });
         }
         let suggesting = (!source.suggest.is_empty()).then(clock::now);
@@ -206,11 +206,11 @@ impl LocalQuery {
 
 /// A guard that cancels the search on drop.
 #[derive(Default)]
-struct Waiting(Arc<Wanted>);
+struct Waiting(Arc<Cancellation>);
 
 impl Drop for Waiting {
     fn drop(&mut self) {
-        self.0.give_up();
+        self.0.cancel();
     }
 }
 

@@ -61,7 +61,7 @@ pub(super) enum Keep {
 }
 
 /// The parameters shared by all shard requests of a search.
-pub(super) struct Asking<'a> {
+pub(super) struct ShardRequestParams<'a> {
     pub(super) services: &'a Services,
     pub(super) context: &'a Context,
     pub(super) preference: &'a Preference,
@@ -74,11 +74,15 @@ pub(super) struct Asking<'a> {
 }
 
 /// Tries the query phase on each copy of a shard until one succeeds. Retries briefly if no copy is available.
-pub(super) async fn query_any(asking: &Asking<'_>, target: &Target, restriction: Option<&Arc<Restriction>>) -> Result<Found, ShardFailure> {
-    let Asking { services, context, preference, .. } = *asking;
+pub(super) async fn query_any(
+    asking: &ShardRequestParams<'_>,
+    target: &Target,
+    restriction: Option<&Arc<Restriction>>,
+) -> Result<Found, ShardFailure> {
+    let ShardRequestParams { services, context, preference, .. } = *asking;
     let shard = (&*target.index, target.shard);
     let failure = |error| shards::failure(services, target.index.name.clone(), target.shard, error);
-    let mut copies = copies::Round::new(services, context, shard, preference, copies::NO_COPY_WAIT);
+    let mut copies = copies::CopyIterator::new(services, context, shard, preference, copies::NO_COPY_WAIT);
     loop {
         let copy = copies.next().await.map_err(failure)?;
         let asked = services.response_times.ask(&copy.node);
@@ -99,13 +103,13 @@ pub(super) async fn query_any(asking: &Asking<'_>, target: &Target, restriction:
 
 /// The query phase on one copy of a shard.
 async fn query(
-    asking: &Asking<'_>,
+    asking: &ShardRequestParams<'_>,
     (index, number): (&IndexMetadata, u32),
     copy: &Copy,
     source: &Arc<SearchSource>,
     restriction: Option<&Arc<Restriction>>,
 ) -> Result<Found> {
-    let Asking { services, context, now_millis, keep, pre_filter, .. } = *asking;
+    let ShardRequestParams { services, context, now_millis, keep, pre_filter, .. } = *asking;
     let node = copy.node.clone();
     let Some(address) = &copy.address else {
         let shard = services.indices.serving(context, &(index.uuid.clone(), number)).await?;

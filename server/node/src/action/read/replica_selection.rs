@@ -42,7 +42,7 @@ impl ResponseStats {
 }
 
 /// A search in flight on a node; it ends when this is dropped.
-pub(super) struct Asked<'a> {
+pub(super) struct InFlightSearch<'a> {
     times: &'a ResponseTimes,
     node: &'a NodeId,
     since: Instant,
@@ -50,9 +50,9 @@ pub(super) struct Asked<'a> {
 
 impl ResponseTimes {
     /// Records the start of a search on a node.
-    pub(super) fn ask<'a>(&'a self, node: &'a NodeId) -> Asked<'a> {
+    pub(super) fn ask<'a>(&'a self, node: &'a NodeId) -> InFlightSearch<'a> {
         self.nodes.lock().entry(node.clone()).or_default().under_way += 1;
-        Asked { times: self, node, since: clock::now() }
+        InFlightSearch { times: self, node, since: clock::now() }
     }
 
     /// Sorts copies by the rank of their nodes. The sort is stable.
@@ -75,7 +75,7 @@ impl ResponseTimes {
     }
 }
 
-impl Asked<'_> {
+impl InFlightSearch<'_> {
     /// Records a response, which may be a client error.
     pub(super) fn answered(self) {
         self.note(clock::now().saturating_duration_since(self.since));
@@ -95,7 +95,7 @@ impl Asked<'_> {
     }
 }
 
-impl Drop for Asked<'_> {
+impl Drop for InFlightSearch<'_> {
     fn drop(&mut self) {
         if let Some(seen) = self.times.nodes.lock().get_mut(self.node) {
             seen.under_way = seen.under_way.saturating_sub(1);
@@ -122,7 +122,7 @@ mod tests {
         assert_eq!(first(), "b");
         times.ask(&b).note(Duration::from_millis(10));
         assert_eq!(first(), "b");
-        let waiting: Vec<Asked<'_>> = (0..4).map(|_| times.ask(&b)).collect();
+        let waiting: Vec<InFlightSearch<'_>> = (0..4).map(|_| times.ask(&b)).collect();
         assert_eq!(first(), "a", "a hundred times slower, but nobody waits for it");
         drop(waiting);
         let tried_again = (0..200).position(|_| first() == "a");

@@ -3,7 +3,7 @@
 //! The read itself runs as usual, on any copy. Afterwards the primary of each shard is asked to wait until the end of its translog is
 //! confirmed. That covers every operation that any copy can have returned.
 
-use super::copies::{Preference, Round};
+use super::copies::{CopyIterator, Preference};
 use crate::action::Services;
 use crate::action::ask::ask;
 use crate::action::questions::NodeQuestion;
@@ -67,7 +67,7 @@ async fn ask_primary(
     shown: Option<SeqNo>,
 ) -> Result<()> {
     let preference = Preference::Primary { only: true };
-    let mut primaries = Round::new(services, context, (index, shard), &preference, context.remaining());
+    let mut primaries = CopyIterator::new(services, context, (index, shard), &preference, context.remaining());
     loop {
         let node = primaries.next().await?.node;
         let question = NodeQuestion::Replicated(index.uuid.clone(), shard, primary_term, shown);

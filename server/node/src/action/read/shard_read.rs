@@ -78,7 +78,7 @@ async fn ask_any(
 ) -> Result<Box<RawValue>> {
     services.cluster.state().require_feature_level(3, &question.name)?;
     let preference = Preference::parse(preference)?;
-    let mut copies = copies::Round::new(services, context, (index, question.shard), &preference, copies::NO_COPY_WAIT);
+    let mut copies = copies::CopyIterator::new(services, context, (index, question.shard), &preference, copies::NO_COPY_WAIT);
     loop {
         let copy = copies.next().await?;
         match ask(services, context, &copy.node, question.clone(), context.remaining()).await {

@@ -232,7 +232,7 @@ pub(super) async fn delete(services: &Services, id: &str) -> Result<()> {
 async fn remove(services: &Services, state: &ClusterState, name: &str, snapshots: &BTreeSet<String>) -> Result<()> {
     let repository = services.repositories.get(state, name).await?;
     for uuid in snapshots {
-        repository.bury(uuid).await?;
+        repository.write_tombstone(uuid).await?;
     }
     repository.publish().await?;
     // The snapshots count as deleted even if their files cannot be removed.

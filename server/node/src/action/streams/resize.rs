@@ -174,7 +174,7 @@ pub async fn execute(services: &Services, context: &Context, request: ResizeRequ
     let origin = IndexOrigin::Resize { index: source.name.clone(), uuid: source.uuid.clone() };
     let (mapping, aliases) = (Mapping::clone(&source.mapping), new.own_aliases()?);
     let index = create_index::new_index(request.target.clone(), uuid.clone(), settings, mapping, aliases, origin);
-    let wanted = create_index::wanted_of(&state, &index, request.wait_for_active_shards.as_deref())?;
+    let wanted = create_index::parse_active_shards(&state, &index, request.wait_for_active_shards.as_deref())?;
     context.warnings.extend(warnings(&own));
     // A write that was admitted before the block would otherwise be acknowledged without reaching the target.
     block::drain(services, context, &state, source).await?;

@@ -13,7 +13,7 @@ use tandem_cluster::command::streams::{Rollover, StreamCommand};
 use tandem_cluster::state::Templates;
 use tandem_cluster::{ClusterState, Command, IndexMetadata, index_names};
 use tandem_common::env::clock;
-use tandem_common::mapping::field_types::dated_names;
+use tandem_common::mapping::field_types::date_math_names;
 use tandem_common::settings::catalogue::{INDEX_HIDDEN, PROVIDED_NAME, warnings};
 use tandem_common::{Context, Error, IndexUuid, Result};
 
@@ -78,7 +78,7 @@ pub async fn execute(services: &Services, context: &Context, request: RolloverRe
         }
     };
     index_names::refuse_taken(&state, &index.name)?;
-    let wanted = create_index::wanted_of(&state, &index, wait_for_active_shards.as_deref())?;
+    let wanted = create_index::parse_active_shards(&state, &index, wait_for_active_shards.as_deref())?;
     let mut response = RolloverResponse { old_index: old.name.clone(), new_index: index.name.clone(), dry_run, ..Default::default() };
     let mut met_conditions = BTreeMap::new();
     if !conditions.is_empty() {
@@ -129,7 +129,7 @@ fn successor(
     (alias, provided_name): (&str, &str),
     parts: Map<String, Value>,
 ) -> Result<CreateIndex> {
-    let name = dated_names(provided_name.to_owned(), clock::wall_millis)?;
+    let name = date_math_names(provided_name.to_owned(), clock::wall_millis)?;
     let body = Value::Object(parts);
     let new = NewIndex { name: &name, provided_name, body: &body };
     access::require_index(services, context, &[ROLLOVER], &name)?;

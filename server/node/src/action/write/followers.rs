@@ -74,7 +74,7 @@ impl<'a> FollowerWait<'a> {
     #[tandem_common::boxed]
     pub(super) async fn admit(&self) -> Result<()> {
         let look = |view: &View<'_>| -> Result<Step> {
-            self.services.cluster.lost_lead(&view.index.name)?;
+            self.services.cluster.check_still_holds_lead(&view.index.name)?;
             let is_strict = ALONE_AFTER.get(&view.index.settings).is_none();
             let needed = self.awaited_followers(view).filter(|awaited| is_strict || !matches!(awaited, Awaited::Part(..)));
             for awaited in needed {
@@ -96,7 +96,7 @@ impl<'a> FollowerWait<'a> {
         let _waiting = self.followers.waiting();
         self.commit(seq_no);
         let look = |view: &View<'_>| -> Result<Step> {
-            self.services.cluster.lost_lead(&view.index.name)?;
+            self.services.cluster.check_still_holds_lead(&view.index.name)?;
             let mut late = None;
             for awaited in self.awaited_followers(view) {
                 let confirmed = awaited.confirmed(view.links);

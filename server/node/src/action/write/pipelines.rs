@@ -19,7 +19,7 @@ use tandem_cluster::{ClusterState, IndexMetadata, index_names};
 use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::json::{self, Node, NodeValue};
-use tandem_common::mapping::field_types::dated_names;
+use tandem_common::mapping::field_types::date_math_names;
 use tandem_common::settings::catalogue::{DEFAULT_PIPELINE, FINAL_PIPELINE};
 use tandem_common::{Action, Context, Error, Result, Settings};
 
@@ -237,7 +237,7 @@ impl Worker<'_> {
             }
             let index = document.index()?;
             if index != write.index {
-                write.index = dated_names(index, clock::wall_millis)?;
+                write.index = date_math_names(index, clock::wall_millis)?;
                 document.set("_index", write.index.as_str().into())?;
                 last = self.plans.of(self.state, &write.index).last;
             }

@@ -47,7 +47,7 @@ async fn reconcile(services: &CcrServices, state: &ClusterState) -> bool {
         outcomes.push(services.cluster.submit(&context, Command::Delay(Box::new(command))).await.map(drop));
     }
     for error in outcomes.iter().filter_map(|outcome| outcome.as_ref().err()) {
-        tracing::warn!(%error, "the work of a delayed follower is tried again");
+        tracing::warn!(%error, "retrying the release of a delayed follower");
     }
     outcomes.iter().all(Result::is_ok)
 }
@@ -70,7 +70,7 @@ fn single_commands(state: &ClusterState) -> Vec<DelayCommand> {
 async fn level_commands(services: &CcrServices, context: &Context, state: &ClusterState) -> Vec<DelayCommand> {
     let mut waiting = Vec::new();
     for (uuid, journal) in state.delays.journals.iter().filter(|(_, journal)| !journal.is_levelled) {
-        let Some(index) = state.index_by_uuid(uuid).filter(|index| index.was_whole()) else { continue };
+        let Some(index) = state.index_by_uuid(uuid).filter(|index| index.all_shards_have_started()) else { continue };
         if (0..index.number_of_shards()).all(|shard| state.ceiling(index, shard).is_some()) {
             waiting.push((index, journal.first_moment));
         }
@@ -100,7 +100,7 @@ async fn reconcile_group(services: &CcrServices, context: &Context, state: &Clus
     }
     let has_journal = |(_, entry): &(&String, &Arc<ReplicationEntry>)| state.delays.journals.contains_key(&entry.follower_uuid);
     if group.moments.released.is_some() || (!state.delays.journals.is_empty() && state.followers_of(group).iter().any(has_journal)) {
-        tracing::info!(group = group.name, "the delay has ended, and all that was held back is applied");
+        tracing::info!(group = group.name, "the delay has ended, and all delayed operations are applied");
         return release(services, context, state, group, None).await;
     }
     Ok(())
@@ -117,7 +117,7 @@ async fn release(services: &CcrServices, context: &Context, state: &ClusterState
                 Ok(false) => {}
                 // Ending the delay does not need the leader.
                 Err(error) if due.is_none() => {
-                    tracing::warn!(index = name, %error, "whether the leader index is gone is not known; it is kept")
+                    tracing::warn!(index = name, %error, "cannot tell whether the leader index is deleted; keeping its follower")
                 }
                 Err(error) => return Err(error),
             }

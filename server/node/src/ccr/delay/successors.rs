@@ -64,6 +64,6 @@ async fn start(services: &CcrServices, context: &Context, group: &Group, success
     command.follower_index = held_name(&uuid);
     command.index.name = held_name(&uuid);
     services.cluster.submit(context, Command::StartReplication(Box::new(command))).await?;
-    tracing::info!(index = request.follower_index, held = held_name(&uuid), "an index that was made anew is followed under another name");
+    tracing::info!(index = request.follower_index, held = held_name(&uuid), "a recreated index is followed under another name");
     Ok(())
 }

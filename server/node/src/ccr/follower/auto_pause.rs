@@ -34,11 +34,11 @@ async fn command(services: &CcrServices, index: &str, entry: &ReplicationEntry, 
     if matches!(cause, Cause::Failed(_, Error::IndexNotFound { .. })) {
         match should_delete_follower(services, entry).await {
             Ok(true) => {
-                tracing::warn!(index, "the leader index was deleted, and its follower goes with it");
+                tracing::warn!(index, "the leader index was deleted; deleting its follower");
                 return Command::AbandonReplication(AbandonReplication { follower_index, epoch: entry.epoch });
             }
             Ok(false) => {}
-            Err(error) => tracing::warn!(index, %error, "whether the leader index is gone is not known; it is kept"),
+            Err(error) => tracing::warn!(index, %error, "cannot tell whether the leader index is deleted; keeping its follower"),
         }
     }
     // The messages match those of the OpenSearch replication plugin.

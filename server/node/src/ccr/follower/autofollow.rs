@@ -5,7 +5,7 @@
 
 use super::super::api::{self, StartRequest};
 use super::super::{names, resync, roles};
-use super::{kept, templates};
+use super::{definitions, templates};
 use crate::ccr::CcrServices;
 use crate::ccr::rule_progress::Attempt;
 use std::collections::BTreeMap;
@@ -135,7 +135,7 @@ impl RuleTask {
         loop {
             match self.ask(&known).await {
                 Ok(answer) => {
-                    progress.looked(&self.key, None);
+                    progress.record_poll(&self.key, None);
                     progress.keep(&self.key, |leader, _| answer.indices.iter().any(|index| index.name == leader));
                     backoff.reset();
                     self.take_definitions(&answer).await;
@@ -143,8 +143,8 @@ impl RuleTask {
                     known = answer.known;
                 }
                 Err(error) => {
-                    tracing::warn!(rule = self.key, %error, "the leader did not tell its indices");
-                    progress.looked(&self.key, Some(error));
+                    tracing::warn!(rule = self.key, %error, "cannot list the leader's indices");
+                    progress.record_poll(&self.key, Some(error));
                     // Make the next poll return immediately, to clear the failure even if the leader is unchanged.
                     known.clear();
                     clock::sleep(backoff.step()).await;
@@ -182,18 +182,19 @@ impl RuleTask {
         let taken = match roles::require_definitions(services, &Context::background(ACTION), rule.roles.as_ref()) {
             Ok(()) => {
                 // Sync pipelines first, so that no index is created from a template whose pipeline is missing.
-                let kept = if rule.kept.is_empty() { Ok(()) } else { kept::take_over(services, rule, &there.definitions).await };
+                let kept =
+                    if rule.kept.is_empty() { Ok(()) } else { definitions::sync_from_leader(services, rule, &there.definitions).await };
                 let templates = if rule.templates.is_empty() {
                     Ok(())
                 } else {
-                    templates::take_over(services, &rule.templates, &there.templates).await
+                    templates::sync_from_leader(services, &rule.templates, &there.templates).await
                 };
                 kept.and(templates)
             }
             refused => refused,
         };
         if let Err(error) = &taken {
-            tracing::warn!(rule = self.key, %error, "the leader's definitions are not all taken over");
+            tracing::warn!(rule = self.key, %error, "some of the leader's definitions were not replicated");
         }
         self.services.rules.took_templates(&self.key, taken.err());
     }
@@ -301,7 +302,7 @@ fn retry_after(state: &ClusterState, error: &Error) -> Duration {
 
 /// Returns whether a follower is still bootstrapping.
 fn is_copying(state: &ClusterState, index: &str) -> bool {
-    state.indices.get(index).is_some_and(|index| !index.was_whole())
+    state.indices.get(index).is_some_and(|index| !index.all_shards_have_started())
 }
 
 /// (leader index name, follower index name).

@@ -25,7 +25,7 @@ const SWITCH_LIMIT: Duration = Duration::from_secs(60);
 ///
 /// # Errors
 /// A transient error, which leaves the shard unchanged and should be retried; or the shards lack the required shared history.
-pub(super) async fn come(task: &ShardTask, entry: &ReplicationEntry, shard: Arc<IndexShard>, id: u64) -> Result<()> {
+pub(super) async fn resync(task: &ShardTask, entry: &ReplicationEntry, shard: Arc<IndexShard>, id: u64) -> Result<()> {
     let (indices, state) = (&task.services.indices, task.services.cluster.state());
     let index = state.index_by_uuid(&entry.follower_uuid).ok_or_else(|| Error::IndexNotFound { index: task.index.clone() })?;
     let delta = Delta { index: Arc::clone(index), key: (entry.follower_uuid.clone(), task.number), id };
@@ -33,7 +33,7 @@ pub(super) async fn come(task: &ShardTask, entry: &ReplicationEntry, shard: Arc<
     if let Some(made) = shard.applied_delta().await?.filter(|made| made.id == id) {
         return indices.report_switched(&switching(), &delta, &shard, &made).await;
     }
-    tracing::info!(index = task.index, shard = task.number, "a shard comes to its leader's state by a delta");
+    tracing::info!(index = task.index, shard = task.number, "starting a delta resync from the leader");
     let progress = indices.recovery_progress(&delta.key).unwrap_or_default();
     let prepared = prepare(task, entry, &shard, id, &progress).await?;
     progress.end();
@@ -62,7 +62,7 @@ pub(super) async fn follow_fork(task: &ShardTask, entry: &ReplicationEntry) -> R
     if leader.is_restored() {
         return Err(resync::restored(&task.index));
     }
-    tracing::info!(index = task.index, shard = task.number, "the leader has gone over to another history, and is followed there");
+    tracing::info!(index = task.index, shard = task.number, "the leader has switched to another history; following it");
     let deltas = resync::wanted(vec![task.number], &leader);
     let command = FollowFork { follower_index: task.index.clone(), epoch: entry.epoch, deltas };
     task.services.cluster.submit(&Context::background(ACTION), Command::FollowFork(Box::new(command))).await?;

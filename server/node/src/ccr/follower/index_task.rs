@@ -24,7 +24,8 @@ pub(super) fn begin(services: CcrServices, index: String, entry: &ReplicationEnt
         listed.cancelled().await;
         // A bootstrap cannot be paused, so wait for it to complete first.
         let mut states = services.cluster.watch();
-        let bootstrapped = states.wait_for(|state| state.indices.get(&index).is_some_and(|index| index.was_whole())).await.is_ok();
+        let bootstrapped =
+            states.wait_for(|state| state.indices.get(&index).is_some_and(|index| index.all_shards_have_started())).await.is_ok();
         if bootstrapped {
             auto_pause::commit(&services, &index, epoch, Cause::Cancelled).await;
         }

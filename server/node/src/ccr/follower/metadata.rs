@@ -14,7 +14,7 @@ use tandem_common::{Action, Context, Error, Result, Settings};
 const ACTION: Action = Action("indices:admin/plugins/replication/index/update_metadata");
 
 /// Returns the leader's settings that are replicated.
-pub(in crate::ccr) fn handed_on(leader: &IndexMetadata) -> Settings {
+pub(in crate::ccr) fn replicated_settings(leader: &IndexMetadata) -> Settings {
     leader.replicated_settings()
 }
 
@@ -44,7 +44,7 @@ pub(in crate::ccr) fn sync(follower: &str, epoch: u64, leader: &IndexMetadata, o
 ///
 /// # Errors
 /// The replication changed concurrently, or the command is not committed.
-pub(super) async fn take_over(services: &Services, context: &Context, follower: &str, leader: &IndexMetadata) -> Result<()> {
+pub(super) async fn sync_from_leader(services: &Services, context: &Context, follower: &str, leader: &IndexMetadata) -> Result<()> {
     let state = services.cluster.state();
     let (Some(entry), Some(index)) = (state.replications.get(follower), state.indices.get(follower)) else {
         return Err(Error::IndexNotFound { index: follower.to_owned() });

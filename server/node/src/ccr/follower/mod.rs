@@ -5,9 +5,9 @@
 
 mod auto_pause;
 pub mod autofollow;
+pub(super) mod definitions;
 mod delta;
 mod index_task;
-pub(super) mod kept;
 pub(super) mod metadata;
 mod shard_task;
 mod templates;

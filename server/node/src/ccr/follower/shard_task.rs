@@ -159,7 +159,7 @@ impl ShardTask {
         let Some((shard, ..)) = self.services.indices.active(&key) else { return Ok(()) };
         roles::require_changes(&self.services, entry.roles.as_ref(), &self.index)?;
         if let Some(id) = entry.deltas.get(&self.number).and_then(ShardDelta::wanted) {
-            delta::come(self, &entry, shard, id).await?;
+            delta::resync(self, &entry, shard, id).await?;
         }
         let Some((shard, ..)) = self.services.indices.active(&key) else { return Ok(()) };
         let progress = self.services.follow_progress(&key).unwrap_or_default();
@@ -261,7 +261,7 @@ impl ShardTask {
             return Ok(());
         }
         if settings {
-            metadata::take_over(&self.services, &context, &self.index, &leader).await?;
+            metadata::sync_from_leader(&self.services, &context, &self.index, &leader).await?;
         }
         self.replace_mapping(uuid, shard, &leader).await
     }
@@ -362,7 +362,7 @@ async fn apply(
     progress: &FollowProgress,
 ) -> Result<()> {
     while let Some(first) = operations.first() {
-        let last = progress.let_through(first.seq_no).await;
+        let last = progress.wait_until_writable(first.seq_no).await;
         let later = operations.split_off(operations.partition_point(|operation| operation.seq_no <= last));
         let (began, count) = (clock::now(), operations.len());
         let reached = shard.append_replicated(operations, began + APPLY_LIMIT).await?;

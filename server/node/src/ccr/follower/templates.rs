@@ -17,7 +17,7 @@ const PUT_LIMIT: Duration = Duration::from_secs(30);
 ///
 /// # Errors
 /// The templates cannot be read, or conflict with the local ones.
-pub(super) async fn take_over(services: &Services, patterns: &[String], there: &[u8]) -> Result<()> {
+pub(super) async fn sync_from_leader(services: &Services, patterns: &[String], there: &[u8]) -> Result<()> {
     let there: Templates = serde_json::from_slice(there)
         .map_err(|error| Error::Corrupt { reason: format!("the leader's templates cannot be read: {error}") })?;
     let mut first = Ok(());
@@ -25,7 +25,7 @@ pub(super) async fn take_over(services: &Services, patterns: &[String], there: &
         let name = template.name.clone();
         let context = Context::with_timeout(Subject::Node, ACTION, PUT_LIMIT);
         match services.cluster.submit(&context, Command::PutTemplate(template)).await {
-            Ok(_) => tracing::info!(template = name, "a template of the leader is taken over"),
+            Ok(_) => tracing::info!(template = name, "replicated a template of the leader"),
             Err(error) => first = first.and(Err(error)),
         }
     }

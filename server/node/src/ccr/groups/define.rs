@@ -62,7 +62,7 @@ pub async fn put(services: &CcrServices, context: &Context, request: GroupReques
     let resynced = resyncs.iter().map(|resync| resync.follower_index.clone()).collect();
     let put = PutGroup { group: group.clone(), replaces: before.map(|before| before.epoch), resyncs };
     publish(services, context, GroupCommand::Put(put)).await?;
-    tracing::info!(group = group.name, leader = group.peer.name, "a replication group is put");
+    tracing::info!(group = group.name, leader = group.peer.name, "a replication group is stored");
     tell(services, context, &group, Purpose::Announce).await?;
     lead::configure(services, context, &group.name, group.options.failover.clone()).await?;
     Ok(resynced)

@@ -72,8 +72,8 @@ fn has_metadata(services: &CcrServices, state: &ClusterState, group: &Group, mom
         // The write aliases come from the newest recorded moment, as does the metadata of a delayed group.
         let noted = group.moments.newest().and_then(|newest| newest.indices.get(leader));
         let is_noted = noted.is_some_and(|noted| covers(noted.versions, place.versions));
-        let is_whole =
-            state.indices.get(*name).is_some_and(|index| index.was_whole()) && entry.deltas.values().all(|delta| delta.wanted().is_none());
+        let is_whole = state.indices.get(*name).is_some_and(|index| index.all_shards_have_started())
+            && entry.deltas.values().all(|delta| delta.wanted().is_none());
         entry.state != ReplicationState::Running
             || (is_whole && is_noted && (group.may_hold_back() || covers(entry.taken_over, place.versions)))
     };

@@ -97,7 +97,7 @@ async fn run(services: CcrServices, name: String) {
         match &failure {
             None => (is_logged, succeeded) = (false, clock::now()),
             Some(error) if !is_logged && clock::now().saturating_duration_since(succeeded) > QUIET_FAILURES => {
-                tracing::warn!(group = name, %error, "a group gets no moments");
+                tracing::warn!(group = name, %error, "cannot fetch the moments of a group");
                 is_logged = true;
             }
             Some(_) => {}
@@ -118,7 +118,7 @@ async fn round(services: &CcrServices, context: &Context, state: &ClusterState, 
         note.deleted = departed(state, group, moment);
     }
     let new = note.moment.as_mut().map(|new| {
-        new.elapsed_millis = delay::heard_since(services, group);
+        new.elapsed_millis = delay::contact_millis_since(services, group);
         new.after(group.moments.newest(), note.after + 1)
     });
     let above = group.moments.kept.iter().map(|moment| &**moment).filter(|moment| Some(moment.id) > group.moments.common);

@@ -152,7 +152,7 @@ async fn plan(services: &CcrServices, context: &Context, name: &str, request: &G
         (None, true) => None,
         (target, _) => Some(delay::plan(services, context, name, target.as_ref().unwrap_or(&Target::Received), &request.indices).await?),
     };
-    let is_opened = |index: &IndexMetadata| cut.as_ref().map_or(index.was_whole(), |cut| cut.indices.contains(&index.name));
+    let is_opened = |index: &IndexMetadata| cut.as_ref().map_or(index.all_shards_have_started(), |cut| cut.indices.contains(&index.name));
     let opened: Vec<Arc<IndexMetadata>> = before.members_of(group).into_iter().filter(|index| is_opened(index)).cloned().collect();
     opened.iter().try_for_each(|index| synchronous::check_promote(&before, &index.name))?;
     let copies = figures(services, context, opened.iter().map(|index| index.uuid.clone()).collect()).await;

@@ -73,7 +73,7 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
     }
     // Discard existing copies only once it is certain that all members can resume.
     for member in anew {
-        command.replaced.push(api::start_anew(services, context, api::entry_of(&state, member)?, member).await?);
+        command.replaced.push(api::rebootstrap_command(services, context, api::entry_of(&state, member)?, member).await?);
     }
     submit(services, context, GroupCommand::Resume(command)).await?;
     Ok(staying)
@@ -87,8 +87,8 @@ async fn plan_resume(
     member: &str,
     force: bool,
 ) -> Result<Option<ResumeReplication>> {
-    if state.index(member)?.was_whole() {
-        return api::way_on(services, context, state, member, force).await;
+    if state.index(member)?.all_shards_have_started() {
+        return api::plan_resume(services, context, state, member, force).await;
     }
     Ok(Some(ResumeReplication { follower_index: member.to_owned(), deltas: WantedDeltas::default(), restored_leader: None }))
 }

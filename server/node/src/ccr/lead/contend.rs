@@ -187,7 +187,7 @@ impl<'a> Task<'a> {
             Done::Job(job, outcome) => {
                 let failure = outcome.err().map(|error| error.to_string());
                 if let Some(error) = failure.as_ref().filter(|_| failure != self.report.failure) {
-                    tracing::warn!(group, step = ?job, error, "a step of a failover has failed, and is tried again");
+                    tracing::warn!(group, step = ?job, error, "a failover step failed; retrying");
                 }
                 self.report.failure = failure;
                 (job, 500)

@@ -48,7 +48,12 @@ pub fn unfitness(state: &ClusterState, group: &Group) -> Option<String> {
 }
 
 fn open_members<'a>(state: &'a ClusterState, group: &Group) -> Vec<&'a IndexMetadata> {
-    state.members_of(group).into_iter().filter(|index| index.state == IndexState::Open && index.was_whole()).map(|index| &**index).collect()
+    state
+        .members_of(group)
+        .into_iter()
+        .filter(|index| index.state == IndexState::Open && index.all_shards_have_started())
+        .map(|index| &**index)
+        .collect()
 }
 
 fn active_primaries<'a>(state: &'a ClusterState, index: &'a IndexMetadata) -> impl Iterator<Item = bool> + 'a {

@@ -128,7 +128,7 @@ async fn give_up(services: &Services, context: &Context, leader: &IndexUuid, fol
             }
             return services.cluster.wait_until_no_heir(context, &index.name, &follower.cluster_uuid).await;
         }
-        tracing::warn!(index = index.name, follower = follower.cluster_name, "a synchronous follower gives up its copy");
+        tracing::warn!(index = index.name, follower = follower.cluster_name, "a synchronous follower is replacing its copy");
         state = services.cluster.submit(context, command(SynchronousCommand::SetFollowerParts(changes))).await?;
     }
     Err(Error::Timeout { reason: "the part of the follower keeps changing".into() })

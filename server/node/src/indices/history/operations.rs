@@ -129,15 +129,15 @@ pub(crate) fn bytes_of(operations: &[wire::Operation]) -> u64 {
     operations.iter().map(|operation| size(operation) as u64).sum()
 }
 
-/// Resolves once [`has_news`] is true. Never resolves if the deadline passes first.
+/// Resolves once [`has_metadata_changed`] is true. Never resolves if the deadline passes first.
 async fn wait_for_news(services: &Services, context: &Context, request: &wire::ReadOperationsRequest) {
-    if services.cluster.wait_for(context, |state| has_news(state, request).then_some(())).await.is_none() {
+    if services.cluster.wait_for(context, |state| has_metadata_changed(state, request).then_some(())).await.is_none() {
         std::future::pending().await
     }
 }
 
 /// Whether the index has newer metadata than the caller, is closed or is gone.
-pub(super) fn has_news(state: &ClusterState, request: &wire::ReadOperationsRequest) -> bool {
+pub(super) fn has_metadata_changed(state: &ClusterState, request: &wire::ReadOperationsRequest) -> bool {
     state.index_by_uuid(&shard_key(request.shard.as_ref()).0).is_none_or(|index| {
         index.mapping.version > request.mapping_version
             || request.settings_version.is_some_and(|known| index.settings_version > known)

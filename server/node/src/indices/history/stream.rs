@@ -5,7 +5,7 @@
 
 use super::confirmations::{Connection, ShardFollowers};
 use super::guard::{self, CHANGES, Need};
-use super::operations::{batch, bytes_of, check_position, has_news};
+use super::operations::{batch, bytes_of, check_position, has_metadata_changed};
 use super::window::{BATCHES_MAX, Credit, Window};
 use super::{active_shard, elsewhere, shard_of};
 use crate::action::Services;
@@ -190,7 +190,7 @@ impl Stream<'_> {
             let quiet = clock::now().saturating_duration_since(last_sent);
             let is_ready = room.is_some() && checkpoint >= from;
             let patience = match is_ready {
-                _ if part != told || has_news(&state, &position) => Duration::ZERO,
+                _ if part != told || has_metadata_changed(&state, &position) => Duration::ZERO,
                 true if window.is_empty() => Duration::ZERO,
                 true if part.is_some() || self.followers.figures().waiting > 0 => PACE_AWAITED,
                 true => PACE,

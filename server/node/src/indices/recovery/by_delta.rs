@@ -28,7 +28,7 @@ const DELTA_ID: u64 = 0;
 ///
 /// If `all_committed` is set, any local operation may have been acknowledged, so all are committed first. Otherwise the operations above
 /// the local global checkpoint were never acknowledged and are truncated.
-pub(super) async fn come(
+pub(super) async fn resync(
     cluster: &ClusterService,
     replica: &Replica<'_>,
     (calls, shard): (&HistoryCalls, &wire::ShardRef),
@@ -48,10 +48,10 @@ pub(super) async fn come(
     let switched = own.switch_generation(&prepared, OpenShard { mapping, ..(replica.open)()? }).await?;
     replica.progress.end();
     let (index, number, report) = (&replica.index.name, replica.shard, &prepared.report);
-    tracing::info!(index, shard = number, bytes_moved = report.bytes_moved, "a replica has come to its primary's state by a delta");
+    tracing::info!(index, shard = number, bytes_moved = report.bytes_moved, "delta resync from the primary completed");
     if let Some(saved) = &report.saved {
         let (dropped, saved) = (report.dropped, saved.display());
-        tracing::warn!(index, shard = number, dropped, %saved, "documents that the primary does not have are in a file");
+        tracing::warn!(index, shard = number, dropped, %saved, "documents that the primary lacks were saved to a file");
     }
     Ok(switched)
 }

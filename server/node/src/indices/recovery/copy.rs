@@ -137,7 +137,7 @@ impl Copying<'_> {
             let data = match self.calls.read_file(request, CALL_LIMIT).await {
                 Ok(answer) => answer.data,
                 Err(error @ Error::Timeout { .. }) if wanted > PIECE_MIN => {
-                    tracing::info!(file = file.name, at, wanted, %error, "a slow connection: less is asked for at once");
+                    tracing::info!(file = file.name, at, wanted, %error, "slow connection; reducing the chunk size");
                     piece.fetch_min((wanted / 2).max(PIECE_MIN), Ordering::Relaxed);
                     continue;
                 }
@@ -146,7 +146,7 @@ impl Copying<'_> {
                     if clock::now().saturating_duration_since(since) >= INTERRUPTION_MAX {
                         return Err(error);
                     }
-                    tracing::info!(file = file.name, at, %error, "a part of a file is asked for again");
+                    tracing::info!(file = file.name, at, %error, "retrying a file chunk");
                     clock::sleep(backoff.step()).await;
                     continue;
                 }

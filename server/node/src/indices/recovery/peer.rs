@@ -82,7 +82,7 @@ struct ExistingStore {
 /// # Errors
 /// Repeated non-transient errors.
 #[tandem_common::boxed]
-pub async fn bring_up(cluster: &ClusterService, replica: &Replica<'_>) -> Result<Arc<IndexShard>> {
+pub async fn recover(cluster: &ClusterService, replica: &Replica<'_>) -> Result<Arc<IndexShard>> {
     let mut backoff = Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD);
     let mut failed = 0;
     let mut own = open_own(replica).await?;
@@ -116,7 +116,7 @@ async fn open_own(replica: &Replica<'_>) -> Result<Option<ExistingStore>> {
         }
         Ok(shard) => Ok(Some(ExistingStore { shard, deltas: 0 })),
         Err(error) => {
-            tracing::info!(index = replica.index.name, shard = replica.shard, %error, "what is left of an earlier copy is not used");
+            tracing::info!(index = replica.index.name, shard = replica.shard, %error, "the files of an earlier copy cannot be reused");
             Ok(None)
         }
     }
@@ -166,10 +166,10 @@ async fn attempt(cluster: &ClusterService, replica: &Replica<'_>, own: &mut Opti
         }
         if plan.by_delta && left.deltas < DELTAS_MAX {
             left.deltas += 1;
-            match Box::pin(by_delta::come(cluster, replica, (&calls, &shard), &left.shard, plan.all_committed)).await {
+            match Box::pin(by_delta::resync(cluster, replica, (&calls, &shard), &left.shard, plan.all_committed)).await {
                 Ok(switched) => return Ok(switched),
                 Err(error) if error.is_retryable() && !left.shard.is_closed() => return Err(error),
-                Err(error) => tracing::info!(index = shard.index, shard = shard.shard, %error, "a delta is not possible"),
+                Err(error) => tracing::info!(index = shard.index, shard = shard.shard, %error, "delta resync is not possible"),
             }
         }
         left.shard.close().await?;

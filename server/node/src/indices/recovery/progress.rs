@@ -9,14 +9,14 @@ use tandem_common::env::clock;
 /// The progress of one copy.
 #[derive(Debug, Default)]
 pub struct RecoveryProgress {
-    inner: Mutex<Numbers>,
+    inner: Mutex<RecoveryCounters>,
     /// The snapshot or index that the copy recovers from. The cluster state drops it once the index has fully recovered.
     origin: Mutex<Option<IndexOrigin>>,
 }
 
 /// The counters of a recovery.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Numbers {
+pub struct RecoveryCounters {
     /// Bytes to copy, as far as is known.
     pub bytes_total: u64,
     /// Bytes copied.
@@ -39,7 +39,7 @@ pub struct Numbers {
     pub has_origin: bool,
 }
 
-impl Numbers {
+impl RecoveryCounters {
     /// Returns the average rate in bytes per second; 0 before any time has passed.
     pub fn bytes_per_second(&self) -> u64 {
         let end = if self.end_time == 0 { clock::wall_millis() } else { self.end_time };
@@ -64,9 +64,9 @@ pub fn time_left(bytes: u64, rate: u64) -> Option<Duration> {
 
 impl RecoveryProgress {
     /// Returns the current counters.
-    pub fn get(&self) -> Numbers {
+    pub fn get(&self) -> RecoveryCounters {
         let has_origin = self.origin.lock().is_some();
-        Numbers { has_origin, ..*self.inner.lock() }
+        RecoveryCounters { has_origin, ..*self.inner.lock() }
     }
 
     /// Returns the snapshot or index that the copy recovers from.
@@ -83,7 +83,13 @@ impl RecoveryProgress {
     pub fn begin(&self, files: u64, bytes: u64) {
         let mut numbers = self.inner.lock();
         let from_leader = numbers.from_leader;
-        *numbers = Numbers { bytes_total: bytes, files_total: files, start_time: clock::wall_millis(), from_leader, ..Numbers::default() };
+        *numbers = RecoveryCounters {
+            bytes_total: bytes,
+            files_total: files,
+            start_time: clock::wall_millis(),
+            from_leader,
+            ..RecoveryCounters::default()
+        };
     }
 
     /// Records that the data comes from another cluster.
@@ -122,10 +128,16 @@ mod tests {
 
     #[test]
     fn the_remaining_time_follows_from_the_rate_so_far() {
-        let numbers = Numbers { bytes_total: 3_000, bytes_recovered: 1_000, start_time: 5_000, end_time: 7_000, ..Numbers::default() };
+        let numbers = RecoveryCounters {
+            bytes_total: 3_000,
+            bytes_recovered: 1_000,
+            start_time: 5_000,
+            end_time: 7_000,
+            ..RecoveryCounters::default()
+        };
         assert_eq!((numbers.bytes_per_second(), numbers.time_left()), (500, Some(Duration::from_secs(4))));
-        let not_yet = Numbers { bytes_recovered: 0, ..numbers };
+        let not_yet = RecoveryCounters { bytes_recovered: 0, ..numbers };
         assert_eq!((not_yet.bytes_per_second(), not_yet.time_left()), (0, None));
-        assert_eq!(Numbers::default().time_left(), Some(Duration::ZERO));
+        assert_eq!(RecoveryCounters::default().time_left(), Some(Duration::ZERO));
     }
 }

@@ -123,7 +123,7 @@ impl Filling<'_> {
             if failures >= FAILURES_MAX {
                 return Err(error);
             }
-            tracing::info!(index = self.target.name, shard = self.shard, %error, "the source of a resize is asked again");
+            tracing::info!(index = self.target.name, shard = self.shard, %error, "retrying the source shard of a resize");
             clock::sleep(backoff.step()).await;
         }
     }

@@ -223,7 +223,7 @@ impl World {
             fenced: cluster.fenced,
         };
         if let Ok(epoch) = seat.open_epoch() {
-            let unasked = seat.leads_unasked().then(|| Held { epoch, until: now + seat.record().terms.lease });
+            let unasked = seat.needs_no_grants().then(|| Held { epoch, until: now + seat.record().terms.lease });
             cluster.held = cluster.held.max(unasked.or_else(|| cluster.contender.lease(seat.record())));
         }
         let (term, steps) = (cluster.term, cluster.contender.poll(seat, &situation, now));

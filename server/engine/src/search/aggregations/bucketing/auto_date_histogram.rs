@@ -5,7 +5,7 @@
 
 use super::fill::fill;
 use super::histogram::finish_buckets;
-use super::wanted::whole;
+use super::parameter_checks::whole;
 use crate::search::aggregations::answer::Body;
 use crate::search::aggregations::buckets::BucketTable;
 use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
@@ -369,7 +369,7 @@ mod tests {
             let key = |millis: &i64| Bucket { key: Key::Long(asked.round(level, *millis)), doc_count: 1, known_error: 0, subs: Vec::new() };
             let list = moments.iter().map(key).collect();
             let partial = Partial::Buckets(Buckets { list, bounds: vec![Some(level as i64)], ..Buckets::default() });
-            let body = asked.finish(partial, &Tree::default(), &Reducing::new(Limits::usual())).unwrap();
+            let body = asked.finish(partial, &Tree::default(), &Reducing::new(Limits::without_memory_limit())).unwrap();
             let Body::Buckets(shown) = body else { panic!("no buckets") };
             assert_eq!((shown.fields["interval"].as_str(), shown.rows.len()), (Some(interval), count));
         }

@@ -1,6 +1,6 @@
 //! `geohash_grid` and `geotile_grid`: a bucket for each grid cell that contains points. The largest buckets are returned.
 
-use super::wanted::{positive, shard_size_of};
+use super::parameter_checks::{positive, shard_size_of};
 use crate::search::aggregations::answer::{Body, BucketList, Row};
 use crate::search::aggregations::buckets::BucketTable;
 use crate::search::aggregations::cells::Cells;

@@ -18,6 +18,7 @@ mod join;
 mod multi_terms;
 mod nested;
 mod numbered;
+mod parameter_checks;
 mod range;
 mod range_histogram;
 mod rare_terms;
@@ -28,7 +29,6 @@ mod single;
 mod terms;
 mod top_keywords;
 mod variable_width_histogram;
-mod wanted;
 
 pub(super) use adjacency_matrix::AdjacencyMatrixAggregation;
 pub(super) use auto_date_histogram::AutoDateHistogramAggregation;

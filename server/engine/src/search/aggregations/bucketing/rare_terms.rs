@@ -4,8 +4,8 @@
 
 use super::include::Include;
 use super::included::Included;
+use super::parameter_checks::whole;
 use super::terms::keyed_row;
-use super::wanted::whole;
 use crate::search::aggregations::answer::{Body, BucketList};
 use crate::search::aggregations::buckets::BucketTable;
 use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};

@@ -1,7 +1,7 @@
 //! `sampler` and `diversified_sampler`: sub-aggregations see only the top-scoring documents of each shard.
 
+use super::parameter_checks::not_negative;
 use super::single::finish_single;
-use super::wanted::not_negative;
 use crate::search::aggregations::answer::{Body, SingleBucket};
 use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
 use crate::search::aggregations::keys::Keys;

@@ -1,6 +1,6 @@
 //! `variable_width_histogram`: numbers in buckets whose bounds follow the clusters of the data.
 
-use super::wanted::whole;
+use super::parameter_checks::whole;
 use crate::search::aggregations::answer::{Body, BucketList, Row};
 use crate::search::aggregations::clusters::Clusters;
 use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};

@@ -1,11 +1,11 @@
 //! Metric aggregations, which compute values and create no buckets.
 
 mod distinct;
+mod geo;
 mod hdr;
 mod matrix_stats;
 mod moments;
 mod percentiles;
-mod places;
 mod scripted_metric;
 mod tdigest;
 mod top_hits;
@@ -13,10 +13,10 @@ mod value_count;
 mod weighted_avg;
 
 pub(super) use distinct::{CardinalityAggregation, Distinct};
+pub(super) use geo::{Places, PlacesAggregation};
 pub(super) use matrix_stats::{Matrix, MatrixStatsAggregation};
 pub(super) use moments::{Moments, MomentsAggregation, Unmapped, extended, stats};
 pub(super) use percentiles::{Digest, PercentilesAggregation};
-pub(super) use places::{Places, PlacesAggregation};
 pub(super) use scripted_metric::ScriptedMetricAggregation;
 pub(super) use top_hits::{Hits, TopHitsAggregation};
 pub(super) use weighted_avg::{Weighted, WeightedAvgAggregation};

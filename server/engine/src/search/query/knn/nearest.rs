@@ -91,7 +91,7 @@ impl<'n> Nearest<'n> {
         let (shard, filter) = (self.context.shard, self.query.filter.as_ref());
         let scope = self.context.scope.filter(|path| filter.is_some_and(|(_, json)| names_field_below(json, &format!("{path}."))));
         let filter = filter.map(|(filter, _)| Filter::of(shard, &*filter.build(&QueryContext { scope, ..self.context.clone() })?));
-        let filter = filter.transpose()?.map(Filter::recurring);
+        let filter = filter.transpose()?.map(Filter::cacheable);
         let nested = shard.schema.nested().filter(|_| self.context.scope.is_some());
         let mut segments = Vec::new();
         for place in SegmentContext::all(shard) {

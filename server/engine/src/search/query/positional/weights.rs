@@ -50,7 +50,7 @@ impl TermWeights {
                 WordStatistics::new(self.field.documents.max(1), counts.documents, counts.occurrences, self.field.occurrences.max(1));
             self.terms.push((term.clone(), counts.documents));
             self.words.push(word);
-            self.relative_idf += word.rarity() / self.words[0].rarity();
+            self.relative_idf += word.idf() / self.words[0].idf();
         }
     }
 

@@ -177,7 +177,7 @@ pub struct OpenShard {
 impl OpenShard {
     /// Tries each copy of the shard.
     async fn open_any(self, services: &Services, context: &Context, target: &Target, preference: &Preference) -> Result<Reader> {
-        let mut copies = copies::Round::new(services, context, (&target.index, self.shard), preference, copies::NO_COPY_WAIT);
+        let mut copies = copies::CopyIterator::new(services, context, (&target.index, self.shard), preference, copies::NO_COPY_WAIT);
         loop {
             let host = Host { cluster: None, node: copies.next().await?.node, named: None };
             match host.ask(services, context, ContextQuestion::Open(self.clone())).await {

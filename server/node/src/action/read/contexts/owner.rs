@@ -44,23 +44,23 @@ impl Requester {
     }
 
     /// Prepares the checks on the node that has the contexts.
-    pub(super) fn judge<'a>(&self, services: &'a Services, context: &Context) -> Result<Judge<'a>> {
+    pub(super) fn judge<'a>(&self, services: &'a Services, context: &Context) -> Result<ContextAuthorizer<'a>> {
         if services.cluster.state().security.is_none() {
             return Err(Error::ShardNotReady { reason: "this node does not know the roles yet".to_owned() });
         }
-        Ok(Judge { services, context: Context { subject: self.subject.clone(), ..context.clone() }, owner: self.owner() })
+        Ok(ContextAuthorizer { services, context: Context { subject: self.subject.clone(), ..context.clone() }, owner: self.owner() })
     }
 }
 
 /// Authorizes the operations of one requester on reader contexts.
-pub(super) struct Judge<'a> {
+pub(super) struct ContextAuthorizer<'a> {
     services: &'a Services,
     /// The context with the requester as its subject.
     pub(super) context: Context,
     owner: String,
 }
 
-impl Judge<'_> {
+impl ContextAuthorizer<'_> {
     /// A context that was opened before security was turned on has no owner.
     fn owns(&self, reader: &ReaderContext) -> bool {
         reader.owner.as_ref().is_none_or(|owner| *owner == self.owner)

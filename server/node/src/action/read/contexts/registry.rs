@@ -1,7 +1,7 @@
 //! The open reader contexts of this node, and their limits.
 
 use super::cursor::Cursor;
-use super::owner::Judge;
+use super::owner::ContextAuthorizer;
 use crate::action::Services;
 use crate::action::read::permission;
 use parking_lot::Mutex;
@@ -187,7 +187,7 @@ impl ReaderContexts {
     }
 
     /// Frees contexts, and returns how many there were. Frees none if `judge` refuses one.
-    pub(super) fn free(&self, kind: Kind, ids: &[u64], judge: Option<&Judge<'_>>) -> Result<usize> {
+    pub(super) fn free(&self, kind: Kind, ids: &[u64], judge: Option<&ContextAuthorizer<'_>>) -> Result<usize> {
         if let Some(judge) = judge {
             let found: Vec<_> = {
                 let open = self.of(kind);
@@ -204,7 +204,7 @@ impl ReaderContexts {
     }
 
     /// Frees all contexts of a kind that `judge` allows, and returns their number.
-    pub(super) fn clear(&self, kind: Kind, judge: Option<&Judge<'_>>) -> usize {
+    pub(super) fn clear(&self, kind: Kind, judge: Option<&ContextAuthorizer<'_>>) -> usize {
         let mut open = self.of(kind);
         let before = open.len();
         open.retain(|_, entry| judge.is_some_and(|judge| !judge.may_free(&entry.context, entry.pit.is_some())));
@@ -221,7 +221,7 @@ impl ReaderContexts {
     }
 
     /// Returns the points in time that have a context here, and that `judge` allows.
-    pub(super) fn points_in_time(&self, judge: Option<&Judge<'_>>) -> Vec<PitInfo> {
+    pub(super) fn points_in_time(&self, judge: Option<&ContextAuthorizer<'_>>) -> Vec<PitInfo> {
         let open = self.of(Kind::PointInTime);
         let listed = open.values().filter(|entry| judge.is_none_or(|judge| judge.may_list(&entry.context)));
         let each = listed.filter_map(|entry| Some(PitInfo { keep_alive: entry.keep_alive, ..entry.pit.clone()? }));

@@ -1,7 +1,7 @@
 //! The phases of a search on a reader context of this node.
 
 use super::cursor::Cursor;
-use super::owner::Judge;
+use super::owner::ContextAuthorizer;
 use super::questions::ContextAnswer;
 use super::registry::{Kind, ReaderContext};
 use crate::action::read::local_query::{Answered, LocalQuery};
@@ -42,7 +42,13 @@ pub struct Queried {
     pub page: Option<SearchSource>,
 }
 
-pub(super) async fn run(services: &Services, judge: Option<&Judge<'_>>, kind: Kind, id: u64, step: Step) -> Result<ContextAnswer> {
+pub(super) async fn run(
+    services: &Services,
+    judge: Option<&ContextAuthorizer<'_>>,
+    kind: Kind,
+    id: u64,
+    step: Step,
+) -> Result<ContextAnswer> {
     let keep_alive = match &step {
         Step::Query { source, .. } => source.pit.as_ref().and_then(|pit| pit.keep_alive),
         Step::Scroll { keep_alive } => *keep_alive,

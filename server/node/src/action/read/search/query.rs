@@ -6,7 +6,7 @@ use super::{SearchRequest, SearchResponse, expand};
 use crate::action::Services;
 use crate::action::read::contexts::{ContextAnswer, Queried, Reader, Step};
 use crate::action::read::copies::{self, Preference};
-use crate::action::read::phases::{self, Asking, Found, Keep, Snapshot};
+use crate::action::read::phases::{self, Found, Keep, ShardRequestParams, Snapshot};
 use crate::action::read::replicated::Unconfirmed;
 use crate::action::read::{can_match, permission, shards};
 use futures::future::join_all;
@@ -96,7 +96,7 @@ impl Search<'_> {
             _ => Keep::Searcher,
         };
         let pre_filter = can_match::applies(source, targets.len(), request.pre_filter_shard_size);
-        let asking = &Asking { services, context, preference, now_millis, keep, is_single, pre_filter };
+        let asking = &ShardRequestParams { services, context, preference, now_millis, keep, is_single, pre_filter };
         let mut restrictions = BTreeMap::new();
         let indices: BTreeMap<&str, &IndexMetadata> = targets.iter().map(|target| (target.index.name.as_str(), &*target.index)).collect();
         for index in indices.into_values() {

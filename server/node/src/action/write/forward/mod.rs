@@ -6,7 +6,7 @@
 
 mod attempt;
 mod destination;
-mod doubt;
+mod earlier_attempts;
 mod leader;
 mod names;
 
@@ -18,7 +18,7 @@ use super::shard_bulk::{Outcome, ShardBulk, ShardItem};
 use crate::action::Services;
 use attempt::Attempt;
 use destination::Destination;
-use doubt::Doubt;
+use earlier_attempts::EarlierAttempts;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_cluster::state::REPLICATION_BLOCK;
@@ -47,8 +47,8 @@ pub(super) fn applies(state: &ClusterState, index: &IndexMetadata) -> bool {
 #[tandem_common::boxed]
 pub(super) async fn execute(services: &Services, context: &Context, mut bulk: ShardBulk, wait_for: Option<&str>) -> Vec<Outcome> {
     let began = clock::now();
-    let mut waiting: BTreeMap<usize, (ShardItem, Doubt)> =
-        std::mem::take(&mut bulk.items).into_iter().map(|(position, item)| (position, (item, Doubt::default()))).collect();
+    let mut waiting: BTreeMap<usize, (ShardItem, EarlierAttempts)> =
+        std::mem::take(&mut bulk.items).into_iter().map(|(position, item)| (position, (item, EarlierAttempts::default()))).collect();
     let mut done: Vec<Outcome> = Vec::with_capacity(waiting.len());
     let mut backoff = Backoff::new(PAUSE_MIN, PAUSE_MAX, PAUSE_SPREAD);
     let (mut was_forwarded, mut may_lack_ids) = (false, false);

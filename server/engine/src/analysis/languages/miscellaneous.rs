@@ -18,9 +18,9 @@ pub(super) fn cjk_bigram() -> Filter {
 
 /// Treats the zero-width non-joiner, which Persian writes before some suffixes, as a token separator.
 #[derive(Debug)]
-pub(super) struct HalfSpaces;
+pub(super) struct ZeroWidthNonJoinerFilter;
 
-impl CharFilter for HalfSpaces {
+impl CharFilter for ZeroWidthNonJoinerFilter {
     fn apply(&self, text: &str) -> Filtered {
         Filtered { text: text.replace('\u{200C}', " "), corrections: Corrections::default() }
     }

@@ -10,59 +10,59 @@ const CLOCK_INTERVAL: u32 = 8;
 
 /// The cancellation flag of a search, with an optional time limit on its current thread.
 #[derive(Clone, Debug, Default)]
-pub struct Wanted {
+pub struct Cancellation {
     is_over: std::sync::Arc<AtomicBool>,
     until: Option<clock::Instant>,
 }
 
-impl Wanted {
+impl Cancellation {
     /// Creates a flag that cancels the search after `limit`.
     pub fn within(limit: Duration) -> Self {
-        Wanted { until: Some(clock::now() + limit), ..Wanted::default() }
+        Cancellation { until: Some(clock::now() + limit), ..Cancellation::default() }
     }
 
     /// Cancels the search.
-    pub fn give_up(&self) {
+    pub fn cancel(&self) {
         self.is_over.store(true, Ordering::Relaxed);
     }
 
     /// Whether the search was cancelled, in which case its results are incomplete.
-    pub fn was_given_up(&self) -> bool {
+    pub fn is_cancelled(&self) -> bool {
         self.is_over.load(Ordering::Relaxed)
     }
 
     /// Whether the search is cancelled or past its time limit.
     pub(super) fn is_over(&self) -> bool {
         if self.until.is_some_and(|until| clock::now() >= until) {
-            self.give_up();
+            self.cancel();
         }
-        self.was_given_up()
+        self.is_cancelled()
     }
 }
 
 /// Stops a search that has timed out or is cancelled.
-pub(super) struct Patience<'w> {
-    wanted: &'w Wanted,
+pub(super) struct Deadline<'w> {
+    cancellation: &'w Cancellation,
     deadline: Option<clock::Instant>,
     asked: Cell<u32>,
     is_over: Cell<bool>,
 }
 
-/// The part of a [`Patience`] that can be sent to another thread.
-pub(super) struct SharedPatience<'w> {
-    wanted: &'w Wanted,
+/// The part of a [`Deadline`] that can be sent to another thread.
+pub(super) struct SharedDeadline<'w> {
+    cancellation: &'w Cancellation,
     deadline: Option<clock::Instant>,
 }
 
-impl<'w> SharedPatience<'w> {
-    pub(super) fn patience(&self) -> Patience<'w> {
-        Patience::new(self.wanted, self.deadline)
+impl<'w> SharedDeadline<'w> {
+    pub(super) fn deadline(&self) -> Deadline<'w> {
+        Deadline::new(self.cancellation, self.deadline)
     }
 }
 
-impl<'w> Patience<'w> {
-    pub(super) fn new(wanted: &'w Wanted, deadline: Option<clock::Instant>) -> Self {
-        Patience { wanted, deadline, asked: Cell::new(0), is_over: Cell::new(false) }
+impl<'w> Deadline<'w> {
+    pub(super) fn new(cancellation: &'w Cancellation, deadline: Option<clock::Instant>) -> Self {
+        Deadline { cancellation, deadline, asked: Cell::new(0), is_over: Cell::new(false) }
     }
 
     /// Whether to stop. Call it once per block of documents.
@@ -71,14 +71,14 @@ impl<'w> Patience<'w> {
         self.asked.set(asked.wrapping_add(1));
         if asked.is_multiple_of(CLOCK_INTERVAL) && !self.is_over.get() {
             let is_late = self.deadline.is_some_and(|deadline| clock::now() >= deadline);
-            self.is_over.set(is_late || self.wanted.is_over());
+            self.is_over.set(is_late || self.cancellation.is_over());
         }
         self.is_over.get()
     }
 
-    /// Returns the value from which another thread creates its own `Patience`.
-    pub(super) fn share(&self) -> SharedPatience<'w> {
-        SharedPatience { wanted: self.wanted, deadline: self.deadline }
+    /// Returns the value from which another thread creates its own `Deadline`.
+    pub(super) fn share(&self) -> SharedDeadline<'w> {
+        SharedDeadline { cancellation: self.cancellation, deadline: self.deadline }
     }
 
     /// Whether a check has stopped the search.

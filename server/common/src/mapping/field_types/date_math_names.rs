@@ -15,7 +15,7 @@ const FORMAT: &str = "uuuu.MM.dd";
 ///
 /// # Errors
 /// The braces are unbalanced, or the date math or the format is invalid.
-pub fn dated_names(names: String, clock: impl FnOnce() -> i64) -> Result<String> {
+pub fn date_math_names(names: String, clock: impl FnOnce() -> i64) -> Result<String> {
     if !names.contains('<') {
         return Ok(names);
     }

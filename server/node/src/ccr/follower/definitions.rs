@@ -19,12 +19,12 @@ const PUT_LIMIT: Duration = Duration::from_secs(30);
 ///
 /// # Errors
 /// The definitions cannot be read, or are not valid here.
-pub(super) async fn take_over(services: &Services, rule: &FollowRule, there: &[u8]) -> Result<()> {
+pub(super) async fn sync_from_leader(services: &Services, rule: &FollowRule, there: &[u8]) -> Result<()> {
     let changes = differences(&rule.kept, &read(there)?, &Definitions::of(&services.cluster.state()));
     let context = || Context::with_timeout(Subject::Node, ACTION, PUT_LIMIT);
     let mut first = Ok(());
     let mut note = |kind: &str, id: &str, outcome: Result<()>| match outcome {
-        Ok(()) => tracing::info!(kind, id, "a definition of the leader is taken over"),
+        Ok(()) => tracing::info!(kind, id, "replicated a definition of the leader"),
         Err(error) if first.is_ok() => first = Err(Error::IllegalArgument { reason: format!("{kind} [{id}]: {error}"), cause: None }),
         Err(_) => {}
     };

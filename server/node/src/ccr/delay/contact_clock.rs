@@ -33,7 +33,7 @@ impl DelayMemory {
 }
 
 /// Returns the milliseconds that the next moment of `group` adds to its clock. Call it once for each moment, after the leader has answered.
-pub fn heard_since(services: &CcrServices, group: &Group) -> u64 {
+pub fn contact_millis_since(services: &CcrServices, group: &Group) -> u64 {
     if planted::is(Bug::DelayByWallClock) {
         return group.moments.newest().map_or(0, |newest| u64::try_from(clock::wall_millis() - newest.at_millis).unwrap_or(0));
     }

@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_cluster::command::delay::WayBack;
+use tandem_cluster::command::delay::PromotionTarget;
 use tandem_cluster::state::ReplicationEntry;
 use tandem_cluster::state::groups::{Group, Moment};
 use tandem_cluster::{ClusterState, IndexMetadata};
@@ -41,7 +41,7 @@ pub enum Target {
 #[derive(Clone, Debug, Default)]
 pub struct Plan {
     /// The payload of the promotion command.
-    pub way_back: WayBack,
+    pub way_back: PromotionTarget,
     /// The follower indices to open, by their present names.
     pub indices: Vec<String>,
     at_millis: Option<i64>,
@@ -163,7 +163,9 @@ impl<'a> Planner<'a> {
         let state = self.state;
         let mut members = Vec::new();
         for (name, entry) in state.followers_of(self.group) {
-            let Some(index) = state.indices.get(name).filter(|index| entry.follows(index) && index.was_whole()) else { continue };
+            let Some(index) = state.indices.get(name).filter(|index| entry.follows(index) && index.all_shards_have_started()) else {
+                continue;
+            };
             if moment.is_none_or(|moment| moment.indices.contains_key(&entry.leader_uuid)) {
                 members.push(Member { index, entry });
             }
@@ -271,7 +273,7 @@ impl<'a> Planner<'a> {
     }
 
     fn assemble(&self, moment: Option<&Arc<Moment>>, cuts: Vec<(Member<'a>, Places)>) -> Result<Plan> {
-        let way_back = WayBack { moment: moment.map(|moment| moment.id), partial: !self.asked.is_empty(), places: BTreeMap::new() };
+        let way_back = PromotionTarget { moment: moment.map(|moment| moment.id), partial: !self.asked.is_empty(), places: BTreeMap::new() };
         let mut plan = Plan { way_back, at_millis: moment.map(|moment| moment.at_millis), ..Plan::default() };
         for (Member { index, .. }, places) in cuts {
             let name = if moment.is_some() { index.wanted_name() } else { index.name.as_str() };

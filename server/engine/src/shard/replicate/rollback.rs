@@ -26,7 +26,7 @@ impl Inner {
             operations.iter().try_for_each(|operation| saved.add_operation(operation))?;
         }
         let Some(path) = saved.finish()? else { return Ok(()) };
-        tracing::warn!(shard = %self.shard, operations = end.0 - last.0, file = %path.display(), "operations that are given up are in a file");
+        tracing::warn!(shard = %self.shard, operations = end.0 - last.0, file = %path.display(), "rolled-back operations were saved to a file");
         Ok(())
     }
 }
@@ -52,7 +52,7 @@ impl IndexShard {
         inner.set_ceiling(Some(place));
         let last = place.max(inner.tracker.lock().global_checkpoint());
         if last > place {
-            tracing::warn!(shard = %inner.shard, place = place.0, last = last.0, "operations after the chosen place are applied already");
+            tracing::warn!(shard = %inner.shard, place = place.0, last = last.0, "operations above the rollback point are already applied");
         }
         if planted::is(Bug::CutBeforeSaved) {
             inner.cut_log(last).await?;

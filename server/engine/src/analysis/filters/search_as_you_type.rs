@@ -7,21 +7,21 @@ use tandem_common::mapping::field_types::TYPED_LENGTH_MAX;
 
 /// Emits the shingles of `size` tokens. A position gap counts as an empty token, and no shingle starts at one.
 #[derive(Clone, Copy, Debug)]
-pub(in crate::analysis) struct TypedRuns {
+pub(in crate::analysis) struct SearchAsYouTypeShingles {
     pub(in crate::analysis) size: usize,
     /// Emits the edge n-grams of each shingle instead. Shingles that reach past the last token are padded with empty tokens.
     pub(in crate::analysis) beginnings: bool,
 }
 
 struct TypedRunsExpander {
-    runs: TypedRuns,
+    runs: SearchAsYouTypeShingles,
     /// The tokens of the next shingle; `None` for a position gap.
     words: VecDeque<Option<Word>>,
     /// The position increment since the last emitted token.
     increment: usize,
 }
 
-impl ExpanderFactory for TypedRuns {
+impl ExpanderFactory for SearchAsYouTypeShingles {
     fn start(&self) -> Box<dyn Expander + '_> {
         Box::new(TypedRunsExpander { runs: *self, words: VecDeque::new(), increment: 0 })
     }
@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     fn runs(beginnings: bool, words: &[(&str, usize)]) -> Vec<(String, usize)> {
-        let filter = TypedRuns { size: 2, beginnings };
+        let filter = SearchAsYouTypeShingles { size: 2, beginnings };
         let (mut expander, mut out) = (filter.start(), Queue::new());
         for &(text, increment) in words {
             expander.push(Word { text: text.to_owned(), increment, ..Word::default() }, &mut out);

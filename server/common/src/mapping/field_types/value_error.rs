@@ -4,7 +4,7 @@ use crate::error::Error;
 
 /// The cause, and the details of the error message that differ between field types.
 #[derive(Debug)]
-pub(in crate::mapping) struct Misfit {
+pub(in crate::mapping) struct ValueError {
     pub(in crate::mapping) cause: Box<Error>,
     /// The preview to show instead of the whole value.
     pub(in crate::mapping) shown: Option<String>,
@@ -12,20 +12,20 @@ pub(in crate::mapping) struct Misfit {
     pub(in crate::mapping) ignorable: bool,
 }
 
-impl From<Error> for Misfit {
+impl From<Error> for ValueError {
     fn from(cause: Error) -> Self {
-        Misfit { cause: Box::new(cause), shown: None, ignorable: true }
+        ValueError { cause: Box::new(cause), shown: None, ignorable: true }
     }
 }
 
-impl Misfit {
+impl ValueError {
     /// Creates an error that `ignore_malformed` does not suppress.
     pub(in crate::mapping) fn grave(cause: Error) -> Self {
-        Misfit { cause: Box::new(cause), shown: None, ignorable: false }
+        ValueError { cause: Box::new(cause), shown: None, ignorable: false }
     }
 
     /// Sets the preview to show instead of the whole value.
     pub(in crate::mapping) fn showing(self, shown: impl Into<String>) -> Self {
-        Misfit { shown: Some(shown.into()), ..self }
+        ValueError { shown: Some(shown.into()), ..self }
     }
 }

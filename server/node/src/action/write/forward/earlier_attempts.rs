@@ -4,9 +4,9 @@ use tandem_common::Error;
 
 /// The error of earlier attempts of one write that may have been applied.
 #[derive(Debug, Default)]
-pub(super) struct Doubt(Option<Error>);
+pub(super) struct EarlierAttempts(Option<Error>);
 
-impl Doubt {
+impl EarlierAttempts {
     /// Records the error of an attempt that may have reached a primary. If every attempt fails with the same error, it is kept unchanged.
     pub(super) fn note(&mut self, error: Error) {
         self.0 = Some(match self.0.take() {
@@ -59,7 +59,7 @@ mod tests {
             (&[504], 404, false, 404),
         ];
         for (earlier, last, was_sent, expected) in table {
-            let mut doubt = Doubt::default();
+            let mut doubt = EarlierAttempts::default();
             earlier.iter().for_each(|status| doubt.note(of(*status)));
             assert_eq!(doubt.settle(of(last), was_sent).status(), expected, "{earlier:?}, then {last}");
         }

@@ -36,47 +36,47 @@ impl Drop for Reserved {
 }
 
 /// The matches of a filter, deleted documents included.
-pub(crate) struct KeptMatches {
+pub(crate) struct CachedMatches {
     pub(crate) blocks: Vec<BlockBits>,
     pub(crate) count: u32,
     _memory: Reserved,
 }
 
-impl KeptMatches {
+impl CachedMatches {
     /// Returns `None` if the cache memory is exhausted.
     pub(crate) fn new(blocks: Vec<BlockBits>) -> Option<Arc<Self>> {
         let count = blocks.iter().flatten().map(|word| word.count_ones()).sum();
-        Reserved::new(size_of_val(blocks.as_slice())).map(|memory| Arc::new(KeptMatches { blocks, count, _memory: memory }))
+        Reserved::new(size_of_val(blocks.as_slice())).map(|memory| Arc::new(CachedMatches { blocks, count, _memory: memory }))
     }
 }
 
 /// The result of a cache lookup.
-pub(crate) enum Asked {
+pub(crate) enum CacheLookup {
     /// A miss, for a filter that is too rare to cache.
     Seldom,
     /// A miss, for a filter that is frequent enough to cache.
     Often,
-    Kept(Arc<KeptMatches>),
+    Cached(Arc<CachedMatches>),
 }
 
 struct Remembered {
     hash: u64,
     key: Box<str>,
     questions: u32,
-    matches: Option<Arc<KeptMatches>>,
+    matches: Option<Arc<CachedMatches>>,
 }
 
 /// The filters of a segment, with the most recently used last.
 #[derive(Default)]
-pub(crate) struct KeptFilters(Mutex<Vec<Remembered>>);
+pub(crate) struct FilterCache(Mutex<Vec<Remembered>>);
 
 fn hash_of(key: &str) -> u64 {
     BuildHasherDefault::<DefaultHasher>::default().hash_one(key)
 }
 
-impl KeptFilters {
+impl FilterCache {
     /// Looks up the filter with this key.
-    pub(crate) fn ask(&self, key: &str) -> Asked {
+    pub(crate) fn ask(&self, key: &str) -> CacheLookup {
         let hash = hash_of(key);
         let mut all = self.0.lock();
         let mut found = match all.iter().rposition(|one| one.hash == hash && *one.key == *key) {
@@ -85,9 +85,9 @@ impl KeptFilters {
         };
         found.questions = found.questions.saturating_add(1);
         let asked = match &found.matches {
-            Some(matches) => Asked::Kept(Arc::clone(matches)),
-            None if found.questions >= QUESTIONS => Asked::Often,
-            None => Asked::Seldom,
+            Some(matches) => CacheLookup::Cached(Arc::clone(matches)),
+            None if found.questions >= QUESTIONS => CacheLookup::Often,
+            None => CacheLookup::Seldom,
         };
         if all.len() >= REMEMBERED {
             all.remove(0);
@@ -97,7 +97,7 @@ impl KeptFilters {
     }
 
     /// Caches the matches of a filter.
-    pub(crate) fn keep(&self, key: &str, matches: &Arc<KeptMatches>) {
+    pub(crate) fn keep(&self, key: &str, matches: &Arc<CachedMatches>) {
         let hash = hash_of(key);
         if let Some(found) = self.0.lock().iter_mut().find(|one| one.hash == hash && *one.key == *key) {
             found.matches = Some(Arc::clone(matches));
@@ -111,16 +111,16 @@ mod tests {
 
     #[test]
     fn a_recurring_filter_is_cached_until_other_filters_evict_it() {
-        let kept = KeptFilters::default();
-        assert!((1..QUESTIONS).all(|_| matches!(kept.ask("a"), Asked::Seldom)));
-        assert!(matches!(kept.ask("a"), Asked::Often));
-        let matches = KeptMatches::new(vec![[3; 8]]).unwrap();
+        let kept = FilterCache::default();
+        assert!((1..QUESTIONS).all(|_| matches!(kept.ask("a"), CacheLookup::Seldom)));
+        assert!(matches!(kept.ask("a"), CacheLookup::Often));
+        let matches = CachedMatches::new(vec![[3; 8]]).unwrap();
         assert_eq!(matches.count, 16);
         kept.keep("a", &matches);
-        assert!(matches!(kept.ask("a"), Asked::Kept(found) if Arc::ptr_eq(&found, &matches)));
+        assert!(matches!(kept.ask("a"), CacheLookup::Cached(found) if Arc::ptr_eq(&found, &matches)));
         (0..REMEMBERED).for_each(|other| {
             kept.ask(&other.to_string());
         });
-        assert!(matches!(kept.ask("a"), Asked::Seldom));
+        assert!(matches!(kept.ask("a"), CacheLookup::Seldom));
     }
 }

@@ -23,7 +23,7 @@ const CALL_LIMIT: Duration = Duration::from_secs(10);
 const READ_LIMIT: Duration = Duration::from_secs(30);
 
 /// Reads and stores the histories of shards.
-pub struct Scribe {
+pub struct HistoryRecorder {
     runtime: tokio::runtime::Runtime,
     /// The operations read so far.
     pub histories: Histories,
@@ -44,7 +44,7 @@ pub struct Shard {
     pub end: i64,
 }
 
-impl Scribe {
+impl HistoryRecorder {
     /// Creates an empty recorder.
     ///
     /// # Panics
@@ -92,7 +92,7 @@ impl Scribe {
     }
 }
 
-impl Default for Scribe {
+impl Default for HistoryRecorder {
     fn default() -> Self {
         Self::new()
     }

@@ -13,7 +13,7 @@ use tantivy::query::{BooleanQuery, Occur, PhraseQuery, Query as IndexQuery};
 use tantivy::schema::Field;
 
 /// A leaf of a query that is not negated.
-pub(in crate::search) struct Sought {
+pub(in crate::search) struct HighlightLeaf {
     pub(in crate::search) field: Field,
     /// The product of the boosts around it.
     boost: f32,
@@ -37,7 +37,7 @@ pub(in crate::search) enum SoughtKind {
     Intervals,
 }
 
-impl Sought {
+impl HighlightLeaf {
     pub(in crate::search) fn boost_of(&self, term: &str) -> f32 {
         match &self.kind {
             SoughtKind::Expansion(boosts) => boosts.get(term).copied().unwrap_or(self.boost),
@@ -48,7 +48,7 @@ impl Sought {
 
 impl Query {
     /// Returns the leaves to highlight, in the order of the query.
-    pub(in crate::search) fn sought(&self, context: &QueryContext<'_>) -> Result<Vec<Rc<Sought>>> {
+    pub(in crate::search) fn sought(&self, context: &QueryContext<'_>) -> Result<Vec<Rc<HighlightLeaf>>> {
         let mut leaves = Leaves(Vec::new());
         leaves.of_parsed(self, &QueryContext { leaves: Rc::default(), ..context.clone() }, 1.0)?;
         let metadata = [context.shard.schema.id(), context.shard.schema.field_names()];
@@ -56,7 +56,7 @@ impl Query {
     }
 }
 
-struct Leaves(Vec<Sought>);
+struct Leaves(Vec<HighlightLeaf>);
 
 impl Leaves {
     fn of_parsed(&mut self, query: &Query, context: &QueryContext<'_>, boost: f32) -> Result<()> {
@@ -99,7 +99,7 @@ impl Leaves {
                 None => self.add(&[terms_of(query)], boost, SoughtKind::Spans(positional.clone())),
             }
         } else if let Some((field, kind)) = pattern_of(query) {
-            self.0.push(Sought { field, boost, slots: Vec::new(), kind });
+            self.0.push(HighlightLeaf { field, boost, slots: Vec::new(), kind });
         } else {
             terms_of(query).into_iter().for_each(|term| self.add(&[vec![term]], boost, SoughtKind::Term));
         }
@@ -115,7 +115,7 @@ impl Leaves {
     fn add(&mut self, slots: &[Vec<&Term>], boost: f32, kind: SoughtKind) {
         if let Some(first) = slots.iter().flatten().find(|term| term.value().as_str().is_some()) {
             let slots = slots.iter().map(|terms| terms.iter().copied().filter_map(text_of).collect()).collect();
-            self.0.push(Sought { field: first.field(), boost, slots, kind });
+            self.0.push(HighlightLeaf { field: first.field(), boost, slots, kind });
         }
     }
 }
