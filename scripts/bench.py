@@ -1,4 +1,4 @@
-"""The measuring behind scripts/bench.sh, which says what it is for."""
+"""The measurements of scripts/bench.sh. Run that script, which starts the servers."""
 import argparse
 import contextlib
 import http.client

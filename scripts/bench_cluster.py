@@ -1,4 +1,4 @@
-"""The measuring behind scripts/bench-cluster.sh, which says what it is for."""
+"""The measurements of scripts/bench-cluster.sh. Run that script, which starts the servers."""
 import argparse
 import concurrent.futures
 import http.client

@@ -1,4 +1,4 @@
-"""The measuring behind scripts/bench-synchronous.sh, which says what it is for."""
+"""The measurements of scripts/bench-synchronous.sh. Run that script, which starts the servers."""
 import argparse
 import contextlib
 import multiprocessing

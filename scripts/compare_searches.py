@@ -1,4 +1,4 @@
-"""The comparing behind scripts/compare-searches.sh, which says what it is for."""
+"""The comparisons of scripts/compare-searches.sh. Run that script, which starts the servers."""
 import argparse
 import collections
 import concurrent.futures

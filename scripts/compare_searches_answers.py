@@ -95,16 +95,13 @@ def compare_hits(sort, a, b):
 def compare_page(sort, a, b):
     """Compares the hits of one page. They are ordered by score unless there is a sort."""
     sort = sort if isinstance(sort, list) else [sort or "_score"]
-    if any(is_place(key) for key in sort):
+    if any(is_doc_order(key) for key in sort):
         # Doc ids are internal to each server.
         return []
     if len(a) != len(b):
         return [Difference("hits: how many on the page", len(a), len(b))]
     scores = [key == "_score" or isinstance(key, dict) and "_score" in key for key in sort]
     keys = [[hit.get("sort", [hit.get("_score")]) for hit in hits] for hits in (a, b)]
-    if any(is_place(key) for key in sort):
-        # Doc ids are internal to each server.
-        return []
     ids = [[(hit["_index"], hit["_id"]) for hit in hits] for hits in (a, b)]
     for place, (one, other) in enumerate(zip(*keys)):
         if len(one) != len(other) or not all(close(x, y, SCORE_TOLERANCE if score else NUMBER_TOLERANCE) for x, y, score in zip(one, other, scores)):
@@ -123,7 +120,7 @@ def compare_page(sort, a, b):
     return []
 
 
-def is_place(key):
+def is_doc_order(key):
     return key == "_doc" or isinstance(key, dict) and "_doc" in key
 
 

@@ -118,7 +118,7 @@ async fn exists(app: App, call: Call) -> Result<Answer> {
 }
 
 async fn get(app: App, call: Call) -> Result<Answer> {
-    if replication::metrics::are_meant(&app, &call) {
+    if replication::metrics::is_metrics_call(&app, &call) {
         return replication::metrics::metrics(app, call).await;
     }
     let indices = refuse_underscore(call.indices(IndicesOptions::default())?)?;

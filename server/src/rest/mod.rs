@@ -40,6 +40,7 @@ mod nodes;
 mod openapi;
 mod params;
 mod pipelines;
+mod prometheus;
 mod recovery;
 mod reindex;
 mod render;

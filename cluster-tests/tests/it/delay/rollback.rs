@@ -35,7 +35,7 @@ pub(super) fn undo_through_crashes(bug: &str) {
     let promotion = std::thread::spawn(move || drop(client.json("POST", &format!("{GROUP}/_promote"), Some(&target))));
     eventually(LIMIT, "the promotion has tried to save", || {
         let log = regions.west().log();
-        log.contains("before its later operations are saved") || log.contains("log cut")
+        log.contains("before its later operations are saved") || log.contains("translog truncated")
     });
     regions.west.nodes[0].kill();
     promotion.join().unwrap();

@@ -59,11 +59,11 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
 }
 
 fn rollback_error(remembered: Option<LogPosition>, confirmed: LogPosition) -> Error {
-    let end = remembered.map_or_else(|| "nowhere".to_owned(), |place| format!("at entry [{place}]"));
+    let end = remembered.map_or_else(|| "is empty".to_owned(), |position| format!("ends at entry [{position}]"));
     let reason = format!(
-        "the metadata of this node are older than what it has confirmed to its cluster: they end {end} and it has confirmed entry \
-         [{confirmed}]. Its data folder was put back from a copy, or its disk has lost writes. If the others have copies of its shards, \
-         empty the folder: it joins as a new node. [discovery.accept_old_metadata: true] lets it in with what it has"
+        "the metadata of this node are older than what it has confirmed to its cluster: its Raft log {end}, but it has confirmed entry \
+         [{confirmed}]. Its data folder was restored from a copy, or its disk has lost writes. If other nodes have copies of its shards, \
+         empty the folder, and it joins as a new node. With [discovery.accept_old_metadata: true] it joins with the data that it has"
     );
     Error::IllegalState { reason }
 }

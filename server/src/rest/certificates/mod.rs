@@ -2,13 +2,13 @@
 
 mod remotes;
 
+use super::prometheus::{labels, write_series};
 use super::respond::Answer;
 use super::routes::Route;
 use super::security::refuse_unless_admin;
 use super::{App, Call};
 use http::Method;
 use serde_json::{Map, Value, json};
-use std::fmt::Write as _;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::DUAL_MODE;
 use tandem_common::tls::{Description, Port};
@@ -136,21 +136,21 @@ pub(super) async fn metrics(app: &App, call: &Call) -> String {
     let state = app.services.cluster.state();
     let ids: Vec<NodeId> = state.nodes.keys().cloned().collect();
     let outcomes = certificates::list(&app.services, &call.context, &ids).await.unwrap_or_default();
-    let mut expiry = header("certificate_expiry_timestamp_seconds", "When the certificate of a port expires.");
-    let mut plain = header("plain_transport", "1 for a node whose transport port takes connections without TLS.");
+    let (mut expiry, mut plain) = (Vec::new(), Vec::new());
     for (node, found) in state.nodes.values().zip(&outcomes).filter_map(|(node, outcome)| Some((node, outcome.as_ref().ok()?))) {
-        let name = node.name.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
-        // Writing to a `String` cannot fail.
         for (port, own) in PORTS.into_iter().filter_map(|port| Some((port.as_str(), of(found, port).first()?))) {
-            let seconds = own.not_after_millis / 1_000;
-            let _ = writeln!(expiry, "tandem_tls_certificate_expiry_timestamp_seconds{{node=\"{name}\",port=\"{port}\"}} {seconds}");
+            expiry.push((labels(&[("node", &node.name), ("port", port)]), own.not_after_millis / 1_000));
         }
-        let _ =
-            writeln!(plain, "tandem_tls_plain_transport{{node=\"{name}\"}} {}", u8::from(found.is_dual_mode || found.transport.is_empty()));
+        plain.push((labels(&[("node", &node.name)]), u8::from(found.is_dual_mode || found.transport.is_empty())));
     }
-    expiry + &plain
-}
-
-fn header(name: &str, help: &str) -> String {
-    format!("# HELP tandem_tls_{name} {help}\n# TYPE tandem_tls_{name} gauge\n")
+    let mut text = String::new();
+    write_series(&mut text, "tandem_tls_certificate_expiry_timestamp_seconds", "gauge", "When the certificate of a port expires.", expiry);
+    write_series(
+        &mut text,
+        "tandem_tls_plain_transport",
+        "gauge",
+        "1 for a node whose transport port takes connections without TLS.",
+        plain,
+    );
+    text
 }

@@ -87,7 +87,7 @@ pub(super) fn check(asked: GuardedRequest<'_>) -> Result<Verdict> {
     let mut names = IndexNames { names: index_parts(asked.index), options: options(params, takes_wildcards)? };
     let is_get_index = at.path == "/{index}" && at.action.0 == "indices:admin/get";
     let are_metrics =
-        is_get_index && matches!(names.names.as_slice(), [name] if metrics::are_asked_for(&at.app, context, name, asked.accept));
+        is_get_index && matches!(names.names.as_slice(), [name] if metrics::is_metrics_path(&at.app, context, name, asked.accept));
     if are_metrics {
         needs.cluster.push(metrics::ACTION.0);
     }

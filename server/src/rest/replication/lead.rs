@@ -5,14 +5,12 @@ use crate::rest::routes::Route;
 use crate::rest::{App, Call};
 use http::Method;
 use serde_json::{Value, json};
-use std::fmt::Write as _;
 use std::time::Duration;
 use tandem_cluster::lead::Standing;
 use tandem_cluster::state::groups::{Failover, FailoverMode, Peer};
 use tandem_cluster::state::lead::{Mode, Record};
 use tandem_common::units::parse_time;
 use tandem_common::{Action, Error, Result};
-use tandem_node::ccr::CcrServices;
 use tandem_node::ccr::lead::{self, LeadStatus, Report};
 
 /// The default of `failover.lease`.
@@ -50,8 +48,8 @@ async fn get(app: App, call: Call) -> Result<Answer> {
 }
 
 async fn put(app: App, call: Call) -> Result<Answer> {
-    let wish = parse_failover(&call.required_json()?)?.ok_or_else(not_an_object)?;
-    lead::reconfigure(&app.services, &call.context, call.value("name"), wish).await?;
+    let failover = parse_failover(&call.required_json()?)?.ok_or_else(not_an_object)?;
+    lead::reconfigure(&app.services, &call.context, call.value("name"), failover).await?;
     Answer::acknowledged(true)
 }
 
@@ -78,7 +76,8 @@ pub(super) fn parse_failover(value: &Value) -> Result<Option<Failover>> {
     if value.is_null() {
         return Ok(None);
     }
-    let mut wish = Failover { mode: FailoverMode::Automatic, witnesses: Vec::new(), lease: LEASE, max_loss: Duration::ZERO, rejoin: true };
+    let mut failover =
+        Failover { mode: FailoverMode::Automatic, witnesses: Vec::new(), lease: LEASE, max_loss: Duration::ZERO, rejoin: true };
     for (key, value) in value.as_object().ok_or_else(not_an_object)? {
         let wrong = |expected: &str| Error::illegal_argument(format!("[failover.{key}] must be {expected}"));
         let time = || {
@@ -86,21 +85,21 @@ pub(super) fn parse_failover(value: &Value) -> Result<Option<Failover>> {
             parse_time(text, &format!("failover.{key}"))?.ok_or_else(|| wrong("a time that is not negative"))
         };
         match (key.as_str(), value.as_str()) {
-            ("mode", Some("automatic")) => wish.mode = FailoverMode::Automatic,
-            ("mode", Some("observe")) => wish.mode = FailoverMode::Observe,
+            ("mode", Some("automatic")) => failover.mode = FailoverMode::Automatic,
+            ("mode", Some("observe")) => failover.mode = FailoverMode::Observe,
             ("mode", _) => return Err(wrong("[automatic] or [observe]")),
             ("witnesses", _) => {
                 let aliases: Option<Vec<String>> =
                     value.as_array().and_then(|aliases| aliases.iter().map(|alias| alias.as_str().map(str::to_owned)).collect());
-                wish.witnesses = aliases.ok_or_else(|| wrong("an array of connection aliases"))?;
+                failover.witnesses = aliases.ok_or_else(|| wrong("an array of connection aliases"))?;
             }
-            ("lease", _) => wish.lease = time()?,
-            ("max_loss", _) => wish.max_loss = time()?,
-            ("rejoin", _) => wish.rejoin = value.as_bool().ok_or_else(|| wrong("[true] or [false]"))?,
+            ("lease", _) => failover.lease = time()?,
+            ("max_loss", _) => failover.max_loss = time()?,
+            ("rejoin", _) => failover.rejoin = value.as_bool().ok_or_else(|| wrong("[true] or [false]"))?,
             _ => return Err(Error::illegal_argument(format!("[failover] unknown field [{key}]"))),
         }
     }
-    Ok(Some(wish))
+    Ok(Some(failover))
 }
 
 fn not_an_object() -> Error {
@@ -178,7 +177,7 @@ fn voter_json(record: &Record, voter: &Peer) -> Value {
     json!({"name": voter.name, "uuid": voter.uuid, "role": role})
 }
 
-/// Says whether this cluster would take over if the leader were lost now.
+/// Renders whether this cluster would take over if the leader were lost now.
 fn takeover_json(report: &Report) -> Option<Value> {
     let standing = report.standing?;
     let reason = match standing {
@@ -192,42 +191,16 @@ fn takeover_json(report: &Report) -> Option<Value> {
     Some(json!({"eligible": standing.may_stand(), "reason": reason, "would_take_over": report.would_take_over}))
 }
 
-/// Renders the metrics of the groups with failover, in the Prometheus text format.
-pub(super) fn metrics(services: &CcrServices) -> String {
-    const SERIES: [(&str, &str); 4] = [
-        ("lead", "Whether this node holds the lead of a group with failover."),
-        ("lead_epoch", "The epoch of the lead; it increases with each election."),
-        ("lead_heirs", "The clusters that have every acknowledged write of the group."),
-        ("lead_ready", "Whether the indices of the group in this cluster could take writes, now or after a promotion."),
-    ];
-    let state = services.cluster.state();
-    let seats: Vec<_> = state.leads.groups.keys().filter_map(|group| state.seat(group)).collect();
-    let mut text = String::new();
-    for (position, (name, help)) in SERIES.into_iter().enumerate() {
-        // Writing to a `String` cannot fail.
-        let _ = write!(text, "# HELP tandem_replication_{name} {help}\n# TYPE tandem_replication_{name} gauge\n");
-        for seat in &seats {
-            let record = seat.record();
-            let is_ready = state.groups.get(&record.group).is_some_and(|group| lead::unfitness(&state, group).is_none());
-            let is_held = services.cluster.lead_left(*seat).is_ok();
-            let values = [u64::from(is_held), record.epoch, record.heirs.len() as u64, u64::from(is_ready)];
-            let group = record.group.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
-            let _ = writeln!(text, "tandem_replication_{name}{{group=\"{group}\"}} {}", values[position]);
-        }
-    }
-    text
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn a_failover_has_defaults_and_reads_back_as_it_is_rendered() {
-        let wish = parse_failover(&json!({"witnesses": ["w"], "max_loss": "90500ms"})).unwrap().unwrap();
-        let rendered = render_failover(&wish);
+        let failover = parse_failover(&json!({"witnesses": ["w"], "max_loss": "90500ms"})).unwrap().unwrap();
+        let rendered = render_failover(&failover);
         assert_eq!(rendered, json!({"mode": "automatic", "witnesses": ["w"], "lease": "6s", "max_loss": "90500ms", "rejoin": true}));
-        assert_eq!(parse_failover(&rendered).unwrap(), Some(wish));
+        assert_eq!(parse_failover(&rendered).unwrap(), Some(failover));
         assert_eq!(parse_failover(&Value::Null).unwrap(), None);
     }
 

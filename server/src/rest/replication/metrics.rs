@@ -1,12 +1,12 @@
 //! Replication metrics for Prometheus, at `/_prometheus/metrics` (the path of OpenSearch exporters) and `/metrics` (the Prometheus
 //! default). If an index is named `metrics`, clients other than scrapers get that index at `/metrics`.
 
+use crate::rest::prometheus::{labels, write_series};
 use crate::rest::respond::Answer;
 use crate::rest::routes::Route;
 use crate::rest::{App, Call};
 use http::Method;
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 use tandem_cluster::state::FollowRule;
 use tandem_common::{Action, Context, Result};
 use tandem_node::action::access::{self, Caller};
@@ -15,6 +15,7 @@ use tandem_node::ccr::followers::{self, Follower};
 use tandem_node::ccr::rule_progress::RuleFigures;
 use tandem_node::ccr::stats::{self, CopyingFigures, FollowerFigures, FollowerState, FollowerStats, LeaderFigures};
 use tandem_node::ccr::synchronous::PartStatus;
+use tandem_node::ccr::{CcrServices, lead};
 
 /// The states of a follower index by their names.
 const STATES: [(&str, FollowerState); 4] = [
@@ -37,12 +38,13 @@ pub(super) fn routes() -> Vec<Route> {
 
 /// Returns whether `GET /{index}` asks for metrics: the name is `metrics`, and either the client is a scraper or no such index or alias
 /// exists.
-pub(in crate::rest) fn are_meant(app: &App, call: &Call) -> bool {
-    are_asked_for(app, &call.context, call.value("index"), call.accept.as_deref())
+pub(in crate::rest) fn is_metrics_call(app: &App, call: &Call) -> bool {
+    is_metrics_path(app, &call.context, call.value("index"), call.accept.as_deref())
 }
 
-/// As [`are_meant`]. For a user who may not read the metrics the name is an index's, so that a refusal does not tell whether it is free.
-pub(in crate::rest) fn are_asked_for(app: &App, context: &Context, index: &str, accept: Option<&str>) -> bool {
+/// As [`is_metrics_call`]. For a user who may not read the metrics, the name means an index. A refusal then does not
+/// reveal whether that index exists.
+pub(in crate::rest) fn is_metrics_path(app: &App, context: &Context, index: &str, accept: Option<&str>) -> bool {
     let may_read = || Caller::of(&app.services, context).is_none_or(|caller| caller.grants.allows_cluster(ACTION.0));
     let scrapes = accept.is_some_and(|accept| accept.contains("openmetrics") || accept.contains("version=0.0.4"));
     let is_free = || {
@@ -73,23 +75,40 @@ pub(in crate::rest) async fn metrics(app: App, call: Call) -> Result<Answer> {
     let ages = tandem_node::ccr::groups::moment_ages(services, context).await;
     let ages: Vec<_> = ages.iter().map(|(group, age)| (labels(&[("group", group)]), age.as_secs_f64().to_string())).collect();
     text.series("moment_age_seconds", "gauge", "How long ago the leader was at the common checkpoint of a group.", ages);
-    text.0.push_str(&super::lead::metrics(services));
+    text.leads(services);
     text.0.push_str(&crate::rest::certificates::metrics(&app, &call).await);
     Ok(Answer::text(text.0))
 }
 
-/// A writer for the Prometheus text format, version 0.0.4.
+/// The replication metrics, as they are rendered.
 #[derive(Default)]
 struct Text(String);
 
 impl Text {
     /// Writes one metric, with a sample for each label set.
     fn series(&mut self, name: &str, kind: &str, help: &str, values: impl IntoIterator<Item = (String, String)>) {
-        let text = &mut self.0;
-        // Writing to a `String` cannot fail.
-        let _ = write!(text, "# HELP tandem_replication_{name} {help}\n# TYPE tandem_replication_{name} {kind}\n");
-        for (labels, value) in values {
-            let _ = writeln!(text, "tandem_replication_{name}{labels} {value}");
+        write_series(&mut self.0, &format!("tandem_replication_{name}"), kind, help, values);
+    }
+
+    /// Writes the metrics of the groups with failover.
+    fn leads(&mut self, services: &CcrServices) {
+        const SERIES: [(&str, &str); 4] = [
+            ("lead", "Whether this node holds the lead of a group with failover."),
+            ("lead_epoch", "The epoch of the lead; it increases with each election."),
+            ("lead_heirs", "The clusters that have every acknowledged write of the group."),
+            ("lead_ready", "Whether the indices of the group in this cluster could take writes, now or after a promotion."),
+        ];
+        let state = services.cluster.state();
+        let mut groups = Vec::new();
+        for seat in state.leads.groups.keys().filter_map(|group| state.seat(group)) {
+            let record = seat.record();
+            let is_ready = state.groups.get(&record.group).is_some_and(|group| lead::unfitness(&state, group).is_none());
+            let is_held = services.cluster.lead_left(seat).is_ok();
+            let values = [u64::from(is_held), record.epoch, record.heirs.len() as u64, u64::from(is_ready)];
+            groups.push((labels(&[("group", &record.group)]), values));
+        }
+        for (position, (name, help)) in SERIES.into_iter().enumerate() {
+            self.series(name, "gauge", help, groups.iter().map(|(labels, values)| (labels.clone(), values[position].to_string())));
         }
     }
 
@@ -229,12 +248,6 @@ fn labels_of(stats: &FollowerStats, index: &str) -> String {
     labels(&[("index", index), ("leader_alias", stats.aliases.get(index).map_or("", String::as_str))])
 }
 
-fn labels(pairs: &[(&str, &str)]) -> String {
-    let escaped = |text: &str| text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
-    let pairs: Vec<String> = pairs.iter().map(|(name, value)| format!("{name}=\"{}\"", escaped(value))).collect();
-    format!("{{{}}}", pairs.join(","))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -314,10 +327,5 @@ mod tests {
         assert_line(&text, &line("taken", "name_taken"));
         assert_line(&text, &line("late", Error::Timeout { reason: String::new() }.type_name()));
         assert!(!text.0.contains("good"));
-    }
-
-    #[test]
-    fn labels_are_escaped() {
-        assert_eq!(labels(&[("a", "x\"y\\")]), "{a=\"x\\\"y\\\\\"}");
     }
 }

@@ -107,7 +107,7 @@ struct Work {
 }
 
 fn inconsistent_response(detail: impl std::fmt::Display) -> Error {
-    Error::Corrupt { reason: format!("the source of a delta answered what cannot be: {detail}") }
+    Error::Corrupt { reason: format!("inconsistent response from the source of a delta resync: {detail}") }
 }
 
 impl Work {

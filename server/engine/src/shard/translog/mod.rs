@@ -266,7 +266,12 @@ impl Translog {
                 return Err(reader.corrupt(detail));
             }
             if !reader.at_preallocated_space() {
-                tracing::info!(generation = generation.range.generation, offset = position.offset, detail, "truncating a torn translog tail");
+                tracing::info!(
+                    generation = generation.range.generation,
+                    offset = position.offset,
+                    detail,
+                    "truncating a torn translog tail"
+                );
             }
         }
         generation.range.last_seq_no = SeqNo(expected.0 - 1);
