@@ -1,17 +1,17 @@
 #!/usr/bin/env bash
-# Faults on a cluster under load, ten in each of four tests, then a mistake planted in every node for each promise, one after another; then
-# the same for two clusters, one of which follows the other, and for two regions and a witness. Takes 45 minutes, and wants the
-# machine for itself.
+# Injects faults into a cluster under load (four tests of ten rounds), then plants one bug after another and expects the checkers to find
+# it. Does the same for a leader and a follower cluster, and for two regions and a witness. Takes 45 minutes, and needs an otherwise idle
+# machine.
 #
 #   scripts/chaos.sh [--rounds | --share] [--cluster | --replication] [filter]
 #
-#   --rounds        only the rounds, without the mistakes: ten minutes
-#   --share         a part of the rounds and of the mistakes, drawn as scripts/share.sh says: five minutes
+#   --rounds        only the rounds, without planted bugs: ten minutes
+#   --share         a share of the rounds and planted bugs, selected by scripts/share.sh: five minutes
 #   --cluster       only the one cluster
 #   --replication   only the two clusters
 #
-# With --rounds and --share it says so where it cannot run, and succeeds. Each node gets a network of its own that can be cut, so this needs
-# root, ip, iptables, and a kernel that has network namespaces.
+# Each node gets its own network namespace, so this needs root, ip and iptables. Without them it prints what is missing, and fails unless
+# --rounds or --share is given.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -48,13 +48,13 @@ if [[ ${#missing[@]} -gt 0 ]]; then
   [[ -n $rounds$share ]]
   exit
 fi
-# The whole workspace, so that nothing is built anew that its other tests have built.
+# --workspace reuses the build of the other tests.
 run() { cargo test --workspace --locked "$@" --test-threads=1 --nocapture; }
 if [[ -z $share ]]; then
   run "${targets[@]/#/--test=}" -- ${rounds:+"$rounds"} "$@"
   exit
 fi
-# So many checks run all faults, and so many all mistakes.
+# The number of shares of each kind of test.
 declare -A parts=([chaos rounds]=4 [chaos planted]=8 [replication rounds]=5 [replication planted]=11)
 for target in "${targets[@]}"; do
   names=$(cargo test --quiet --workspace --locked --test "$target" -- --list | sed -n 's/: test$//p')

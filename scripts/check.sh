@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Everything that must be true of a change: format, lints, tests, documentation. It only looks; --fix rewrites the format.
+# Checks format, lints, tests and documentation. It changes no file; --fix only formats the code.
 #
-# Of what takes long it runs a part, which scripts/share.sh draws; TANDEM_ROUNDS=full runs all of it.
+# It runs only a share of the long tests, which scripts/share.sh selects. TANDEM_ROUNDS=full runs all of them.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -25,7 +25,7 @@ lint() {
   step documentation nice -n 19 env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --locked --quiet
 }
 
-# The longest process tests, each of half a minute or more. A check runs a third of them.
+# The longest process tests, each of about half a minute or more. A check runs a third of them.
 long_tests=(
   ccr::a_copy_that_is_made_while_eight_write
   ccr::documents_written_while_the_copy_is_made
@@ -36,6 +36,9 @@ long_tests=(
   delta::a_follower_whose_history_is_gone
   demo::the_demo_shows_its_build
   scenarios::replication_is_the_same
+  rolling::no_request_fails
+  delta::the_primary_of_a_shard_may_die
+  failover::a_node_without_a_quorum
 )
 part=$(scripts/share.sh process 3)
 skipped=()

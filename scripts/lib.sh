@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What the scripts share that build and start nodes. Sourced from the root of the repository.
+# Helpers for scripts that build and start nodes. Sourced from the root of the repository.
 
 die() { printf '%s: %s\n' "${0##*/}" "$*" >&2; exit 1; }
 
@@ -26,7 +26,7 @@ static_binary() {
   cargo_binary rustc --profile "${TANDEM_PROFILE:-dist}" -- "${flags[@]}"
 }
 
-# port_in_use PORT: whether anything listens there. Reads the kernel's tables, so that nothing is sent to a stranger.
+# port_in_use PORT: whether anything listens there. Reads the kernel's tables, so that nothing is sent to an unknown listener.
 port_in_use() {
   grep -Eqs "^ *[0-9]+: [0-9A-F]+:$(printf %04X "$1") [0-9A-F:]+ 0A " /proc/net/tcp /proc/net/tcp6
 }
