@@ -15,7 +15,7 @@ pub struct Arguments {
     /// Such as indices, shards, nodes or recovery; without it the tables are listed
     #[arg(value_parser = words::parse_name)]
     table: Option<String>,
-    /// Only these indices, nodes or whatever the table is about; takes wildcards
+    /// Only the rows with these names, such as indices or nodes; takes wildcards
     #[arg(value_parser = words::parse_name)]
     filter: Option<String>,
     /// The columns to show, with commas between them

@@ -24,7 +24,7 @@ pub struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Verb {
-    /// Gives the data directories of one cluster one certificate authority and one first password; changes nothing that is there
+    /// Creates one certificate authority and first password for the data directories of a cluster; overwrites nothing
     Init {
         /// The data directories; default: path.data
         folders: Vec<PathBuf>,

@@ -80,7 +80,7 @@ struct NodeArguments {
     /// Let a node without TLS and authentication listen beyond loopback
     #[arg(long, global = true, help_heading = NODE_HEADING)]
     insecure: bool,
-    /// What `tandem certs token` has printed on a node of the secured cluster to join; also $TANDEM_JOIN_TOKEN
+    /// The token that `tandem certs token` printed on a node of the secured cluster to join; also $TANDEM_JOIN_TOKEN
     #[arg(long, value_name = "TOKEN", help_heading = NODE_HEADING)]
     join_token: Option<String>,
 }

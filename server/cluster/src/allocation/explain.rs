@@ -3,7 +3,7 @@
 use super::balance::weight;
 use super::deciders::{Decision, Verdict, attempts_max, explain_allocate, explain_rebalance, explain_remain};
 use super::describe;
-use super::routing_nodes::{Landscape, NodeView, Subject};
+use super::routing_nodes::{NodeView, RoutingNodes, Subject};
 use crate::state::{ClusterState, CopyState, DiscoveryNode, IndexMetadata, ShardRouting, Unassigned};
 use std::sync::Arc;
 use tandem_common::{Error, NodeId, Result};
@@ -115,11 +115,11 @@ pub fn explain(state: &ClusterState, meant: Option<&CopySelector>, include_yes: 
     };
     let copies = state.copies(&index.uuid, shard);
     let copy = copies.get(position).ok_or_else(|| Error::internal("the copy to explain is gone"))?;
-    let of_index = Landscape::of_index(state.shards(&index.uuid));
-    let landscape = Landscape::of(state);
+    let of_index = RoutingNodes::of_index(state.shards(&index.uuid));
+    let routing_nodes = RoutingNodes::of(state);
     let subject = Subject { index: &index, shard, copies, copy, of_index: &of_index, by_hand: false };
-    let explainer = Explainer { landscape: &landscape, subject, include_yes };
-    let here = copy.node.as_ref().and_then(|node| landscape.nodes.get(node));
+    let explainer = Explainer { routing_nodes: &routing_nodes, subject, include_yes };
+    let here = copy.node.as_ref().and_then(|node| routing_nodes.nodes.get(node));
     let moving = copy.target_in(copies).is_some();
     let outlook = match (copy.state, here) {
         (CopyState::Unassigned, _) => explainer.unassigned(now_millis),
@@ -213,7 +213,7 @@ fn first_unassigned(state: &ClusterState) -> Option<CopyPosition> {
 }
 
 struct Explainer<'a> {
-    landscape: &'a Landscape,
+    routing_nodes: &'a RoutingNodes,
     subject: Subject<'a>,
     include_yes: bool,
 }
@@ -226,7 +226,7 @@ impl Explainer<'_> {
     /// The rank of a node by weight, from 1; nodes of equal weight share one.
     fn rank(&self, view: &NodeView) -> usize {
         let own = self.weight(view);
-        let mut lighter: Vec<i64> = self.landscape.nodes.values().map(|view| self.weight(view)).filter(|other| *other < own).collect();
+        let mut lighter: Vec<i64> = self.routing_nodes.nodes.values().map(|view| self.weight(view)).filter(|other| *other < own).collect();
         lighter.sort_unstable();
         lighter.dedup();
         1 + lighter.len()
@@ -238,7 +238,7 @@ impl Explainer<'_> {
 
     /// Returns the most restrictive verdict for a node, and the decisions behind it.
     fn of_node(&self, view: &NodeView) -> (Verdict, NodeDecision) {
-        let decisions = explain_allocate(self.landscape, &self.subject, view);
+        let decisions = explain_allocate(self.routing_nodes, &self.subject, view);
         let worst = decisions.iter().map(|decision| decision.verdict).max().unwrap_or(Verdict::Yes);
         let decision = match worst {
             Verdict::Yes => "yes",
@@ -253,7 +253,7 @@ impl Explainer<'_> {
     fn others(&self) -> Vec<(Verdict, NodeDecision)> {
         let elsewhere = |view: &&NodeView| self.subject.copy.node.as_ref() != Some(&view.node.id);
         let mut nodes: Vec<(Verdict, NodeDecision)> =
-            self.landscape.nodes.values().filter(elsewhere).map(|view| self.of_node(view)).collect();
+            self.routing_nodes.nodes.values().filter(elsewhere).map(|view| self.of_node(view)).collect();
         nodes.sort_by_key(|(verdict, node)| (*verdict, node.rank));
         nodes
     }
@@ -280,7 +280,7 @@ impl Explainer<'_> {
                 node.has_data = Some(homes.contains(&&node.node.id));
             }
             let failed = copy.unassigned.as_ref().map_or(0, |why| why.failed_attempts);
-            let present = homes.iter().any(|home| self.landscape.nodes.contains_key(*home));
+            let present = homes.iter().any(|home| self.routing_nodes.nodes.contains_key(*home));
             match (present, failed >= attempts_max(index)) {
                 (false, _) => (
                     "no_valid_shard_copy",
@@ -311,7 +311,7 @@ impl Explainer<'_> {
     }
 
     fn started(&self, here: &NodeView) -> Outlook {
-        let remain = explain_remain(self.landscape, &self.subject, here);
+        let remain = explain_remain(self.routing_nodes, &self.subject, here);
         if remain.iter().any(|decision| decision.verdict == Verdict::No) {
             let nodes = self.others();
             let best = nodes.iter().map(|(verdict, _)| *verdict).min().unwrap_or(Verdict::No);
@@ -323,13 +323,13 @@ impl Explainer<'_> {
             let nodes = nodes.into_iter().map(|(_, node)| node).collect();
             return Outlook::HasToMove { remain_decisions: self.shown(remain), can_move, sentence, nodes };
         }
-        let cluster = explain_rebalance(self.landscape, &self.subject);
+        let cluster = explain_rebalance(self.routing_nodes, &self.subject);
         let allowed = cluster.iter().map(|decision| decision.verdict).max().unwrap_or(Verdict::Yes);
         let own = self.weight(here);
         let mut better = Verdict::No;
         let mut nodes = self.others();
         for (verdict, node) in &mut nodes {
-            let improves = self.landscape.nodes.get(&node.node.id).is_some_and(|view| own - self.weight(view) > 100);
+            let improves = self.routing_nodes.nodes.get(&node.node.id).is_some_and(|view| own - self.weight(view) > 100);
             match (*verdict, improves) {
                 (Verdict::No, _) => {}
                 (_, false) => node.decision = "worse_balance",

@@ -1,7 +1,7 @@
 //! Shard allocation and rebalancing.
 //!
 //! - *What it is*: [`allocate`], a pure function that runs while a command is applied.
-//! - *Types to know*: [`ShardRouting`], `routing_nodes::Landscape`, the [`deciders`].
+//! - *Types to know*: [`ShardRouting`], `routing_nodes::RoutingNodes`, the [`deciders`].
 //! - **Invariants**: no clock, randomness or I/O, and integer weights. Two copies of a shard never share a node. Only an in-sync copy
 //!   becomes the primary, unless the shard is new. A relocating copy serves until its target has started.
 //! - *How it fails*: a copy that no node accepts stays unassigned.
@@ -20,7 +20,7 @@ mod tests;
 use crate::facts::Facts;
 use crate::state::{AllocationAttempt, ClusterState, CopyState, IndexMetadata, ShardRouting, Unassigned, UnassignedReason};
 use deciders::{Verdict, may_allocate};
-use routing_nodes::{Landscape, NodeView, Subject};
+use routing_nodes::{NodeView, RoutingNodes, Subject};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::planted::{self, Bug};
@@ -57,23 +57,29 @@ impl Scope<'_> {
 ///
 /// Every node runs this as it applies commands, so unaffected shards must be cheap to skip.
 pub fn allocate(state: &mut ClusterState, facts: &mut Facts, scope: Scope<'_>) {
-    let mut landscape = Landscape::of(state);
-    if landscape.relocating > 0 && drop_lost_targets(state) {
-        landscape = Landscape::of(state);
+    let mut routing_nodes = RoutingNodes::of(state);
+    if routing_nodes.relocating > 0 && drop_lost_targets(state) {
+        routing_nodes = RoutingNodes::of(state);
     }
-    let waiting = if landscape.unassigned.copies > 0 { waiting(state, scope) } else { Vec::new() };
+    let waiting = if routing_nodes.unassigned.copies > 0 { waiting(state, scope) } else { Vec::new() };
     // Relocation decisions need the counts from after the assignments below.
-    let mut afterwards = landscape.clone();
+    let mut afterwards = routing_nodes.clone();
     for (uuid, numbers) in &waiting {
         let Some(index) = state.index_by_uuid(uuid).cloned() else { continue };
         let Some(mut shared) = state.routing.remove(uuid) else { continue };
         afterwards.count(&shared, true, -1);
         let routing = Arc::make_mut(&mut shared);
-        let mut of_index = Landscape::of_index(&routing.shards);
+        let mut of_index = RoutingNodes::of_index(&routing.shards);
         for number in numbers.iter().copied() {
             let Some(copies) = routing.shards.get_mut(number as usize) else { continue };
-            let mut allocation =
-                Allocation { index: &index, number, copies, landscape: &mut landscape, of_index: &mut of_index, facts: &mut *facts };
+            let mut allocation = Allocation {
+                index: &index,
+                number,
+                copies,
+                routing_nodes: &mut routing_nodes,
+                of_index: &mut of_index,
+                facts: &mut *facts,
+            };
             if let Some(primary_term) = allocation.run()
                 && let Some(shard) = state.indices.get_mut(&index.name).and_then(|i| Arc::make_mut(i).shards.get_mut(number as usize))
             {
@@ -83,10 +89,10 @@ pub fn allocate(state: &mut ClusterState, facts: &mut Facts, scope: Scope<'_>) {
         afterwards.count(&shared, true, 1);
         state.routing.insert(uuid.clone(), shared);
     }
-    let mut landscape = afterwards;
-    debug_assert_eq!(landscape, Landscape::of(state), "the landscape is what the state says");
-    balance::move_away(state, &mut landscape, facts);
-    balance::rebalance(state, &mut landscape, facts);
+    let mut routing_nodes = afterwards;
+    debug_assert_eq!(routing_nodes, RoutingNodes::of(state), "the routing_nodes is what the state says");
+    balance::move_away(state, &mut routing_nodes, facts);
+    balance::rebalance(state, &mut routing_nodes, facts);
 }
 
 /// Returns the shards with unassigned copies to consider, sorted by index name.
@@ -128,7 +134,7 @@ struct Allocation<'a> {
     index: &'a IndexMetadata,
     number: u32,
     copies: &'a mut Vec<ShardRouting>,
-    landscape: &'a mut Landscape,
+    routing_nodes: &'a mut RoutingNodes,
     of_index: &'a mut BTreeMap<NodeId, usize>,
     facts: &'a mut Facts,
 }
@@ -215,12 +221,12 @@ impl Allocation<'_> {
         let max = deciders::attempts_max(self.index);
         let why = copy.unassigned.as_ref().filter(|why| !copy.is_assigned() && why.failed_attempts < max)?;
         let holds_one = |node: &NodeId| self.copies.iter().any(|copy| copy.node.as_ref() == Some(node));
-        why.last_node.clone().filter(|node| self.landscape.nodes.contains_key(node) && !holds_one(node))
+        why.last_node.clone().filter(|node| self.routing_nodes.nodes.contains_key(node) && !holds_one(node))
     }
 
     fn verdict(&self, position: usize, node: &NodeId) -> Verdict {
-        let (Some(copy), Some(view)) = (self.copies.get(position), self.landscape.nodes.get(node)) else { return Verdict::No };
-        may_allocate(self.landscape, &self.subject(copy), view)
+        let (Some(copy), Some(view)) = (self.copies.get(position), self.routing_nodes.nodes.get(node)) else { return Verdict::No };
+        may_allocate(self.routing_nodes, &self.subject(copy), view)
     }
 
     fn subject<'b>(&'b self, copy: &'b ShardRouting) -> Subject<'b> {
@@ -231,10 +237,10 @@ impl Allocation<'_> {
     fn lightest(&self, position: usize) -> (Verdict, Option<NodeId>) {
         let Some(copy) = self.copies.get(position) else { return (Verdict::No, None) };
         let subject = self.subject(copy);
-        let mut nodes: Vec<&NodeView> = self.landscape.nodes.values().collect();
+        let mut nodes: Vec<&NodeView> = self.routing_nodes.nodes.values().collect();
         let failed_at = copy.unassigned.as_ref().filter(|why| why.failed_attempts > 0).and_then(|why| why.last_node.as_ref());
         nodes.sort_by_key(|view| (failed_at == Some(&view.node.id), balance::weight(view, self.of_index)));
-        let verdicts = nodes.into_iter().map(|view| (may_allocate(self.landscape, &subject, view), Some(view.node.id.clone())));
+        let verdicts = nodes.into_iter().map(|view| (may_allocate(self.routing_nodes, &subject, view), Some(view.node.id.clone())));
         verdicts.into_iter().find(|(verdict, _)| *verdict != Verdict::No).unwrap_or((Verdict::No, None))
     }
 
@@ -253,7 +259,7 @@ impl Allocation<'_> {
         // The data on the previous node is worth a few attempts, but not all of them: the disk may be full or broken.
         let home = self.home_of(copy).filter(|_| tried < HOME_ATTEMPTS);
         // The delay ends when the node rejoins, even if it now holds another copy.
-        let away = |why: &&Unassigned| why.last_node.as_ref().is_none_or(|node| !self.landscape.nodes.contains_key(node));
+        let away = |why: &&Unassigned| why.last_node.as_ref().is_none_or(|node| !self.routing_nodes.nodes.contains_key(node));
         let delayed = copy.unassigned.as_ref().filter(away).and_then(|why| why.delayed_until);
         if delayed.is_some_and(|until| until > self.facts.at_millis) && home.is_none() {
             return;
@@ -291,7 +297,7 @@ impl Allocation<'_> {
         *self.of_index.entry(node.clone()).or_default() += 1;
         self.copies[position].assign(node, id);
         let placed = self.copies[position].clone();
-        self.landscape.placed(self.copies, &placed);
+        self.routing_nodes.placed(self.copies, &placed);
     }
 }
 

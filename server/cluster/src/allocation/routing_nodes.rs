@@ -36,7 +36,7 @@ impl Tally {
 
 /// All data nodes, and the cluster-wide counts.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Landscape {
+pub(crate) struct RoutingNodes {
     pub(crate) rules: Rules,
     pub(crate) nodes: BTreeMap<NodeId, NodeView>,
     /// Relocating copies.
@@ -74,7 +74,7 @@ impl Subject<'_> {
     }
 }
 
-impl Landscape {
+impl RoutingNodes {
     pub(crate) fn of(state: &ClusterState) -> Self {
         let settings: Settings = state.effective_settings();
         let view = |node: &DiscoveryNode| NodeView {
@@ -86,7 +86,7 @@ impl Landscape {
             disk: state.disks.get(&node.id).copied(),
         };
         let data = state.nodes.values().filter(|node| node.is_data());
-        let mut landscape = Self {
+        let mut routing_nodes = Self {
             rules: Rules::of(&settings),
             nodes: data.map(|node| (node.id.clone(), view(node))).collect(),
             relocating: 0,
@@ -96,9 +96,9 @@ impl Landscape {
         let closed = state.indices.values().filter(|index| !state.allocates(index));
         let closed: BTreeSet<&IndexUuid> = closed.map(|index| &index.uuid).collect();
         for (uuid, routing) in &state.routing {
-            landscape.count(routing, closed.is_empty() || !closed.contains(uuid), 1);
+            routing_nodes.count(routing, closed.is_empty() || !closed.contains(uuid), 1);
         }
-        landscape
+        routing_nodes
     }
 
     /// Adds the copies of an index to the counts if `by` is 1, or subtracts them if it is -1.

@@ -5,7 +5,7 @@ use super::shards::{copies_of, metadata_of, random_term_in_next_block};
 use crate::allocation::balance::relocate;
 use crate::allocation::deciders::{self, Decision, Verdict};
 use crate::allocation::describe;
-use crate::allocation::routing_nodes::{Landscape, Subject};
+use crate::allocation::routing_nodes::{RoutingNodes, Subject};
 use crate::allocation::{Scope, allocate};
 use crate::state::NODE_LEASE;
 use crate::state::{ClusterState, DiscoveryNode, IndexMetadata, Unassigned, UnassignedReason};
@@ -240,9 +240,9 @@ impl RerouteCommand {
             let explanation = format!("shard {shard} not found");
             return Err(self.refuse(explanation, format!("[move_allocation] can't move {shard}, failed to find it on node {from}")));
         };
-        let mut landscape = Landscape::of(state);
+        let mut routing_nodes = RoutingNodes::of(state);
         let routing = state.routing_mut(&index.uuid).ok_or_else(|| always(Error::IndexNotFound { index: name.to_owned() }))?;
-        let mut of_index = Landscape::of_index(&routing.shards);
+        let mut of_index = RoutingNodes::of_index(&routing.shards);
         let Some(copies) = routing.shards.get_mut(shard as usize) else { return Ok(Vec::new()) };
         let copy = &copies[position];
         let moving = copy.target_in(copies).is_some();
@@ -252,9 +252,9 @@ impl RerouteCommand {
             return Err(self.refuse(explanation, format!("[move_allocation] can't move {shard}, shard is not started (state = {state}]")));
         }
         let subject = Subject { index: &index, shard, copies, copy, of_index: &of_index, by_hand: true };
-        let decisions = decide(&landscape, &subject, &to);
+        let decisions = decide(&routing_nodes, &subject, &to);
         if decisions.iter().all(|decision| decision.verdict != Verdict::No) {
-            relocate(&mut landscape, facts, copies, &mut of_index, position, &to.id);
+            relocate(&mut routing_nodes, facts, copies, &mut of_index, position, &to.id);
         }
         Ok(decisions)
     }
@@ -318,8 +318,8 @@ impl RerouteCommand {
 
     fn allocate_replica(&self, state: &mut ClusterState, facts: &mut Facts, (name, shard): (&str, u32), node: &str) -> Outcome {
         let (index, node) = self.shard_and_node(state, (name, shard), node)?;
-        let landscape = Landscape::of(state);
-        let of_index = Landscape::of_index(state.shards(&index.uuid));
+        let routing_nodes = RoutingNodes::of(state);
+        let of_index = RoutingNodes::of_index(state.shards(&index.uuid));
         let copies = copies_of(state, &index.uuid, shard).map_err(always)?;
         if !copies.iter().any(|copy| copy.primary && copy.is_assigned()) {
             return Err(self.reject(format!(
@@ -332,7 +332,7 @@ impl RerouteCommand {
             );
         };
         let subject = Subject { index: &index, shard, copies, copy: &copies[position], of_index: &of_index, by_hand: true };
-        let decisions = decide(&landscape, &subject, &node);
+        let decisions = decide(&routing_nodes, &subject, &node);
         if decisions.iter().all(|decision| decision.verdict != Verdict::No) {
             let shards = index.shards.get(shard as usize);
             let copy = &copies[position];
@@ -403,9 +403,9 @@ fn always(error: Error) -> Refusal {
 }
 
 /// Returns the deciders' decisions for a node, or NO if it is not a data node.
-fn decide(landscape: &Landscape, subject: &Subject<'_>, node: &DiscoveryNode) -> Vec<Decision> {
-    match landscape.nodes.get(&node.id) {
-        Some(view) => deciders::explain_allocate(landscape, subject, view),
+fn decide(routing_nodes: &RoutingNodes, subject: &Subject<'_>, node: &DiscoveryNode) -> Vec<Decision> {
+    match routing_nodes.nodes.get(&node.id) {
+        Some(view) => deciders::explain_allocate(routing_nodes, subject, view),
         None => vec![Decision { decider: "node_role", verdict: Verdict::No, explanation: format!("node {node} holds no data") }],
     }
 }

@@ -41,7 +41,7 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 
 #[derive(Debug, clap::Args)]
 pub struct Arguments {
-    /// The folder for the data and logs of the nodes; a second start goes on with what is there
+    /// The folder for the data and logs of the nodes; a second start reuses the data
     #[arg(long, default_value = DEFAULT_FOLDER, value_name = "FOLDER")]
     data: PathBuf,
     /// The first port: PORT to PORT+6 and PORT+100 to PORT+105 are used; default: 9200, or the next that are free
@@ -59,7 +59,7 @@ pub struct Arguments {
     /// Stop the demo that runs in the folder
     #[arg(long, conflicts_with_all = ["port", "orders", "background"])]
     stop: bool,
-    /// Stop it, and remove what it has made
+    /// Stop the demo and remove its data
     #[arg(long, conflicts_with_all = ["port", "orders", "background"])]
     clean: bool,
     /// Be the supervisor that `--background` leaves running.

@@ -25,7 +25,7 @@ const GROUP: &str = "group ";
 pub(super) struct Pause {
     #[command(flatten)]
     selection: Selection,
-    /// A replication group instead
+    /// A replication group, instead of indices
     #[arg(long, value_name = "NAME", value_parser = parse_name, conflicts_with_all = ["indices", "all"])]
     group: Option<String>,
     /// What the status shows as the reason
@@ -38,10 +38,10 @@ pub(super) struct Pause {
 pub(super) struct Resume {
     #[command(flatten)]
     selection: Selection,
-    /// A replication group instead
+    /// A replication group, instead of indices
     #[arg(long, value_name = "NAME", value_parser = parse_name, conflicts_with_all = ["indices", "all"])]
     group: Option<String>,
-    /// Where the leader's history no longer fits, take over its state by delta resync
+    /// Use a delta resync if the leader's history is gone or has diverged
     #[arg(long)]
     force: bool,
     #[command(flatten)]
@@ -89,7 +89,7 @@ impl Resume {
         if plan.steps.is_empty() {
             plan.steps.push("Nothing: no follower is paused.".to_owned());
         } else if self.force {
-            plan.steps.push("Where the leader's history no longer fits, take over its state by delta resync.".to_owned());
+            plan.steps.push("Use a delta resync if the leader's history is gone or has diverged.".to_owned());
             plan.warnings.push("Documents that the leader lacks are dropped here, and saved in dropped/ of the data folder.".to_owned());
             for group in groups.iter().filter(|group| !group.status["tandem"]["delay"].is_null()) {
                 plan.warnings.push(format!("Such an index of {} can no longer be promoted to an earlier state.", group.name));

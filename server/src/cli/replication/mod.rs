@@ -49,7 +49,7 @@ enum Verb {
     Resume(change::Resume),
     /// Ends replication at once; the followers become regular indices
     Stop(change::Stop),
-    /// Fails over: followers take what their leader still has, and open for writes
+    /// Fails over: followers catch up if their leader is reachable, and open for writes
     Promote(promote::Promote),
     /// Makes this cluster the leader again: it catches up, is promoted, and the other cluster follows
     Failback(Box<failback::Failback>),

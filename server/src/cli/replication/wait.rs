@@ -18,7 +18,7 @@ pub(super) struct WaitOptions {
     /// Return at once, without waiting until the indices are syncing
     #[arg(long)]
     pub(super) no_wait: bool,
-    /// How long to wait; the copy goes on after that
+    /// How long to wait; the bootstrap continues after that
     #[arg(long, default_value = "24h", value_name = "TIME", value_parser = words::parse_time, conflicts_with = "no_wait")]
     pub(super) timeout: Duration,
 }

@@ -24,10 +24,10 @@ pub(super) struct Status {
     /// Only this replication group and its indices
     #[arg(long, value_name = "NAME", value_parser = words::parse_name, conflicts_with = "indices")]
     group: Option<String>,
-    /// Go on until Ctrl-C; with --json, one line for each look
+    /// Repeat until Ctrl-C; with --json, one line for each poll
     #[arg(long, short)]
     watch: bool,
-    /// The pause between two looks, at least 100ms
+    /// The poll interval, at least 100ms
     #[arg(long, default_value = "1s", value_name = "TIME", value_parser = words::parse_time, requires = "watch")]
     interval: Duration,
 }

@@ -18,7 +18,7 @@ pub(super) struct Repositories {
 enum Verb {
     /// Lists the repositories; the default
     List,
-    /// Registers a repository, after every node has tried it
+    /// Registers a repository, after every node has verified it
     Add {
         /// Its name
         #[arg(value_parser = parse_name)]
@@ -29,7 +29,7 @@ enum Verb {
         #[arg(long = "setting", value_name = "KEY=VALUE", value_parser = parse_setting)]
         settings: Vec<(String, String)>,
     },
-    /// Has every node try a repository
+    /// Verifies a repository on every node
     Verify {
         /// Its name
         #[arg(value_parser = parse_name)]

@@ -25,7 +25,7 @@ pub(super) struct Restore {
     /// Indices, data streams, patterns and -exclusions, with commas between them; default: all
     #[arg(long, value_name = "NAMES", value_parser = parse_name, allow_hyphen_values = true)]
     indices: Option<String>,
-    /// Put this before each name, to restore beside what exists
+    /// A prefix for each name, to restore beside the existing indices
     #[arg(long, value_name = "TEXT", conflicts_with = "rename")]
     prefix: Option<String>,
     /// Rename by a regular expression; $1 in the replacement is its first group

@@ -2,26 +2,26 @@
 //! (`cluster.routing.allocation.awareness`).
 
 use super::{LazyDecision, no, yes};
-use crate::allocation::routing_nodes::{Landscape, NodeView, Subject};
+use crate::allocation::routing_nodes::{NodeView, RoutingNodes, Subject};
 use crate::state::IndexMetadata;
 use std::collections::BTreeSet;
 use tandem_common::NodeId;
 use tandem_common::settings::catalogue::AWARENESS;
 
-pub(super) fn minds(landscape: &Landscape, _: &IndexMetadata) -> bool {
-    !landscape.rules.awareness.is_empty()
+pub(super) fn may_move(routing_nodes: &RoutingNodes, _: &IndexMetadata) -> bool {
+    !routing_nodes.rules.awareness.is_empty()
 }
 
-pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
-    judge(landscape, subject, node, true)
+pub(super) fn allocate<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
+    judge(routing_nodes, subject, node, true)
 }
 
-pub(super) fn remain<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
-    judge(landscape, subject, node, false)
+pub(super) fn remain<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
+    judge(routing_nodes, subject, node, false)
 }
 
-fn judge<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView, moves_there: bool) -> LazyDecision<'a> {
-    let rules = &landscape.rules;
+fn judge<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject<'a>, node: &'a NodeView, moves_there: bool) -> LazyDecision<'a> {
+    let rules = &routing_nodes.rules;
     if rules.awareness.is_empty() {
         return yes(|| format!("allocation awareness is not enabled, set cluster setting [{AWARENESS}] to enable it"));
     }
@@ -34,7 +34,7 @@ fn judge<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeV
                 )
             });
         };
-        let here = |id: &NodeId| landscape.nodes.get(id).is_some_and(|view| view.node.attributes.get(attribute) == Some(value));
+        let here = |id: &NodeId| routing_nodes.nodes.get(id).is_some_and(|view| view.node.attributes.get(attribute) == Some(value));
         // A relocating copy counts on its target node.
         let staying = subject.copies.iter().filter(|copy| copy.target_in(subject.copies).is_none());
         let mut count = staying.filter_map(|copy| copy.node.as_ref()).filter(|id| here(id)).count();
@@ -42,7 +42,7 @@ fn judge<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeV
             let leaves_here = subject.copy.node.as_ref().is_some_and(here);
             count += usize::from(!leaves_here);
         }
-        let nodes = landscape.nodes.values().filter_map(|view| view.node.attributes.get(attribute));
+        let nodes = routing_nodes.nodes.values().filter_map(|view| view.node.attributes.get(attribute));
         let mut values: BTreeSet<&String> = nodes.collect();
         values.extend(rules.forced_values.get(attribute).into_iter().flatten());
         let configured = 1 + subject.index.number_of_replicas() as usize;

@@ -2,21 +2,21 @@
 //! cluster manager reports disk usage as watermark levels.
 
 use super::{LazyDecision, no, yes};
-use crate::allocation::routing_nodes::{Landscape, NodeView, Subject};
+use crate::allocation::routing_nodes::{NodeView, RoutingNodes, Subject};
 use crate::state::{DiskLevel, DiskPressure, IndexMetadata};
 use tandem_common::settings::catalogue::{DISK_HIGH, DISK_LOW};
 
-pub(super) fn minds(landscape: &Landscape, _: &IndexMetadata) -> bool {
-    landscape.nodes.values().any(|view| view.disk.is_some())
+pub(super) fn may_move(routing_nodes: &RoutingNodes, _: &IndexMetadata) -> bool {
+    routing_nodes.nodes.values().any(|view| view.disk.is_some())
 }
 
-pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
-    if let Some(said) = not_looked_at(landscape) {
+pub(super) fn allocate<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
+    if let Some(said) = not_looked_at(routing_nodes) {
         return said;
     }
     let Some(disk) = node.disk else { return yes(|| "enough disk for shard on node".into()) };
     if disk.level >= DiskLevel::High {
-        let high = &landscape.rules.disk_high;
+        let high = &routing_nodes.rules.disk_high;
         return no(move || above("high", DISK_HIGH.key, high, disk));
     }
     if subject.is_new_primary() {
@@ -25,17 +25,17 @@ pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, n
                 .into()
         });
     }
-    let low = &landscape.rules.disk_low;
+    let low = &routing_nodes.rules.disk_low;
     no(move || above("low", DISK_LOW.key, low, disk))
 }
 
-pub(super) fn remain<'a>(landscape: &'a Landscape, _: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
-    if let Some(said) = not_looked_at(landscape) {
+pub(super) fn remain<'a>(routing_nodes: &'a RoutingNodes, _: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
+    if let Some(said) = not_looked_at(routing_nodes) {
         return said;
     }
     match node.disk {
         Some(disk) if disk.level >= DiskLevel::High => {
-            let high = &landscape.rules.disk_high;
+            let high = &routing_nodes.rules.disk_high;
             no(move || {
                 format!(
                     "the shard cannot remain on this node because it is above the high watermark cluster setting [{DISK_HIGH}={high}] and \
@@ -48,11 +48,11 @@ pub(super) fn remain<'a>(landscape: &'a Landscape, _: &'a Subject<'a>, node: &'a
     }
 }
 
-fn not_looked_at<'a>(landscape: &Landscape) -> Option<LazyDecision<'a>> {
-    if !landscape.rules.disk {
+fn not_looked_at<'a>(routing_nodes: &RoutingNodes) -> Option<LazyDecision<'a>> {
+    if !routing_nodes.rules.disk {
         return Some(yes(|| "the disk threshold decider is disabled".into()));
     }
-    (landscape.nodes.len() == 1).then(|| yes(|| "there is only a single data node present".into()))
+    (routing_nodes.nodes.len() == 1).then(|| yes(|| "there is only a single data node present".into()))
 }
 
 fn above(name: &str, key: &str, value: &str, disk: DiskPressure) -> String {

@@ -1,16 +1,16 @@
 //! Lets operators disable allocation or rebalancing (`cluster.routing.allocation.enable`, `cluster.routing.rebalance.enable`).
 
 use super::{LazyDecision, no, yes};
-use crate::allocation::routing_nodes::{Landscape, NodeView, Subject};
+use crate::allocation::routing_nodes::{NodeView, RoutingNodes, Subject};
 use crate::allocation::rules::{Enable, Rebalance};
 use tandem_common::settings::catalogue::{ALLOCATION_ENABLE, INDEX_ALLOCATION_ENABLE, INDEX_REBALANCE_ENABLE, REBALANCE_ENABLE};
 
-pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, _: &'a NodeView) -> LazyDecision<'a> {
+pub(super) fn allocate<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject<'a>, _: &'a NodeView) -> LazyDecision<'a> {
     if subject.by_hand {
         return yes(|| "explicitly ignoring any disabling of allocation due to manual allocation commands via the reroute API".into());
     }
     let of_index = INDEX_ALLOCATION_ENABLE.explicit_text(&subject.index.settings).map(Enable::parse);
-    let enable = of_index.unwrap_or(landscape.rules.enable);
+    let enable = of_index.unwrap_or(routing_nodes.rules.enable);
     let due_to = move || setting(of_index.map(|_| INDEX_ALLOCATION_ENABLE.key), ALLOCATION_ENABLE.key, enable.as_str());
     match enable {
         Enable::All => yes(|| "all allocations are allowed".into()),
@@ -22,9 +22,9 @@ pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, _
     }
 }
 
-pub(super) fn rebalance<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>) -> LazyDecision<'a> {
+pub(super) fn rebalance<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject<'a>) -> LazyDecision<'a> {
     let of_index = INDEX_REBALANCE_ENABLE.explicit_text(&subject.index.settings).map(Rebalance::parse);
-    let rebalance = of_index.unwrap_or(landscape.rules.rebalance);
+    let rebalance = of_index.unwrap_or(routing_nodes.rules.rebalance);
     let due_to = move || setting(of_index.map(|_| INDEX_REBALANCE_ENABLE.key), REBALANCE_ENABLE.key, rebalance.as_str());
     match (rebalance, subject.copy.primary) {
         (Rebalance::All, _) => yes(|| "all rebalancing is allowed".into()),

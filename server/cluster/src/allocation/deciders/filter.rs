@@ -2,16 +2,16 @@
 
 use super::{LazyDecision, no, yes};
 use crate::allocation::filters::{Filters, OF_INDEX};
-use crate::allocation::routing_nodes::{Landscape, NodeView, Subject};
+use crate::allocation::routing_nodes::{NodeView, RoutingNodes, Subject};
 use crate::state::IndexMetadata;
 
-pub(super) fn minds(landscape: &Landscape, index: &IndexMetadata) -> bool {
-    !landscape.rules.filters.are_empty() || index.settings.has_below(OF_INDEX)
+pub(super) fn may_move(routing_nodes: &RoutingNodes, index: &IndexMetadata) -> bool {
+    !routing_nodes.rules.filters.are_empty() || index.settings.has_below(OF_INDEX)
 }
 
-pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
+pub(super) fn allocate<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
     let of_index = Filters::of_index(&subject.index.settings);
-    let of_cluster = &landscape.rules.filters;
+    let of_cluster = &routing_nodes.rules.filters;
     refused(of_cluster, node, "cluster", "cluster.routing.allocation", "")
         // OpenSearch's message also has a dot after the key.
         .or_else(|| refused(&of_index, node, "index", OF_INDEX, "."))

@@ -2,7 +2,7 @@
 
 use super::{LazyDecision, no, yes};
 use crate::allocation::describe;
-use crate::allocation::routing_nodes::{Landscape, NodeView, Subject};
+use crate::allocation::routing_nodes::{NodeView, RoutingNodes, Subject};
 use crate::state::IndexMetadata;
 use tandem_common::settings::catalogue::ALLOCATION_MAX_RETRIES;
 
@@ -11,7 +11,7 @@ pub(crate) fn attempts_max(index: &IndexMetadata) -> u32 {
     ALLOCATION_MAX_RETRIES.get(&index.settings)
 }
 
-pub(super) fn allocate<'a>(_: &'a Landscape, subject: &'a Subject<'a>, _: &'a NodeView) -> LazyDecision<'a> {
+pub(super) fn allocate<'a>(_: &'a RoutingNodes, subject: &'a Subject<'a>, _: &'a NodeView) -> LazyDecision<'a> {
     let max = attempts_max(subject.index);
     if subject.copy.failed_moves >= max && subject.copy.is_assigned() && !subject.by_hand {
         return no(move || {

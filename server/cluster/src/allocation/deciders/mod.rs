@@ -1,7 +1,7 @@
 //! The allocation deciders, one per file, each with its verdict and the explanation that `_cluster/allocation/explain` shows.
 //!
 //! - *What it is*: the list [`DECIDERS`], and the functions that evaluate it.
-//! - *Types to know*: [`Decision`], [`Subject`], [`Landscape`].
+//! - *Types to know*: [`Decision`], [`Subject`], [`RoutingNodes`].
 //! - **Invariants**: deciders are pure and independent, and the most severe verdict wins. Names and explanations match OpenSearch's.
 //! - *How it fails*: it does not.
 //! - *How it is tested*: a table of cases for each decider.
@@ -22,7 +22,7 @@ mod throttling;
 
 pub(crate) use max_retry::attempts_max;
 
-use super::routing_nodes::{Landscape, NodeView, Subject};
+use super::routing_nodes::{NodeView, RoutingNodes, Subject};
 use crate::state::IndexMetadata;
 
 /// The verdict of a decider, from the mildest to the most severe.
@@ -77,7 +77,7 @@ fn no<'a>(sentence: impl FnOnce() -> String + 'a) -> LazyDecision<'a> {
 struct Decider {
     name: &'static str,
     /// Whether the copy may be put on the node.
-    allocate: for<'a> fn(&'a Landscape, &'a Subject<'a>, &'a NodeView) -> LazyDecision<'a>,
+    allocate: for<'a> fn(&'a RoutingNodes, &'a Subject<'a>, &'a NodeView) -> LazyDecision<'a>,
     /// Whether it may remain there; `None` for a decider that does not check that.
     remain: Option<Remain>,
 }
@@ -86,9 +86,9 @@ struct Decider {
 #[derive(Clone, Copy)]
 struct Remain {
     /// Whether the copy may stay on the node.
-    judge: for<'a> fn(&'a Landscape, &'a Subject<'a>, &'a NodeView) -> LazyDecision<'a>,
+    judge: for<'a> fn(&'a RoutingNodes, &'a Subject<'a>, &'a NodeView) -> LazyDecision<'a>,
     /// Whether any setting could force copies of an index to move. Usually none does, and no copy is checked.
-    minds: fn(&Landscape, &IndexMetadata) -> bool,
+    may_move: fn(&RoutingNodes, &IndexMetadata) -> bool,
 }
 
 /// The deciders, in OpenSearch's order.
@@ -97,28 +97,28 @@ const DECIDERS: &[Decider] = &[
     Decider { name: "replica_after_primary_active", allocate: replica_after_primary::allocate, remain: None },
     Decider { name: "enable", allocate: enable::allocate, remain: None },
     Decider { name: "node_version", allocate: node_version::allocate, remain: None },
-    Decider { name: "filter", allocate: filter::allocate, remain: Some(Remain { judge: filter::allocate, minds: filter::minds }) },
+    Decider { name: "filter", allocate: filter::allocate, remain: Some(Remain { judge: filter::allocate, may_move: filter::may_move }) },
     Decider { name: "same_shard", allocate: same_shard::allocate, remain: None },
     Decider {
         name: "disk_threshold",
         allocate: disk_threshold::allocate,
-        remain: Some(Remain { judge: disk_threshold::remain, minds: disk_threshold::minds }),
+        remain: Some(Remain { judge: disk_threshold::remain, may_move: disk_threshold::may_move }),
     },
     Decider { name: "throttling", allocate: throttling::allocate, remain: None },
     Decider {
         name: "shards_limit",
         allocate: shards_limit::allocate,
-        remain: Some(Remain { judge: shards_limit::remain, minds: shards_limit::minds }),
+        remain: Some(Remain { judge: shards_limit::remain, may_move: shards_limit::may_move }),
     },
     Decider {
         name: "awareness",
         allocate: awareness::allocate,
-        remain: Some(Remain { judge: awareness::remain, minds: awareness::minds }),
+        remain: Some(Remain { judge: awareness::remain, may_move: awareness::may_move }),
     },
 ];
 
 /// A decider for rebalancing.
-type RebalanceRule = for<'a> fn(&'a Landscape, &'a Subject<'a>) -> LazyDecision<'a>;
+type RebalanceRule = for<'a> fn(&'a RoutingNodes, &'a Subject<'a>) -> LazyDecision<'a>;
 
 const REBALANCE_DECIDERS: &[(&str, RebalanceRule)] = &[
     ("rebalance_only_when_active", rebalance::only_when_active),
@@ -128,10 +128,10 @@ const REBALANCE_DECIDERS: &[(&str, RebalanceRule)] = &[
 ];
 
 /// The most severe verdict on putting a copy on a node.
-pub(crate) fn may_allocate(landscape: &Landscape, subject: &Subject<'_>, node: &NodeView) -> Verdict {
+pub(crate) fn may_allocate(routing_nodes: &RoutingNodes, subject: &Subject<'_>, node: &NodeView) -> Verdict {
     let mut worst = Verdict::Yes;
     for decider in DECIDERS {
-        worst = worst.max((decider.allocate)(landscape, subject, node).0);
+        worst = worst.max((decider.allocate)(routing_nodes, subject, node).0);
         if worst == Verdict::No {
             break;
         }
@@ -140,23 +140,23 @@ pub(crate) fn may_allocate(landscape: &Landscape, subject: &Subject<'_>, node: &
 }
 
 /// Whether a copy may stay where it is.
-pub(crate) fn may_remain(landscape: &Landscape, subject: &Subject<'_>, node: &NodeView) -> bool {
-    DECIDERS.iter().filter_map(|decider| decider.remain).all(|remain| (remain.judge)(landscape, subject, node).0 != Verdict::No)
+pub(crate) fn may_remain(routing_nodes: &RoutingNodes, subject: &Subject<'_>, node: &NodeView) -> bool {
+    DECIDERS.iter().filter_map(|decider| decider.remain).all(|remain| (remain.judge)(routing_nodes, subject, node).0 != Verdict::No)
 }
 
 /// Whether any copy of the index might have to move.
-pub(crate) fn may_force_moves(landscape: &Landscape, index: &IndexMetadata) -> bool {
-    DECIDERS.iter().filter_map(|decider| decider.remain).any(|remain| (remain.minds)(landscape, index))
+pub(crate) fn may_force_moves(routing_nodes: &RoutingNodes, index: &IndexMetadata) -> bool {
+    DECIDERS.iter().filter_map(|decider| decider.remain).any(|remain| (remain.may_move)(routing_nodes, index))
 }
 
 /// Whether the state of the cluster allows rebalancing.
-pub(crate) fn cluster_may_rebalance(landscape: &Landscape) -> bool {
-    rebalance::refused(landscape).is_none()
+pub(crate) fn cluster_may_rebalance(routing_nodes: &RoutingNodes) -> bool {
+    rebalance::refused(routing_nodes).is_none()
 }
 
 /// The most severe verdict on rebalancing a copy.
-pub(crate) fn may_rebalance(landscape: &Landscape, subject: &Subject<'_>) -> Verdict {
-    REBALANCE_DECIDERS.iter().map(|(_, rule)| rule(landscape, subject).0).max().unwrap_or(Verdict::Yes)
+pub(crate) fn may_rebalance(routing_nodes: &RoutingNodes, subject: &Subject<'_>) -> Verdict {
+    REBALANCE_DECIDERS.iter().map(|(_, rule)| rule(routing_nodes, subject).0).max().unwrap_or(Verdict::Yes)
 }
 
 fn said(decider: &'static str, (verdict, sentence): LazyDecision<'_>) -> Decision {
@@ -164,17 +164,17 @@ fn said(decider: &'static str, (verdict, sentence): LazyDecision<'_>) -> Decisio
 }
 
 /// Returns each decider's decision on allocating a copy to a node.
-pub(crate) fn explain_allocate(landscape: &Landscape, subject: &Subject<'_>, node: &NodeView) -> Vec<Decision> {
-    DECIDERS.iter().map(|decider| said(decider.name, (decider.allocate)(landscape, subject, node))).collect()
+pub(crate) fn explain_allocate(routing_nodes: &RoutingNodes, subject: &Subject<'_>, node: &NodeView) -> Vec<Decision> {
+    DECIDERS.iter().map(|decider| said(decider.name, (decider.allocate)(routing_nodes, subject, node))).collect()
 }
 
 /// Returns each relevant decider's decision on whether a copy can remain.
-pub(crate) fn explain_remain(landscape: &Landscape, subject: &Subject<'_>, node: &NodeView) -> Vec<Decision> {
+pub(crate) fn explain_remain(routing_nodes: &RoutingNodes, subject: &Subject<'_>, node: &NodeView) -> Vec<Decision> {
     let minding = DECIDERS.iter().filter_map(|decider| Some((decider.name, decider.remain?)));
-    minding.map(|(name, remain)| said(name, (remain.judge)(landscape, subject, node))).collect()
+    minding.map(|(name, remain)| said(name, (remain.judge)(routing_nodes, subject, node))).collect()
 }
 
 /// Returns each decider's decision on rebalancing a copy.
-pub(crate) fn explain_rebalance(landscape: &Landscape, subject: &Subject<'_>) -> Vec<Decision> {
-    REBALANCE_DECIDERS.iter().map(|(name, rule)| said(name, rule(landscape, subject))).collect()
+pub(crate) fn explain_rebalance(routing_nodes: &RoutingNodes, subject: &Subject<'_>) -> Vec<Decision> {
+    REBALANCE_DECIDERS.iter().map(|(name, rule)| said(name, rule(routing_nodes, subject))).collect()
 }

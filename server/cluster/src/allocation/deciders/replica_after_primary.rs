@@ -1,9 +1,9 @@
 //! A replica recovers from its primary, so the primary has to start first.
 
 use super::{LazyDecision, no, yes};
-use crate::allocation::routing_nodes::{Landscape, NodeView, Subject};
+use crate::allocation::routing_nodes::{NodeView, RoutingNodes, Subject};
 
-pub(super) fn allocate<'a>(_: &'a Landscape, subject: &'a Subject<'a>, _: &'a NodeView) -> LazyDecision<'a> {
+pub(super) fn allocate<'a>(_: &'a RoutingNodes, subject: &'a Subject<'a>, _: &'a NodeView) -> LazyDecision<'a> {
     if subject.copy.primary {
         return yes(|| "shard is primary and can be allocated".into());
     }

@@ -2,9 +2,9 @@
 
 use super::{LazyDecision, no, yes};
 use crate::allocation::describe;
-use crate::allocation::routing_nodes::{Landscape, NodeView, Subject};
+use crate::allocation::routing_nodes::{NodeView, RoutingNodes, Subject};
 
-pub(super) fn allocate<'a>(_: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
+pub(super) fn allocate<'a>(_: &'a RoutingNodes, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
     let Some(held) = subject.copies.iter().find(|copy| copy.node.as_ref() == Some(&node.node.id)) else {
         return yes(|| "this node does not hold a copy of this shard".into());
     };

@@ -1,30 +1,30 @@
 //! Limits the number of copies on a node, per index and in total (`total_shards_per_node`).
 
 use super::{LazyDecision, no, yes};
-use crate::allocation::routing_nodes::{Landscape, NodeView, Subject};
+use crate::allocation::routing_nodes::{NodeView, RoutingNodes, Subject};
 use crate::state::IndexMetadata;
 use tandem_common::settings::catalogue::{INDEX_SHARDS_PER_NODE, TOTAL_SHARDS_PER_NODE};
 
-pub(super) fn minds(landscape: &Landscape, index: &IndexMetadata) -> bool {
-    landscape.rules.shards_per_node > 0 || index.settings.get(INDEX_SHARDS_PER_NODE.key).is_some()
+pub(super) fn may_move(routing_nodes: &RoutingNodes, index: &IndexMetadata) -> bool {
+    routing_nodes.rules.shards_per_node > 0 || index.settings.get(INDEX_SHARDS_PER_NODE.key).is_some()
 }
 
-pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
-    check_limits(landscape, subject, node, |count, limit| count >= limit)
+pub(super) fn allocate<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
+    check_limits(routing_nodes, subject, node, |count, limit| count >= limit)
 }
 
-pub(super) fn remain<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
-    check_limits(landscape, subject, node, |count, limit| count > limit)
+pub(super) fn remain<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
+    check_limits(routing_nodes, subject, node, |count, limit| count > limit)
 }
 
 fn check_limits<'a>(
-    landscape: &'a Landscape,
+    routing_nodes: &'a RoutingNodes,
     subject: &'a Subject<'a>,
     node: &'a NodeView,
     too_many: fn(i64, i64) -> bool,
 ) -> LazyDecision<'a> {
     let index_limit = INDEX_SHARDS_PER_NODE.get(&subject.index.settings);
-    let cluster_limit = landscape.rules.shards_per_node;
+    let cluster_limit = routing_nodes.rules.shards_per_node;
     if index_limit <= 0 && cluster_limit <= 0 {
         return yes(move || {
             format!(

@@ -72,19 +72,20 @@ fn unassigned(primary: bool) -> ShardRouting {
 
 /// Returns the decision of `decider` on the copy at `position` and `node`.
 fn ask(state: &ClusterState, decider: &str, position: usize, node: &str) -> (Verdict, String) {
-    let decisions =
-        with_subject(state, position, |landscape, subject| explain_allocate(landscape, subject, &landscape.nodes[&NodeId(node.into())]));
+    let decisions = with_subject(state, position, |routing_nodes, subject| {
+        explain_allocate(routing_nodes, subject, &routing_nodes.nodes[&NodeId(node.into())])
+    });
     let found = decisions.into_iter().find(|decision| decision.decider == decider).unwrap();
     (found.verdict, found.explanation)
 }
 
-fn with_subject<T>(state: &ClusterState, position: usize, ask: impl FnOnce(&Landscape, &Subject<'_>) -> T) -> T {
+fn with_subject<T>(state: &ClusterState, position: usize, ask: impl FnOnce(&RoutingNodes, &Subject<'_>) -> T) -> T {
     let index = &state.indices["i"];
     let routing = &state.routing[&index.uuid];
-    let of_index = Landscape::of_index(&routing.shards);
+    let of_index = RoutingNodes::of_index(&routing.shards);
     let copies = routing.copies(0);
     let subject = Subject { index, shard: 0, copies, copy: &copies[position], of_index: &of_index, by_hand: false };
-    ask(&Landscape::of(state), &subject)
+    ask(&RoutingNodes::of(state), &subject)
 }
 
 #[test]
@@ -243,7 +244,8 @@ fn the_number_of_copies_per_node_is_limited() {
         )
     );
     assert_eq!(ask(&of_index, "shards_limit", 2, "ccc").0, Verdict::Yes);
-    let remains = with_subject(&of_index, 0, |landscape, subject| may_remain(landscape, subject, &landscape.nodes[&NodeId("a".into())]));
+    let remains =
+        with_subject(&of_index, 0, |routing_nodes, subject| may_remain(routing_nodes, subject, &routing_nodes.nodes[&NodeId("a".into())]));
     assert!(remains, "what is there may be all that there may be");
     let of_cluster = state(&[("cluster.routing.allocation.total_shards_per_node", "1")], &[]);
     assert_eq!(
@@ -258,7 +260,8 @@ fn the_low_watermark_blocks_allocation_and_the_high_one_moves_copies_away() {
         let mut state = state(&[], &[]);
         state.disks.insert(NodeId("ccc".into()), DiskPressure { level, free_per_mille: 143 });
         state.disks.insert(NodeId("a".into()), DiskPressure { level, free_per_mille: 143 });
-        let stays = with_subject(&state, 0, |landscape, subject| may_remain(landscape, subject, &landscape.nodes[&NodeId("a".into())]));
+        let stays =
+            with_subject(&state, 0, |routing_nodes, subject| may_remain(routing_nodes, subject, &routing_nodes.nodes[&NodeId("a".into())]));
         (ask(&state, "disk_threshold", 2, "ccc"), stays)
     };
     let ((verdict, sentence), stays) = at(DiskLevel::Low);

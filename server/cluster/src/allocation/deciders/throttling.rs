@@ -1,14 +1,14 @@
 //! Limits the concurrent recoveries of a node, to leave capacity for client requests.
 
 use super::{LazyDecision, no, throttle, yes};
-use crate::allocation::routing_nodes::{Landscape, NodeView, Subject};
+use crate::allocation::routing_nodes::{NodeView, RoutingNodes, Subject};
 use crate::state::UnassignedReason;
 use tandem_common::settings::catalogue::{
     CONCURRENT_RECOVERIES, INCOMING_RECOVERIES, INITIAL_PRIMARIES, INITIAL_REPLICAS, OUTGOING_RECOVERIES,
 };
 
-pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
-    let rules = &landscape.rules;
+pub(super) fn allocate<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
+    let rules = &routing_nodes.rules;
     if subject.copy.primary && !subject.copy.is_assigned() {
         let (busy, limit) = (node.initial_primaries, rules.initial_primaries);
         if busy >= limit {
@@ -18,7 +18,7 @@ pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, n
         }
         return yes(move || format!("below primary recovery limit of [{limit}]"));
     }
-    let Some(primary) = subject.primary_node().and_then(|id| landscape.nodes.get(id)) else {
+    let Some(primary) = subject.primary_node().and_then(|id| routing_nodes.nodes.get(id)) else {
         return no(|| "primary shard for this replica is not yet active".into());
     };
     let new = subject.copy.unassigned.as_ref().is_some_and(|why| why.reason == UnassignedReason::IndexCreated);

@@ -11,7 +11,7 @@ settings! {
     ROLES_MAPPING_RESOLUTION: String = "plugins.security.roles_mapping_resolution", "MAPPING_ONLY", OneOf(&["MAPPING_ONLY", "BACKENDROLES_ONLY", "BOTH"]);
     /// Whether a role without document or field rules for an index lifts the rules of the user's other roles.
     DFM_EMPTY_OVERRIDES_ALL: bool = "plugins.security.dfm_empty_overrides_all", "false", Bool;
-    /// Whether the system indices are closed to all but an admin certificate.
+    /// Whether only an admin certificate may access the system indices.
     SYSTEM_INDICES_ENABLED: bool = "plugins.security.system_indices.enabled", "false", Bool;
     /// The patterns of the system indices.
     SYSTEM_INDICES: Vec<String> = "plugins.security.system_indices.indices", "", List;
@@ -19,10 +19,10 @@ settings! {
     SYSTEM_INDICES_PERMISSION: bool = "plugins.security.system_indices.permission.enabled", "false", Bool;
     /// The salt of masked fields, the same on every node; by default one that the cluster has generated.
     COMPLIANCE_SALT: String = "plugins.security.compliance.salt", "", Text;
-    /// The hash of masked fields that name none; by default BLAKE2b.
+    /// The default hash algorithm of masked fields. Default: BLAKE2b.
     MASK_ALGORITHM: String = "plugins.security.masked_fields.algorithm.default", "", Text;
-    /// Whether a user may not write to an index of which its roles hide documents or fields.
+    /// Blocks a user's writes to an index in which the user's roles hide documents or fields.
     DLS_WRITE_BLOCKED: bool = "plugins.security.dls.write_blocked", "false", Bool;
-    /// Document-level security works in one way, which also serves queries with lookups.
+    /// Document-level security has only one mode, which also supports queries with lookups.
     DLS_MODE: String = "plugins.security.dls.mode", "adaptive", Text, NoEffect;
 }

@@ -26,7 +26,7 @@ settings! {
     LEADER_CHECK_RETRIES: i64 = "cluster.fault_detection.leader_check.retry_count", "2", int(1);
     /// Sends searches to the copies that respond fastest, instead of round robin.
     ADAPTIVE_REPLICA_SELECTION: bool = "cluster.routing.use_adaptive_replica_selection", "true", Bool;
-    /// Without a cluster manager writes are always refused; all refuses reads too.
+    /// What is blocked without a cluster manager: always writes, and with the value all, reads too.
     NO_CLUSTER_MANAGER_BLOCK: String = "cluster.no_cluster_manager_block", "metadata_write", OneOf(&["all", "write", "metadata_write"]);
     /// Blocks writes and metadata changes in the whole cluster.
     CLUSTER_READ_ONLY: bool = "cluster.blocks.read_only", "false", Bool;
@@ -38,7 +38,7 @@ settings! {
     REQUEST_BREAKER_LIMIT: String = "indices.breaker.request.limit", "30%", Memory;
     /// The limit on aggregation buckets in one response.
     MAX_BUCKETS: usize = "search.max_buckets", "65535", int(0);
-    /// The timeout of a search that names none; -1 for no timeout.
+    /// The default timeout of a search; -1 for no timeout.
     DEFAULT_SEARCH_TIMEOUT: Option<Duration> = "search.default_search_timeout", "-1", Time;
     /// The default of allow_partial_search_results.
     DEFAULT_ALLOW_PARTIAL_RESULTS: bool = "search.default_allow_partial_results", "true", Bool;
@@ -64,6 +64,6 @@ settings! {
     RECOVERY_BYTES_PER_SECOND: i64 = "indices.recovery.max_bytes_per_sec", "40mb", Bytes;
     /// URLs of nodes, of this cluster and of others, that the console may call, and whose consoles may call this cluster.
     CONSOLE_CLUSTERS: Vec<String> = "console.clusters", "", List;
-    /// Free for users: stored and returned.
+    /// User-defined metadata, which is only stored and returned.
     USER_METADATA: String = "cluster.metadata.*", "", Text;
 }

@@ -88,7 +88,7 @@ settings! {
     NESTED_OBJECTS_LIMIT: usize = "index.mapping.nested_objects.limit", "10000", long(0);
     /// The limit on the characters of a field name.
     FIELD_NAME_LENGTH_LIMIT: usize = "index.mapping.field_name_length.limit", "50000", int(1);
-    /// The fields of a query that names none; patterns and boosts work. Set it where an index has more than 1,024 fields.
+    /// The default fields of a query; patterns and boosts work. Set it where an index has more than 1,024 fields.
     QUERY_DEFAULT_FIELD: Vec<String> = "index.query.default_field", "*", List;
     /// Caches the results of searches with size 0.
     REQUEST_CACHE_ENABLE: bool = "index.requests.cache.enable", "true", Bool;
@@ -106,7 +106,7 @@ settings! {
     INDEX_ALLOCATION_REQUIRE: String = "index.routing.allocation.require.*", "", Text;
     /// How long the replicas of a lost node stay unassigned before they are rebuilt elsewhere.
     NODE_LEFT_DELAY: Option<Duration> = "index.unassigned.node_left.delayed_timeout", "1m", Time;
-    /// Attempts in a row to allocate a copy that fails.
+    /// The maximum number of consecutive failed attempts to allocate a copy.
     ALLOCATION_MAX_RETRIES: u32 = "index.allocation.max_retries", "5", int(0);
     /// The longest text that is analyzed for highlighting, in characters.
     MAX_ANALYZED_OFFSET: usize = "index.highlight.max_analyzed_offset", "1000000", int(1);
@@ -118,7 +118,7 @@ settings! {
     MAX_SLICES_PER_PIT: usize = "index.max_slices_per_pit", "1024", int(1);
     /// The limit on the slices of a scroll.
     MAX_SLICES_PER_SCROLL: usize = "index.max_slices_per_scroll", "1024", int(1);
-    /// The search pipeline of a search that names none.
+    /// The default search pipeline.
     DEFAULT_SEARCH_PIPELINE: String = "index.search.default_pipeline", "_none", Text;
     /// The candidates that a knn query keeps while it searches a graph, unless the query or the mapping says otherwise.
     KNN_EF_SEARCH: usize = "index.knn.algo_param.ef_search", "100", int(2);
@@ -126,7 +126,7 @@ settings! {
     KNN_APPROXIMATE_THRESHOLD: i64 = "index.knn.advanced.approximate_threshold", "0", int(-1);
     /// A segment is searched exactly if the filter of a knn query leaves at most this many vectors; -1 decides by cost.
     KNN_FILTERED_EXACT_THRESHOLD: i64 = "index.knn.advanced.filtered_exact_search_threshold", "-1", int(-1);
-    /// The most operations in one pull. Overrides the cluster setting once it is set.
+    /// The maximum number of operations in one pull. Overrides the cluster setting once it is set.
     INDEX_OPS_BATCH_SIZE: u32 = "index.plugins.replication.follower.ops_batch_size", "50000", int(16);
     /// Retention leases alone decide how much history is kept.
     LEASE_PRUNING: bool = "index.plugins.replication.translog.retention_lease.pruning.enabled", "false", Bool, NoEffect;

@@ -5,7 +5,7 @@ use crate::settings::SettingKind::Text;
 
 settings! {
     OF_INDEX in IndexDynamic;
-    /// The ingest pipeline of a write that names none.
+    /// The default ingest pipeline.
     DEFAULT_PIPELINE: String = "index.default_pipeline", "_none", Text;
     /// The ingest pipeline that runs last on every write.
     FINAL_PIPELINE: String = "index.final_pipeline", "_none", Text;
@@ -13,7 +13,7 @@ settings! {
 
 settings! {
     OF_CLUSTER in ClusterDynamic;
-    /// The most processors of an ingest pipeline, checked when it is stored or simulated.
+    /// The maximum number of processors in an ingest pipeline, checked when it is stored or simulated.
     MAX_INGEST_PROCESSORS: usize = "cluster.ingest.max_number_processors", "2147483647", int(1);
 }
 

@@ -24,7 +24,7 @@ settings! {
     REMOTE_SERVER_NAME: String = "cluster.remote.*.server_name", "", Text;
     /// Whether a cross-cluster search leaves this cluster out when it fails.
     REMOTE_SKIP_UNAVAILABLE: bool = "cluster.remote.*.skip_unavailable", "false", Bool;
-    /// The most operations in one pull.
+    /// The maximum number of operations in one pull.
     OPS_BATCH_SIZE: u32 = "plugins.replication.follower.index.ops_batch_size", "50000", int(16);
     /// The size of a file chunk during bootstrap and recovery.
     RECOVERY_CHUNK_SIZE: i64 = "plugins.replication.follower.index.recovery.chunk_size", "10mb", BytesWithin("1mb", "1gb");

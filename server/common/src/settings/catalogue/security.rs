@@ -12,17 +12,17 @@ settings! {
     AUTHCZ_ADMIN_DN: Vec<String> = "plugins.security.authcz.admin_dn", "", List;
     /// The users that this user may impersonate.
     AUTHCZ_IMPERSONATION: Vec<String> = "plugins.security.authcz.rest_impersonation_user.*", "", List;
-    /// How long a checked password and the roles from LDAP are remembered; 0 turns that off.
+    /// How long a verified password and the roles from LDAP are cached; 0 turns that off.
     SIGN_IN_CACHE_MINUTES: u32 = "plugins.security.cache.ttl_minutes", "60", int(0);
     /// The longest pause after a wrong password from an address that keeps guessing.
     SIGN_IN_BACKOFF_MAX: Option<Duration> = "plugins.security.sign_in.backoff_max", "1s", TimeWithin("0ms", "5s");
     /// The roles that may use the security API.
     RESTAPI_ROLES_ENABLED: Vec<String> = "plugins.security.restapi.roles_enabled", "all_access,security_rest_api_access", List;
-    /// Under ROLE.ENDPOINT or global.ENDPOINT, the methods of the security API that are closed.
+    /// The disabled methods of the security API, under ROLE.ENDPOINT or global.ENDPOINT.
     RESTAPI_ENDPOINTS_DISABLED: Vec<String> = "plugins.security.restapi.endpoints_disabled.*", "", List;
     /// Whether restapi:admin/ permissions count; otherwise only an admin certificate has the admin level.
     RESTAPI_ADMIN_ENABLED: bool = "plugins.security.restapi.admin.enabled", "true", Bool;
-    /// The fewest characters of a new password.
+    /// The minimum length of a new password.
     RESTAPI_PASSWORD_MIN_LENGTH: usize = "plugins.security.restapi.password_min_length", "8", int(1);
     /// A regular expression that a new password must match.
     RESTAPI_PASSWORD_REGEX: String = "plugins.security.restapi.password_validation_regex", "", Text;

@@ -7,7 +7,7 @@ pub(super) const LISTS: &[&[crate::settings::Definition]] = &[NODE, CLUSTER];
 
 settings! {
     NODE in Node;
-    /// The folders inside which fs repositories may lie.
+    /// The folders that may contain fs repositories.
     REPOSITORY_PATHS: Vec<String> = "path.repo", "", List;
     /// The http and https URLs that url repositories may read, with * as a wildcard.
     REPOSITORY_URLS: Vec<String> = "repositories.url.allowed_urls", "", List;
@@ -17,7 +17,7 @@ settings! {
     RESTORE_CHECKS_TARGETS: bool = "plugins.security.check_snapshot_restore_write_privileges", "true", Bool;
     /// The host or URL of an S3-compatible store. Default: the variable AWS_ENDPOINT_URL, or else Amazon S3.
     S3_ENDPOINT: String = "s3.client.*.endpoint", "", Text;
-    /// The protocol of an endpoint that names none.
+    /// The default protocol of the endpoint.
     S3_PROTOCOL: String = "s3.client.*.protocol", "https", OneOf(&["http", "https"]);
     /// The region. Default: the variable AWS_REGION, or else us-east-1.
     S3_REGION: String = "s3.client.*.region", "", Text;
@@ -31,8 +31,8 @@ settings! {
 
 settings! {
     CLUSTER in ClusterDynamic;
-    /// The most snapshots, clones and deletions in progress.
+    /// The maximum number of snapshots, clones and deletions in progress.
     MAX_SNAPSHOT_OPERATIONS: usize = "snapshot.max_concurrent_operations", "1000", int(1);
-    /// The most shards in one response of the snapshot status API.
+    /// The maximum number of shards in one response of the snapshot status API.
     MAX_SNAPSHOT_STATUS_SHARDS: usize = "snapshot.max_shards_allowed_in_status_api", "200000", int(1);
 }

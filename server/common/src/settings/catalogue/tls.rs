@@ -27,7 +27,7 @@ settings! {
     TRANSPORT_KEY: String = "plugins.security.ssl.transport.pemkey_filepath", "", Text;
     /// The authorities of the certificates of nodes.
     TRANSPORT_TRUSTED: String = "plugins.security.ssl.transport.pemtrustedcas_filepath", "", Text;
-    /// Must hold TLSv1.3, the only version on the transport port.
+    /// Must include TLSv1.3, the only version on the transport port.
     TRANSPORT_PROTOCOLS: Vec<String> = "plugins.security.ssl.transport.enabled_protocols", "TLSv1.3", List;
     /// Whether a certificate from a file must name the host that was called.
     VERIFY_HOSTNAME: bool = "transport.ssl.enforce_hostname_verification", "true", Bool;
@@ -53,7 +53,7 @@ settings! {
 
 settings! {
     OF_CLUSTER in ClusterDynamic;
-    /// Whether the transport port also works without TLS, for anybody. On by itself while security is turned on node by node.
+    /// Whether the transport port also accepts anybody without TLS. It is on automatically while security is enabled node by node.
     DUAL_MODE: bool = "plugins.security_config.ssl_dual_mode_enabled", "false", Bool;
     /// The SHA-256 fingerprints of the authorities of a remote cluster, or of its nodes' certificates.
     REMOTE_FINGERPRINTS: Vec<String> = "cluster.remote.*.tls.fingerprints", "", List;
