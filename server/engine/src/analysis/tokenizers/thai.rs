@@ -8,8 +8,6 @@ use super::standard::unit_boundary;
 use crate::analysis::chain::{Cut, Tokenizer};
 use crate::analysis::charset::{is_digit, is_letter};
 use crate::analysis::token::{TokenKind, Word};
-use icu_provider::prelude::{DataIdentifierBorrowed, DataMarkerAttributes, DataProvider, DataRequest, DataResponse};
-use icu_segmenter::provider::{Baked, DictionaryBreakData, SegmenterDictionaryExtendedV2};
 use regex::Regex;
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::ops::Range;
@@ -32,14 +30,10 @@ static PIECES: LazyLock<Regex> = LazyLock::new(|| {
 
 /// The sorted dictionary.
 static WORDS: LazyLock<Vec<Box<str>>> = LazyLock::new(|| {
-    let id = DataIdentifierBorrowed::for_marker_attributes(DataMarkerAttributes::from_str_or_panic("thaidict"));
-    let loaded: Result<DataResponse<SegmenterDictionaryExtendedV2>, _> = Baked.load(DataRequest { id, ..DataRequest::default() });
-    let mut words = BTreeSet::new();
-    if let Some(DictionaryBreakData::ZeroTrie { alphabet, trie }) = loaded.as_ref().ok().map(|response| response.payload.get()) {
-        let letters: Vec<char> = alphabet.iter_chars().collect();
-        let word = |key: String| key.bytes().filter_map(|letter| letters.get(usize::from(letter))).collect::<String>();
-        words.extend(trie.iter().map(|(key, _)| word(key)));
-    }
+    // The build script extracts this file: zero bytes separate words, and other bytes are offsets from U+0E00.
+    let extracted = include_bytes!(concat!(env!("OUT_DIR"), "/thai_dictionary.bin")).split(|byte| *byte == 0);
+    let word = |offsets: &[u8]| offsets.iter().filter_map(|offset| char::from_u32(0xE00 + u32::from(*offset))).collect::<String>();
+    let mut words: BTreeSet<String> = extracted.map(word).collect();
     for line in include_str!("thai_words.txt").lines() {
         let (sign, listed) = line.split_at(1);
         for word in listed.split_whitespace() {

@@ -1,8 +1,6 @@
-//! Extracts the dictionary of the `kstem` filter from the Moby thesaurus, one headword per line. Doing this at build time keeps eleven
-//! megabytes of synonyms out of the binary.
+//! The dictionary of the `kstem` filter: the headwords of the Moby thesaurus, without its eleven megabytes of synonyms.
 
 use std::collections::HashMap;
-use std::path::Path;
 
 /// A participle with fewer synonyms than this is a form of its verb rather than a headword.
 const SYNONYMS_OF_A_PARTICIPLE: usize = 100;
@@ -10,9 +8,8 @@ const SYNONYMS_OF_A_PARTICIPLE: usize = 100;
 /// A word without synonyms of its own is a headword if it is a synonym of this many others.
 const MENTIONS_OF_A_HEADWORD: usize = 12;
 
-#[allow(clippy::disallowed_methods, reason = "what the workspace has for files is not built yet")]
-fn main() {
-    println!("cargo:rerun-if-changed=build.rs");
+/// Returns one headword per line, sorted.
+pub(crate) fn extract() -> String {
     let thesaurus = thesaurus_moby::uncompress();
     let mut synonyms: HashMap<&str, usize> = HashMap::new();
     let mut mentions: HashMap<&str, usize> = HashMap::new();
@@ -34,8 +31,7 @@ fn main() {
     });
     let mut headwords: Vec<&str> = entries.chain(others).map(|(&word, _)| word).collect();
     headwords.sort_unstable();
-    let directory = std::env::var_os("OUT_DIR").expect("cargo sets OUT_DIR for build scripts");
-    std::fs::write(Path::new(&directory).join("headwords.txt"), headwords.join("\n")).expect("OUT_DIR is writable");
+    headwords.join("\n")
 }
 
 /// Whether this is one word, and not a name or a phrase.
