@@ -6,7 +6,7 @@
 #   scripts/chaos.sh [--rounds | --share] [--cluster | --replication] [filter]
 #
 #   --rounds        only the rounds, without planted bugs: ten minutes
-#   --share         a share of the rounds and planted bugs, selected by scripts/share.sh: five minutes
+#   --share         a share of the rounds and planted bugs, for one cluster or for two, selected by scripts/share.sh: two minutes
 #   --cluster       only the one cluster
 #   --replication   only the two clusters
 #
@@ -56,6 +56,8 @@ if [[ -z $share ]]; then
 fi
 # The number of shares of each kind of test.
 declare -A parts=([chaos rounds]=4 [chaos planted]=8 [replication rounds]=5 [replication planted]=11)
+part=$(scripts/share.sh "chaos target" "${#targets[@]}")
+[[ $part == all ]] || targets=("${targets[part]}")
 for target in "${targets[@]}"; do
   names=$(cargo test --quiet --workspace --locked --test "$target" -- --list | sed -n 's/: test$//p')
   chosen=()

@@ -25,7 +25,7 @@ lint() {
   step documentation nice -n 19 env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --locked --quiet
 }
 
-# The longest process tests, each of about half a minute or more. A check runs a third of them.
+# The longest process tests, each of about half a minute or more. A check runs a sixth of them.
 long_tests=(
   ccr::a_copy_that_is_made_while_eight_write
   ccr::documents_written_while_the_copy_is_made
@@ -35,15 +35,15 @@ long_tests=(
   demo::the_failover_runbook
   delta::a_follower_whose_history_is_gone
   demo::the_demo_shows_its_build
-  scenarios::replication_is_the_same
+  failover::a_node_without_a_quorum
   rolling::no_request_fails
   delta::the_primary_of_a_shard_may_die
-  failover::a_node_without_a_quorum
+  scenarios::replication_is_the_same
 )
-part=$(scripts/share.sh process 3)
+part=$(scripts/share.sh process 6)
 skipped=()
 for number in "${!long_tests[@]}"; do
-  [[ $part == all || $part -eq $((number % 3)) ]] || skipped+=(--skip "${long_tests[number]}")
+  [[ $part == all || $part -eq $((number % 6)) ]] || skipped+=(--skip "${long_tests[number]}")
 done
 
 step format cargo fmt --all --check
@@ -52,13 +52,13 @@ lint &
 linting=$!
 trap wait EXIT
 step tests cargo test --workspace --locked -- "${skipped[@]}"
+binary=${CARGO_TARGET_DIR:-target}/debug/tandem
+step manual scripts/manual-check.py "$binary"
+step console scripts/console-check.sh "$binary"
 wait "$linting" || { echo "check: the lints or the documentation failed, see above" >&2; exit 1; }
 part=$(scripts/share.sh power-cuts 4)
 if [[ $part == all ]]; then cuts=(100); else cuts=(25 $((20 + part))); fi
 step "power cuts" scripts/power-cuts.sh "${cuts[@]}"
-binary=${CARGO_TARGET_DIR:-target}/debug/tandem
-step manual scripts/manual-check.py "$binary"
-step console scripts/console-check.sh "$binary"
 step chaos scripts/chaos.sh --share
 if [[ ${TANDEM_ROUNDS:-} == full ]]; then
   step upgrade scripts/upgrade-check.sh

@@ -168,7 +168,7 @@ fn a_node_without_a_quorum_serves_reads_unless_configured_not_to() {
             let reason = body["error"]["reason"].as_str().unwrap_or_default();
             *found == 503 && reason.contains("SERVICE_UNAVAILABLE/2/no cluster-manager")
         };
-        eventually(Duration::from_secs(30), "a node that is left alone refuses to write", || {
+        eventually(Duration::from_secs(30), "a node without a quorum refuses to write", || {
             alone.json("PUT", "/a/_doc/2?timeout=1s", Some(&json!({"v": 2}))).is_ok_and(|answer| blocked(&answer))
         });
         for target in reads {

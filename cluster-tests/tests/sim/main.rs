@@ -24,7 +24,7 @@ use std::collections::BTreeSet;
 
 /// The seeds to run. They are split into `PARTS` parts, and each check runs one part.
 const SEEDS: std::ops::RangeInclusive<u64> = 1..=20;
-const PARTS: u64 = 4;
+const PARTS: u64 = 10;
 /// One seed in this many is run twice.
 const TWICE: usize = 4;
 /// The minimum number of acknowledged writes for a meaningful run.
@@ -89,7 +89,7 @@ fn two_runs_of_a_seed_are_identical() {
 
 /// Whether a bug planted in every node causes one of these violations.
 fn is_found(bug: &str, expected: &[&str]) {
-    if share::part(bug, 2).is_some_and(|part| part != 0) {
+    if share::part(bug, 4).is_some_and(|part| part != 0) {
         eprintln!("[{bug}] is planted by another check");
         return;
     }

@@ -87,7 +87,7 @@ fn finding(bug: Bug, how: Search) -> Option<String> {
 #[test]
 fn every_planted_bug_is_found() {
     let mut missed = Vec::new();
-    for (bug, how) in Share::draw("engine planted", 4).of(EXPECTED) {
+    for (bug, how) in Share::draw("engine planted", 7).of(EXPECTED) {
         match finding(*bug, *how) {
             Some(finding) => eprintln!("{bug:?} is found: {}", finding.lines().next().unwrap_or_default()),
             None => missed.push(*bug),
