@@ -8,7 +8,7 @@ usage() { sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//;p}' "$1" >&2; exit 2; }
 
 # cargo_binary VERB [ARGUMENT...]: builds the server, showing Cargo's progress, and prints where Cargo put the binary.
 cargo_binary() {
-  echo "Building Tandem. The first build takes about ten minutes on two cores." >&2
+  echo "Building Tandem. The first build takes ten to fifteen minutes on two cores." >&2
   cargo "$1" --locked --package tandem-search --bin tandem --message-format json-render-diagnostics "${@:2}" |
     sed -n 's/.*"executable":"\([^"]*\)".*/\1/p'
 }
@@ -23,7 +23,18 @@ static_binary() {
   # A fixed address saves the table of relocations. Folding identical functions needs lld, which Rust uses only on x86-64.
   local flags=(-C target-feature=+crt-static -C relocation-model=static -C strip=symbols)
   [[ $(uname -m) != x86_64 ]] || flags+=(-C "link-arg=-Wl,--icf=all")
-  cargo_binary rustc --profile "${TANDEM_PROFILE:-dist}" -- "${flags[@]}"
+  local profile=${TANDEM_PROFILE:-dist} for_all_crates=${RUSTFLAGS:-} sources
+  if [[ $profile == dist ]]; then
+    # Link-time optimisation runs at the level of the final crate, and needs 2 to vectorise. It does little inlining and unrolling: each
+    # crate has already inlined its own calls, and more adds 1.6 MB without a measurable gain.
+    flags+=(-C opt-level=2 -C "link-arg=-Wl,-O2" -C llvm-args=-inline-threshold=5 -C llvm-args=-inlinehint-threshold=5
+      -C llvm-args=-tail-dup-placement=false -C llvm-args=-unroll-runtime=false)
+    # Functions that cannot unwind need no unwind table, and panic locations need no path of the builder's home.
+    for_all_crates+=" -C force-unwind-tables=no"
+    cargo fetch --locked --quiet --target "$(rustc --print host-tuple)"
+    for sources in "${CARGO_HOME:-$HOME/.cargo}"/registry/src/*/; do for_all_crates+=" --remap-path-prefix=$sources="; done
+  fi
+  RUSTFLAGS=$for_all_crates cargo_binary rustc --profile "$profile" -- "${flags[@]}"
 }
 
 # port_in_use PORT: whether anything listens there. Reads the kernel's tables, so that nothing is sent to an unknown listener.
