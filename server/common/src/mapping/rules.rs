@@ -111,7 +111,7 @@ impl MappingRules {
     }
 
     /// Rules without limits, for mappings that are checked elsewhere.
-    pub(super) fn unlimited() -> Self {
+    pub fn unlimited() -> Self {
         MappingRules {
             total_fields_max: usize::MAX,
             depth_max: usize::MAX,

@@ -227,8 +227,7 @@ pub(super) async fn start(services: &CcrServices, context: &Context, request: &S
 pub(super) fn command(state: &ClusterState, here: &IndexMetadata, request: &StartRequest, leader: &Leader<'_>) -> Result<FollowAgain> {
     let name = &here.name;
     overrides::check(&request.settings)?;
-    // The new store holds documents from both indices, so their mappings must be compatible.
-    here.mapping.merge(&leader.index.mapping.to_json(), &MappingRules::default())?;
+    check_mappings(here, leader.index)?;
     Ok(FollowAgain {
         follower_index: name.clone(),
         follower_uuid: here.uuid.clone(),
@@ -243,6 +242,15 @@ pub(super) fn command(state: &ClusterState, here: &IndexMetadata, request: &Star
         roles: request.roles.clone(),
         leader_policy: leader_policy(state, leader.answer),
     })
+}
+
+/// Checks that the mappings of two indices are compatible: after a delta resync, the store holds documents of both. The leader has
+/// checked its mapping against its own analyzers and limits.
+pub(super) fn check_mappings(here: &IndexMetadata, leader: &IndexMetadata) -> Result<()> {
+    let (ours, theirs) = (here.mapping.to_json(), leader.mapping.to_json());
+    let mut rules = MappingRules::unlimited();
+    rules.value_defaults = MappingRules::from_settings(&leader.settings).value_defaults;
+    if ours == theirs { Ok(()) } else { here.mapping.merge(&theirs, &rules).map(drop) }
 }
 
 /// Waits until a follower has no pending delta resync. Returns `false` on timeout.
