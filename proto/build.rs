@@ -1,9 +1,8 @@
 //! Compiles the `.proto` files with a compiler written in Rust, so that no `protoc` has to be installed.
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let files =
-        ["proto/history.proto", "proto/cluster.proto", "proto/shard.proto", "proto/moment.proto", "proto/lead.proto", "proto/region.proto"];
-    for file in files {
+    let files = ["history", "cluster", "shard", "moment", "metadata", "lead", "region"].map(|name| format!("proto/{name}.proto"));
+    for file in &files {
         println!("cargo:rerun-if-changed={file}");
     }
     let descriptors = protox::compile(files, ["proto"])?;

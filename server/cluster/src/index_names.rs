@@ -94,7 +94,7 @@ fn resolve_with(state: &ClusterState, names: &[String], options: NameOptions, st
             wildcard_seen = true;
             let is_meant =
                 |index: &IndexMetadata| is_matched(index, part, options) || options.expands(index.state) && by_stream(index, part);
-            let mut matched = state.indices.values().filter(|index| is_meant(index)).peekable();
+            let mut matched = state.indices.values().filter(|index| is_meant(index) && !state.is_retired(index)).peekable();
             if matched.peek().is_none() && !options.allow_no_indices {
                 return Err(Error::IndexNotFound { index: part.clone() });
             }
@@ -116,7 +116,7 @@ fn resolve_with(state: &ClusterState, names: &[String], options: NameOptions, st
 }
 
 fn named(state: &ClusterState, name: &str, options: NameOptions, found: &mut BTreeMap<String, Arc<IndexMetadata>>) -> Result<()> {
-    if let Some(index) = state.indices.get(name) {
+    if let Some(index) = state.indices.get(name).filter(|index| !state.is_retired(index)) {
         found.insert(index.name.clone(), Arc::clone(index));
         return Ok(());
     }
@@ -199,12 +199,18 @@ pub fn write_index<'a>(state: &'a ClusterState, name: &str) -> Result<&'a Arc<In
     match aliased.as_slice() {
         [] => Err(Error::IndexNotFound { index: name.to_owned() }),
         [only] if only.aliases.get(name).is_some_and(|alias| alias.is_write_index != Some(false)) => Ok(only),
-        several => several.iter().find(|index| writes(index)).copied().ok_or_else(|| {
+        several => several.iter().find(|index| writes(index)).copied().or_else(|| only_own(state, several, name)).ok_or_else(|| {
             Error::illegal_argument(format!(
                 "no write index is defined for alias [{name}]. The write index may be explicitly disabled using is_write_index=false or the alias points to multiple indices without one being designated as a write index"
             ))
         }),
     }
+}
+
+/// Returns the only index of an alias that is not a follower. It stays the write index when followers join the alias.
+fn only_own<'a>(state: &ClusterState, aliased: &[&'a Arc<IndexMetadata>], alias: &str) -> Option<&'a Arc<IndexMetadata>> {
+    let mut own = aliased.iter().copied().filter(|index| state.is_leader_index(index));
+    own.next().filter(|index| own.next().is_none() && index.aliases.get(alias).is_some_and(|alias| alias.is_write_index.is_none()))
 }
 
 /// Validates an index name, with OpenSearch's error messages.

@@ -1,6 +1,7 @@
 //! The interface that higher layers use to read the cluster state and submit changes.
 
 mod changes;
+mod confirmed;
 mod guarded;
 mod lead;
 mod limits;

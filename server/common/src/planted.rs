@@ -110,6 +110,10 @@ bugs! {
     GroupOneByOne,
     /// A forwarded write gets new operation ids when it is sent again.
     ForwardedUnderNewId,
+    /// A change of a group's metadata is acknowledged without the follower, which takes it late and index by index.
+    AliasesOneByOne,
+    /// A cluster that starts to follow a group keeps the indices that its leader lacks.
+    StrayIndexKept,
 }
 
 /// Returns whether the bug is active in this process.

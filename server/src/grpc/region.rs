@@ -22,6 +22,11 @@ impl Region for RegionHandlers {
         answer(groups::answer_take_moment(&self.services, &context, request.into_inner()).await)
     }
 
+    async fn watch_group(&self, request: Request<wire::WatchGroupRequest>) -> RpcResult<wire::WatchGroupResponse> {
+        let context = context_of(&request, Action("indices:admin/plugins/replication/index/setup/validate"))?;
+        answer(groups::answer_watch_group(&self.services, &context, request.into_inner()).await)
+    }
+
     async fn renew(&self, request: Request<wire::RenewRequest>) -> RpcResult<wire::RenewResponse> {
         let context = context_of(&request, Action("cluster:admin/plugins/replication/lead/vote"))?;
         answer(lead::answer_renew(&self.services, &context, request.into_inner()).await)

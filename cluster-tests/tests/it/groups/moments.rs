@@ -67,8 +67,8 @@ fn moments_propagate_down_a_chain_and_a_stalled_index_is_reported() {
     eventually(LIMIT, "south has a moment of east", || common(&south)["indices"] == json!({"shop-a": [0]}));
     assert_eq!(common(&south)["at"], common(&west)["at"]);
 
-    // West has an index of that name, so it cannot follow this one.
-    create(&west, "shop-b");
+    // An index outside the group has an alias of that name, so west cannot follow this one.
+    west.must(200, "PUT", "/other", Some(&json!({"aliases": {"shop-b": {}}})));
     create(&east, "shop-b");
     write(&east, "shop-a", "2");
     let status = status_when(&west, "the index is named", |status| {

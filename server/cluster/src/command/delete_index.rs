@@ -37,6 +37,8 @@ impl DeleteIndex {
                 state.release_backing_index(&name);
             }
             state.routing.remove(uuid);
+            state.retired.remove(uuid);
+            state.kept_open.remove(uuid);
             super::synchronous::forget_index(state, uuid);
         }
         Ok(())

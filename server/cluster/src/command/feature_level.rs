@@ -14,7 +14,17 @@ impl Command {
     pub(crate) fn check_feature_level(&self, state: &ClusterState) -> Result<()> {
         require_level_3(state, || in_command(self))?;
         level_4_feature(self).map_or(Ok(()), |feature| state.require_feature_level(4, feature))?;
-        level_5_feature(self).map_or(Ok(()), |feature| state.require_feature_level(5, feature))
+        level_5_feature(self).map_or(Ok(()), |feature| state.require_feature_level(5, feature))?;
+        level_6_feature(self).map_or(Ok(()), |feature| state.require_feature_level(6, feature))
+    }
+}
+
+/// Names the feature of level 6 that a command uses.
+fn level_6_feature(command: &Command) -> Option<&'static str> {
+    match command {
+        Command::RestoreRetired(_) => Some("retired indices"),
+        Command::Group(command) if command.is_about_metadata() => Some("the metadata of replication groups"),
+        _ => None,
     }
 }
 

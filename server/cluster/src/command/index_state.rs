@@ -58,6 +58,14 @@ impl SetIndexState {
             }
             opened.push(index.uuid.clone());
         }
+        for uuid in &self.uuids {
+            let is_confirmed = |index| state.group_of_leader(index).is_some_and(|group| group.confirmed.is_some());
+            if self.state == IndexState::Open {
+                state.kept_open.remove(uuid);
+            } else if state.index_by_uuid(uuid).map(Arc::as_ref).is_some_and(is_confirmed) {
+                state.kept_open.insert(uuid.clone());
+            }
+        }
         // A replicated closed index restarts the relocations that were cancelled above.
         let changed = if state.replicates_closed_indices() { &self.uuids } else { &opened };
         changed.iter().for_each(|uuid| allocate(state, facts, Scope::Index(uuid)));

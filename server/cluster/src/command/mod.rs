@@ -18,6 +18,7 @@ pub mod groups;
 mod index_state;
 pub mod ingest;
 pub mod lead;
+mod leader_metadata;
 pub mod lifecycle;
 mod nodes;
 mod put_mapping;
@@ -27,6 +28,7 @@ mod replication_delta;
 mod replication_metadata;
 mod replication_rules;
 mod reroute;
+mod retired;
 mod scripts;
 mod search_pipelines;
 pub mod security;
@@ -54,6 +56,7 @@ pub use replication_delta::{FinishDelta, FollowAgain, FollowFork, WantedDeltas};
 pub use replication_metadata::{AbandonReplication, ChangeOverrides, SyncFollower};
 pub use replication_rules::{DeleteFollowRule, PauseFollowRule, PutFollowRule};
 pub use reroute::{Reroute, RerouteCommand, RerouteExplanation};
+pub use retired::RestoreRetired;
 pub use scripts::{DeleteScript, PutScript};
 pub use search_pipelines::{DeleteSearchPipelines, PutSearchPipeline};
 pub use shards::{PrimaryClaim, ShardFailed, ShardStarted};
@@ -160,6 +163,8 @@ pub enum Command {
     Delay(Box<delay::DelayCommand>),
     /// Changes the lead of a group, or the vote of this cluster.
     Lead(Box<lead::LeadCommand>),
+    /// Makes a retired index a regular one.
+    RestoreRetired(RestoreRetired),
     /// A part of another command, which is too large for one log entry.
     Chunk(Chunk),
 }
@@ -216,6 +221,7 @@ impl Command {
             | Command::Group(_)
             | Command::Delay(_)
             | Command::Lead(_)
+            | Command::RestoreRetired(_)
             | Command::PutFollowRule(_)
             | Command::PauseFollowRule(_)
             | Command::DeleteFollowRule(_) => ("URGENT", "replication".into()),
@@ -271,6 +277,7 @@ impl Command {
             Command::Group(command) => command.apply(state, facts),
             Command::Delay(command) => command.apply(state, facts),
             Command::Lead(command) => command.apply(state, facts),
+            Command::RestoreRetired(command) => command.apply(state, facts),
             Command::Chunk(_) => Err(Error::internal("a chunk cannot be applied by itself")),
         }
     }

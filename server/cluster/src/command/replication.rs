@@ -147,6 +147,7 @@ impl StartReplication {
             deltas: Default::default(),
             roles: self.roles.clone(),
             leader_policy: self.leader_policy.clone(),
+            taken: None,
         }
     }
 }
@@ -211,16 +212,22 @@ impl ResumeReplication {
 impl StopReplication {
     pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
         let entry = Arc::clone(entry_of(state, &self.follower_index)?);
+        let unfinished = state.indices.get(&self.follower_index).filter(|index| entry.follows(index) && !index.all_shards_have_started());
+        let Some(uuid) = unfinished.map(|index| index.uuid.clone()) else { return self.fork(state) };
+        // An index that never finished bootstrapping is unusable.
+        super::delay::stop_holding(state, &self.follower_index);
+        state.replications.remove(&self.follower_index);
+        DeleteIndex { uuids: vec![uuid] }.apply(state)
+    }
+
+    /// Ends the replication, and gives the index its own history even if some of its shards have no copy yet.
+    pub(super) fn fork(&self, state: &mut ClusterState) -> Result<()> {
+        let entry = Arc::clone(entry_of(state, &self.follower_index)?);
         super::delay::stop_holding(state, &self.follower_index);
         state.replications.remove(&self.follower_index);
         let Some(index) = state.indices.get_mut(&self.follower_index).filter(|index| entry.follows(index)) else {
             return Ok(());
         };
-        // An index that never finished bootstrapping is unusable.
-        if !index.all_shards_have_started() {
-            let uuid = index.uuid.clone();
-            return DeleteIndex { uuids: vec![uuid] }.apply(state);
-        }
         let index = Arc::make_mut(index);
         if Arc::make_mut(&mut index.settings).remove(LEADER_INDEX.key).is_some() {
             index.settings_version += 1;

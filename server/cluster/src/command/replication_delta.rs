@@ -69,9 +69,19 @@ impl FollowAgain {
         if state.replications.contains_key(&self.follower_index) {
             return Err(in_use(&self.follower_index));
         }
+        if state.indices.get(&self.follower_index).is_none_or(|index| index.state != IndexState::Open) {
+            return Err(stale(&self.follower_index));
+        }
         let mut changed = state.clone();
-        let index = changed.indices.get_mut(&self.follower_index);
-        let index = index.filter(|index| index.uuid == self.follower_uuid && index.state == IndexState::Open);
+        self.follow(&mut changed)?;
+        self.metadata.apply(&mut changed, facts)?;
+        *state = changed;
+        Ok(())
+    }
+
+    /// Makes the index a follower with the leader's mapping, in place of any replication that it has. Settings and aliases stay.
+    pub(super) fn follow(&self, state: &mut ClusterState) -> Result<()> {
+        let index = state.indices.get_mut(&self.follower_index).filter(|index| index.uuid == self.follower_uuid);
         let index = Arc::make_mut(index.ok_or_else(|| stale(&self.follower_index))?);
         let leader = format!("{}:{}", self.leader_alias, self.leader_index);
         Arc::make_mut(&mut index.settings).set(LEADER_INDEX.key, leader);
@@ -97,11 +107,10 @@ impl FollowAgain {
             deltas: (0..shards).map(|shard| (shard, ShardDelta::Wanted { id: self.delta_id })).collect(),
             roles: self.roles.clone(),
             leader_policy: self.leader_policy.clone(),
+            taken: None,
         };
-        changed.replications.insert(self.follower_index.clone(), Arc::new(entry));
-        super::synchronous::forget_index(&mut changed, &self.follower_uuid);
-        self.metadata.apply(&mut changed, facts)?;
-        *state = changed;
+        state.replications.insert(self.follower_index.clone(), Arc::new(entry));
+        super::synchronous::forget_index(state, &self.follower_uuid);
         Ok(())
     }
 }

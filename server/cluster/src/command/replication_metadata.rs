@@ -15,20 +15,24 @@ use tandem_common::settings::catalogue::{
 use tandem_common::settings::{Definition, SettingScope, SettingValue};
 use tandem_common::{Error, Result, Settings};
 
-/// Leader settings that are never replicated. Overrides may set some of them.
+/// Leader settings that are never replicated, because they are about its own nodes and followers. Overrides may set some of them.
 const NOT_COPIED: &[&Definition] = &[
+    BLOCKS_READ_ONLY_ALLOW_DELETE.definition(),
+    INDEX_REBALANCE_ENABLE.definition(),
+    INDEX_ALLOCATION_ENABLE.definition(),
+    LEADER_INDEX.definition(),
+    SYNCHRONOUS_FOLLOWERS.definition(),
+];
+
+/// Leader settings that only the members of a group take, so that they hold after a promotion.
+const COPIED_IN_GROUPS: &[&Definition] = &[
     BLOCKS_READ_ONLY.definition(),
     BLOCKS_READ.definition(),
     BLOCKS_WRITE.definition(),
     BLOCKS_METADATA.definition(),
-    BLOCKS_READ_ONLY_ALLOW_DELETE.definition(),
-    INDEX_REBALANCE_ENABLE.definition(),
-    INDEX_ALLOCATION_ENABLE.definition(),
     RETENTION_LEASE_PERIOD.definition(),
     WAIT_FOR_ACTIVE_SHARDS.definition(),
     LEASE_PRUNING.definition(),
-    LEADER_INDEX.definition(),
-    SYNCHRONOUS_FOLLOWERS.definition(),
     ALONE_AFTER.definition(),
     READ_CONSISTENCY.definition(),
 ];
@@ -42,22 +46,42 @@ fn can_change(key: &str) -> bool {
 impl IndexMetadata {
     /// Returns the settings that are replicated.
     pub fn replicated_settings(&self) -> Settings {
-        let wanted = |key: &str| !NOT_COPIED.iter().any(|setting| setting.key == key) && scope_of(key) != Some(SettingScope::IndexPrivate);
+        self.settings_except(COPIED_IN_GROUPS)
+    }
+
+    fn settings_except(&self, left_out: &[&Definition]) -> Settings {
+        let is_left_out = |key: &str| NOT_COPIED.iter().chain(left_out).any(|setting| setting.key == key);
+        let wanted = |key: &str| !is_left_out(key) && scope_of(key) != Some(SettingScope::IndexPrivate);
         self.settings.iter().filter(|(key, _)| wanted(key)).map(|(key, value)| (key.to_owned(), value.clone())).collect()
     }
 
     /// Returns the aliases with `is_write_index` turned off.
     pub fn replicated_aliases(&self) -> BTreeMap<String, AliasMetadata> {
+        let mut aliases = self.aliases_for_member();
+        aliases.values_mut().for_each(|alias| alias.writes_when_promoted = false);
+        aliases
+    }
+
+    /// Returns the aliases with `is_write_index` turned off until a promotion.
+    pub(super) fn aliases_for_member(&self) -> BTreeMap<String, AliasMetadata> {
         let mut aliases = self.aliases.clone();
         for alias in aliases.values_mut().filter(|alias| alias.is_write_index == Some(true)) {
-            alias.is_write_index = Some(false);
+            (alias.is_write_index, alias.writes_when_promoted) = (Some(false), true);
         }
         aliases
     }
 
     /// Returns the changes that make a follower's settings equal to these plus the overrides. Null removes a setting.
     pub fn changes_for_follower(&self, overrides: &Settings, follower: &Settings) -> Settings {
-        let mut wanted = self.replicated_settings();
+        Self::changes(self.replicated_settings(), overrides, follower)
+    }
+
+    /// As [`Self::changes_for_follower`], for a member of a group.
+    pub(super) fn changes_for_member(&self, overrides: &Settings, follower: &Settings) -> Settings {
+        Self::changes(self.settings_except(&[]), overrides, follower)
+    }
+
+    fn changes(mut wanted: Settings, overrides: &Settings, follower: &Settings) -> Settings {
         wanted.apply(overrides);
         let expands = AUTO_EXPAND_REPLICAS.text(&wanted) != "false";
         // The flood-stage block depends on the follower's own disks, so leave it alone.
@@ -114,7 +138,7 @@ pub struct AbandonReplication {
 impl SyncFollower {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         let entry = entry_of(state, &self.follower_index)?;
-        if entry.epoch != self.epoch || entry.state != ReplicationState::Running {
+        if entry.epoch != self.epoch || entry.state != ReplicationState::Running || entry.taken.is_some() {
             return Err(stale(&self.follower_index));
         }
         let entry = Arc::clone(entry);

@@ -124,6 +124,7 @@ impl Applied {
         self.note_confirmed(batch.confirmed);
         self.partial.drop_abandoned(batch.at_millis);
         let mut facts = Facts::new(batch.seed, batch.at_millis);
+        let before = self.state.tracks_metadata().then(|| self.state.clone());
         let mut changed = false;
         let mut outcomes = Vec::with_capacity(batch.submissions.len());
         for submission in &batch.submissions {
@@ -133,6 +134,9 @@ impl Applied {
                 outcome
             });
             outcomes.push(outcome);
+        }
+        if let Some(before) = before {
+            self.state.note_metadata_changes(&before);
         }
         self.state.version += u64::from(changed);
         BatchOutcome { outcomes, version: self.state.version }

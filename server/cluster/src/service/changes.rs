@@ -3,7 +3,7 @@
 //! Changes wait in one bounded queue. When a batch slot is free, the waiting changes form the next batch, up to the size of a chunk. A
 //! larger change goes through the queue in chunks.
 
-use super::{ClusterService, RETRY_PAUSE, guarded, limits, timed_out};
+use super::{ClusterService, RETRY_PAUSE, confirmed, guarded, limits, timed_out};
 use crate::command::Command;
 use crate::command::chunk::{CHUNK_BYTES, Chunk};
 use crate::raft::{Submission, not_discovered};
@@ -46,13 +46,14 @@ impl ClusterService {
     /// # Errors
     /// The command's own error; an oversized command; a full queue; `cluster_manager_not_discovered_exception` if there is no cluster
     /// manager or the deadline passes. After a timeout, the change may still be committed. The same holds for a change to the indices of a
-    /// replication group that fails because this cluster does not hold the lead.
+    /// replication group that fails because this cluster does not hold the lead, or because its synchronous follower does not confirm it.
     #[tandem_common::boxed]
     pub async fn submit(&self, context: &Context, command: Command) -> Result<Arc<ClusterState>> {
         let guarded = guarded::indices(&self.state(), &command);
         for index in &guarded {
             self.wait_for_lead(context, index).await?;
         }
+        let awaited = confirmed::Change::of(self.state(), context, &command);
         let (command, json) = blocking::run(move || to_bytes(&command).map(|json| (command, json))).await?;
         let applied = async {
             let version = self.commit(rng::next_u64(), command, &json)?.await?;
@@ -61,6 +62,9 @@ impl ClusterService {
             Ok(Arc::clone(&state))
         };
         let state = clock::timeout(context.remaining(), applied).await.unwrap_or_else(|| Err(timed_out()))?;
+        if let Some(change) = awaited {
+            self.wait_for_follower(context, &change, &state).await?;
+        }
         guarded.iter().try_for_each(|index| self.check_still_holds_lead(index))?;
         Ok(state)
     }

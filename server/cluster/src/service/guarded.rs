@@ -1,5 +1,6 @@
 //! Determines which cluster state changes require the lead of a replication group.
 
+use crate::command::snapshots::SnapshotCommand;
 use crate::command::streams::StreamCommand;
 use crate::command::{AliasChange, Command};
 use crate::state::lead::Phase;
@@ -11,14 +12,23 @@ pub(super) fn indices(state: &ClusterState, command: &Command) -> Vec<String> {
     if state.leads.groups.is_empty() {
         return Vec::new();
     }
+    let (mut names, is_tidying) = changed_by(state, command);
+    // Once the other cluster leads, an operator must be able to open or delete an index that could not follow it.
+    names.retain(|name| state.lead_over(name).is_some_and(|seat| !is_tidying || seat.is_holder() || seat.record().phase != Phase::Open));
+    names
+}
+
+/// Returns the indices or data streams that a client's command changes or creates, and whether it only deletes, opens or restores them.
+pub(super) fn changed_by(state: &ClusterState, command: &Command) -> (Vec<String>, bool) {
     let name = |uuid: &IndexUuid| state.index_by_uuid(uuid).map(|index| index.name.clone());
     let of_alias = |change: &AliasChange| match change {
         AliasChange::Add { uuid, .. } | AliasChange::Remove { uuid, .. } | AliasChange::RemoveIndex { uuid } => name(uuid),
     };
-    let (mut names, is_tidying): (Vec<String>, bool) = match command {
+    match command {
         Command::CreateIndex(command) => (vec![command.name.clone()], false),
         Command::DeleteIndex(command) => (command.uuids.iter().filter_map(name).collect(), true),
         Command::PutMapping(command) => (command.uuids.iter().filter_map(name).collect(), false),
+        Command::ReplaceMapping(command) => (name(&command.uuid).into_iter().collect(), false),
         Command::UpdateIndexSettings(command) => (command.uuids.iter().filter_map(name).collect(), false),
         Command::SetIndexState(command) => (command.uuids.iter().filter_map(name).collect(), command.state == IndexState::Open),
         Command::UpdateAliases(command) => (command.changes.iter().filter_map(of_alias).collect(), false),
@@ -28,9 +38,11 @@ pub(super) fn indices(state: &ClusterState, command: &Command) -> Vec<String> {
             StreamCommand::Rollover(command) => (vec![command.index.name.clone()], false),
             StreamCommand::Resize(command) => (vec![command.index.name.clone()], false),
         },
-        _ => return Vec::new(),
-    };
-    // Once the other cluster leads, an operator must be able to open or delete an index that could not follow it.
-    names.retain(|name| state.lead_over(name).is_some_and(|seat| !is_tidying || seat.is_holder() || seat.record().phase != Phase::Open));
-    names
+        Command::Snapshot(command) => match &**command {
+            SnapshotCommand::StartRestore(restore) => (restore.indices.iter().map(|index| index.name.clone()).collect(), false),
+            _ => (Vec::new(), false),
+        },
+        Command::RestoreRetired(command) => (vec![command.name.clone()], true),
+        _ => (Vec::new(), false),
+    }
 }

@@ -87,6 +87,10 @@ pub struct AliasMetadata {
     pub is_write_index: Option<bool>,
     /// Whether wildcards skip the alias.
     pub is_hidden: Option<bool>,
+    /// Whether `is_write_index` is off only because the index follows, or because the alias has another write index in this cluster. The
+    /// promotion of its group turns it on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub writes_when_promoted: bool,
 }
 
 /// The metadata of one shard.
@@ -167,6 +171,7 @@ impl AliasMetadata {
             search_routing: text("search_routing").or(both),
             is_write_index: body.get("is_write_index").and_then(Value::as_bool),
             is_hidden: body.get("is_hidden").and_then(Value::as_bool),
+            writes_when_promoted: false,
         }
     }
 

@@ -16,6 +16,7 @@ pub mod lead;
 pub mod lifecycle;
 mod persistent_task;
 mod replication;
+pub mod retired;
 mod routing;
 pub mod security;
 pub mod snapshots;
@@ -82,6 +83,12 @@ pub struct ClusterState {
     /// The synchronous followers of the indices that this cluster leads.
     #[serde(default)]
     pub synchronous: Arc<synchronous::Synchronous>,
+    /// The retired indices.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub retired: BTreeMap<IndexUuid, Arc<retired::Retired>>,
+    /// The closed indices whose stores stay open, because a group replicates them.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub kept_open: BTreeSet<IndexUuid>,
     /// What the delayed groups hold back.
     #[serde(default)]
     pub delays: Arc<delay::Delays>,
@@ -137,7 +144,7 @@ pub struct VotingExclusion {
 }
 
 /// The feature level of this build. `docs/upgrades.md` lists what each level added.
-pub const FEATURE_LEVEL: u32 = 5;
+pub const FEATURE_LEVEL: u32 = 6;
 
 /// How long a node may serve writes after the cluster manager last confirmed it.
 pub(crate) const NODE_LEASE: std::time::Duration = std::time::Duration::from_secs(10);
@@ -234,6 +241,7 @@ impl ClusterState {
             note(before.indices.get(name));
         });
         differing_keys(&self.replications, &before.replications).for_each(|name| note(self.indices.get(name)));
+        changed.extend(self.kept_open.symmetric_difference(&before.kept_open).cloned());
         changed.extend(differing_keys(&self.routing, &before.routing).cloned());
         changed
     }
@@ -311,10 +319,15 @@ impl ClusterState {
         index.state == IndexState::Open || self.replicates_closed_indices()
     }
 
-    /// Whether the stores of a shard must be open. For a closed index, that is only during a recovery or a snapshot.
+    /// Whether the stores of a shard must be open. For a closed index, that is during a recovery or a snapshot, and in a group.
     pub fn needs_open_stores(&self, index: &IndexMetadata, shard: u32) -> bool {
         let recovers = || self.copies(&index.uuid, shard).iter().any(|copy| copy.state == CopyState::Initializing);
-        index.state == IndexState::Open || (self.replicates_closed_indices() && recovers()) || self.snapshots.is_snapshotting(&index.uuid)
+        self.is_replicable(index) || (self.replicates_closed_indices() && recovers()) || self.snapshots.is_snapshotting(&index.uuid)
+    }
+
+    /// Whether an index can send operations to another cluster or receive them: it is open, or its stores are.
+    pub fn is_replicable(&self, index: &IndexMetadata) -> bool {
+        index.state == IndexState::Open || self.kept_open.contains(&index.uuid)
     }
 
     /// Whether every node can reassemble a chunked command.

@@ -44,6 +44,9 @@ pub struct ReplicationEntry {
     /// The lifecycle policy that the leader index had when the replication began.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader_policy: Option<String>,
+    /// Present if the index takes its metadata with its group, and not by itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub taken: Option<super::groups::TakenMetadata>,
 }
 
 /// The `use_roles` of a replication.

@@ -25,6 +25,12 @@ impl RemoteCluster {
         self.call_region(limit, request, async |mut client: Client, request| client.take_moment(request).await).await
     }
 
+    /// Long-polls the leader of a group for its metadata.
+    #[tandem_common::boxed]
+    pub async fn watch_group(&self, request: wire::WatchGroupRequest, limit: Duration) -> Result<wire::WatchGroupResponse> {
+        self.call_region(limit, request, async |mut client: Client, request| client.watch_group(request).await).await
+    }
+
     /// Asks a voter to renew the lead.
     #[tandem_common::boxed]
     pub async fn renew(&self, request: wire::RenewRequest, limit: Duration) -> Result<wire::RenewResponse> {

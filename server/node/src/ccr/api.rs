@@ -91,7 +91,7 @@ pub async fn start(services: &CcrServices, context: &Context, mut request: Start
     } else {
         overrides::check(&request.settings)?;
         let command = new_follower(&state, &request, alias, leader, answer, &described);
-        AnalyzerRegistry::new(&command.index.settings)?;
+        super::analysis::check_follower(services, context, &described, &request.settings).await?;
         let uuid = command.index.uuid.clone();
         services.cluster.submit(context, Command::StartReplication(Box::new(command))).await?;
         !request.wait_for_restore || create_index::wait_for_copies(services, &starting, &uuid, 1).await
@@ -229,7 +229,8 @@ pub(super) fn entry_of<'a>(state: &'a ClusterState, index: &str) -> Result<&'a R
         .ok_or_else(|| Error::illegal_argument(format!("No replication in progress for index:{index}")))
 }
 
-/// Stops replication. The follower keeps its data and becomes a regular index with its own history. Works without the leader.
+/// Stops replication. The follower keeps its data and becomes a regular index with its own history, also if it was retired. Works without
+/// the leader.
 ///
 /// # Errors
 /// No replication is in progress; the index is in a group; its leader waits for it; it did not become writable in time (it still will).
@@ -237,6 +238,9 @@ pub(super) fn entry_of<'a>(state: &'a ClusterState, index: &str) -> Result<&'a R
 pub async fn stop(services: &CcrServices, context: &Context, index: &str) -> Result<()> {
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
+    if let Some((id, _)) = state.retired_follower(index).filter(|_| !state.indices.contains_key(index)) {
+        return super::retired::restore(services, context, id, None).await.map(drop);
+    }
     // Allow stopping a group member if its start failed or its copy was given up. Only a stop clears these states, which block the group.
     if entry_of(&state, index)?.state != ReplicationState::Failed && synchronous::check_promote(&state, index).is_ok() {
         refuse_member(&state, context, index, "_promote")?;
@@ -383,6 +387,14 @@ pub async fn pause(services: &CcrServices, context: &Context, index: &str, reaso
 #[tandem_common::boxed]
 pub async fn resume(services: &CcrServices, context: &Context, index: &str, force: bool) -> Result<()> {
     let state = services.cluster.state();
+    if let Some((_, retired)) = state.retired_follower(index) {
+        // The group follows a new leader index of that name by itself.
+        match (state.replications.get(index), &retired.leader) {
+            (Some(entry), _) if entry.state == ReplicationState::Running && entry.taken.is_some() => return Ok(()),
+            (None, Some((_, leader))) if !state.indices.contains_key(index) => return Err(Error::IndexNotFound { index: leader.clone() }),
+            _ => {}
+        }
+    }
     refuse_member(&state, context, index, "_resume")?;
     let command = match plan_resume(services, context, &state, index, force).await? {
         Some(command) => Command::ResumeReplication(command),
@@ -411,9 +423,10 @@ pub(super) async fn plan_resume(
     let remote = services.remotes.get(state, &entry.leader_alias)?;
     let answer = remote.describe_index(describe_request(entry), ASK_LIMIT).await?;
     let described = leader::metadata_of(&answer)?;
-    if described.state == IndexState::Close {
+    if described.state == IndexState::Close && entry.taken.is_none() {
         return Err(Error::IndexClosed { index: entry.leader_index.clone(), uuid: described.uuid });
     }
+    super::analysis::check_follower(services, context, &described, &entry.overrides).await?;
     let command = |deltas, restored_leader| ResumeReplication { follower_index: index.to_owned(), deltas, restored_leader };
     if described.uuid != entry.leader_uuid {
         let leader = resync::Leader { alias: &entry.leader_alias, answer: &answer, index: &described, roles: entry.roles.as_ref() };

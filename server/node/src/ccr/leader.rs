@@ -101,7 +101,7 @@ fn watched(state: &ClusterState, follower: &Follower<'_>, request: &wire::WatchI
     let indices: Vec<wire::WatchedIndex> = state
         .indices
         .values()
-        .filter(|index| follower.lists(state, &index.name))
+        .filter(|index| !state.is_retired(index) && follower.lists(state, &index.name))
         .map(|index| {
             let is_open = index.state == IndexState::Open;
             let seen = wire::WatchedIndex {
@@ -160,6 +160,10 @@ async fn chain(services: &Services, index: &IndexMetadata) -> Vec<String> {
 /// # Errors
 /// The metadata cannot be parsed.
 pub fn metadata_of(answer: &wire::DescribeIndexResponse) -> Result<IndexMetadata> {
-    serde_json::from_slice(&answer.metadata)
-        .map_err(|error| Error::Corrupt { reason: format!("the leader's index metadata cannot be read: {error}") })
+    read_metadata(&answer.metadata)
+}
+
+/// Parses the metadata of a leader index.
+pub(super) fn read_metadata(json: &[u8]) -> Result<IndexMetadata> {
+    serde_json::from_slice(json).map_err(|error| Error::Corrupt { reason: format!("the leader's index metadata cannot be read: {error}") })
 }

@@ -7,6 +7,7 @@
 //! - *How it fails*: transient errors are retried with backoff; others pause the index with a reason.
 //! - *How it is tested*: pure parts by unit tests, the whole with two clusters in `cluster-tests`.
 
+mod analysis;
 pub mod api;
 pub mod bulk;
 mod bulk_tasks;
@@ -23,6 +24,7 @@ mod overrides;
 pub mod promote;
 pub mod questions;
 mod resync;
+pub mod retired;
 mod roles;
 pub mod rule_progress;
 pub mod rules;

@@ -2,11 +2,8 @@
 
 use tandem_cluster::IndexMetadata;
 use tandem_cluster::settings as index_settings;
-use tandem_common::settings::catalogue::{
-    INDEX_ANALYSIS, LEADER_INDEX, NUMBER_OF_ROUTING_SHARDS, NUMBER_OF_SHARDS, ROUTING_PARTITION_SIZE,
-};
+use tandem_common::settings::catalogue::{LEADER_INDEX, NUMBER_OF_ROUTING_SHARDS, NUMBER_OF_SHARDS, ROUTING_PARTITION_SIZE};
 use tandem_common::{Error, Result, Settings};
-use tandem_engine::analysis::has_word_file;
 
 /// The settings that determine document routing.
 pub(super) const ROUTING: &[&str] =
@@ -28,9 +25,7 @@ pub(super) fn check(overrides: &Settings) -> Result<()> {
 /// `validation_exception` for data, `resource_not_found_exception` for analyzers.
 pub(super) fn refuse_files(overrides: &Settings) -> Result<()> {
     index_settings::check_data_path(overrides)?;
-    let names_file = |key: &&str| key.starts_with(INDEX_ANALYSIS.prefix()) && key.ends_with("path");
-    let mut files = overrides.iter().map(|(key, _)| key).filter(names_file).filter_map(|key| Some((key, overrides.text(key)?)));
-    match files.find(|(_, path)| !has_word_file(path)) {
+    match super::analysis::missing_file(overrides) {
         Some((key, path)) => Err(Error::ResourceNotFound { reason: format!("IOException while reading {key}: {path}") }),
         None => Ok(()),
     }

@@ -25,6 +25,10 @@ pub enum CcrQuestion {
     Verify(String, u32),
     /// Compares the history of a primary on the node with that of a leader shard.
     CompareHistory(ShardPair),
+    /// Builds the analyzers of these index settings.
+    CheckAnalysis(tandem_common::settings::Settings),
+    /// The sizes of these shards on disk.
+    Sizes(Vec<crate::indices::ShardKey>),
     /// The status of a bulk task.
     BulkStatus(u64),
     /// Cancels a bulk task.
@@ -48,6 +52,10 @@ pub enum CcrAnswer {
     Verified(VerifiedShard),
     /// The result of the history comparison.
     Compared(Compared),
+    /// The analyzers can be built.
+    Checked,
+    /// The bytes of each shard, in the order of the request.
+    Sizes(Vec<u64>),
     /// The status of the bulk task, if it is known.
     BulkStatus(Option<BulkStatus>),
     /// Whether the bulk task was still running.
@@ -82,6 +90,8 @@ async fn answer(services: &CcrServices, question: &CcrQuestion) -> Result<CcrAns
         CcrQuestion::Synchronous(question) => CcrAnswer::Synchronous(synchronous::questions::answer(services, question).await?),
         CcrQuestion::Group(question) => CcrAnswer::Group(groups::questions::answer(services, question).await?),
         CcrQuestion::Lead(question) => CcrAnswer::Lead(lead::questions::answer(services, question).await?),
+        CcrQuestion::CheckAnalysis(settings) => super::analysis::check_here(settings.clone()).await.map(|()| CcrAnswer::Checked)?,
+        CcrQuestion::Sizes(shards) => CcrAnswer::Sizes(super::retired::sizes_here(services, shards).await?),
         CcrQuestion::BulkStatus(id) => CcrAnswer::BulkStatus(services.bulk.status(*id)),
         CcrQuestion::BulkCancel(id) => CcrAnswer::Cancelled(services.bulk.cancel(*id)),
     })

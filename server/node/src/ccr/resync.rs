@@ -178,7 +178,7 @@ pub(super) fn restored(index: &str) -> Error {
 }
 
 /// Whether every shard shares history with the leader's shard of its number.
-async fn shares_history(
+pub(super) async fn shares_history(
     services: &CcrServices,
     context: &Context,
     state: &ClusterState,
@@ -216,6 +216,7 @@ pub(super) async fn start(services: &CcrServices, context: &Context, request: &S
     if request.rule.is_some() {
         return Err(left_to_operator(&leader.index.name, name));
     }
+    super::analysis::check_follower(services, context, leader.index, &request.settings).await?;
     let command = command(&state, here, request, leader)?;
     services.cluster.submit(context, Command::FollowAgain(Box::new(command))).await.map(|_| ())
 }

@@ -164,7 +164,7 @@ pub async fn status(services: &CcrServices, context: &Context, index: &str) -> R
 pub(super) async fn progress(services: &CcrServices, context: &Context, index: &str) -> ReplicationStatus {
     let state = services.cluster.state();
     let Some(entry) = state.replications.get(index) else {
-        return ReplicationStatus { status: NOT_IN_PROGRESS, details: None };
+        return of_retired(&state, index).unwrap_or(ReplicationStatus { status: NOT_IN_PROGRESS, details: None });
     };
     let mut details = StatusDetails {
         reason: entry.reason.clone(),
@@ -190,6 +190,15 @@ pub(super) async fn progress(services: &CcrServices, context: &Context, index: &
     };
     summarize(&mut details);
     ReplicationStatus { status, details: Some(details) }
+}
+
+/// A retired follower shows as paused while its name is free, as any follower of a deleted index does. `_stop` restores it. Pure.
+fn of_retired(state: &ClusterState, index: &str) -> Option<ReplicationStatus> {
+    let (id, retired) = state.retired_follower(index).filter(|_| !state.indices.contains_key(index))?;
+    let (leader_alias, leader_index) = retired.leader.clone()?;
+    let reason = format!("AutoPaused: org.opensearch.index.IndexNotFoundException, {}; it is retired with the id [{id}]", retired.reason);
+    let details = StatusDetails { reason, leader_alias, leader_index, follower_index: index.to_owned(), ..StatusDetails::default() };
+    Some(ReplicationStatus { status: ReplicationState::Paused.as_str(), details: Some(details) })
 }
 
 /// The status of every follower by name, hidden and failed ones included.

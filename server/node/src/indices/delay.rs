@@ -44,11 +44,11 @@ pub(super) fn changed_since(state: &ClusterState, before: &ClusterState) -> Vec<
     state.delays.journals.keys().chain(before.delays.journals.keys()).cloned().collect()
 }
 
-/// Whether a release has changed something that a store reads only on opening: the index name or a static setting. A release is a single
-/// command, so it cannot close and reopen the index.
-pub(super) fn needs_reopening(shard: &IndexShard, given: &IndexMetadata, now: &IndexMetadata) -> bool {
+/// Whether something has changed that a store reads only on opening: the index name or a static setting. A group takes or releases metadata
+/// in a single command, so it cannot close and reopen the index; and the stores of its closed indices stay open.
+pub(super) fn needs_reopening(given: &IndexMetadata, now: &IndexMetadata) -> bool {
     let is_static_change = |key: &str| given.settings.get(key) != now.settings.get(key) && scope_of(key) == Some(SettingScope::IndexStatic);
-    let may_differ = !Arc::ptr_eq(&given.settings, &now.settings) && shard.ceiling().is_some();
+    let may_differ = !Arc::ptr_eq(&given.settings, &now.settings);
     given.name != now.name || (may_differ && given.settings.iter().chain(now.settings.iter()).any(|(key, _)| is_static_change(key)))
 }
 

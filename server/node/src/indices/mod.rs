@@ -77,6 +77,8 @@ struct Slot {
     given: Option<Arc<IndexMetadata>>,
     /// Whether its index has been closed at some time since the store was opened.
     index_was_closed: bool,
+    /// Whether the name or a static setting of its index has changed since the store was opened.
+    is_outdated: bool,
     /// Whether the translog has been truncated for the promotion that the cluster state asks for.
     is_cut_back: bool,
 }
@@ -136,6 +138,14 @@ impl IndicesService {
         let slot = slots.get(key)?;
         let (primary_term, role) = slot.active?;
         Some((Arc::clone(slot.shard.as_ref()?), role, primary_term))
+    }
+
+    /// Whether the local copy of a shard has the mapping and the settings of `index` or later ones, and is not about to be reopened.
+    pub(crate) fn runs_with(&self, key: &ShardKey, index: &IndexMetadata) -> bool {
+        let slots = self.slots.lock();
+        let Some((slot, given)) = slots.get(key).and_then(|slot| Some((slot, slot.given.as_ref()?))) else { return false };
+        let reopens = slot.index_was_closed && given.state == tandem_cluster::state::IndexState::Open;
+        !reopens && given.settings_version >= index.settings_version && given.mapping.version >= index.mapping.version
     }
 
     /// The active primary of a shard on this node, and its term.

@@ -93,7 +93,7 @@ struct SlotView<'a> {
     open: bool,
     active: Option<(PrimaryTerm, Role)>,
     failed: bool,
-    index_was_closed: bool,
+    must_reopen: bool,
 }
 
 /// Decides the next step of a copy. Pure.
@@ -107,8 +107,7 @@ fn next_step(desired: Option<&Desired>, slot: Option<&SlotView<'_>>) -> Step {
     if desired.allocation_id != *slot.allocation_id {
         return Step::Close;
     }
-    // Static settings, analyzers among them, may have changed while the index was closed.
-    if slot.index_was_closed && desired.index.state == IndexState::Open {
+    if slot.must_reopen {
         return Step::Close;
     }
     if !slot.open {
@@ -241,7 +240,8 @@ fn reconcile(indices: &Arc<IndicesService>, cluster: &ClusterState, scope: &Scop
             open: slot.shard.is_some(),
             active: slot.active,
             failed: slot.shard.as_ref().is_some_and(|shard| shard.failure().is_some()),
-            index_was_closed: slot.index_was_closed,
+            // The files of analyzers may have changed while the index was closed.
+            must_reopen: slot.is_outdated || (slot.index_was_closed && wanted.is_some_and(|wanted| wanted.index.state == IndexState::Open)),
         });
         let step = next_step(wanted, view.as_ref());
         if step == Step::Nothing {
@@ -289,6 +289,7 @@ fn new_slot(desired: &Desired) -> Slot {
         recovery: Arc::default(),
         given: None,
         index_was_closed: desired.index.state == IndexState::Close,
+        is_outdated: false,
         is_cut_back: false,
     }
 }
@@ -299,8 +300,8 @@ fn apply_metadata(slot: &mut Slot, desired: Option<&Desired>) {
     let (Some(shard), Some(desired)) = (&slot.shard, desired) else { return };
     let same = slot.given.as_ref().is_some_and(|given| Arc::ptr_eq(given, &desired.index));
     if !same {
-        if slot.given.as_ref().is_some_and(|given| delay::needs_reopening(shard, given, &desired.index)) {
-            slot.index_was_closed = true;
+        if slot.given.as_ref().is_some_and(|given| delay::needs_reopening(given, &desired.index)) {
+            slot.is_outdated = true;
             return;
         }
         shard.set_mapping(Arc::clone(&desired.index.mapping));
@@ -644,8 +645,7 @@ mod tests {
     #[test]
     fn a_copy_goes_from_open_to_reported_to_active_and_never_skips_a_step() {
         let id = AllocationId("a".into());
-        let slot =
-            |open, active| SlotView { allocation_id: &id, session: SessionId(7), open, active, failed: false, index_was_closed: false };
+        let slot = |open, active| SlotView { allocation_id: &id, session: SessionId(7), open, active, failed: false, must_reopen: false };
         let primary = |primary_term| Some((PrimaryTerm(primary_term), Role::Primary));
         let cases = [
             (Some(desired(1, None, Role::Primary)), None, Step::Open),
@@ -666,7 +666,7 @@ mod tests {
             (Some(desired(4, Some(7), Role::Primary)), Some(slot(true, Some((PrimaryTerm(3), Role::Replica)))), activate(4, Role::Primary)),
             (Some(desired(4, None, Role::Primary)), Some(slot(true, Some((PrimaryTerm(3), Role::Replica)))), Step::Report),
             (None, Some(slot(true, primary(1))), Step::Close),
-            (Some(desired(1, None, Role::Primary)), Some(SlotView { index_was_closed: true, ..slot(true, primary(1)) }), Step::Close),
+            (Some(desired(1, None, Role::Primary)), Some(SlotView { must_reopen: true, ..slot(true, primary(1)) }), Step::Close),
             (None, None, Step::Nothing),
         ];
         for (number, (desired, slot, expected)) in cases.into_iter().enumerate() {
@@ -677,8 +677,7 @@ mod tests {
     #[test]
     fn the_data_of_another_copy_is_closed_first() {
         let other = AllocationId("b".into());
-        let slot =
-            SlotView { allocation_id: &other, session: SessionId(7), open: true, active: None, failed: false, index_was_closed: false };
+        let slot = SlotView { allocation_id: &other, session: SessionId(7), open: true, active: None, failed: false, must_reopen: false };
         assert_eq!(next_step(Some(&desired(1, Some(7), Role::Primary)), Some(&slot)), Step::Close);
     }
 }

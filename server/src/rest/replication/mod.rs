@@ -8,6 +8,7 @@ mod groups;
 mod lead;
 mod lifecycle;
 pub(super) mod metrics;
+mod retired;
 pub(super) mod state;
 mod stats;
 
@@ -25,6 +26,7 @@ pub(super) fn routes() -> Vec<Route> {
         stats::routes(),
         groups::routes(),
         lead::routes(),
+        retired::routes(),
     ]
     .concat()
 }

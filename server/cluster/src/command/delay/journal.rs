@@ -131,7 +131,7 @@ fn thin(state: &mut ClusterState, name: &str) {
 
 /// Gives a delayed follower its released aliases. An index gets no aliases until its creation is released and it has its real name. An
 /// alias therefore covers the same indices as it did on the leader at the released moment.
-pub(super) fn settle_aliases(state: &mut ClusterState, name: &str) {
+pub(in crate::command) fn settle_aliases(state: &mut ClusterState, name: &str) {
     let (Some(index), Some(entry)) = (state.indices.get(name), state.replications.get(name)) else { return };
     let Some(released) = state.delays.journals.get(&index.uuid).and_then(|journal| journal.metadata.first()).cloned() else { return };
     let oldest = state.group_of_follower(name).and_then(|group| group.moments.kept.first());

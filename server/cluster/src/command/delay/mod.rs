@@ -5,15 +5,15 @@
 //! releases both operations and metadata.
 
 mod journal;
-mod metadata;
 mod names;
 mod promotion;
 mod release;
 #[cfg(test)]
 mod tests;
 
+use super::leader_metadata as metadata;
 pub use journal::{LevelCeilings, NoteMetadata};
-pub(in crate::command) use journal::{begin_holding, note_moment, note_resync};
+pub(in crate::command) use journal::{begin_holding, note_moment, note_resync, settle_aliases};
 pub use promotion::PromotionTarget;
 pub(in crate::command) use promotion::{begin_promotion, stop_holding};
 pub use release::ReleaseMoment;

@@ -41,21 +41,14 @@ pub(super) fn rename(state: &mut ClusterState, from: &str, to: &str) {
     if index_names::refuse_taken(state, to).is_err() || state.replications.contains_key(to) {
         return;
     }
-    let Some(mut shared) = state.indices.remove(from) else { return };
-    let index = Arc::make_mut(&mut shared);
-    let real_name = index.wanted_name().to_owned();
-    index.name = to.to_owned();
-    index.settings_version += 1;
+    let Some(real_name) = state.indices.get(from).map(|index| index.wanted_name().to_owned()) else { return };
+    let Some(index) = super::super::retired::rename(state, from, to) else { return };
     let settings = Arc::make_mut(&mut index.settings);
     settings.set(PROVIDED_NAME.key, real_name.as_str());
     // A backing index is hidden under any name.
     if to == real_name && split_backing_name(to).is_none() {
         settings.remove(INDEX_HIDDEN.key);
     }
-    if let Some(routing) = state.routing_mut(&shared.uuid) {
-        to.clone_into(&mut routing.index);
-    }
-    state.indices.insert(to.to_owned(), shared);
     if let Some(mut entry) = state.replications.remove(from) {
         // A new epoch restarts the replication tasks, which still use the old name.
         Arc::make_mut(&mut entry).epoch += 1;

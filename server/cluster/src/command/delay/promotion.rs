@@ -65,7 +65,7 @@ pub(in crate::command) fn begin_promotion(
         let places = state.indices.get(name).and_then(|index| way_back?.places.get(&index.uuid));
         cut(state, &group, stop, places.map(Vec::as_slice).unwrap_or_default())?;
         let exact = moment.filter(|_| chosen.is_some() && places.is_some_and(|places| places.iter().all(Option::is_some)));
-        let renames = moment.map(|moment| renames_of(state, name, moment)).unwrap_or_default();
+        let renames = renames_of(state, name, moment.map(Arc::as_ref), chosen.is_none());
         open(state, facts, name, exact.map(Arc::as_ref), !renames.is_empty());
         promotion.renames.extend(renames);
     }
@@ -127,9 +127,11 @@ fn open(state: &mut ClusterState, facts: &mut Facts, name: &str, moment: Option<
 
 /// Returns the renames that give a `.held-` index its real name, if its leader had that name at `moment`. If the follower of a deleted
 /// index has the name, it is renamed too, because a promotion deletes nothing.
-fn renames_of(state: &ClusterState, name: &str, moment: &Moment) -> Vec<(String, String)> {
+fn renames_of(state: &ClusterState, name: &str, moment: Option<&Moment>, is_newest: bool) -> Vec<(String, String)> {
     let (Some(index), Some(entry)) = (state.indices.get(name), state.replications.get(name)) else { return Vec::new() };
-    if !index.is_held() || !moment.indices.contains_key(&entry.leader_uuid) {
+    // The group takes the metadata ahead of its moments.
+    let exists_now = entry.taken.as_ref().filter(|_| is_newest).map(|taken| !taken.is_deleted);
+    if !index.is_held() || !exists_now.unwrap_or_else(|| moment.is_some_and(|moment| moment.indices.contains_key(&entry.leader_uuid))) {
         return Vec::new();
     }
     let wanted = index.wanted_name().to_owned();

@@ -85,18 +85,22 @@ impl Group {
         self.rule.excludes.iter().any(|excluded| pattern::matches(&self.rule.renamed(excluded), &other.local_pattern()))
     }
 
+    /// Whether both groups follow the same indices of the same leader, under the same names.
+    pub fn has_members_of(&self, other: &Group) -> bool {
+        let (ours, theirs) = (&self.rule, &other.rule);
+        ours.leader_alias == theirs.leader_alias
+            && ours.pattern == theirs.pattern
+            && ours.excludes == theirs.excludes
+            && ours.follower_pattern == theirs.follower_pattern
+            && self.peer.uuid == other.peer.uuid
+    }
+
     /// Checks that the definition of a followed group may be replaced by `wanted`.
     ///
     /// # Errors
     /// `illegal_argument_exception` if the members would change while operations are held back: a removed member would apply them early.
     pub fn check_change(&self, wanted: &Group) -> Result<()> {
-        let (old, new) = (&self.rule, &wanted.rule);
-        let has_same_members = old.leader_alias == new.leader_alias
-            && old.pattern == new.pattern
-            && old.excludes == new.excludes
-            && old.follower_pattern == new.follower_pattern
-            && self.peer.uuid == wanted.peer.uuid;
-        if has_same_members || !self.may_hold_back() {
+        if self.has_members_of(wanted) || !self.may_hold_back() {
             return Ok(());
         }
         Err(Error::illegal_argument(format!(

@@ -1,9 +1,9 @@
 //! Creates, changes and deletes the definition of a group, on the follower's and on the leader's side.
 
 use super::super::{Facts, FollowAgain, synchronous};
-use super::{member_names, raise_epochs, stale};
-use crate::state::groups::{Group, Side};
-use crate::state::{ClusterState, FollowRule};
+use super::{TakeMetadata, TakeStep, member_names, raise_epochs, stale, write_aliases};
+use crate::state::groups::{Group, MetadataPart, Side};
+use crate::state::{ClusterState, FollowRule, ReplicationState};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::{IndexUuid, Result};
@@ -15,8 +15,11 @@ pub struct PutGroup {
     pub group: Group,
     /// The epoch of the group of this name that the submitter saw; `None` if there was none.
     pub replaces: Option<u64>,
-    /// The regular indices that become members by a delta resync.
+    /// The regular indices that become members by a delta resync, if one of the clusters is below feature level 6.
     pub resyncs: Vec<FollowAgain>,
+    /// The leader's metadata, if the group gets new members. Its epoch and serial are not used.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metadata: Option<Box<TakeMetadata>>,
 }
 
 /// Deletes a group. Its members remain as independent indices.
@@ -43,6 +46,15 @@ pub struct WithdrawGroup {
 }
 
 impl PutGroup {
+    /// Returns the names of the existing indices that follow by a delta resync.
+    pub fn resynced(&self) -> impl Iterator<Item = &String> {
+        let taken = self.metadata.iter().flat_map(|metadata| &metadata.taken).filter_map(|taken| match &taken.step {
+            TakeStep::Resync(resync) => Some(&**resync),
+            TakeStep::Update(_) | TakeStep::Create { .. } => None,
+        });
+        self.resyncs.iter().chain(taken).map(|resync| &resync.follower_index)
+    }
+
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         let name = &self.group.name;
         let before = state.groups.get(name).cloned();
@@ -76,6 +88,11 @@ impl PutGroup {
             resync.apply(state, facts)?;
             synchronous::forget_index(state, &resync.follower_uuid);
         }
+        if let Some(metadata) = &self.metadata {
+            metadata.take(state, facts)?;
+            write_aliases::resume(state);
+        }
+        release_former_members(state);
         Ok(())
     }
 }
@@ -90,6 +107,8 @@ fn follow(state: &mut ClusterState, mut group: Group) -> Result<()> {
     group.reason.clear();
     group.deleted.clear();
     group.promoted.clear();
+    group.unfollowed.clear();
+    (group.metadata_serial, group.confirmed) = (0, None);
     let rule = Arc::make_mut(&mut group.rule);
     (rule.name, rule.paused) = (Group::rule_name(&group.name), false);
     insert(state, group)
@@ -110,7 +129,27 @@ fn change(state: &mut ClusterState, before: &Group, wanted: Group) -> Result<()>
     if group.peer.uuid != before.peer.uuid || (group.is_delayed() && !before.may_hold_back()) {
         group.moments.clear();
     }
+    // Another leader may be of an earlier release.
+    if group.peer.uuid != before.peer.uuid {
+        group.metadata_serial = 0;
+    }
     insert(state, group)
+}
+
+/// Makes the followers that no group takes the metadata for any more copy their own, as single indices do.
+fn release_former_members(state: &mut ClusterState) {
+    let groups = &state.groups;
+    for (name, entry) in &mut state.replications {
+        if entry.taken.is_some() && !groups.values().any(|group| group.takes_metadata() && group.would_start(name, entry)) {
+            let entry = Arc::make_mut(entry);
+            (entry.taken, entry.taken_over, entry.epoch) = (None, Default::default(), entry.epoch + 1);
+            // The index may be closed. It then waits for its leader's to be opened, as if it had paused itself.
+            if state.kept_open.remove(&entry.follower_uuid) {
+                entry.state = ReplicationState::Paused;
+                "AutoPaused: IndexClosedException, the leader index is closed".clone_into(&mut entry.reason);
+            }
+        }
+    }
 }
 
 impl DeleteGroup {
@@ -122,13 +161,20 @@ impl DeleteGroup {
             raise_epochs(state, &members);
         }
         remove(state, &self.group);
+        release_former_members(state);
         Ok(())
     }
 }
 
 impl AdoptGroup {
     pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
-        let group = state.adopted(&self.group)?;
+        let mut group = state.adopted(&self.group)?;
+        let is_synchronous_with = |before: &Arc<Group>| before.options.synchronous && before.peer.uuid == group.peer.uuid;
+        if !state.groups.get(&group.name).is_some_and(is_synchronous_with) {
+            let confirms = self.group.metadata_serial > 0 && state.feature_level >= 6;
+            group.confirmed = confirms.then(|| MetadataPart::joining(state.version));
+        }
+        group.metadata_serial = 0;
         insert(state, Group { epoch: group.epoch + 1, ..group })
     }
 }

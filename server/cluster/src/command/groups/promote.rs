@@ -3,9 +3,10 @@
 use super::super::delay::{self, PromotionTarget};
 use super::super::{Facts, StopReplication};
 use super::pause::pause_entry;
-use super::{member_names, stale};
-use crate::state::groups::Side;
-use crate::state::{ClusterState, FollowRule};
+use super::{Removal, member_names, stale, write_aliases};
+use crate::allocation::{Scope, allocate};
+use crate::state::groups::{MetadataPart, Side};
+use crate::state::{ClusterState, FollowRule, ShardRouting, Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::{IndexUuid, PrimaryTerm, Result};
@@ -26,6 +27,9 @@ pub struct PromoteGroup {
     pub whole: bool,
     /// Where a delayed group is truncated; `None` to keep everything that was received.
     pub way_back: Option<PromotionTarget>,
+    /// The delayed members that are retired instead, because the leader has deleted their indices.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub removed: Vec<Removal>,
 }
 
 /// A member to promote.
@@ -46,10 +50,10 @@ impl PromoteGroup {
         if !self.whole {
             state.leads.refuse_while_on(&self.group, "be promoted in part")?;
         }
+        self.removed.iter().try_for_each(|removal| removal.apply(state, facts, &self.group))?;
         let (mut stops, mut leaders) = (Vec::new(), Vec::new());
         for opened in &self.indices {
-            let index =
-                state.index_by_uuid(&opened.uuid).filter(|index| index.all_shards_have_started()).ok_or_else(|| stale(&self.group))?;
+            let index = state.index_by_uuid(&opened.uuid).filter(|index| state.can_be_promoted(index)).ok_or_else(|| stale(&self.group))?;
             let entry = state.replications.get(&index.name).filter(|entry| group.has_follower(&index.name, entry));
             leaders.push(entry.ok_or_else(|| stale(&self.group))?.leader_uuid.clone());
             stops.push(StopReplication {
@@ -62,10 +66,13 @@ impl PromoteGroup {
         let promotion = delay::begin_promotion(state, facts, &self.group, &stops, self.way_back.as_ref())?;
         let chosen = self.way_back.as_ref().and_then(|way_back| way_back.moment);
         let moment = chosen.map_or(group.moments.newest(), |id| group.moments.get(id));
+        // The aliases of a group that takes its metadata as a whole have their write flags, and may be newer than any moment.
+        let moment = moment.filter(|_| !group.takes_metadata() || chosen.is_some());
         for (stop, leader) in stops.iter().zip(&leaders) {
-            stop.apply(state)?;
+            stop.fork(state)?;
+            start_empty(state, facts, &stop.follower_index);
             if let Some(place) = moment.and_then(|moment| moment.indices.get(leader)) {
-                restore_write_aliases(state, &stop.follower_index, &place.write_aliases);
+                write_aliases::restore(state, &stop.follower_index, &place.write_aliases);
             }
         }
         // The leader may have rolled over to an index that never arrived. The alias then keeps the write index that it had before.
@@ -73,7 +80,7 @@ impl PromoteGroup {
             let is_written = |alias: &&String| newest.indices.values().any(|place| place.write_aliases.contains(alias));
             for (stop, leader) in stops.iter().zip(&leaders) {
                 let before = common.indices.get(leader).into_iter().flat_map(|place| &place.write_aliases);
-                restore_write_aliases(state, &stop.follower_index, &before.filter(is_written).cloned().collect::<Vec<_>>());
+                write_aliases::restore(state, &stop.follower_index, &before.filter(is_written).cloned().collect::<Vec<_>>());
             }
         }
         if self.whole {
@@ -84,6 +91,7 @@ impl PromoteGroup {
         }
         state.group_mut(&self.group)?.epoch += 1;
         promotion.finish(state);
+        write_aliases::resume(state);
         Ok(())
     }
 
@@ -92,41 +100,41 @@ impl PromoteGroup {
         for name in member_names(state, &self.group)? {
             if self.way_back.is_some() {
                 pause_entry(state, facts, &name, LEFT_BEHIND);
-            } else if state.indices.get(&name).is_some_and(|index| index.all_shards_have_started()) {
-                // Its bootstrap has finished since the promotion was planned.
+            } else if state.indices.get(&name).is_some_and(|index| state.can_be_promoted(index)) {
+                // It was created, or its bootstrap has finished, since the promotion was planned.
                 return Err(stale(&self.group));
             } else {
                 // An incomplete bootstrap is unusable, so stopping the replication deletes the index.
+                let dropped = state.indices.get(&name).filter(|_| state.feature_level >= 6).cloned();
                 let stop = StopReplication { follower_index: name, histories: Vec::new(), highest_op_term: PrimaryTerm(0), term_offset: 0 };
                 stop.apply(state)?;
+                dropped.inspect(|dropped| write_aliases::roll_back(state, dropped));
             }
         }
         Ok(())
     }
 }
 
-/// Makes a promoted index the write index of these aliases, unless an alias already has one.
-fn restore_write_aliases(state: &mut ClusterState, name: &str, aliases: &[String]) {
-    for alias in aliases {
-        let is_taken = state.alias(alias).iter().any(|index| index.aliases[alias].is_write_index == Some(true));
-        let Some(index) = state.indices.get_mut(name).filter(|index| !is_taken && index.aliases.contains_key(alias)) else { continue };
-        let index = Arc::make_mut(index);
-        index.aliases.entry(alias.clone()).or_default().is_write_index = Some(true);
-        index.aliases_version += 1;
+/// Lets the shards of a promoted index that have no copy yet start empty. A new allocation id ends each bootstrap.
+fn start_empty(state: &mut ClusterState, facts: &mut Facts, name: &str) {
+    let Some(index) = state.indices.get(name).filter(|index| !index.all_shards_have_started()).cloned() else { return };
+    let why = Unassigned::new(UnassignedReason::IndexCreated, facts.at_millis);
+    let routing = state.routing_mut(&index.uuid).into_iter().flat_map(|routing| &mut routing.shards);
+    for (copies, _) in routing.zip(&index.shards).filter(|(_, shard)| shard.in_sync.is_empty()) {
+        copies.retain(|copy| !copy.is_target());
+        copies.iter_mut().for_each(|copy| *copy = ShardRouting::unassigned(copy.primary, why.clone()));
     }
+    allocate(state, facts, Scope::Index(&index.uuid));
 }
 
 /// Turns a followed group into one that this cluster leads, and translates its patterns to the local index names.
 fn lead(state: &mut ClusterState, name: &str) -> Result<()> {
+    let version = state.version;
     let group = state.group_mut(name)?;
-    let rule = &group.rule;
-    group.rule = Arc::new(FollowRule {
-        pattern: rule.renamed(&rule.pattern),
-        excludes: rule.excludes.iter().map(|pattern| rule.renamed(pattern)).collect(),
-        follower_pattern: None,
-        paused: false,
-        ..FollowRule::clone(rule)
-    });
+    group.rule = Arc::new(FollowRule { paused: false, ..group.local_rule() });
+    group.confirmed = group.takes_metadata().then(|| MetadataPart::joining(version));
+    group.metadata_serial = 0;
+    group.unfollowed.clear();
     group.side = Side::Leader;
     group.promotions += 1;
     group.reason.clear();

@@ -22,7 +22,7 @@ fn apply(state: &mut ClusterState, command: GroupCommand) -> Result<()> {
 
 fn put(state: &mut ClusterState, group: Group) -> Result<()> {
     let replaces = state.groups.get(&group.name).map(|before| before.epoch);
-    apply(state, GroupCommand::Put(PutGroup { group, replaces, resyncs: Vec::new() }))
+    apply(state, GroupCommand::Put(PutGroup { metadata: None, group, replaces, resyncs: Vec::new() }))
 }
 
 fn leader_of(name: &str) -> IndexUuid {
@@ -73,7 +73,7 @@ fn note(state: &ClusterState, changed: &[(&str, i64)]) -> NoteMoment {
 fn promotion(state: &ClusterState, names: &[&str], whole: bool) -> GroupCommand {
     let opened = |name: &&str| OpenedIndex { uuid: IndexUuid(format!("u-{name}")), highest_op_term: PrimaryTerm(1) };
     let (epoch, indices) = (state.groups["shop"].epoch, names.iter().map(opened).collect());
-    GroupCommand::Promote(PromoteGroup { group: "shop".into(), epoch, indices, whole, way_back: None })
+    GroupCommand::Promote(PromoteGroup { removed: Vec::new(), group: "shop".into(), epoch, indices, whole, way_back: None })
 }
 
 #[test]

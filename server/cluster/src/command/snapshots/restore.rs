@@ -62,6 +62,7 @@ impl StartRestore {
             self.check_replaceable(state, closed, &index)?;
             self.inherit_from_closed(closed, &mut index);
             reason = UnassignedReason::ExistingIndexRestored;
+            state.kept_open.remove(&index.uuid);
         }
         for shard in &mut index.shards {
             shard.history = HistoryId(format!("{RESTORED}{}", facts.history_id()));

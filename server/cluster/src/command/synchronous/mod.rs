@@ -140,7 +140,10 @@ pub(in crate::command) fn index_created(state: &mut ClusterState, name: &str, fa
         let cluster = follower.cluster_uuid.clone();
         let is_asked = |other: &IndexMetadata| state.asking_followers(other).iter().any(|asking| asking.cluster_uuid == cluster);
         let others = || state.indices.values().filter(|other| other.uuid != index.uuid);
-        if others().any(|other| state.is_follower_complete(other, &cluster)) || !others().any(|other| is_asked(other)) {
+        // A group may have no other index to tell by, but it has its metadata.
+        let group = state.group_of_leader(&index).filter(|group| group.peer.uuid == cluster && group.promotions > 0);
+        let is_away = group.and_then(|group| group.awaited_metadata()).is_some_and(|part| !part.is_awaited);
+        if others().any(|other| state.is_follower_complete(other, &cluster)) || !(is_away || others().any(|other| is_asked(other))) {
             let part = FollowerPart { state: PartState::Complete, since_millis: facts.at_millis, follower, ..FollowerPart::default() };
             insert(Arc::make_mut(&mut state.synchronous), &index.uuid, &cluster, part);
         }

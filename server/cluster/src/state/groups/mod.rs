@@ -3,15 +3,17 @@
 //! Membership is derived, never stored. On the follower cluster, the members are the follower indices that the group's rule would have
 //! started. On the leader cluster, they are the regular indices that its pattern matches.
 
+mod metadata;
 mod moments;
 mod thinning;
 
+pub use metadata::{MetadataPart, TakenMetadata};
 pub use moments::{IndexPlace, MOMENTS_MAX, Moment, Moments, PLACES_MAX, Places};
 
 use super::streams::split_backing_name;
 use super::{ClusterState, FollowRule, IndexMetadata, ReplicationEntry};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::{Error, IndexUuid, Result};
@@ -48,6 +50,16 @@ pub struct Group {
     pub deleted: BTreeSet<IndexUuid>,
     /// The leader indices whose followers were promoted without the rest of the group. The common checkpoint does not wait for them.
     pub promoted: BTreeSet<IndexUuid>,
+    /// How often the follower has taken the leader's metadata as a whole. While it is zero, one of the clusters is below feature level 6:
+    /// the group's rule starts the members, and each copies its own metadata.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub metadata_serial: u64,
+    /// On the follower: the leader's indices that it lacks, or whose metadata it could not take, by follower name, each with the reason.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub unfollowed: BTreeMap<String, String>,
+    /// On the leader: what the follower has confirmed of the metadata; `None` if it is not known to confirm any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub confirmed: Option<MetadataPart>,
 }
 
 /// The role of a cluster in a group.
@@ -128,6 +140,22 @@ impl Group {
         self.side == Side::Follower
     }
 
+    /// Whether this cluster follows the group, and takes its metadata as a whole.
+    pub fn takes_metadata(&self) -> bool {
+        self.is_followed() && self.metadata_serial > 0
+    }
+
+    /// Returns the rule with the patterns that match the members' names in this cluster.
+    pub fn local_rule(&self) -> FollowRule {
+        let rule = &self.rule;
+        FollowRule {
+            pattern: rule.renamed(&rule.pattern),
+            excludes: rule.excludes.iter().map(|pattern| rule.renamed(pattern)).collect(),
+            follower_pattern: None,
+            ..FollowRule::clone(rule)
+        }
+    }
+
     /// Whether the group is paused.
     pub fn is_paused(&self) -> bool {
         self.rule.paused
@@ -145,10 +173,14 @@ impl Group {
 
     /// Whether the follower index `name` is a member.
     pub fn has_follower(&self, name: &str, entry: &ReplicationEntry) -> bool {
+        !self.deleted.contains(&entry.leader_uuid) && self.would_start(name, entry)
+    }
+
+    /// Whether the follower index `name` is a member, or was one until its leader index was deleted.
+    pub fn would_start(&self, name: &str, entry: &ReplicationEntry) -> bool {
         self.is_followed()
             && entry.leader_alias == self.rule.leader_alias
             && !is_system(&entry.leader_index)
-            && !self.deleted.contains(&entry.leader_uuid)
             && self.rule.follower_of(&entry.leader_index).is_some_and(|wanted| wanted == name || name.starts_with(HELD_PREFIX))
     }
 
@@ -179,9 +211,14 @@ impl Group {
             options: self.options.clone(),
             peer: follower,
             promotions: self.promotions,
+            metadata_serial: self.metadata_serial.min(1),
             ..Group::default()
         }
     }
+}
+
+fn is_zero(count: &u64) -> bool {
+    *count == 0
 }
 
 /// Whether the name of an index, or of its data stream, begins with a dot.
@@ -236,6 +273,12 @@ impl ClusterState {
     /// Returns the indices of a group in this cluster, on either side, sorted by name.
     pub fn members_of(&self, group: &Group) -> Vec<&Arc<IndexMetadata>> {
         self.indices.values().filter(|index| self.group_of(index).is_some_and(|found| found.name == group.name)).collect()
+    }
+
+    /// Whether a promotion can open a follower: every shard has a copy, or those without one have no acknowledged write.
+    pub fn can_be_promoted(&self, index: &IndexMetadata) -> bool {
+        index.all_shards_have_started()
+            || self.replications.get(&index.name).is_some_and(|entry| entry.taken.as_ref().is_some_and(|taken| taken.opens_empty))
     }
 
     /// Iterates over the auto-follow rules and the rules of followed groups, with their keys.

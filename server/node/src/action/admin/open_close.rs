@@ -54,8 +54,11 @@ async fn change(services: &Services, context: &Context, indices: &IndexNames, to
     for index in &found {
         resolve::refuse_blocked(&index.name, state.metadata_blocks(index))?;
     }
+    let asked = names(&found);
     found.retain(|index| index.state != to);
-    if !found.is_empty() {
+    if found.is_empty() {
+        services.cluster.wait_until_confirmed(context, asked).await?;
+    } else {
         let uuids = found.iter().map(|index| index.uuid.clone()).collect();
         services.cluster.submit(context, Command::SetIndexState(SetIndexState { uuids, state: to })).await?;
     }

@@ -26,7 +26,7 @@ pub struct ClusterStateView {
 
 /// Returns a view of `state` with every index that the caller may see.
 pub fn whole(services: &Services, context: &Context, state: Arc<ClusterState>) -> ClusterStateView {
-    let indices = state.indices.values().cloned().collect();
+    let indices = state.indices.values().filter(|index| !state.is_retired(index)).cloned().collect();
     view(services, context, state, indices)
 }
 

@@ -1,6 +1,7 @@
 //! Follows a leader index that was deleted and recreated, while the delayed follower of the old index still has its name here.
 //!
-//! The new follower is called `.held-<uuid>` until the deletion is released.
+//! The new follower is called `.held-<uuid>` until the deletion is released. A group that takes its metadata as a whole creates it with
+//! that, so this runs only while one of the clusters is below feature level 6.
 
 use crate::ccr::api::{self, StartRequest};
 use crate::ccr::{CcrServices, roles};
@@ -29,7 +30,9 @@ pub(super) async fn follow(services: &CcrServices, context: &Context, group: &Gr
 
 /// Returns the indices of the newest moment whose follower name is still used by the follower of a deleted index. Pure.
 fn unfollowed(state: &ClusterState, group: &Group) -> Vec<Successor> {
-    let Some(newest) = group.moments.newest().filter(|_| !group.is_paused() && !BLOCK_START.get(state)) else { return Vec::new() };
+    let Some(newest) = group.moments.newest().filter(|_| !group.is_paused() && !group.takes_metadata() && !BLOCK_START.get(state)) else {
+        return Vec::new();
+    };
     let mut found = Vec::new();
     for (uuid, place) in newest.indices.iter().filter(|(_, place)| !place.checkpoints.is_empty()) {
         let Some(follower_index) = group.rule.follower_of(&place.name) else { continue };

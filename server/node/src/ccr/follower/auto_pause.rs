@@ -3,7 +3,7 @@
 use super::shard_task::{ACTION, CALL_LIMIT, backoff};
 use crate::ccr::{CcrServices, delay};
 use tandem_cluster::Command;
-use tandem_cluster::command::{AbandonReplication, PauseReplication};
+use tandem_cluster::command::{AbandonReplication, AliasChange, PauseReplication, UpdateAliases};
 use tandem_cluster::state::{ReplicationEntry, ReplicationState};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
@@ -32,12 +32,13 @@ pub(super) async fn commit(services: &CcrServices, index: &str, epoch: u64, caus
 async fn command(services: &CcrServices, index: &str, entry: &ReplicationEntry, cause: Cause<'_>) -> Command {
     let follower_index = index.to_owned();
     if matches!(cause, Cause::Failed(_, Error::IndexNotFound { .. })) {
-        match should_delete_follower(services, entry).await {
-            Ok(true) => {
+        match fate_of_follower(services, entry).await {
+            Ok(Fate::Deleted) => {
                 tracing::warn!(index, "the leader index was deleted; deleting its follower");
                 return Command::AbandonReplication(AbandonReplication { follower_index, epoch: entry.epoch });
             }
-            Ok(false) => {}
+            Ok(Fate::WithoutAliases) => drop_aliases(services, entry).await,
+            Ok(Fate::Unchanged) => {}
             Err(error) => tracing::warn!(index, %error, "cannot tell whether the leader index is deleted; keeping its follower"),
         }
     }
@@ -52,17 +53,33 @@ async fn command(services: &CcrServices, index: &str, entry: &ReplicationEntry, 
     Command::PauseReplication(PauseReplication { follower_index, state: ReplicationState::Paused, reason, epoch: Some(entry.epoch) })
 }
 
-/// Returns whether to delete the follower: the setting is enabled, and the original leader cluster confirms that the index is gone.
-async fn should_delete_follower(services: &CcrServices, entry: &ReplicationEntry) -> Result<bool> {
+/// What becomes of a follower whose leader index is not found.
+enum Fate {
+    Unchanged,
+    /// It stays under its name. The leader's aliases do not have it any more, and may have its successor.
+    WithoutAliases,
+    Deleted,
+}
+
+async fn drop_aliases(services: &CcrServices, entry: &ReplicationEntry) {
+    let Some(index) = services.cluster.state().index_by_uuid(&entry.follower_uuid).cloned() else { return };
+    let changes = index.aliases.keys().map(|alias| AliasChange::Remove { uuid: index.uuid.clone(), alias: alias.clone() }).collect();
+    if let Err(error) = services.cluster.submit(&Context::background(ACTION), Command::UpdateAliases(UpdateAliases { changes })).await {
+        tracing::warn!(index = index.name, %error, "the follower of a deleted index keeps its aliases");
+    }
+}
+
+/// Nothing changes unless the original leader cluster confirms that the index is gone.
+async fn fate_of_follower(services: &CcrServices, entry: &ReplicationEntry) -> Result<Fate> {
     // Use a linearizable read, to see a setting that was changed before the leader index was deleted.
     let context = Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT);
     let state = services.cluster.read_index(&context).await.unwrap_or_else(|_| services.cluster.state());
     // A delayed follower stays until the deletion is released.
     let is_delayed = state.index_by_uuid(&entry.follower_uuid).is_some_and(|index| state.holds_back(index));
-    if is_delayed || !DELETE_WITH_LEADER.get(&state) {
-        return Ok(false);
+    if is_delayed || !delay::is_leader_deleted(services, &state, entry).await? {
+        return Ok(Fate::Unchanged);
     }
-    delay::is_leader_deleted(services, &state, entry).await
+    Ok(if DELETE_WITH_LEADER.get(&state) { Fate::Deleted } else { Fate::WithoutAliases })
 }
 
 /// Returns OpenSearch's fully qualified Java class name for an error. Errors without an OpenSearch class get no package.

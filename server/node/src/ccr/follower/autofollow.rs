@@ -317,6 +317,10 @@ fn candidates(
     now_millis: i64,
 ) -> (Vec<Pair>, Vec<Pair>) {
     let (mut start, mut taken) = (Vec::new(), Vec::new());
+    // Such a group starts its members itself.
+    if state.groups.values().any(|group| group.rule.name == rule.name && group.takes_metadata()) {
+        return (start, taken);
+    }
     let came_from_here = |index: &wire::WatchedIndex| !index.leader_cluster.is_empty() && index.leader_cluster == state.cluster_uuid;
     for index in there.indices.iter().filter(|index| names::is_visible(index) && !came_from_here(index)) {
         let Some(follower) = rule.follower_of(&index.name) else { continue };

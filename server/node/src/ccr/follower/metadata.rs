@@ -43,13 +43,21 @@ pub(in crate::ccr) fn sync(follower: &str, epoch: u64, leader: &IndexMetadata, o
 /// Applies the leader's settings and aliases to the follower.
 ///
 /// # Errors
-/// The replication changed concurrently, or the command is not committed.
-pub(super) async fn sync_from_leader(services: &Services, context: &Context, follower: &str, leader: &IndexMetadata) -> Result<()> {
+/// This cluster lacks a file of an analyzer; the replication changed concurrently, or the command is not committed.
+pub(super) async fn sync_from_leader(
+    services: &crate::ccr::CcrServices,
+    context: &Context,
+    follower: &str,
+    leader: &IndexMetadata,
+) -> Result<()> {
     let state = services.cluster.state();
     let (Some(entry), Some(index)) = (state.replications.get(follower), state.indices.get(follower)) else {
         return Err(Error::IndexNotFound { index: follower.to_owned() });
     };
     let command = sync(follower, entry.epoch, leader, &entry.overrides, &index.settings);
+    if command.reopen {
+        crate::ccr::analysis::check_follower(services, context, leader, &entry.overrides).await?;
+    }
     let names: Vec<&str> = command.changes.iter().map(|(key, _)| key).collect();
     tracing::info!(index = follower, settings = names.join(","), command.reopen, "the leader's metadata are taken over");
     services.cluster.submit(context, Command::SyncFollower(command)).await.map(|_| ())
@@ -74,7 +82,7 @@ pub(super) fn reopen(services: &Services, state: &ClusterState) {
         .iter()
         .filter(|(_, entry)| entry.state == ReplicationState::Running)
         .filter_map(|(name, entry)| state.indices.get(name).filter(|index| entry.follows(index)))
-        .filter(|index| index.state == IndexState::Close)
+        .filter(|index| !state.is_replicable(index))
         .map(|index| index.uuid.clone())
         .collect();
     if closed.is_empty() || !services.cluster.is_manager() {

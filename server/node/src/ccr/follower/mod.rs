@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tandem_cluster::ClusterState;
-use tandem_cluster::state::{IndexState, ReplicationEntry, ReplicationState};
+use tandem_cluster::state::{ReplicationEntry, ReplicationState};
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{IndexUuid, Tasks};
 
@@ -96,7 +96,8 @@ fn wanted<'a>(services: &CcrServices, state: &'a ClusterState) -> BTreeMap<TaskK
             want(None);
         }
         // Check the index state: a closed index also has active copies during a recovery.
-        for shard in (0..index.number_of_shards()).filter(|_| index.state == IndexState::Open) {
+        let has_leader = entry.taken.as_ref().is_none_or(|taken| !taken.is_deleted);
+        for shard in (0..index.number_of_shards()).filter(|_| has_leader && state.is_replicable(index)) {
             if services.indices.active(&(index.uuid.clone(), shard)).is_some_and(|(_, role, _)| role == Role::Follower) {
                 want(Some(shard));
             }

@@ -20,10 +20,12 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
 use std::time::Duration;
 use tandem_cluster::command::ReplaceMapping;
+use tandem_cluster::state::DISK_BLOCK;
 use tandem_cluster::state::{PersistentTask, REPLICATION_BLOCK, ReplicationEntry, ShardDelta};
 use tandem_cluster::{Command, IndexMetadata};
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::planted::{self, Bug};
+use tandem_common::settings::catalogue::{BLOCKS_READ_ONLY, BLOCKS_WRITE};
 use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Result, SeqNo};
 use tandem_engine::shard::{IndexShard, LoggedOperation};
 use tandem_proto::history as wire;
@@ -46,6 +48,8 @@ const RETRY_SPREAD: Duration = Duration::from_millis(250);
 const RETRY_AWAITED: Duration = Duration::from_millis(200);
 /// The delay before fetching the leader's metadata again after a node returned a stale version.
 const STALE_PAUSE: Duration = Duration::from_millis(10);
+/// The delay before checking again whether a shard has been given the metadata in the cluster state.
+const APPLIED_PAUSE: Duration = Duration::from_millis(2);
 /// How often the retention lease is renewed while operations arrive.
 const RENEW_BUSY: Duration = Duration::from_secs(1);
 
@@ -84,10 +88,13 @@ impl ShardTask {
             let Err(error) = self.follow(&mut backoff).await else { return };
             self.note_failure(&error);
             let Err(error) = self.follow_fork(error).await else { continue };
-            if matches!(error, Error::IndexNotFound { .. }) {
+            // The group takes a deletion or a closing in its turn, with the rest of the metadata.
+            let is_for_group = matches!(error, Error::IndexNotFound { .. } | Error::IndexClosed { .. })
+                && self.entry().is_none_or(|(entry, _)| entry.taken.is_some());
+            if matches!(error, Error::IndexNotFound { .. }) && !is_for_group {
                 synchronous::drop_note(&self.services, &self.index, self.epoch).await;
             }
-            if is_fatal(&error) {
+            if is_fatal(&error) && !is_for_group {
                 auto_pause::commit(&self.services, &self.index, self.epoch, Cause::Failed(self.number, &error)).await;
                 return;
             }
@@ -236,7 +243,12 @@ impl ShardTask {
     /// Fails if the index has a write block other than the replication block. The error for a full disk is retried.
     fn refuse_blocked(&self) -> Result<()> {
         let state = self.services.cluster.state();
-        let own = state.indices.get(&self.index).map(|index| state.write_blocks(index)).unwrap_or_default();
+        let mut own = state.indices.get(&self.index).map(|index| state.write_blocks(index)).unwrap_or_default();
+        // A member has its leader's blocks, which are for clients. Operations from before a block may arrive after it.
+        if let Some(entry) = state.replications.get(&self.index).filter(|entry| entry.taken.is_some()) {
+            let is_overridden = BLOCKS_WRITE.get(&entry.overrides) || BLOCKS_READ_ONLY.get(&entry.overrides);
+            own.retain(|block| is_overridden || block.id == DISK_BLOCK);
+        }
         let blocks: Vec<_> = state.global_blocks().into_iter().chain(own).filter(|block| block.id != REPLICATION_BLOCK).collect();
         // A pending settings sync, run by shard 0's task, may be about to lift the blocks.
         if !blocks.is_empty() && state.replications.get(&self.index).is_some_and(|entry| entry.taken_over.settings == 0) {
@@ -249,6 +261,12 @@ impl ShardTask {
     /// analyzer.
     async fn catch_up_metadata(&self, uuid: &IndexUuid, shard: &IndexShard, batch: &Batch) -> Result<()> {
         let Some((entry, _)) = self.entry() else { return Ok(()) };
+        if self.waits_for_group(&entry) {
+            return match batch.operations.is_empty() || planted::is(Bug::MappingNotFetched) {
+                true => Ok(()),
+                false => self.wait_for_group(shard, batch.mapping_version, batch.leader.settings).await,
+            };
+        }
         let (have, taken_over) = self.services.cluster.state().received_versions(&entry);
         let have = if planted::is(Bug::MappingNotFetched) { u64::MAX } else { have };
         let settings = self.keeps_metadata() && metadata::is_behind(taken_over, batch.leader);
@@ -260,10 +278,36 @@ impl ShardTask {
         if metadata::hold_back(&self.services, &context, &self.index, &leader).await? {
             return Ok(());
         }
-        if settings {
+        if settings && entry.taken.is_none() {
             metadata::sync_from_leader(&self.services, &context, &self.index, &leader).await?;
         }
         self.replace_mapping(uuid, shard, &leader).await
+    }
+
+    /// Whether the group brings the metadata of the index. A delayed member also fetches it by itself, for its journal.
+    fn waits_for_group(&self, entry: &ReplicationEntry) -> bool {
+        let state = self.services.cluster.state();
+        entry.taken.is_some() && state.index_by_uuid(&entry.follower_uuid).is_some_and(|index| !state.holds_back(index))
+    }
+
+    /// Waits until the group has taken these versions of the leader's metadata, and the shard runs with them. A document must not be indexed
+    /// with an older mapping or older analyzers than the leader used.
+    async fn wait_for_group(&self, shard: &IndexShard, mapping: u64, settings: u64) -> Result<()> {
+        let (deadline, mut states) = (clock::now() + CALL_LIMIT, self.services.cluster.watch());
+        let key = (shard.shard_id().index_uuid.clone(), self.number);
+        loop {
+            let state = states.borrow_and_update().clone();
+            let index = state.index_by_uuid(&key.0).filter(|index| index.mapping.version >= mapping);
+            let index = index.filter(|_| state.replications.get(&self.index).is_some_and(|entry| entry.taken_over.settings >= settings));
+            if shard.is_closed() || clock::now() >= deadline {
+                return Err(Error::ShardNotReady { reason: format!("[{}] waits for the metadata of its group", self.index) });
+            }
+            match index {
+                Some(index) if self.services.indices.runs_with(&key, index) => return Ok(()),
+                Some(_) => clock::sleep(APPLIED_PAUSE).await,
+                None => _ = clock::timeout(deadline.saturating_duration_since(clock::now()), states.changed()).await,
+            }
+        }
     }
 
     /// Fetches metadata at least as new as the version that a batch announced. The responding node may lag behind the primary's node, a
@@ -287,6 +331,9 @@ impl ShardTask {
 
     /// Ensures that the cluster state has at least this version of the leader's mapping.
     pub(super) async fn catch_up_mapping(&self, entry: &ReplicationEntry, shard: &IndexShard, version: u64) -> Result<()> {
+        if self.waits_for_group(entry) {
+            return self.wait_for_group(shard, version, 0).await;
+        }
         let state = self.services.cluster.state();
         if state.index_by_uuid(&entry.follower_uuid).is_some_and(|index| index.mapping.version >= version) {
             return Ok(());

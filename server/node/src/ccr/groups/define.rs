@@ -1,13 +1,12 @@
 //! Creates, changes and deletes groups. Putting a group on a former leader is the failback: its indices follow by delta resync.
 
 use super::leader_calls::{Purpose, tell};
-use super::{publish, rejoin, require_whole, submit};
+use super::{metadata, publish, rejoin, require_whole, submit};
 use crate::action::resolve;
 use crate::ccr::rules::{self, RuleRequest};
 use crate::ccr::{CcrServices, lead, overrides, roles};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_cluster::command::FollowAgain;
 use tandem_cluster::command::groups::{DeleteGroup, GroupCommand, PutGroup};
 use tandem_cluster::state::FollowRule;
 use tandem_cluster::state::groups::{Group, GroupOptions, Peer};
@@ -33,12 +32,21 @@ pub struct GroupRequest {
     pub options: GroupOptions,
 }
 
-/// Creates a group or replaces its definition. Returns the existing indices that now follow by a delta resync.
+/// What has become of the existing indices that a group covers.
+#[derive(Clone, Debug, Default)]
+pub struct Joined {
+    /// Those that follow by a delta resync.
+    pub resynced: Vec<String>,
+    /// Those that were retired.
+    pub retired: Vec<String>,
+}
+
+/// Creates a group or replaces its definition.
 ///
 /// # Errors
 /// The request is invalid; a permission is missing; the leader is unreachable or refuses; a local index conflicts with a follower.
 #[tandem_common::boxed]
-pub async fn put(services: &CcrServices, context: &Context, request: GroupRequest) -> Result<Vec<String>> {
+pub async fn put(services: &CcrServices, context: &Context, request: GroupRequest) -> Result<Joined> {
     let mut group = checked(request)?;
     let state = services.cluster.state();
     state.require_feature_level(5, "replication groups")?;
@@ -55,17 +63,26 @@ pub async fn put(services: &CcrServices, context: &Context, request: GroupReques
     group.promotions = leader.promotions.max(before.map_or(0, |before| before.promotions));
     group.peer = Peer { uuid: leader.cluster_uuid, name: leader.cluster_name };
     lead::check(services, context, &group).await?;
-    let resyncs: Vec<FollowAgain> = match before.filter(|before| before.is_followed()) {
-        Some(followed) => followed.check_change(&group).map(|()| Vec::new())?,
-        None => rejoin::resyncs(services, context, &state, &group, &there).await?.into_iter().collect::<Result<_>>()?,
-    };
-    let resynced = resyncs.iter().map(|resync| resync.follower_index.clone()).collect();
-    let put = PutGroup { group: group.clone(), replaces: before.map(|before| before.epoch), resyncs };
+    let followed = before.filter(|before| before.is_followed());
+    followed.map_or(Ok(()), |followed| followed.check_change(&group))?;
+    let mut put = PutGroup { group: group.clone(), replaces: before.map(|before| before.epoch), resyncs: Vec::new(), metadata: None };
+    if followed.is_none_or(|followed| !followed.has_members_of(&group) && !followed.is_paused()) {
+        match metadata::first_plan(services, context, &state, &group).await? {
+            Some(plan) => put.metadata = Some(plan.refusals.into_iter().next().map_or(Ok(Box::new(plan.command)), Err)?),
+            None if followed.is_some() => {}
+            None => put.resyncs = rejoin::resyncs(services, context, &state, &group, &there).await?.into_iter().collect::<Result<_>>()?,
+        }
+    }
+    let resynced = put.resynced().cloned().collect();
     publish(services, context, GroupCommand::Put(put)).await?;
+    let after = services.cluster.state();
+    let retired = after.retired.iter().filter(|(uuid, retired)| retired.group == group.name && !state.retired.contains_key(*uuid));
+    let retired = retired.map(|(_, retired)| retired.index.clone()).collect();
+    group.metadata_serial = after.groups.get(&group.name).map_or(0, |stored| stored.metadata_serial);
     tracing::info!(group = group.name, leader = group.peer.name, "a replication group is stored");
     tell(services, context, &group, Purpose::Announce).await?;
     lead::configure(services, context, &group.name, group.options.failover.clone()).await?;
-    Ok(resynced)
+    Ok(Joined { resynced, retired })
 }
 
 /// Validates a request, and returns its group. Pure.

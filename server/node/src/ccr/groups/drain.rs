@@ -10,7 +10,7 @@ use tandem_cluster::ClusterState;
 use tandem_cluster::state::groups::{Group, IndexPlace};
 use tandem_cluster::state::{LeaderVersions, ReplicationState};
 use tandem_common::env::clock;
-use tandem_common::{Context, IndexUuid};
+use tandem_common::{Context, Error, IndexUuid};
 
 /// The timeout for asking the leader which indices it has. A leader that is down must not hold up a promotion.
 const ASK_LIMIT: Duration = Duration::from_secs(1);
@@ -29,7 +29,7 @@ pub(super) async fn drain(
     limit: Duration,
 ) -> (Vec<Promoted>, Vec<String>) {
     let deadline = clock::now() + limit;
-    let (mut moment, mut attempts) = (None, 0);
+    let (mut moment, mut attempts, mut is_taken) = (None, 0, false);
     loop {
         let state = services.cluster.state();
         let Ok(group) = state.followed_group(name) else { return (Vec::new(), Vec::new()) };
@@ -42,6 +42,13 @@ pub(super) async fn drain(
         moment = moment.or_else(|| answer?.ok());
         let is_behind = seen.iter().any(|seen| is_draining(&state, seen));
         let lacks_metadata = moment.as_ref().map_or(wants_moment && !is_silent, |moment| !has_metadata(services, &state, group, moment));
+        // The members are observed again afterwards, because there may be new ones.
+        let answers = moment.is_some() || seen.iter().any(|seen| seen.leader_answered);
+        if answers && !is_taken && only.is_empty() && group.takes_metadata() && !group.is_paused() && clock::now() < deadline {
+            let taken = clock::timeout(deadline.saturating_duration_since(clock::now()), super::metadata::take_now(services, name)).await;
+            is_taken = matches!(taken, Some(Ok(true))) || matches!(taken, Some(Err(error)) if !matches!(error, Error::IllegalState { .. }));
+            continue;
+        }
         if !(is_behind || lacks_metadata) || clock::now() >= deadline {
             return (seen, moment.map(|moment| unfollowed(&state, group, &moment)).unwrap_or_default());
         }
@@ -67,11 +74,11 @@ fn has_metadata(services: &CcrServices, state: &ClusterState, group: &Group, mom
         let Some((name, entry)) = members.iter().find(|(_, entry)| entry.leader_uuid == *leader) else {
             let has_failed = attempts.get(&place.name).is_some_and(|attempt| attempt.failure.is_some());
             let is_taken = group.rule.follower_of(&place.name).is_some_and(|name| state.indices.contains_key(&name));
-            return has_failed || is_taken || place.checkpoints.is_empty() || state.lifecycle.was_deleted(leader);
+            return group.takes_metadata() || has_failed || is_taken || place.checkpoints.is_empty() || state.lifecycle.was_deleted(leader);
         };
-        // The write aliases come from the newest recorded moment, as does the metadata of a delayed group.
+        // Below feature level 6 the write aliases come from the newest recorded moment, as does the metadata of a delayed group.
         let noted = group.moments.newest().and_then(|newest| newest.indices.get(leader));
-        let is_noted = noted.is_some_and(|noted| covers(noted.versions, place.versions));
+        let is_noted = group.takes_metadata() || noted.is_some_and(|noted| covers(noted.versions, place.versions));
         let is_whole = state.indices.get(*name).is_some_and(|index| index.all_shards_have_started())
             && entry.deltas.values().all(|delta| delta.wanted().is_none());
         entry.state != ReplicationState::Running
@@ -83,6 +90,9 @@ fn has_metadata(services: &CcrServices, state: &ClusterState, group: &Group, mom
 /// Returns the leader indices of a moment that no member follows. Pure.
 fn unfollowed(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> Vec<String> {
     let members = state.followers_of(group);
+    if group.takes_metadata() {
+        return group.unfollowed.keys().filter(|name| !members.iter().any(|(member, _)| member == name)).cloned().collect();
+    }
     let is_followed = |leader: &IndexUuid| group.promoted.contains(leader) || members.iter().any(|(_, entry)| entry.leader_uuid == *leader);
     moment.indices.iter().filter(|(leader, _)| !is_followed(leader)).map(|(_, place)| place.name.clone()).collect()
 }

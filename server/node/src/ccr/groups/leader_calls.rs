@@ -45,22 +45,32 @@ pub(super) async fn take_moment(services: &CcrServices, state: &ClusterState, gr
         ..request(state, group, Purpose::Moment)?
     };
     let response = services.remotes.get(state, &group.rule.leader_alias)?.take_moment(request, limit).await?;
-    if response.cluster_uuid != group.peer.uuid {
-        // Moments from a different cluster would report all indices as deleted.
-        return Err(Error::illegal_argument(format!(
-            "[{}] leads to cluster [{}/{}], not to the one that the group was put for; put the group again to follow it",
-            group.rule.leader_alias, response.cluster_name, response.cluster_uuid
-        )));
-    }
+    check_peer(group, &response.cluster_uuid, &response.cluster_name)?;
     read(response)
 }
 
-fn request(state: &ClusterState, group: &Group, purpose: Purpose) -> Result<wire::TakeMomentRequest> {
+/// Refuses the response of another cluster than the group's leader, which would report all indices as deleted.
+pub(super) fn check_peer(group: &Group, uuid: &str, name: &str) -> Result<()> {
+    if uuid == group.peer.uuid {
+        return Ok(());
+    }
+    Err(Error::illegal_argument(format!(
+        "[{}] leads to cluster [{name}/{uuid}], not to the one that the group was put for; put the group again to follow it",
+        group.rule.leader_alias
+    )))
+}
+
+/// Returns a group as its leader would store it, in JSON.
+pub(super) fn announced(state: &ClusterState, group: &Group) -> Result<Bytes> {
     let json = to_bytes(&group.for_leader(Peer { uuid: state.cluster_uuid.clone(), name: state.cluster_name.clone() }))?;
     if json.len() > DEFINITION_BYTES_MAX {
         return Err(Error::illegal_argument(format!("the patterns of a group take at most [{DEFINITION_BYTES_MAX}] bytes")));
     }
-    let role = roles::leader_role(group.rule.roles.as_ref());
+    Ok(json)
+}
+
+fn request(state: &ClusterState, group: &Group, purpose: Purpose) -> Result<wire::TakeMomentRequest> {
+    let (json, role) = (announced(state, group)?, roles::leader_role(group.rule.roles.as_ref()));
     Ok(wire::TakeMomentRequest { group: json, role, user: Bytes::new(), with_metadata: false, known: Vec::new(), purpose: purpose.into() })
 }
 
@@ -87,8 +97,7 @@ fn read(response: wire::TakeMomentResponse) -> Result<LeaderMoment> {
     };
     for index in response.indices {
         if !index.metadata.is_empty() {
-            let unread = |error| Error::Corrupt { reason: format!("the leader's index metadata cannot be read: {error}") };
-            moment.metadata.push(serde_json::from_slice(&index.metadata).map_err(unread)?);
+            moment.metadata.push(Arc::new(crate::ccr::leader::read_metadata(&index.metadata)?));
         }
         let place = IndexPlace {
             name: index.name,

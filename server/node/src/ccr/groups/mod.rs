@@ -2,12 +2,13 @@
 //!
 //! The follower's cluster manager runs one task per group (`moment_task`), which asks the leader for a moment once a second and advances
 //! the common checkpoint. Any node of the leader serves the request (`serve`): it briefly freezes the global checkpoints of all primaries
-//! (`take`), or passes on a moment from its own leader. The group's auto-follow rule starts replication for new indices.
+//! (`take`), or passes on a moment from its own leader. A second task takes the leader's `metadata`, new indices included.
 
 mod common;
 mod define;
 mod drain;
 mod leader_calls;
+mod metadata;
 mod moment_task;
 mod promote;
 pub mod questions;
@@ -17,7 +18,8 @@ mod status;
 mod take;
 mod verbs;
 
-pub use define::{GroupRequest, delete, put};
+pub use define::{GroupRequest, Joined, delete, put};
+pub use metadata::answer_watch_group;
 pub(in crate::ccr) use promote::open;
 pub use promote::{GroupPromotion, PromotedGroup, promote};
 pub(in crate::ccr) use rejoin::follow_again;

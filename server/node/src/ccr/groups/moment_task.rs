@@ -37,6 +37,8 @@ pub(super) struct Watched {
     waiting_for: Vec<String>,
     /// The error of the last round, and its time in epoch milliseconds.
     failure: Option<(Error, i64)>,
+    /// The same for the task that takes the metadata.
+    metadata_failure: Option<(Error, i64)>,
 }
 
 /// Starts the loop that reconciles the tasks with the cluster state.
@@ -70,12 +72,13 @@ fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut BTreeMa
     for group in state.groups.keys().filter_map(followed).filter(|group| !group.is_paused()) {
         running.entry((group.name.clone(), group.epoch)).or_insert_with(|| {
             let cancelled = services.tasks.cancellation().child_token();
-            let (token, task) = (cancelled.clone(), run(services.clone(), group.name.clone()));
+            let (token, owned, name) = (cancelled.clone(), services.clone(), group.name.clone());
             services.tasks.spawn("group-moments", async move {
                 tokio::select! {
                     biased;
                     () = token.cancelled() => {}
-                    () = task => {}
+                    () = run(owned.clone(), name.clone()) => {}
+                    () = super::metadata::run(&owned, &name) => {}
                 }
             });
             cancelled
@@ -161,6 +164,10 @@ fn difference(group: &Group, moment: &LeaderMoment) -> Option<NewMoment> {
 /// Returns the deleted leader indices whose followers leave the group now. Under a delay, they stay while a retained moment lists them.
 /// Pure.
 fn departed(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> Vec<IndexUuid> {
+    // Such a member leaves with the change of metadata that deletes it. Until then a promotion must open it.
+    if group.takes_metadata() && !group.may_hold_back() {
+        return Vec::new();
+    }
     let is_held = |leader: &IndexUuid| group.may_hold_back() && group.moments.kept.iter().any(|kept| kept.indices.contains_key(leader));
     let leaders = state.followers_of(group).into_iter().map(|(_, entry)| &entry.leader_uuid);
     leaders.filter(|leader| moment.deleted.contains(leader) && !is_held(leader)).cloned().collect()
@@ -170,6 +177,11 @@ fn watch(services: &CcrServices, group: &str, change: impl FnOnce(&mut Watched))
     change(services.groups.watched.lock().entry(group.to_owned()).or_default());
 }
 
+/// Records the outcome of the last attempt to take a group's metadata.
+pub(super) fn note_metadata_failure(services: &CcrServices, group: &str, failure: Option<Error>) {
+    watch(services, group, |watched| watched.metadata_failure = failure.map(|error| (error, clock::wall_millis())));
+}
+
 /// Returns the progress of each group that this node has observed as the cluster manager.
 pub(super) fn progress_here(services: &CcrServices) -> BTreeMap<String, GroupProgress> {
     let state = services.cluster.state();
@@ -177,11 +189,11 @@ pub(super) fn progress_here(services: &CcrServices) -> BTreeMap<String, GroupPro
     for (name, watched) in services.groups.watched.lock().iter() {
         let Some(group) = state.groups.get(name) else { continue };
         let current = group.moments.common.and_then(|id| watched.current.get(&id));
-        let attempts = services.rules.of(&group.rule.key()).attempts.into_iter();
+        let attempts = services.rules.of(&group.rule.key()).attempts.into_iter().filter(|_| !group.takes_metadata());
         let progress = GroupProgress {
             age: current.map(|(asked, age)| age.saturating_add(clock::now().saturating_duration_since(*asked))),
             waiting_for: watched.waiting_for.clone(),
-            failure: watched.failure.clone(),
+            failure: watched.failure.clone().or_else(|| watched.metadata_failure.clone()),
             not_followed: attempts.filter_map(|(_, attempt)| Some((attempt.follower_index, attempt.failure?))).collect(),
         };
         all.insert(name.clone(), progress);

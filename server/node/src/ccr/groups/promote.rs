@@ -12,6 +12,7 @@ use serde_json::Value;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::command::groups::{GroupCommand, OpenedIndex, PromoteGroup};
+use tandem_cluster::state::retired::RetiredReason;
 use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::planted::{self, Bug};
 use tandem_common::{Context, Error, PrimaryTerm, Result};
@@ -152,8 +153,16 @@ async fn plan(services: &CcrServices, context: &Context, name: &str, request: &G
         (None, true) => None,
         (target, _) => Some(delay::plan(services, context, name, target.as_ref().unwrap_or(&Target::Received), &request.indices).await?),
     };
-    let is_opened = |index: &IndexMetadata| cut.as_ref().map_or(index.all_shards_have_started(), |cut| cut.indices.contains(&index.name));
-    let opened: Vec<Arc<IndexMetadata>> = before.members_of(group).into_iter().filter(|index| is_opened(index)).cloned().collect();
+    let is_opened = |index: &IndexMetadata| cut.as_ref().map_or(before.can_be_promoted(index), |cut| cut.indices.contains(&index.name));
+    // All that has arrived includes the deletions.
+    let is_deleted = |index: &IndexMetadata| {
+        cut.is_none()
+            && before.replications.get(&index.name).is_some_and(|entry| entry.taken.as_ref().is_some_and(|taken| taken.is_deleted))
+    };
+    let (deleted, mut opened): (Vec<Arc<IndexMetadata>>, Vec<_>) =
+        before.members_of(group).into_iter().cloned().partition(|index| is_deleted(index));
+    opened.retain(|index| is_opened(index));
+    let deleted = deleted.iter().map(|index| (index.uuid.clone(), Some(RetiredReason::Deleted))).collect();
     opened.iter().try_for_each(|index| synchronous::check_promote(&before, &index.name))?;
     let copies = figures(services, context, opened.iter().map(|index| index.uuid.clone()).collect()).await;
     let with_term = |index: &Arc<IndexMetadata>| {
@@ -166,6 +175,7 @@ async fn plan(services: &CcrServices, context: &Context, name: &str, request: &G
         indices: opened.iter().map(with_term).collect(),
         whole: request.indices.is_empty(),
         way_back: cut.as_ref().map(|cut| cut.way_back.clone()),
+        removed: super::metadata::removals(services, context, deleted).await,
     };
     let way_back = cut.as_ref().map(|cut| cut.to_json());
     Ok(Planned { before: Arc::clone(&before), command, opened, way_back })
@@ -198,10 +208,14 @@ async fn report(
 fn left_out(planned: &Planned) -> Vec<(String, &'static str)> {
     let Planned { before, command, opened, .. } = planned;
     let Some(group) = before.groups.get(&command.group).filter(|_| command.whole) else { return Vec::new() };
-    let why = match command.way_back {
+    let why = |follower: &tandem_common::IndexUuid| match command.way_back {
+        _ if command.removed.iter().any(|removal| removal.uuid == *follower) => "the leader has deleted it, and it is retired",
         Some(_) => "it is not in the chosen moment, and stays as a paused follower",
         None => "its first copy was not complete, and is dropped",
     };
     let members = before.followers_of(group).into_iter();
-    members.filter(|(name, _)| !opened.iter().any(|index| index.name == **name)).map(|(name, _)| (name.clone(), why)).collect()
+    members
+        .filter(|(name, _)| !opened.iter().any(|index| index.name == **name))
+        .map(|(name, entry)| (name.clone(), why(&entry.follower_uuid)))
+        .collect()
 }

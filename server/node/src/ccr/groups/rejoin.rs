@@ -1,7 +1,7 @@
 //! Makes the regular indices of a former leader follow the new one, by delta resync and in one command.
 
 use super::leader_calls::{Purpose, tell};
-use super::submit;
+use super::{metadata, submit};
 use crate::ccr::api::{self, StartRequest};
 use crate::ccr::resync::{self, Leader, Obstacle};
 use crate::ccr::{CcrServices, names, overrides, roles, rules};
@@ -21,8 +21,7 @@ const ASK_LIMIT: Duration = Duration::from_secs(10);
 /// How many indices are compared with the leader's at once.
 const AT_ONCE: usize = 16;
 
-/// After an automatic failover, makes a group that this cluster used to lead follow the cluster behind `leader_alias`. An index that can
-/// never follow is left unchanged. Does nothing if the group is already following.
+/// After an automatic failover, makes a group that this cluster used to lead follow the cluster behind `leader_alias`. Does nothing if the group is already following.
 ///
 /// # Errors
 /// The new leader is unreachable or not promoted yet, or a shard cannot be compared now. Then nothing is changed.
@@ -50,19 +49,23 @@ pub(in crate::ccr) async fn follow_again(
     }
     group.promotions = group.promotions.max(leader.promotions);
     group.peer = Peer { uuid: leader.cluster_uuid, name: leader.cluster_name };
+    let mut put = PutGroup { group: group.clone(), replaces: Some(before.epoch), resyncs: Vec::new(), metadata: None };
+    if let Some(plan) = metadata::first_plan(services, context, &state, &group).await? {
+        put.metadata = Some(Box::new(plan.command));
+        return submit(services, context, GroupCommand::Put(put)).await.map(drop);
+    }
     let listing = wire::WatchIndicesRequest { current: true, ..rules::watch_request(&group.rule) };
     let there = services.remotes.get(&state, leader_alias)?.watch_indices(listing, ASK_LIMIT).await?;
-    let mut possible = Vec::new();
     for resync in resyncs(services, context, &state, &group, &there).await? {
         match resync {
-            Ok(resync) => possible.push(resync),
+            Ok(resync) => put.resyncs.push(resync),
             Err(error) => tracing::warn!(group = name, %error, "an index does not follow with its group"),
         }
     }
-    submit(services, context, GroupCommand::Put(PutGroup { group, replaces: Some(before.epoch), resyncs: possible })).await.map(drop)
+    submit(services, context, GroupCommand::Put(put)).await.map(drop)
 }
 
-/// Plans delta resyncs for the local indices that have a follower name of the group but are not members yet. An entry is an error if that
+/// For clusters below feature level 6: plans delta resyncs for the local indices that have a follower name of the group but are not members yet. An entry is an error if that
 /// index cannot follow in its current state.
 ///
 /// # Errors

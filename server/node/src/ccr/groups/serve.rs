@@ -74,7 +74,7 @@ fn constrains_leader(group: &Group) -> bool {
 }
 
 /// Reads the group of a request. Its peer is the caller, whatever the request says.
-fn read_group(context: &Context, json: &[u8]) -> Result<Group> {
+pub(super) fn read_group(context: &Context, json: &[u8]) -> Result<Group> {
     let sent = Some(json).filter(|json| json.len() <= DEFINITION_BYTES_MAX).and_then(|json| serde_json::from_slice::<Group>(json).ok());
     let is_valid = |group: &Group| !group.name.is_empty() && names::violations(&group.name).is_empty();
     let sent = sent.filter(is_valid).ok_or_else(|| Error::illegal_argument("the group of the call cannot be read"))?;
@@ -82,6 +82,29 @@ fn read_group(context: &Context, json: &[u8]) -> Result<Group> {
         Subject::RemoteCluster { uuid, name } => Peer { uuid: uuid.clone(), name: name.clone() },
         _ => sent.peer.clone(),
     }))
+}
+
+/// Returns the indices of a group for its follower. An index that the follower already knows is included even if it has become hidden.
+///
+/// # Errors
+/// The follower may no longer read an index that it knows. Omitting the index would report it as deleted.
+pub(super) fn visible_indices<'s>(
+    state: &'s ClusterState,
+    group: &Group,
+    follower: &Follower<'_>,
+    is_known: &dyn Fn(&IndexMetadata) -> bool,
+) -> Result<Vec<&'s Arc<IndexMetadata>>> {
+    let mut found = Vec::new();
+    for index in state.indices.values().filter(|index| group.covers_name(&index.name)) {
+        let came_from_caller = || state.replications.get(&index.name).is_some_and(|entry| entry.leader_cluster == group.peer.uuid);
+        if is_known(index) {
+            follower.require(VALIDATE, &index.name)?;
+        } else if came_from_caller() || !group.covers(index) || !follower.lists(state, &index.name) {
+            continue;
+        }
+        found.push(index);
+    }
+    Ok(found)
 }
 
 /// A request for a moment.
@@ -118,25 +141,13 @@ impl<'a> Asked<'a> {
             }
             taken.state
         };
-        let is_deleted = |uuid: &&&str| current.index_by_uuid(&IndexUuid((**uuid).to_owned())).is_none();
+        let is_deleted = |uuid: &&&str| current.live_index(&IndexUuid((**uuid).to_owned())).is_none();
         response.deleted = self.known.keys().filter(is_deleted).map(|uuid| (*uuid).to_owned()).collect();
         Ok(())
     }
 
-    /// Returns the indices of the group. An index that the follower already knows is included even if it has become hidden. If the follower
-    /// may no longer read it, the moment fails, because omitting the index would report it as deleted.
     fn indices<'s>(&self, state: &'s ClusterState) -> Result<Vec<&'s Arc<IndexMetadata>>> {
-        let mut found = Vec::new();
-        for index in state.indices.values().filter(|index| self.group.covers_name(&index.name)) {
-            let came_from_caller = state.replications.get(&index.name).is_some_and(|entry| entry.leader_cluster == self.group.peer.uuid);
-            if self.known.contains_key(index.uuid.as_str()) {
-                self.follower.require(VALIDATE, &index.name)?;
-            } else if came_from_caller || !self.group.covers(index) || !self.follower.lists(state, &index.name) {
-                continue;
-            }
-            found.push(index);
-        }
-        Ok(found)
+        visible_indices(state, self.group, self.follower, &|index| self.known.contains_key(index.uuid.as_str()))
     }
 
     /// Responds with the newest moment of `upstream` that this cluster has applied. Its sequence numbers are also valid in this cluster.

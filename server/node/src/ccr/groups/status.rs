@@ -42,6 +42,8 @@ pub struct GroupStatus {
     pub indices: Vec<(String, ReplicationStatus)>,
     /// The age of the common checkpoint, and what holds it back.
     pub progress: GroupProgress,
+    /// The indices that the group has retired in this cluster.
+    pub retired: Vec<crate::ccr::retired::RetiredIndex>,
     /// `tandem.synchronous`.
     pub synchronous: Option<Value>,
     /// `tandem.delay`.
@@ -93,8 +95,10 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Re
     progress.age = age(&group, Some(&progress));
     progress.not_followed.retain(|follower, _| !indices.iter().any(|(member, _)| member == follower));
     progress.not_followed.extend(blocked_successors(&services.cluster.state(), &group));
+    progress.not_followed.extend(group.unfollowed.iter().map(|(name, reason)| (name.clone(), Error::illegal_argument(reason.clone()))));
+    let retired = crate::ccr::retired::list(services, context, Some(name)).await;
     let status = summary(&group, &indices, &progress);
-    Ok(GroupStatus { group, status, indices, progress, synchronous, delay, lead })
+    Ok(GroupStatus { group, status, indices, progress, retired, synchronous, delay, lead })
 }
 
 /// Returns the indices that were recreated on the leader, and whose names are still used by the followers of the deleted ones. Pure.

@@ -55,7 +55,8 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
     let there = services.remotes.get(&state, &group.rule.leader_alias)?.watch_indices(listing, ASK_LIMIT).await?;
     let (mut going_on, mut staying) = (Vec::new(), Vec::new());
     for (member, entry) in paused {
-        let is_there = there.indices.iter().any(|index| index.is_open && index.uuid == entry.leader_uuid.as_str());
+        let is_there =
+            there.indices.iter().any(|index| (index.is_open || entry.taken.is_some()) && index.uuid == entry.leader_uuid.as_str());
         let list = if is_there { &mut going_on } else { &mut staying };
         list.push(member.clone());
     }

@@ -38,7 +38,9 @@ pub fn unfitness(state: &ClusterState, group: &Group) -> Option<String> {
             "is being resynced"
         } else if state.synchronous.noted.get(&index.uuid).is_some_and(|noted| noted.is_given_up) {
             "is about to be copied anew"
-        } else if active_primaries(state, index).any(|is_active| !is_active) {
+        } else if !state.can_be_promoted(index)
+            || active_primaries(state, index).zip(&index.shards).any(|(is_active, shard)| !is_active && !shard.in_sync.is_empty())
+        {
             "has a primary shard that is not active"
         } else {
             return None;

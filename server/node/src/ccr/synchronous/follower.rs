@@ -121,6 +121,15 @@ pub(in crate::ccr) async fn give_up_copy(services: &CcrServices, context: &Conte
     ask(services, &entry.leader_alias, about(entry, Some(Change::GiveUp(true))), CHANGE_LIMIT).await.map(drop)
 }
 
+/// Asks the leader to stop waiting for a follower index that this cluster does not have, or is about to retire.
+///
+/// # Errors
+/// The leader does not agree.
+pub(in crate::ccr) async fn give_up(services: &Services, alias: &str, leader: wire::ShardRef, follower_index_uuid: String) -> Result<()> {
+    let request = wire::ChangeSynchronousRequest { index: Some(leader), follower_index_uuid, change: Some(Change::GiveUp(true)) };
+    ask(services, alias, request, CHANGE_LIMIT).await.map(drop)
+}
+
 fn about_rule(rule: &FollowRule, change: Change) -> wire::ChangeSynchronousRequest {
     let index = wire::ShardRef { role: roles::leader_role(rule.roles.as_ref()), ..wire::ShardRef::default() };
     wire::ChangeSynchronousRequest { index: Some(index), follower_index_uuid: String::new(), change: Some(change) }

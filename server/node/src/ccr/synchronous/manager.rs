@@ -8,7 +8,6 @@ use crate::ccr::CcrServices;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_cluster::command::synchronous::{SetFollowerPart, SynchronousCommand};
-use tandem_cluster::state::IndexState;
 use tandem_cluster::state::synchronous::{FollowerIndex, FollowerPart, PartState};
 use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::env::clock;
@@ -68,7 +67,7 @@ async fn round(services: &CcrServices, state: &ClusterState) -> Result<Duration>
         let keys: BTreeSet<String> = wanted.keys().chain(state.synchronous.parts_of(&index.uuid).map(|(key, _)| key)).cloned().collect();
         for key in keys {
             let wanted = wanted.remove(&key);
-            if let Some(goal) = case(state, index, &key, wanted.clone()).goal().filter(|_| index.state == IndexState::Open) {
+            if let Some(goal) = case(state, index, &key, wanted.clone()).goal().filter(|_| state.is_replicable(index)) {
                 goals.entry(index.uuid.clone()).and_modify(|other| *other = goal.max(*other)).or_insert(goal);
             }
             parts.push((&**index, key, wanted));

@@ -12,7 +12,7 @@ mod serve;
 pub mod settings;
 mod status;
 
-pub(super) use follower::{check_promote, check_stop, delete_rule, drop_note, give_up_copy, keep_note, put_rule};
+pub(super) use follower::{check_promote, check_stop, delete_rule, drop_note, give_up, give_up_copy, keep_note, put_rule};
 pub use manager::start;
 pub use serve::answer_follower;
 pub(super) use serve::check_group;

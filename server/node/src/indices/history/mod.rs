@@ -25,7 +25,6 @@ use guard::Need;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::ClusterState;
-use tandem_cluster::state::IndexState;
 use tandem_cluster::transport::HistoryCalls;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result, Subject, ids};
@@ -42,8 +41,11 @@ fn elsewhere(services: &Services, context: &Context, shard: Option<&wire::ShardR
     let Some(shard) = shard.filter(|_| context.subject != Subject::Node) else { return Ok(None) };
     let state = services.cluster.state();
     let uuid = ids::IndexUuid(shard.index_uuid.clone());
-    if let Some(index) = state.index_by_uuid(&uuid).filter(|index| index.state == IndexState::Close) {
+    if let Some(index) = state.live_index(&uuid).filter(|index| !state.is_replicable(index)) {
         return Err(Error::IndexClosed { index: index.name.clone(), uuid });
+    }
+    if state.retired.contains_key(&uuid) {
+        return Err(Error::IndexNotFound { index: shard.index.clone() });
     }
     let primary = state.primary(&uuid, shard.shard).filter(|copy| copy.is_started());
     let node = primary.and_then(|copy| copy.node.as_ref()).filter(|node| **node != services.cluster.local_node().id);
@@ -86,7 +88,9 @@ fn active_shard(indices: &super::IndicesService, state: &ClusterState, shard: Op
     let Some(index) = state.index_by_uuid(&uuid) else {
         return Err(Error::IndexNotFound { index: shard.index.clone() });
     };
-    if !state.needs_open_stores(index, shard.shard) {
+    if !state.needs_open_stores(index, shard.shard) && state.is_retired(index) {
+        return Err(Error::IndexNotFound { index: shard.index.clone() });
+    } else if !state.needs_open_stores(index, shard.shard) {
         return Err(Error::IndexClosed { index: index.name.clone(), uuid });
     }
     if shard.shard >= index.number_of_shards() {

@@ -5,7 +5,6 @@ use super::{active_shard, elsewhere, shard_key, shard_of};
 use crate::action::Services;
 use std::time::Duration;
 use tandem_cluster::ClusterState;
-use tandem_cluster::state::IndexState;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, HistoryId, PrimaryTerm, Result, SeqNo, Subject};
 use tandem_engine::shard::{HistoryState, IndexShard, LoggedKind, LoggedOperation};
@@ -142,7 +141,7 @@ pub(super) fn has_metadata_changed(state: &ClusterState, request: &wire::ReadOpe
         index.mapping.version > request.mapping_version
             || request.settings_version.is_some_and(|known| index.settings_version > known)
             || request.aliases_version.is_some_and(|known| index.aliases_version > known)
-            || index.state == IndexState::Close
+            || !state.is_replicable(index)
     })
 }
 

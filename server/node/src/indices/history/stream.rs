@@ -15,7 +15,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 use tandem_cluster::ClusterState;
-use tandem_cluster::state::IndexState;
 use tandem_cluster::state::synchronous::{FollowerIndex, FollowerPart, NotedPart, PartState};
 use tandem_cluster::transport::HistoryCalls;
 use tandem_common::env::clock;
@@ -231,7 +230,7 @@ impl Stream<'_> {
     /// The index is closed or gone, or has no working primary on this node.
     fn is_current(&self, state: &ClusterState) -> Result<bool> {
         let active = active_shard(&self.outlet.services.indices, state, self.outlet.shard.as_ref())?;
-        if let Some(index) = state.index_by_uuid(&active.shard_id().index_uuid).filter(|index| index.state == IndexState::Close) {
+        if let Some(index) = state.index_by_uuid(&active.shard_id().index_uuid).filter(|index| !state.is_replicable(index)) {
             return Err(Error::IndexClosed { index: index.name.clone(), uuid: index.uuid.clone() });
         }
         if active.is_closed() || active.failure().is_some() {

@@ -80,7 +80,10 @@ pub async fn copy(
         let state = cluster.state();
         let entry = state.replications.get(&source.follower.name).filter(|entry| entry.follows(source.follower));
         damaged += usize::from(matches!(error, Error::Corrupt { .. }));
-        let may_pass = error.is_retryable() || (matches!(error, Error::Corrupt { .. }) && damaged < DAMAGED_MAX);
+        // A group removes the follower of a deleted index itself.
+        let is_for_group =
+            matches!(error, Error::IndexNotFound { .. } | Error::IndexClosed { .. }) && entry.is_some_and(|entry| entry.taken.is_some());
+        let may_pass = is_for_group || error.is_retryable() || (matches!(error, Error::Corrupt { .. }) && damaged < DAMAGED_MAX);
         if let Some(entry) = entry.filter(|_| !may_pass) {
             let error =
                 if leader_is_gone(&state, remotes, source).await { Error::IndexNotFound { index: source.index.to_owned() } } else { error };

@@ -62,7 +62,8 @@ async fn put(app: App, call: Call) -> Result<Answer> {
         Ok(request) => request,
         Err(error) => return unread(error),
     };
-    acknowledged("resynced", groups::put(&app.services, &call.context, request).await?)
+    let joined = groups::put(&app.services, &call.context, request).await?;
+    acknowledged([("resynced", joined.resynced), ("retired", joined.retired)])
 }
 
 async fn get(app: App, call: Call) -> Result<Answer> {
@@ -95,7 +96,7 @@ async fn resume(app: App, call: Call) -> Result<Answer> {
         Ok(force) => force,
         Err(error) => return unread(error),
     };
-    acknowledged("still_paused", groups::resume(&app.services, &call.context, call.value("name"), force).await?)
+    acknowledged([("still_paused", groups::resume(&app.services, &call.context, call.value("name"), force).await?)])
 }
 
 async fn promote(app: App, call: Call) -> Result<Answer> {
@@ -124,10 +125,10 @@ async fn moments(app: App, call: Call) -> Result<Answer> {
     Answer::ok(&render::moments(&group, verbose))
 }
 
-/// Acknowledges a request, and lists `indices` under `key` if there are any.
-fn acknowledged(key: &str, indices: Vec<String>) -> Result<Answer> {
+/// Acknowledges a request, with each list of indices that is not empty.
+fn acknowledged(lists: impl IntoIterator<Item = (&'static str, Vec<String>)>) -> Result<Answer> {
     let mut body = json!({"acknowledged": true});
-    if !indices.is_empty() {
+    for (key, indices) in lists.into_iter().filter(|(_, indices)| !indices.is_empty()) {
         body[key] = indices.into();
     }
     Answer::ok(&body)

@@ -67,6 +67,9 @@ pub(super) fn status(status: &GroupStatus, verbose: bool) -> Value {
         body["leader_alias"] = group.rule.leader_alias.as_str().into();
         own.insert("group".into(), progress(status));
     }
+    if !status.retired.is_empty() {
+        own.entry("group").or_insert_with(|| json!({}))["retired"] = super::super::retired::render(&status.retired);
+    }
     own.extend(status.synchronous.clone().map(|part| ("synchronous".to_owned(), part)));
     own.extend(status.delay.clone().map(|part| ("delay".to_owned(), part)));
     own.extend(status.lead.as_ref().map(|lead| ("lead".to_owned(), render_lead(lead))));

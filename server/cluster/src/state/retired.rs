@@ -1,0 +1,70 @@
+//! Retired indices: those that a group covers and its leader does not have. They are closed, renamed, and matched by no name or pattern,
+//! and they stay until somebody restores or purges them.
+
+use super::{ClusterState, IndexMetadata};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use tandem_common::IndexUuid;
+
+/// The start of the name that a retired index is stored under.
+pub(crate) const RETIRED_PREFIX: &str = ".retired-";
+
+/// Where a retired index comes from.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Retired {
+    /// The name that it had.
+    pub index: String,
+    /// The group that retired it.
+    pub group: String,
+    /// Why.
+    pub reason: RetiredReason,
+    /// When, in epoch milliseconds.
+    pub at_millis: i64,
+    /// The connection and the name of the index that it followed, if it was a follower.
+    pub leader: Option<(String, String)>,
+}
+
+/// Why an index was retired.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RetiredReason {
+    /// The index that it followed is gone.
+    Deleted,
+    /// The leader had no such index when this cluster started to follow.
+    NotOnLeader,
+    /// The leader's index of this name shares no history with it.
+    OtherHistory,
+    /// Its mapping cannot be merged with the leader's, with the error.
+    Conflict(String),
+    /// The index that it followed was restored from a snapshot.
+    Restored,
+}
+
+impl std::fmt::Display for RetiredReason {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Deleted => f.write_str("its leader index was deleted"),
+            Self::NotOnLeader => f.write_str("the leader has no such index"),
+            Self::OtherHistory => f.write_str("it shares no history with the leader's index of that name"),
+            Self::Conflict(error) => write!(f, "its mapping conflicts with the leader's: {error}"),
+            Self::Restored => f.write_str("its leader index was restored from a snapshot"),
+        }
+    }
+}
+
+impl ClusterState {
+    /// Whether an index is retired.
+    pub fn is_retired(&self, index: &IndexMetadata) -> bool {
+        self.retired.contains_key(&index.uuid)
+    }
+
+    /// Looks up an index by UUID, unless it is retired. To other clusters, a retired index is a deleted one.
+    pub fn live_index(&self, uuid: &IndexUuid) -> Option<&Arc<IndexMetadata>> {
+        self.index_by_uuid(uuid).filter(|index| !self.is_retired(index))
+    }
+
+    /// Returns the follower that was last retired under this name.
+    pub fn retired_follower(&self, name: &str) -> Option<(&IndexUuid, &Retired)> {
+        let followers = self.retired.iter().filter(|(_, retired)| retired.index == name && retired.leader.is_some());
+        followers.max_by_key(|(_, retired)| retired.at_millis).map(|(uuid, retired)| (uuid, &**retired))
+    }
+}
