@@ -15,4 +15,5 @@ pub mod process;
 pub mod random;
 pub mod rolling;
 pub mod scenarios;
+pub mod varied;
 pub mod workloads;

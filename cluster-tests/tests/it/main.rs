@@ -24,6 +24,7 @@ mod joining;
 mod lead;
 mod lifecycle;
 mod members;
+mod metadata;
 mod missing_copies;
 mod openapi;
 mod process;

@@ -1,7 +1,7 @@
 //! The workload: writers that stay with one region whether or not it leads, and one thread per region that polls whether it leads.
 
 use super::operator::{self, INDEX};
-use super::plan::{self, Mode, Plan};
+use super::plan::{Mode, Plan};
 use super::{Addresses, Region};
 use crate::checkers::regions::{Attempt, Claim, Documents};
 use crate::client::{Client, Request};
@@ -79,7 +79,7 @@ impl Shared {
 pub(super) fn run(shared: &Shared, plan: &Plan, number: usize, addresses: &Addresses) {
     let region = Region::CONTENDERS[number % 2];
     let nodes = &addresses[region as usize];
-    let mut random = plan::generator(plan.seed ^ ((number as u64 + 1) << 32));
+    let mut random = Random::scrambled(plan.seed ^ ((number as u64 + 1) << 32));
     let mut pause = Duration::ZERO;
     for count in 0_u64.. {
         nodes[0].client.pause(pause);

@@ -2,7 +2,7 @@
 
 use super::clients::{Pace, Shared};
 use super::operator::{Answer, Operator};
-use super::plan::{self, Fault, Mode, Plan};
+use super::plan::{Fault, Mode, Plan};
 use super::{Act, Addresses, Counts, Region, Report, Stage, THREADS};
 use crate::checkers::regions::{self, Promise};
 use crate::checkers::{Kind, Violation};
@@ -36,7 +36,7 @@ impl<'a> Director<'a> {
             plan,
             operator: Operator { plan, addresses },
             shared,
-            random: plan::generator(!plan.seed),
+            random: Random::scrambled(!plan.seed),
             leader: Region::East,
             has_failover: plan.mode != Mode::ByHand && !plan.arms_late(),
             stage,

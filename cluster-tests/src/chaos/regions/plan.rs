@@ -104,7 +104,7 @@ pub struct Plan {
 impl Plan {
     /// A plan for the simulation, where processor time is scarce: mostly single nodes, one or two rounds and a light load.
     pub fn simulated(seed: u64) -> Self {
-        let mut random = generator(seed);
+        let mut random = Random::scrambled(seed);
         let nodes = match random.below(40) {
             0 => [3, 1],
             1 => [1, 3],
@@ -141,7 +141,7 @@ impl Plan {
 
     /// A plan for real processes, which mostly wait. The faults come in random order, each once before any repeats.
     pub fn with_processes(seed: u64, mode: Mode, nodes: [usize; 2], rounds: usize) -> Self {
-        let mut random = generator(seed);
+        let mut random = Random::scrambled(seed);
         let mut choices =
             if mode == Mode::ByHand { Fault::BY_HAND.to_vec() } else { [&Fault::COMMON[..], &[Fault::LeaderFrozen]].concat() };
         random.shuffle(&mut choices);
@@ -169,11 +169,6 @@ impl Plan {
     pub(super) fn arms_late(&self) -> bool {
         self.faults.first() == Some(&Fault::SwitchedOnWhileCutOff)
     }
-}
-
-/// Returns a generator with a scrambled seed, because [`Random`] yields similar first numbers for neighbouring seeds.
-pub(super) fn generator(seed: u64) -> Random {
-    Random::new(Random::new(seed.wrapping_mul(2).wrapping_add(1)).draw())
 }
 
 fn mode(random: &mut Random) -> Mode {

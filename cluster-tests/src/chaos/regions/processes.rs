@@ -1,10 +1,11 @@
 //! Runs a plan on real processes, each in its own network namespace.
 
-use super::{Act, Address, Addresses, Plan, Region, Report, Stage, THREADS, plan};
+use super::{Act, Address, Addresses, Plan, Region, Report, Stage, THREADS};
 use crate::cluster::{self, TestCluster};
 use crate::history::RunClock;
 use crate::network::{Cut, Network};
 use crate::process::TestNode;
+use crate::random::Random;
 use std::ops::Range;
 
 /// The environment variable with the wall clock offset of the test program `node`, in milliseconds.
@@ -33,7 +34,7 @@ pub fn run(program: &str, plan: &Plan, variables: &[(&str, &str)]) -> Report {
         .unwrap_or_else(|error| panic!("regions need network namespaces, so root, and the programs ip and iptables: {error}"));
     let mut stage = Processes { clusters: Vec::new(), numbers: Vec::new(), frozen: None, network };
     let mut offsets = WALL_OFFSETS;
-    plan::generator(plan.seed).shuffle(&mut offsets);
+    Random::scrambled(plan.seed).shuffle(&mut offsets);
     for ((region, size), offset) in Region::ALL.into_iter().zip(sizes).zip(offsets) {
         let first = stage.numbers.last().map_or(0, |numbers| numbers.end);
         let places: Vec<_> = (first..first + size).map(|number| stage.network.place(number)).collect();

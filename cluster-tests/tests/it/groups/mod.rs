@@ -14,30 +14,30 @@ const GROUP: &str = "/_plugins/_replication/_group/shop";
 const LIMIT: Duration = Duration::from_secs(90);
 
 /// Starts clusters of one node each, side by side.
-fn clusters<const N: usize>(names: [&str; N]) -> [TestNode; N] {
+pub(crate) fn clusters<const N: usize>(names: [&str; N]) -> [TestNode; N] {
     std::thread::scope(|scope| names.map(|name| scope.spawn(move || TestNode::start(NODE, name))).map(|node| node.join().unwrap()))
 }
 
-fn create(node: &TestNode, index: &str) {
+pub(crate) fn create(node: &TestNode, index: &str) {
     node.must(200, "PUT", &format!("/{index}"), Some(&json!({"settings": {"number_of_replicas": 0}})));
 }
 
-fn write(node: &TestNode, index: &str, id: &str) {
+pub(crate) fn write(node: &TestNode, index: &str, id: &str) {
     node.must(201, "PUT", &format!("/{index}/_doc/{id}"), Some(&json!({})));
 }
 
-fn has(node: &TestNode, index: &str, id: &str) -> bool {
+pub(crate) fn has(node: &TestNode, index: &str, id: &str) -> bool {
     node.client().json("GET", &format!("/{index}/_doc/{id}"), None).is_ok_and(|(status, _)| status == 200)
 }
 
 /// Connects `follower` to `leader`, and returns the request body that defines the group.
-fn definition(leader: &TestNode, follower: &TestNode) -> Value {
+pub(crate) fn definition(leader: &TestNode, follower: &TestNode) -> Value {
     follower.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote.leader.seeds": [leader.seed()]}})));
     json!({"leader_alias": "leader", "pattern": "shop-*"})
 }
 
 /// Waits until the status of the group satisfies `holds`, and returns it.
-fn status_when(node: &TestNode, what: &str, holds: impl Fn(&Value) -> bool) -> Value {
+pub(crate) fn status_when(node: &TestNode, what: &str, holds: impl Fn(&Value) -> bool) -> Value {
     let mut status = Value::Null;
     eventually(LIMIT, what, || {
         status = node.must(200, "GET", &format!("{GROUP}/_status"), None);
@@ -47,7 +47,7 @@ fn status_when(node: &TestNode, what: &str, holds: impl Fn(&Value) -> bool) -> V
 }
 
 /// Waits until the group follows with exactly this many members.
-fn syncing(node: &TestNode, members: usize) -> Value {
+pub(crate) fn syncing(node: &TestNode, members: usize) -> Value {
     status_when(node, "the group is syncing", |status| {
         status["status"] == "SYNCING" && status["indices"].as_object().unwrap().len() == members
     })

@@ -5,23 +5,23 @@ use serde_json::{Value, json};
 use std::time::Duration;
 use tandem_cluster_tests::process::{TestNode, eventually};
 
-pub(super) const LIMIT: Duration = Duration::from_secs(90);
-pub(super) const GROUP: &str = "/_plugins/_replication/_group/shop";
-pub(super) const FAILOVER: &str = "/_plugins/_replication/_group/shop/_failover";
+pub(crate) const LIMIT: Duration = Duration::from_secs(90);
+pub(crate) const GROUP: &str = "/_plugins/_replication/_group/shop";
+pub(crate) const FAILOVER: &str = "/_plugins/_replication/_group/shop/_failover";
 
-pub(super) struct Regions {
+pub(crate) struct Regions {
     /// East, which leads at first, and west.
-    pub(super) sides: [TestNode; 2],
-    pub(super) witness: TestNode,
+    pub(crate) sides: [TestNode; 2],
+    pub(crate) witness: TestNode,
 }
 
 /// Starts a node with the settings of `tandem witness`.
-pub(super) fn start_witness(name: &str) -> TestNode {
+pub(crate) fn start_witness(name: &str) -> TestNode {
     TestNode::start_with(NODE, name, &["node.roles=cluster_manager"])
 }
 
 impl Regions {
-    pub(super) fn start() -> Self {
+    pub(crate) fn start() -> Self {
         let regions = Self::of(|name| TestNode::start(NODE, name), start_witness);
         regions.connect(|from, to, alias| {
             from.must(
@@ -34,7 +34,7 @@ impl Regions {
         regions
     }
 
-    pub(super) fn start_secured() -> Self {
+    pub(crate) fn start_secured() -> Self {
         let start = |name: &str| TestNode::start_secured(NODE, name, &[]);
         let regions = Self::of(start, start);
         regions.connect(|from, to, alias| {
@@ -71,7 +71,7 @@ impl Regions {
     }
 
     /// Creates `shop-orders` in east, and its group in west.
-    pub(super) fn put_group(&self, synchronous: bool, mut failover: Value) {
+    pub(crate) fn put_group(&self, synchronous: bool, mut failover: Value) {
         let [east, west] = &self.sides;
         east.must(200, "PUT", "/shop-orders", Some(&json!({"settings": {"number_of_shards": 2, "number_of_replicas": 0}})));
         failover["witnesses"] = json!(["w"]);
@@ -85,7 +85,7 @@ impl Regions {
     }
 
     /// Waits until one side leads and the other could take over. Returns the leader.
-    pub(super) fn leader_with_heir(&self) -> usize {
+    pub(crate) fn leader_with_heir(&self) -> usize {
         let mut leader = None;
         eventually(LIMIT, "one cluster leads, and the other is an heir", || {
             let states = self.sides.each_ref().map(failover);
@@ -100,26 +100,26 @@ impl Regions {
     }
 }
 
-pub(super) fn failover(node: &TestNode) -> Value {
+pub(crate) fn failover(node: &TestNode) -> Value {
     node.must(200, "GET", FAILOVER, None)
 }
 
-pub(super) fn leads(node: &TestNode) -> bool {
+pub(crate) fn leads(node: &TestNode) -> bool {
     let (status, body) = node.client().json("GET", &format!("{GROUP}/_leader"), None).unwrap();
     assert!(matches!(status, 200 | 503) && body["leads"] == (status == 200), "{status}: {body}");
     status == 200
 }
 
-pub(super) fn wait_for_lead(node: &TestNode) {
+pub(crate) fn wait_for_lead(node: &TestNode) {
     eventually(LIMIT, "the cluster leads", || leads(node));
 }
 
 /// Returns whether the write was acknowledged.
-pub(super) fn write(node: &TestNode, id: usize) -> bool {
+pub(crate) fn write(node: &TestNode, id: usize) -> bool {
     let answer = node.client().json("PUT", &format!("/shop-orders/_doc/{id}?timeout=5s"), Some(&json!({"n": id})));
     answer.is_ok_and(|(status, _)| matches!(status, 200 | 201))
 }
 
-pub(super) fn write_eventually(node: &TestNode, id: usize) {
+pub(crate) fn write_eventually(node: &TestNode, id: usize) {
     eventually(LIMIT, "the write is acknowledged", || write(node, id));
 }
