@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Injects faults into a cluster under load (four tests of ten rounds), then plants one bug after another and expects the checkers to find
-# it. Does the same for a leader and a follower cluster, and for two regions and a witness. Takes 45 minutes, and needs an otherwise idle
-# machine.
+# it. Does the same for a leader and a follower cluster, and for two regions and a witness, also against a plain cluster. Takes over an
+# hour, and needs an otherwise idle machine.
 #
 #   scripts/chaos.sh [--rounds | --share] [--cluster | --replication] [filter]
 #
@@ -67,8 +67,8 @@ for target in "${targets[@]}"; do
     mapfile -t -O "${#chosen[@]}" chosen < <(grep "^$kind::" <<< "$names" | awk -v part="$part" -v of="$of" 'part == "all" || NR % of == part')
   done
   if [[ $target == replication ]]; then
-    regions='^regions::a_lost_region'
-    [[ ${TANDEM_ROUNDS:-} != full ]] || regions='^regions::'
+    regions='^regions::a_lost_region\|^model::a_promoted_region'
+    [[ ${TANDEM_ROUNDS:-} != full ]] || regions='^regions::\|^model::'
     mapfile -t -O "${#chosen[@]}" chosen < <(grep "$regions" <<< "$names")
   fi
   printf 'chaos runs %s\n' "${chosen[@]}"

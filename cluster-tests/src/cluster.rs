@@ -88,7 +88,18 @@ impl TestCluster {
         Self::start_under(program, name, count, plan, places, None)
     }
 
-    fn start_under(program: &str, name: &str, count: usize, plan: &Plan<'_>, places: &[Placement], authority: Option<&Authority>) -> Self {
+    /// Like `start_at`. With an `authority` the cluster has TLS and users.
+    ///
+    /// # Panics
+    /// When the cluster does not form.
+    pub fn start_under(
+        program: &str,
+        name: &str,
+        count: usize,
+        plan: &Plan<'_>,
+        places: &[Placement],
+        authority: Option<&Authority>,
+    ) -> Self {
         let names: Vec<String> = LETTERS.chars().take(count).map(|letter| format!("{name}-{letter}")).collect();
         let own = || plan.settings.iter().map(|setting| (*setting).to_owned()).collect();
         let mut nodes: Vec<TestNode> = names.iter().map(|node| TestNode::new(Path::new(program), name, node, own())).collect();

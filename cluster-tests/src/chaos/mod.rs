@@ -7,6 +7,7 @@
 //! - *How it fails*: violations go into the report; a node that cannot be started causes a panic.
 //! - *How it is tested*: planted bugs, each of which a run must find.
 
+pub mod model;
 pub mod nemesis;
 pub mod regions;
 pub mod replication;

@@ -3,6 +3,7 @@
 
 #![allow(clippy::disallowed_methods, reason = "these tests stand outside of the server, with the real clock and real files")]
 
+mod model;
 mod planted;
 mod regions;
 mod rounds;

@@ -9,7 +9,7 @@ use tandem_cluster_tests::chaos::regions::{Fault, Mode, Plan, processes};
 /// The number of rounds in which each fault occurs once.
 const ROUNDS: usize = 12;
 
-fn seed(offset: u64) -> u64 {
+pub(crate) fn seed(offset: u64) -> u64 {
     std::env::var("REGIONS_SEED").ok().and_then(|text| text.parse().ok()).unwrap_or(0) + offset
 }
 

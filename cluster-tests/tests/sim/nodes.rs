@@ -29,11 +29,18 @@ pub(crate) struct SimNode {
 impl SimNode {
     /// Starts one node of a cluster. The first node bootstraps the cluster.
     pub(crate) fn start(sim: &mut Sim<'_>, root: &Path, name: &str, all: &[String]) -> Self {
-        Self::start_in(sim, root, None, name, all)
+        Self::start_in(sim, root, None, name, all, &[])
     }
 
-    /// Like `start`, in a named cluster. [`world::set_conditions`] takes that name.
-    pub(crate) fn start_in(sim: &mut Sim<'_>, root: &Path, cluster: Option<&'static str>, name: &str, all: &[String]) -> Self {
+    /// Like `start`, in a named cluster. [`world::set_conditions`] takes that name. `more` are further settings.
+    pub(crate) fn start_in(
+        sim: &mut Sim<'_>,
+        root: &Path,
+        cluster: Option<&'static str>,
+        name: &str,
+        all: &[String],
+        more: &[(&'static str, String)],
+    ) -> Self {
         let root = root.join(name);
         let life = Rc::new(Cell::new(0));
         let mut node =
@@ -49,6 +56,7 @@ impl SimNode {
             ("discovery.seed_hosts", all.iter().map(|name| format!("{name}:{TRANSPORT_PORT}")).collect::<Vec<_>>().join(",")),
             ("cluster.initial_cluster_manager_nodes", all.join(",")),
         ];
+        let settings = [&settings[..], more].concat();
         sim.host(name, move || {
             let data = folder(&root, life.get()).to_string_lossy().into_owned();
             let named = cluster.map(|cluster| ("cluster.name", cluster.to_owned()));
@@ -134,6 +142,14 @@ impl SimNode {
         sim.crash(self.name.as_str());
         self.life.set(self.life.get() + 1);
         self.down = true;
+    }
+
+    /// Like `replace`, also for a node that is down.
+    pub(crate) fn wipe(&mut self, sim: &mut Sim<'_>) {
+        if self.down {
+            self.life.set(self.life.get() + 1);
+        }
+        self.replace(sim);
     }
 
     /// Powers it on again.

@@ -1,7 +1,7 @@
 //! Drives a run: the setup, the rounds of faults, and the final checks.
 
 use super::clients::{Pace, Shared};
-use super::operator::{Answer, Operator};
+use super::operator::{Answer, LOOK_PAUSE_MIN, Operator};
 use super::plan::{Fault, Mode, Plan};
 use super::{Act, Addresses, Counts, Region, Report, Stage, THREADS};
 use crate::checkers::regions::{self, Promise};
@@ -12,9 +12,6 @@ use std::time::Duration;
 
 /// The timeout for any state that the clusters must reach without intervention.
 const LIMIT: Duration = Duration::from_secs(60);
-/// The initial and the maximum polling interval.
-const LOOK_PAUSE_MIN: Duration = Duration::from_millis(50);
-const LOOK_PAUSE_MAX: Duration = Duration::from_millis(400);
 
 /// Executes a [`Plan`] on real or simulated clusters.
 pub(super) struct Director<'a> {
@@ -183,19 +180,7 @@ impl<'a> Director<'a> {
 
     /// Repeats `attempt` until it succeeds, for a minute at most.
     pub(super) fn retry_until_ok<T>(&self, what: &str, attempt: impl FnMut() -> Answer<T>) -> Answer<T> {
-        self.insist_for(LIMIT, attempt).map_err(|problem| format!("{what} takes more than {LIMIT:?}: {problem}"))
-    }
-
-    /// Repeats `attempt` until it succeeds or the time is over.
-    pub(super) fn insist_for<T>(&self, limit: Duration, mut attempt: impl FnMut() -> Answer<T>) -> Answer<T> {
-        let began = self.shared.clock.elapsed();
-        loop {
-            let (outcome, spent) = (attempt(), self.shared.clock.elapsed().saturating_sub(began));
-            if outcome.is_ok() || spent >= limit {
-                return outcome;
-            }
-            self.pass((spent / 5).clamp(LOOK_PAUSE_MIN, LOOK_PAUSE_MAX));
-        }
+        self.operator.insist_for(LIMIT, attempt).map_err(|problem| format!("{what} takes more than {LIMIT:?}: {problem}"))
     }
 
     pub(super) fn act(&mut self, act: Act) {

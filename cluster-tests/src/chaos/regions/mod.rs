@@ -9,12 +9,12 @@
 
 mod clients;
 mod director;
-mod operator;
+pub(super) mod operator;
 mod plan;
 pub mod processes;
 mod rounds;
 
-pub use plan::{Fault, Mode, Plan};
+pub use plan::{Fault, Mode, Plan, changed_by};
 
 use crate::checkers::Violation;
 use crate::client::Client;
@@ -27,7 +27,7 @@ use std::time::Duration;
 /// The threads of a run: the director, the writers, and one leadership probe per contender.
 pub const THREADS: usize = 1 + WRITERS + 2;
 
-/// One of the three clusters.
+/// One of the clusters of a stage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Region {
     /// Leads at first.
@@ -36,10 +36,16 @@ pub enum Region {
     West,
     /// Only votes.
     Witness,
+    /// Follows east with a delay. Only in [`super::model`].
+    South,
+    /// Replicates nothing, and has no faults. Only in [`super::model`].
+    Plain,
 }
 
 impl Region {
-    /// All regions.
+    /// Every region that a stage can have.
+    pub const STAGED: [Region; 5] = [Region::East, Region::West, Region::Witness, Region::South, Region::Plain];
+    /// The regions that vote.
     pub const ALL: [Region; 3] = [Region::East, Region::West, Region::Witness];
     /// The regions that can lead.
     pub const CONTENDERS: [Region; 2] = [Region::East, Region::West];
@@ -50,11 +56,18 @@ impl Region {
             Region::East => "east",
             Region::West => "west",
             Region::Witness => "witness",
+            Region::South => "south",
+            Region::Plain => "plain",
         }
     }
 
+    /// The name of its folder for snapshot repositories. The regions that replicate share one.
+    pub const fn repositories(self) -> &'static str {
+        if matches!(self, Region::Plain) { "plain-repositories" } else { "repositories" }
+    }
+
     /// The other contender.
-    const fn other(self) -> Self {
+    pub(super) const fn other(self) -> Self {
         if matches!(self, Region::East) { Region::West } else { Region::East }
     }
 }
@@ -66,6 +79,8 @@ pub enum Act {
     Kill(Region),
     /// One node loses power.
     KillNode(Region, usize),
+    /// All nodes of a region lose power and their disks.
+    Wipe(Region),
     /// The nodes of a region that are down start again.
     Start(Region),
     /// Two regions are partitioned until they are healed.
@@ -94,6 +109,18 @@ pub trait Stage {
     fn act(&mut self, act: Act);
 }
 
+/// The clusters of a stage.
+#[derive(Clone, Copy, Debug)]
+pub struct Layout {
+    pub seed: u64,
+    /// The number of nodes of each region, in the order of [`Region::STAGED`].
+    pub nodes: [usize; 5],
+    /// How long a message takes between two regions. Only simulated.
+    pub distance_millis: u64,
+    /// Whether the clusters have TLS and users. Not simulated.
+    pub is_secured: bool,
+}
+
 /// How to reach a node.
 #[derive(Clone, Debug)]
 pub struct Address {
@@ -105,8 +132,8 @@ pub struct Address {
     pub seed: String,
 }
 
-/// The nodes of each region, in the order of [`Region::ALL`].
-pub type Addresses = [Vec<Address>; 3];
+/// The nodes of each region, in the order of [`Region::STAGED`].
+pub type Addresses = [Vec<Address>; 5];
 
 /// The counters of a run. They can be summed over several runs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -178,7 +205,7 @@ impl fmt::Display for Counts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { runs, faults, promotions, synchronous_promotions, acknowledged, synchronous_acknowledged, alone, unknown } = self;
         write!(f, "{runs} runs, {faults} faults, {promotions} promotions ({synchronous_promotions} of synchronous groups), ")?;
-        write!(f, "{acknowledged} writes acknowledged ({synchronous_acknowledged} in synchronous groups, {alone} of them alone), ")?;
+        write!(f, "{acknowledged} requests acknowledged ({synchronous_acknowledged} in synchronous groups, {alone} of them alone), ")?;
         write!(f, "{unknown} with an unknown outcome")
     }
 }

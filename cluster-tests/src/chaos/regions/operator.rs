@@ -10,36 +10,39 @@ use std::time::Duration;
 
 /// The index that is written to.
 pub(super) const INDEX: &str = "shop-orders";
-const GROUP: &str = "/_plugins/_replication/_group/shop";
+pub(in crate::chaos) const GROUP: &str = "/_plugins/_replication/_group/shop";
 /// The timeout of a leadership probe. A node answers it from local state.
 const PROBE_LIMIT: Duration = Duration::from_millis(400);
 /// How long any other request may take.
-const REQUEST_LIMIT: Duration = Duration::from_secs(40);
+pub(in crate::chaos) const REQUEST_LIMIT: Duration = Duration::from_secs(40);
+/// The initial and the maximum polling interval.
+pub(super) const LOOK_PAUSE_MIN: Duration = Duration::from_millis(50);
+const LOOK_PAUSE_MAX: Duration = Duration::from_millis(400);
 /// The number of documents per `_mget`.
 const READ_AT_ONCE: usize = 1_000;
 
 /// The body of a 200 response, or a description of the failure.
-pub(super) type Answer<T = Value> = Result<T, String>;
+pub(in crate::chaos) type Answer<T = Value> = Result<T, String>;
 
 /// Sends requests to the last node of a region.
 #[derive(Clone, Copy)]
-pub(super) struct Operator<'a> {
-    pub(super) plan: &'a Plan,
-    pub(super) addresses: &'a Addresses,
+pub(in crate::chaos) struct Operator<'a> {
+    pub(in crate::chaos) plan: &'a Plan,
+    pub(in crate::chaos) addresses: &'a Addresses,
 }
 
 /// Returns the epoch in which the cluster of a node leads the group; 0 if it leads without failover.
-pub(super) fn led_epoch(client: &Client) -> Option<u64> {
+pub(in crate::chaos) fn led_epoch(client: &Client) -> Option<u64> {
     let answer = client.clone().with_silence_limit(PROBE_LIMIT).json("GET", &format!("{GROUP}/_leader"), None);
     answer.ok().filter(|(status, _)| *status == 200).map(|(_, answer)| answer["epoch"].as_u64().unwrap_or(0))
 }
 
 impl<'a> Operator<'a> {
-    pub(super) fn client(self, region: Region) -> &'a Client {
+    pub(in crate::chaos) fn client(self, region: Region) -> &'a Client {
         &self.addresses[region as usize].last().expect("a region has nodes").client
     }
 
-    fn send(self, region: Region, method: &str, target: &str, body: Option<&Value>) -> Answer {
+    pub(in crate::chaos) fn send(self, region: Region, method: &str, target: &str, body: Option<&Value>) -> Answer {
         match self.client(region).clone().with_silence_limit(REQUEST_LIMIT).json(method, target, body) {
             Ok((200, answer)) => Ok(answer),
             Ok((status, answer)) => Err(format!("{} {method} {target}: {status} {answer}", region.name())),
@@ -47,23 +50,40 @@ impl<'a> Operator<'a> {
         }
     }
 
+    /// Repeats `attempt` until it succeeds or the time is over.
+    pub(in crate::chaos) fn insist_for<T, E>(self, limit: Duration, mut attempt: impl FnMut() -> Result<T, E>) -> Result<T, E> {
+        let client = self.client(Region::East);
+        let clock = client.clock();
+        loop {
+            let (outcome, spent) = (attempt(), clock.elapsed());
+            if outcome.is_ok() || spent >= limit {
+                return outcome;
+            }
+            client.pause((spent / 5).clamp(LOOK_PAUSE_MIN, LOOK_PAUSE_MAX));
+        }
+    }
+
     /// Succeeds if the cluster has all its nodes, and every copy that can be allocated is started.
-    pub(super) fn is_whole(self, region: Region) -> Answer<()> {
+    pub(in crate::chaos) fn is_whole(self, region: Region) -> Answer<()> {
         let nodes = self.addresses[region as usize].len();
         let status = if nodes > 1 { "green" } else { "yellow" };
         self.send(region, "GET", &format!("/_cluster/health?wait_for_nodes={nodes}&wait_for_status={status}&timeout=1s"), None).map(drop)
     }
 
+    /// The transport addresses of a region.
+    pub(in crate::chaos) fn seeds(self, region: Region) -> Vec<&'a str> {
+        self.addresses[region as usize].iter().map(|node| node.seed.as_str()).collect()
+    }
+
     /// Connects a contender to the other two clusters, and allows the other contender to follow synchronously and to forward writes.
-    pub(super) fn connect(self, region: Region) -> Answer<()> {
+    pub(in crate::chaos) fn connect(self, region: Region) -> Answer<()> {
         let other = region.other();
         let mut settings = json!({
             "plugins.replication.leader.may_hold_writes": [other.name()],
             "plugins.replication.leader.allowed_forwarders": [other.name()],
         });
         for remote in [other, Region::Witness] {
-            let seeds: Vec<&str> = self.addresses[remote as usize].iter().map(|node| node.seed.as_str()).collect();
-            settings[format!("cluster.remote.{}.seeds", remote.name())] = json!(seeds);
+            settings[format!("cluster.remote.{}.seeds", remote.name())] = json!(self.seeds(remote));
         }
         self.send(region, "PUT", "/_cluster/settings", Some(&json!({"persistent": settings}))).map(drop)
     }
@@ -98,7 +118,7 @@ impl<'a> Operator<'a> {
     }
 
     /// The definition of the group in `follower`, with failover.
-    pub(super) fn definition_with_failover(self, follower: Region) -> Value {
+    pub(in crate::chaos) fn definition_with_failover(self, follower: Region) -> Value {
         let mut definition = self.definition(follower);
         definition["failover"] = json!({
             "mode": "automatic",
@@ -110,11 +130,11 @@ impl<'a> Operator<'a> {
     }
 
     /// Defines the group in `follower`. A cluster that has led it follows from then on.
-    pub(super) fn define(self, follower: Region, definition: &Value) -> Answer<()> {
+    pub(in crate::chaos) fn define(self, follower: Region, definition: &Value) -> Answer<()> {
         self.send(follower, "PUT", GROUP, Some(definition)).map(drop)
     }
 
-    pub(super) fn promote(self, follower: Region) -> Answer<()> {
+    pub(in crate::chaos) fn promote(self, follower: Region) -> Answer<()> {
         self.send(follower, "POST", &format!("{GROUP}/_promote?drain_timeout=1s"), None).map(drop)
     }
 
@@ -128,7 +148,7 @@ impl<'a> Operator<'a> {
     }
 
     /// Succeeds if `leader` holds the lead, and the other contender may take it over.
-    pub(super) fn is_armed(self, leader: Region) -> Answer<()> {
+    pub(in crate::chaos) fn is_armed(self, leader: Region) -> Answer<()> {
         let failover = self.send(leader, "GET", &format!("{GROUP}/_failover"), None)?;
         let has_heir = self.plan.mode == Mode::Lossy || failover["heirs"].as_array().is_some_and(|heirs| heirs.len() == 2);
         let is_armed = failover["state"] == "leading" && failover["mode"] == "automatic" && has_heir;
@@ -140,7 +160,7 @@ impl<'a> Operator<'a> {
     }
 
     /// Describes the failover state of a region, for a report.
-    pub(super) fn describe(self, region: Region) -> String {
+    pub(in crate::chaos) fn describe(self, region: Region) -> String {
         self.send(region, "GET", &format!("{GROUP}/_failover"), None).map_or_else(|error| error, |answer| answer.to_string())
     }
 

@@ -1,7 +1,10 @@
 //! The plan derived from a seed: the cluster sizes, the group's options, the load and the faults.
 
+use super::Layout;
 use crate::random::Random;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 use std::time::Duration;
 
 /// How the group is replicated and promoted.
@@ -160,6 +163,11 @@ impl Plan {
         }
     }
 
+    /// The clusters that it needs.
+    pub fn layout(&self) -> Layout {
+        Layout { seed: self.seed, nodes: [self.nodes[0], self.nodes[1], 1, 0, 0], distance_millis: self.distance_millis, is_secured: false }
+    }
+
     /// The lease of the group.
     pub fn lease(&self) -> Duration {
         Duration::from_millis(self.lease_millis)
@@ -169,6 +177,19 @@ impl Plan {
     pub(super) fn arms_late(&self) -> bool {
         self.faults.first() == Some(&Fault::SwitchedOnWhileCutOff)
     }
+}
+
+/// Returns a plan with the fields that an environment variable gives as JSON, if it is set.
+///
+/// # Panics
+/// When the variable does not fit the plan.
+pub fn changed_by<P: Serialize + DeserializeOwned>(variable: &str, plan: &P) -> P {
+    let mut plan = json!(plan);
+    let changes: Value = std::env::var(variable).map_or(Value::Null, |text| serde_json::from_str(&text).expect("JSON"));
+    for (field, value) in changes.as_object().into_iter().flatten() {
+        plan[field] = value.clone();
+    }
+    serde_json::from_value(plan).expect("fields of the plan")
 }
 
 fn mode(random: &mut Random) -> Mode {

@@ -1,12 +1,13 @@
 //! Runs a plan on real processes, each in its own network namespace.
 
-use super::{Act, Address, Addresses, Plan, Region, Report, Stage, THREADS};
+use super::{Act, Address, Addresses, Layout, Plan, Region, Report, Stage, THREADS};
 use crate::cluster::{self, TestCluster};
 use crate::history::RunClock;
 use crate::network::{Cut, Network};
 use crate::process::TestNode;
 use crate::random::Random;
 use std::ops::Range;
+use tandem_common::tls::Authority;
 
 /// The environment variable with the wall clock offset of the test program `node`, in milliseconds.
 pub const WALL_OFFSET_VARIABLE: &str = "TEST_WALL_OFFSET_MILLIS";
@@ -29,24 +30,42 @@ struct Processes {
 /// # Panics
 /// When the clusters do not come up, or this machine cannot have network namespaces.
 pub fn run(program: &str, plan: &Plan, variables: &[(&str, &str)]) -> Report {
-    let sizes = [plan.nodes[0], plan.nodes[1], 1];
+    run_on(program, &plan.layout(), variables, |stage, addresses| super::play(plan, stage, vec![addresses; THREADS], RunClock::start()))
+}
+
+/// Starts the clusters of a layout, and plays any script on them.
+///
+/// # Panics
+/// As [`run`].
+pub fn run_on(
+    program: &str,
+    layout: &Layout,
+    variables: &[(&str, &str)],
+    play: impl FnOnce(&mut dyn Stage, Addresses) -> Report,
+) -> Report {
+    let (sizes, shared) = (layout.nodes, tempfile::tempdir().expect("a temporary folder"));
     let network = Network::create(sizes.iter().sum())
         .unwrap_or_else(|error| panic!("regions need network namespaces, so root, and the programs ip and iptables: {error}"));
     let mut stage = Processes { clusters: Vec::new(), numbers: Vec::new(), frozen: None, network };
     let mut offsets = WALL_OFFSETS;
-    Random::scrambled(plan.seed).shuffle(&mut offsets);
-    for ((region, size), offset) in Region::ALL.into_iter().zip(sizes).zip(offsets) {
+    Random::scrambled(layout.seed).shuffle(&mut offsets);
+    for ((region, size), offset) in Region::STAGED.into_iter().zip(sizes).zip(offsets.into_iter().cycle()) {
         let first = stage.numbers.last().map_or(0, |numbers| numbers.end);
         let places: Vec<_> = (first..first + size).map(|number| stage.network.place(number)).collect();
         let offset = offset.to_string();
         let variables = [variables, &[(WALL_OFFSET_VARIABLE, offset.as_str())]].concat();
-        let options = cluster::Plan { variables: &variables, ..cluster::Plan::default() };
-        stage.clusters.push(TestCluster::start_at(program, region.name(), size, &options, &places));
+        let repositories = shared.path().join(region.repositories());
+        std::fs::create_dir_all(&repositories).expect("a folder can be made");
+        let setting = format!("path.repo={}", repositories.display());
+        let settings = [setting.as_str()];
+        let options = cluster::Plan { settings: &settings, variables: &variables, ..cluster::Plan::default() };
+        let authority = layout.is_secured.then(|| Authority::generate().expect("a certificate authority"));
+        stage.clusters.push(TestCluster::start_under(program, region.name(), size, &options, &places, authority.as_ref()));
         stage.numbers.push(first..first + size);
     }
     let address = |node: &TestNode| Address { name: node.name().to_owned(), client: node.client(), seed: node.seed() };
-    let addresses: Addresses = Region::ALL.map(|region| stage.clusters[region as usize].nodes.iter().map(address).collect());
-    let mut report = super::play(plan, &mut stage, vec![addresses; THREADS], RunClock::start());
+    let addresses: Addresses = Region::STAGED.map(|region| stage.clusters[region as usize].nodes.iter().map(address).collect());
+    let mut report = play(&mut stage, addresses);
     if !report.violations.is_empty() {
         for node in stage.clusters.iter().flat_map(|cluster| &cluster.nodes) {
             let log = node.log();
@@ -85,6 +104,10 @@ impl Stage for Processes {
         match act {
             Act::Kill(region) => self.nodes(region).iter_mut().for_each(TestNode::kill),
             Act::KillNode(region, node) => self.nodes(region)[node].kill(),
+            Act::Wipe(region) => self.nodes(region).iter_mut().for_each(|node| {
+                node.kill();
+                node.wipe();
+            }),
             Act::Start(region) => self.start(region),
             Act::Cut(one, other) => self.cut(&self.numbers(one), &self.numbers(other)),
             Act::Mute { from, to } => self.mute(&self.numbers(from), &self.numbers(to)),
@@ -102,7 +125,7 @@ impl Stage for Processes {
                 if let Some(region) = self.frozen.take() {
                     self.nodes(region).iter().for_each(TestNode::resume);
                 }
-                Region::ALL.into_iter().for_each(|region| self.start(region));
+                Region::STAGED.into_iter().for_each(|region| self.start(region));
             }
             Act::Delay(..) | Act::SlowDisks(..) | Act::SetWallClock(..) | Act::GainTime(..) => {}
         }

@@ -224,7 +224,7 @@ impl Director<'_> {
         let leads = || if newest() == Some(follower.name()) { Ok(()) } else { Err(format!("{} does not lead", follower.name())) };
         match takeover {
             Takeover::Required => self.retry_until_ok("the takeover", leads)?,
-            Takeover::Possible if self.insist_for(self.plan.lease() * WAIT_LEASES, leads).is_err() => return Ok(()),
+            Takeover::Possible if self.operator.insist_for(self.plan.lease() * WAIT_LEASES, leads).is_err() => return Ok(()),
             Takeover::Possible => {}
         }
         self.go_on_in(follower)

@@ -15,13 +15,14 @@
 //! | `ConfirmedAfterPromotion` | the follower is promoted while the leader lives: `Lost` |
 //! | `ForwardedUnderNewId` | the leader is lost before it answers a write that it has shipped: `AppliedTwice` |
 
+mod model;
 mod stage;
 
 use crate::children::{self, Child, OUTCOME_VARIABLE, SEED_VARIABLE};
 use crate::share;
 use serde_json::{Value, json};
 use std::ops::RangeInclusive;
-use tandem_cluster_tests::chaos::regions::{Counts, Plan};
+use tandem_cluster_tests::chaos::regions::{Counts, Plan, changed_by};
 
 const SEEDS_VARIABLE: &str = "TANDEM_SIM_SEEDS";
 const PLAN_VARIABLE: &str = "TANDEM_SIM_PLAN";
@@ -38,20 +39,20 @@ const HUNTED: RangeInclusive<u64> = 1..=40;
 const BUGS: u64 = 9;
 
 fn seeds() -> Vec<u64> {
+    seeds_of("regions", PARTS)
+}
+
+/// Returns the seeds that the environment names, or this check's share of them.
+fn seeds_of(test: &str, parts: u64) -> Vec<u64> {
     if let Ok(range) = std::env::var(SEEDS_VARIABLE) {
         let (first, last) = range.split_once('-').expect("the seeds are given as first-last");
         return (first.parse().unwrap()..=last.parse().unwrap()).collect();
     }
-    share::part("regions", PARTS).map_or_else(|| SEEDS.collect(), |part| SHARED_SEEDS.filter(|seed| seed % PARTS == part).collect())
+    share::part(test, parts).map_or_else(|| SEEDS.collect(), |part| SHARED_SEEDS.filter(|seed| seed % parts == part).collect())
 }
 
 fn plan_of(seed: u64) -> Plan {
-    let mut plan = json!(Plan::simulated(seed));
-    let changes: Value = std::env::var(PLAN_VARIABLE).map_or(Value::Null, |text| serde_json::from_str(&text).unwrap());
-    for (field, value) in changes.as_object().into_iter().flatten() {
-        plan[field] = value.clone();
-    }
-    serde_json::from_value(plan).unwrap()
+    changed_by(PLAN_VARIABLE, &Plan::simulated(seed))
 }
 
 /// Runs the seed from the environment. Does nothing without one, because a process can run only one simulation.

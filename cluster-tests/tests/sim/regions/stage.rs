@@ -8,7 +8,7 @@ use crate::{calendar, run};
 use std::path::Path;
 use std::sync::mpsc::{Sender, channel};
 use std::time::Duration;
-use tandem_cluster_tests::chaos::regions::{self, Act, Address, Addresses, Plan, Region, Report, Stage, THREADS};
+use tandem_cluster_tests::chaos::regions::{self, Act, Address, Addresses, Layout, Plan, Region, Report, Stage, THREADS};
 use tandem_cluster_tests::client::Client;
 use tandem_cluster_tests::history::RunClock;
 use tandem_cluster_tests::random::Random;
@@ -34,9 +34,9 @@ impl Stage for Acts {
 
 struct Simulation {
     sim: Sim<'static>,
-    /// In the order of [`Region::ALL`].
-    nodes: [Vec<SimNode>; 3],
-    conditions: [Conditions; 3],
+    /// In the order of [`Region::STAGED`].
+    nodes: [Vec<SimNode>; 5],
+    conditions: [Conditions; 5],
     distance: Duration,
     tick: Duration,
     random: Random,
@@ -44,21 +44,35 @@ struct Simulation {
 
 /// Runs a plan and also returns the trace of the clients. Call at most once per process.
 pub(super) fn run(plan: Plan) -> (Report, String) {
-    run::seeded(plan.seed, move |folder| run_here(plan, folder))
+    run_on(plan.layout(), THREADS, move |stage, addresses, clock| regions::play(&plan, stage, addresses, clock))
 }
 
-fn run_here(plan: Plan, folder: &Path) -> (Report, String) {
+/// Like `run`, for any script. It gets the addresses for each of its `threads`, and must use them all.
+pub(super) fn run_on(
+    layout: Layout,
+    threads: usize,
+    play: impl FnOnce(&mut dyn Stage, Vec<Addresses>, RunClock) -> Report + Send + 'static,
+) -> (Report, String) {
+    run::seeded(layout.seed, move |folder| run_here(&layout, threads, folder, play))
+}
+
+fn run_here(
+    layout: &Layout,
+    count: usize,
+    folder: &Path,
+    play: impl FnOnce(&mut dyn Stage, Vec<Addresses>, RunClock) -> Report + Send + 'static,
+) -> (Report, String) {
     let trace = Trace::default();
     let threads = Threads::new(trace.clone());
-    let mut simulation = Simulation::start(&plan, folder);
-    let addresses: Vec<Addresses> = (0..THREADS).map(|number| simulation.addresses(&threads, number)).collect();
+    let mut simulation = Simulation::start(layout, folder);
+    let addresses: Vec<Addresses> = (0..count).map(|number| simulation.addresses(&threads, number)).collect();
     let (clock, served) = (RunClock::through(threads.clock()), threads.clone());
     simulation.sim.client("clients", async move {
         served.serve_fresh();
         std::future::pending().await
     });
     let (acts, wanted) = channel();
-    let director = std::thread::spawn(move || regions::play(&plan, &mut Acts(acts), addresses, clock));
+    let director = std::thread::spawn(move || play(&mut Acts(acts), addresses, clock));
     while threads.running() > 0 {
         calendar::set(simulation.sim.elapsed());
         simulation.sim.step().expect("the simulation goes on");
@@ -76,22 +90,25 @@ fn run_here(plan: Plan, folder: &Path) -> (Report, String) {
 }
 
 impl Simulation {
-    fn start(plan: &Plan, folder: &Path) -> Self {
-        let tick = if plan.nodes == [1, 1] { TICK_OF_SINGLE_NODES } else { TICK_OF_CLUSTERS };
+    fn start(layout: &Layout, folder: &Path) -> Self {
+        let tick = if layout.nodes.iter().all(|count| *count <= 1) { TICK_OF_SINGLE_NODES } else { TICK_OF_CLUSTERS };
         let mut sim = turmoil::Builder::new()
-            .rng_seed(plan.seed)
+            .rng_seed(layout.seed)
             .tick_duration(tick)
             .simulation_duration(LONGEST)
             .max_message_latency(LATENCY_MAX)
             .tcp_capacity(4_096)
             .enable_random_order()
             .build();
-        let nodes = Region::ALL.map(|region| {
-            let count = plan.nodes.get(region as usize).copied().unwrap_or(1);
+        let nodes = Region::STAGED.map(|region| {
+            let count = layout.nodes[region as usize];
+            let repositories = folder.join(region.repositories());
+            std::fs::create_dir_all(&repositories).expect("a folder can be made");
+            let more = [("path.repo", repositories.to_string_lossy().into_owned())];
             let names: Vec<String> = (1..=count).map(|number| format!("{}-{number}", region.name())).collect();
-            names.iter().map(|name| SimNode::start_in(&mut sim, folder, Some(region.name()), name, &names)).collect::<Vec<_>>()
+            names.iter().map(|name| SimNode::start_in(&mut sim, folder, Some(region.name()), name, &names, &more)).collect::<Vec<_>>()
         });
-        let (distance, random) = (Duration::from_millis(plan.distance_millis), Random::new(plan.seed ^ 0x5eed));
+        let (distance, random) = (Duration::from_millis(layout.distance_millis), Random::new(layout.seed ^ 0x5eed));
         let mut simulation = Self { sim, nodes, conditions: Default::default(), distance, tick, random };
         simulation.heal();
         simulation
@@ -104,7 +121,7 @@ impl Simulation {
             client: Client::new(&node.url()).expect("a URL of our own").through(way.clone()),
             seed: node.seed(),
         };
-        Region::ALL.map(|region| self.nodes[region as usize].iter().map(address).collect())
+        Region::STAGED.map(|region| self.nodes[region as usize].iter().map(address).collect())
     }
 
     /// Calls `change` for each link from a node of `from` to another node of `to`.
@@ -120,6 +137,7 @@ impl Simulation {
         match act {
             Act::Kill(region) => self.nodes[region as usize].iter_mut().for_each(|node| node.cut_power(&mut self.sim, &mut self.random)),
             Act::KillNode(region, node) => self.nodes[region as usize][node].cut_power(&mut self.sim, &mut self.random),
+            Act::Wipe(region) => self.nodes[region as usize].iter_mut().for_each(|node| node.wipe(&mut self.sim)),
             Act::Start(region) => self.nodes[region as usize].iter_mut().for_each(|node| node.start_again(&mut self.sim)),
             // Usually the messages are delivered after the partition heals, as with TCP.
             Act::Cut(one, other) => match self.random.percent(85) {
@@ -153,8 +171,8 @@ impl Simulation {
 
     fn heal(&mut self) {
         let distance = self.distance;
-        for one in Region::ALL {
-            for other in Region::ALL.into_iter().filter(|other| *other >= one) {
+        for one in Region::STAGED {
+            for other in Region::STAGED.into_iter().filter(|other| *other >= one) {
                 // Also repairs a link.
                 self.links(one, other, |sim, one, other| sim.release(one, other));
                 if one != other {

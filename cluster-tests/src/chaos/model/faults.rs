@@ -1,0 +1,136 @@
+//! One round: some requests, a fault that hits one more, requests to the new leader, the return of the other region, and the comparisons.
+
+use super::director::{Checked, Director, Response};
+use super::plan::{Change, Fault};
+use super::steps::{Call, Step};
+use crate::chaos::regions::operator::GROUP;
+use crate::chaos::regions::{Act, Region};
+use std::time::Duration;
+
+/// The changes before a fault, and those between a takeover and the return of the old leader.
+const BEFORE: usize = 3;
+const MEANWHILE: usize = 2;
+/// The `timeout` of a write that a fault hits, so that it cannot land after its outcome was looked up.
+const WRITE_TIMEOUT: &str = "timeout=1s";
+/// How long a client waits for a request that a fault hits. Longer than `WRITE_TIMEOUT`.
+const PATIENCE: Duration = Duration::from_millis(1_300);
+/// A kill comes this long after the request at most, or as soon as that is answered.
+const HEAD_STARTS_MILLIS: [u64; 7] = [10, 20, 40, 70, 120, 1_300, 1_300];
+
+impl Director<'_> {
+    pub(super) fn round(&mut self, fault: Fault) -> Checked {
+        self.change(BEFORE)?;
+        let change = self.steps.pick(Change::is_atomic);
+        let mut steps = self.draw(change)?;
+        let hit = steps.pop().expect("a change has a request");
+        steps.iter().try_for_each(|step| self.perform(step))?;
+        self.settle()?;
+
+        let (leader, follower) = (self.leader, self.leader.other());
+        self.note(&format!("{fault:?}"));
+        self.report.counts.faults += 1;
+        let response = self.inject(fault, &impatient(&hit))?;
+        let response = response.filter(|(status, body)| *status < 300 && body["acknowledged"] != false);
+        if Fault::TAKEOVERS.contains(&fault) {
+            self.await_lead(&[follower])?;
+            self.account_for(&hit, response)?;
+            self.change(MEANWHILE)?;
+            self.heal((fault == Fault::LeaderRebuilt).then_some(leader))?;
+        } else {
+            self.heal((fault == Fault::FollowerRebuilt).then_some(follower))?;
+            if response.is_none() {
+                self.pass(PATIENCE);
+            }
+            self.account_for(&hit, response)?;
+        }
+        self.compare_all()
+    }
+
+    /// Sends the request and injects the fault, which is still in place afterwards.
+    fn inject(&mut self, fault: Fault, call: &Call) -> Checked<Response> {
+        let (leader, follower) = (self.leader, self.leader.other());
+        Ok(match fault {
+            Fault::LeaderKilled | Fault::LeaderRebuilt => self.send_before(call, &[Act::Kill(leader)]),
+            Fault::LeaderCutOff => self.send_around(call, &[Act::Cut(leader, follower), Act::Cut(leader, Region::Witness)]),
+            Fault::LinkCutThenLeaderKilled => {
+                self.act(Act::Cut(leader, follower));
+                self.send_before(call, &[Act::Kill(leader)])
+            }
+            Fault::BothKilled => self.send_before(call, &[Act::Kill(follower), Act::Kill(leader), Act::Start(follower)]),
+            Fault::LinkCut => self.send_around(call, &[Act::Cut(leader, follower)]),
+            Fault::FollowerKilled | Fault::FollowerRebuilt => self.send_around(call, &[Act::Kill(follower)]),
+            Fault::NodeKilled => {
+                let node = self.random.below(self.plan.nodes);
+                self.send_before(call, &[Act::KillNode(leader, node)])
+            }
+            Fault::Switch => self.switch(call)?,
+        })
+    }
+
+    /// Acts while the request is under way, or right after its response.
+    fn send_before(&mut self, call: &Call, acts: &[Act]) -> Response {
+        let head_start = Duration::from_millis(*self.random.pick(&HEAD_STARTS_MILLIS));
+        let response = self.send(call, head_start);
+        acts.iter().for_each(|act| self.act(*act));
+        response
+    }
+
+    /// Like `send_before`, or acts first.
+    fn send_around(&mut self, call: &Call, acts: &[Act]) -> Response {
+        if self.random.percent(30) {
+            return self.send_before(call, acts);
+        }
+        acts.iter().for_each(|act| self.act(*act));
+        self.send(call, PATIENCE)
+    }
+
+    fn switch(&mut self, call: &Call) -> Checked<Response> {
+        let (operator, follower) = (self.operator, self.leader.other());
+        let response = if self.plan.rebuilds && self.random.percent(70) {
+            // The server goes on with the operation, and the request meets one of its steps.
+            self.insist("starting the switch", || operator.send(follower, "POST", &format!("{GROUP}/_switchover"), None))?;
+            let pause = Duration::from_millis(self.random.below(400) as u64);
+            self.pass(pause);
+            self.send(call, PATIENCE)
+        } else {
+            let response = self.send_before(call, &[]);
+            // A failed request may still have promoted the follower.
+            let leads = || operator.send(follower, "GET", &format!("{GROUP}/_leader"), None).map(drop);
+            self.insist("the switch", || operator.promote(follower).or_else(|error| leads().map_err(|_| error)))?;
+            response
+        };
+        self.await_lead(&[follower])?;
+        Ok(response)
+    }
+
+    /// Brings the plain cluster along with the request that was hit. The leader must equal it then.
+    fn account_for(&mut self, step: &Step, acknowledgement: Response) -> Checked {
+        match acknowledgement {
+            Some(response) => {
+                self.mirror(step, &response)?;
+                self.compare_leader().map(drop)
+            }
+            None => self.has_happened(step).map(drop),
+        }
+    }
+
+    /// Ends the fault, and waits until the group is protected again. `emptied` comes back without its disks, if the plan allows it.
+    fn heal(&mut self, emptied: Option<Region>) -> Checked {
+        let plan = self.plan;
+        // South follows one cluster, and the others trust one certificate authority.
+        let may_be_rebuilt = |region: &Region| plan.rebuilds && !plan.secured && (!plan.south || *region != Region::East);
+        match emptied.filter(may_be_rebuilt) {
+            Some(region) => self.rebuild(region)?,
+            None => self.act(Act::Heal),
+        }
+        self.settle()
+    }
+}
+
+fn impatient(step: &Step) -> Call {
+    let mut call = step.call.clone();
+    if step.is_write {
+        call.target = format!("{}{}{WRITE_TIMEOUT}", call.target, if call.target.contains('?') { '&' } else { '?' });
+    }
+    call
+}

@@ -1,0 +1,107 @@
+//! Simulates the model test of `chaos::model`.
+//!
+//! To repeat a seed: `TANDEM_SIM_SEED=17 cargo test --workspace --test sim model::one_model_seed -- --nocapture`. `TANDEM_SIM_SEEDS` and
+//! `TANDEM_SIM_PLAN` work as for the other tests of the regions.
+//!
+//! | planted bug | what finds it |
+//! |---|---|
+//! | `AliasesOneByOne` | the leader is lost right after it has acknowledged the move of an alias |
+//! | `StrayIndexKept` | an index is deleted while the old leader is down, which then rejoins |
+//! | `StandbyKeepsDeleted` | a definition is deleted |
+
+use super::{HUNTED, PLAN_VARIABLE, seeds_of, stage};
+use crate::children::{self, Child, OUTCOME_VARIABLE, SEED_VARIABLE};
+use crate::share;
+use serde_json::{Value, json};
+use tandem_cluster_tests::chaos::model::{self, Plan};
+use tandem_cluster_tests::chaos::regions::{Counts, changed_by};
+
+/// The test that a child process runs.
+const ONE_SEED: &str = "regions::model::one_model_seed";
+/// Each check runs one of this many parts of the shared seeds.
+const PARTS: u64 = 60;
+/// The number of planted bugs. Each check runs one of them.
+const BUGS: u64 = 3;
+
+/// Runs the seed from the environment. Does nothing without one, because a process can run only one simulation.
+#[test]
+fn one_model_seed() {
+    let Some(seed) = std::env::var(SEED_VARIABLE).ok().and_then(|text| text.parse().ok()) else { return };
+    let outcome = std::env::var(OUTCOME_VARIABLE).ok();
+    if outcome.is_none() {
+        tandem_search::logging::start();
+    }
+    let plan = changed_by(PLAN_VARIABLE, &Plan::simulated(seed));
+    let (report, _) = stage::run_on(plan.layout(), 1, move |stage, addresses, _| model::play(&plan, stage, &addresses[0]));
+    let wrong: Vec<String> = report.violations.iter().map(ToString::to_string).collect();
+    match outcome {
+        Some(path) => std::fs::write(path, children::text_with_counts(&report.counts, &wrong, &report.events.join("\n"))).unwrap(),
+        None => {
+            eprintln!("{report}");
+            assert!(wrong.is_empty(), "the regions differ from the plain cluster");
+        }
+    }
+}
+
+/// The seed, all its requests and the first difference. A process that has crashed has only its output.
+fn told(child: &Child) -> String {
+    if child.trace.is_empty() { child.told() } else { format!("{SEED_VARIABLE}={}\n{}{}", child.seed, child.trace, child.wrong.join("\n")) }
+}
+
+#[test]
+fn the_leading_region_answers_as_a_plain_cluster_whatever_the_seed() {
+    let outcomes = children::in_turn(&seeds_of("model", PARTS), |seed| {
+        let child = children::run_test(ONE_SEED, seed, &[]);
+        if let Some(first) = child.wrong.first() {
+            eprintln!("seed {seed}: {first}");
+        }
+        (child.counts, (!child.wrong.is_empty()).then(|| told(&child)))
+    });
+    let mut sum = Counts::default();
+    outcomes.iter().for_each(|(counts, _)| sum += *counts);
+    let failed: Vec<&String> = outcomes.iter().filter_map(|(_, told)| told.as_ref()).collect();
+    eprintln!("{sum}; {} runs failed", failed.len());
+    assert!(failed.is_empty(), "{}", failed[0]);
+    assert!(sum.promotions >= sum.runs && sum.acknowledged >= sum.runs * 3, "the runs prove nothing: {sum}");
+}
+
+/// Plants the bug with this number in every node, until a seed shows a difference that it does not show without the bug.
+fn is_found(number: u64, bug: &str, changes: &Value) {
+    if share::part("model planted", BUGS).is_some_and(|part| part != number) {
+        eprintln!("[{bug}] is planted by another check");
+        return;
+    }
+    let mut plan: Value = std::env::var(PLAN_VARIABLE).map_or_else(|_| json!({}), |text| serde_json::from_str(&text).unwrap());
+    for (field, value) in [("nodes", json!(1)), ("south", json!(false)), ("faults", json!(["LeaderKilled"])), ("changes", changes.clone())]
+    {
+        plan[field] = value;
+    }
+    let plan = plan.to_string();
+    let mut missed = String::new();
+    for seed in HUNTED {
+        let child = children::run_test(ONE_SEED, seed, &[(tandem_common::planted::VARIABLE, bug), (PLAN_VARIABLE, &plan)]);
+        if let Some(found) = child.wrong.iter().find(|wrong| wrong.starts_with("Diverged")) {
+            let sound = children::run_test(ONE_SEED, seed, &[(PLAN_VARIABLE, &plan)]);
+            assert!(sound.wrong.is_empty(), "it fails without [{bug}] too: {}", told(&sound));
+            eprintln!("[{bug}] found by seed {seed}: {found}");
+            return;
+        }
+        missed.push_str(&format!("seed {seed}: {:?}\n", child.wrong.first()));
+    }
+    panic!("[{bug}] shows as no difference:\n{missed}");
+}
+
+#[test]
+fn acknowledging_metadata_without_the_follower_is_found() {
+    is_found(0, "AliasesOneByOne", &json!(["SwapAlias"]));
+}
+
+#[test]
+fn keeping_an_index_that_the_leader_lacks_is_found() {
+    is_found(1, "StrayIndexKept", &json!(["Create", "Delete"]));
+}
+
+#[test]
+fn keeping_a_deleted_definition_on_the_standby_is_found() {
+    is_found(2, "StandbyKeepsDeleted", &json!(["Define", "Undefine"]));
+}
