@@ -6,17 +6,25 @@ use std::net::{TcpListener, TcpStream};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use tandem_cluster_tests::process::{TestNode, assert_same, copy_folder, eventually, follow, level, replication_status};
+use tandem_cluster_tests::varied::{Varied, varied};
 
-fn index(shards: u32) -> Value {
-    json!({"settings": {"number_of_shards": shards, "number_of_replicas": 0}, "mappings": {"properties": {"id": {"type": "keyword"}}}})
+fn index(name: &str, shards: u32) -> Value {
+    let settings = json!({"number_of_shards": shards, "number_of_replicas": 0});
+    varied(name, json!({"settings": settings, "mappings": {"properties": {"id": {"type": "keyword"}}}}))
 }
 
 /// Writes documents, then changes or deletes a third of them again.
 fn load(node: &TestNode, index: &str, from: usize, to: usize) {
+    let drawn = Varied::named(index);
     for part in (from..to).step_by(500) {
         let mut lines = String::new();
         for n in part..(part + 500).min(to) {
-            lines.push_str(&format!("{{\"index\":{{\"_id\":\"d{n}\"}}}}\n{{\"id\":\"d{n}\",\"n\":{n},\"t\":\"document number {n}\"}}\n"));
+            let mut document = json!({"id": format!("d{n}"), "n": n, "t": format!("document number {n}")});
+            // Filling every document would make the large loads slow.
+            if n % 50 == 1 {
+                document = drawn.fill(document, n);
+            }
+            lines.push_str(&format!("{{\"index\":{{\"_id\":\"d{n}\"}}}}\n{document}\n"));
             match n % 6 {
                 0 => lines.push_str(&format!("{{\"update\":{{\"_id\":\"d{n}\"}}}}\n{{\"doc\":{{\"n\":-{n}}}}}\n")),
                 3 => lines.push_str(&format!("{{\"delete\":{{\"_id\":\"d{}\"}}}}\n", n - 1)),
@@ -44,7 +52,7 @@ fn leases(node: &TestNode, index: &str) -> Vec<Value> {
 #[test]
 fn documents_written_while_the_copy_is_made_arrive_each_once_and_in_order() {
     let (leader, follower) = (TestNode::start(NODE, "boot-leader"), TestNode::start(NODE, "boot-follower"));
-    leader.must(200, "PUT", "/b", Some(&index(3)));
+    leader.must(200, "PUT", "/b", Some(&index("b", 3)));
     load(&leader, "b", 0, 6_000);
     let url = leader.url();
     std::thread::scope(|scope| {
@@ -106,7 +114,7 @@ fn write_conflicting(node: &TestNode, index: &str, writer: usize, stop: &AtomicB
 #[test]
 fn a_copy_that_is_made_while_eight_write_the_same_documents_is_equal_each_time() {
     let (leader, follower) = (TestNode::start(NODE, "quarrel-leader"), TestNode::start(NODE, "quarrel-follower"));
-    leader.must(200, "PUT", "/q", Some(&index(2)));
+    leader.must(200, "PUT", "/q", Some(&index("q", 2)));
     load(&leader, "q", 0, 6_000);
     for round in 0..20 {
         let (copy, stop) = (format!("q{round}"), AtomicBool::new(false));
@@ -138,7 +146,7 @@ fn a_copy_that_is_made_while_eight_write_the_same_documents_is_equal_each_time()
 fn a_bootstrap_obeys_the_rate_limit() {
     const BYTES_PER_SECOND: f64 = 100_000.0;
     let (leader, follower) = (TestNode::start(NODE, "pace-leader"), TestNode::start(NODE, "pace-follower"));
-    leader.must(200, "PUT", "/p", Some(&index(4)));
+    leader.must(200, "PUT", "/p", Some(&index("p", 4)));
     load(&leader, "p", 0, 6_000);
     let limits = json!({"persistent": {"indices.recovery.max_bytes_per_sec": format!("{BYTES_PER_SECOND}b")}});
     follower.must(200, "PUT", "/_cluster/settings", Some(&limits));
@@ -158,7 +166,7 @@ fn a_bootstrap_obeys_the_rate_limit() {
 fn a_document_larger_than_a_batch_is_sent_alone() {
     let (leader, follower) = (TestNode::start(NODE, "large-leader"), TestNode::start(NODE, "large-follower"));
     let settings = json!({"settings": {"number_of_replicas": 0}, "mappings": {"dynamic": false}});
-    leader.must(200, "PUT", "/l", Some(&settings));
+    leader.must(200, "PUT", "/l", Some(&varied("large", settings)));
     follow(&leader, &follower, "l", "l");
     eventually(Duration::from_secs(10), "it follows", || replication_status(&follower, "l")["status"] == "SYNCING");
     follower.must(200, "POST", "/_plugins/_replication/l/_pause", None);
@@ -180,7 +188,7 @@ fn followers_with_the_same_name_have_separate_retention_leases() {
         node.restart();
         node
     });
-    leader.must(200, "PUT", "/t", Some(&index(1)));
+    leader.must(200, "PUT", "/t", Some(&index("t", 1)));
     load(&leader, "t", 0, 60);
     for follower in [&one, &other] {
         follow(&leader, follower, "t", "t");
@@ -198,7 +206,7 @@ fn followers_with_the_same_name_have_separate_retention_leases() {
 #[test]
 fn retention_leases_are_acquired_advanced_and_released() {
     let (leader, follower) = (TestNode::start(NODE, "lease-leader"), TestNode::start(NODE, "lease-follower"));
-    leader.must(200, "PUT", "/l", Some(&index(1)));
+    leader.must(200, "PUT", "/l", Some(&index("l", 1)));
     load(&leader, "l", 0, 600);
     follow(&leader, &follower, "l", "f");
     level(&follower, "f", max_seq_no_sum(&leader, "l"));
@@ -218,7 +226,7 @@ fn retention_leases_are_acquired_advanced_and_released() {
 #[test]
 fn a_follower_opens_for_writes_when_its_leader_is_gone() {
     let (mut leader, mut follower) = (TestNode::start(NODE, "gone-leader"), TestNode::start(NODE, "gone-follower"));
-    leader.must(200, "PUT", "/g", Some(&index(1)));
+    leader.must(200, "PUT", "/g", Some(&index("g", 1)));
     load(&leader, "g", 0, 600);
     follow(&leader, &follower, "g", "g");
     level(&follower, "g", max_seq_no_sum(&leader, "g"));
@@ -240,7 +248,7 @@ fn a_follower_opens_for_writes_when_its_leader_is_gone() {
 #[test]
 fn replication_resumes_automatically_after_a_leader_outage() {
     let (mut leader, follower) = (TestNode::start(NODE, "back-leader"), TestNode::start(NODE, "back-follower"));
-    leader.must(200, "PUT", "/r", Some(&index(1)));
+    leader.must(200, "PUT", "/r", Some(&index("r", 1)));
     load(&leader, "r", 0, 60);
     follow(&leader, &follower, "r", "r");
     level(&follower, "r", max_seq_no_sum(&leader, "r"));
@@ -254,7 +262,7 @@ fn replication_resumes_automatically_after_a_leader_outage() {
 #[test]
 fn a_new_field_reaches_the_follower_without_a_document() {
     let (leader, follower) = (TestNode::start(NODE, "field-leader"), TestNode::start(NODE, "field-follower"));
-    leader.must(200, "PUT", "/m", Some(&index(1)));
+    leader.must(200, "PUT", "/m", Some(&index("m", 1)));
     follow(&leader, &follower, "m", "m");
     level(&follower, "m", -1);
     leader.must(200, "PUT", "/m/_mapping", Some(&json!({"properties": {"fresh": {"type": "keyword"}}})));
@@ -266,13 +274,13 @@ fn a_new_field_reaches_the_follower_without_a_document() {
 #[test]
 fn a_deleted_and_recreated_leader_index_is_not_followed() {
     let (leader, follower) = (TestNode::start(NODE, "anew-leader"), TestNode::start(NODE, "anew-follower"));
-    leader.must(200, "PUT", "/x", Some(&index(1)));
+    leader.must(200, "PUT", "/x", Some(&index("x", 1)));
     load(&leader, "x", 0, 60);
     follow(&leader, &follower, "x", "x");
     level(&follower, "x", max_seq_no_sum(&leader, "x"));
     let had = follower.documents("x");
     leader.must(200, "DELETE", "/x", None);
-    leader.must(200, "PUT", "/x", Some(&index(1)));
+    leader.must(200, "PUT", "/x", Some(&index("x", 1)));
     load(&leader, "x", 0, 12);
     eventually(Duration::from_secs(60), "the follower pauses", || replication_status(&follower, "x")["status"] == "PAUSED");
     let reason = replication_status(&follower, "x")["reason"].as_str().unwrap().to_owned();
@@ -286,7 +294,7 @@ fn a_leader_rolled_back_to_an_older_state_is_no_longer_followed() {
     let (mut leader, follower) = (TestNode::start(NODE, "older-leader"), TestNode::start(NODE, "older-follower"));
     // This holds whether or not the leader has reused the sequence numbers that its follower has seen.
     for (index_name, written_after) in [("o1", 0), ("o2", 120)] {
-        leader.must(200, "PUT", &format!("/{index_name}"), Some(&index(1)));
+        leader.must(200, "PUT", &format!("/{index_name}"), Some(&index(index_name, 1)));
         load(&leader, index_name, 0, 30);
         leader.terminate();
         let older = leader.data().with_extension(index_name);
@@ -326,7 +334,7 @@ fn silent_address() -> (String, TcpListener, Vec<TcpStream>) {
 #[test]
 fn an_unreachable_leader_does_not_block_a_stop() {
     let (leader, follower) = (TestNode::start(NODE, "silent-leader"), TestNode::start(NODE, "silent-follower"));
-    leader.must(200, "PUT", "/s", Some(&json!({"settings": {"number_of_shards": 3, "number_of_replicas": 0}})));
+    leader.must(200, "PUT", "/s", Some(&index("s", 3)));
     follow(&leader, &follower, "s", "s");
     eventually(Duration::from_secs(30), "the follower follows", || replication_status(&follower, "s")["status"] == "SYNCING");
     let (silent, _listener, _waiting) = silent_address();

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use tandem_cluster_tests::cluster::TestCluster;
 use tandem_cluster_tests::process::{TestNode, assert_same, eventually};
+use tandem_cluster_tests::varied::varied;
 
 /// How often a node is killed.
 const KILLS: usize = 8;
@@ -69,7 +70,7 @@ fn any_node_of_either_cluster_may_die_while_one_follows_the_other() {
         "settings": {"number_of_shards": 2, "number_of_replicas": 1},
         "mappings": {"properties": {"id": {"type": "keyword"}, "v": {"type": "long"}}}
     });
-    leader.any().must(200, "PUT", "/w", Some(&index));
+    leader.any().must(200, "PUT", "/w", Some(&varied("kills", index)));
     leader.wait_for_green();
     let seeds: Vec<String> = leader.nodes.iter().map(TestNode::seed).collect();
     follower.any().must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote.leader.seeds": seeds}})));
@@ -124,7 +125,7 @@ fn a_follower_with_replicas_opens_for_writes_at_once_while_its_leader_goes_on_wr
     });
     let start = json!({"leader_alias": "leader", "leader_index": "w"});
     for round in 0..4 {
-        leader.any().must(200, "PUT", "/w", Some(&index));
+        leader.any().must(200, "PUT", "/w", Some(&varied("opener", index.clone())));
         follower.any().must(200, "PUT", "/_plugins/_replication/w/_start?wait_for_restore=true", Some(&start));
         follower.wait_for_green();
         let (stop, written) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicU64::new(0)));
@@ -157,7 +158,7 @@ fn a_stopped_follower_becomes_writable_even_if_its_primary_dies() {
     let seeds = json!({"persistent": {"cluster.remote.leader.seeds": [leader.any().seed()]}});
     follower.any().must(200, "PUT", "/_cluster/settings", Some(&seeds));
     let index = json!({"settings": {"number_of_shards": 3, "number_of_replicas": 1, "index.unassigned.node_left.delayed_timeout": "1m"}});
-    leader.any().must(200, "PUT", "/w", Some(&index));
+    leader.any().must(200, "PUT", "/w", Some(&varied("orphan", index)));
     let start = json!({"leader_alias": "leader", "leader_index": "w"});
     follower.any().must(200, "PUT", "/_plugins/_replication/w/_start?wait_for_restore=true", Some(&start));
     follower.wait_for_green();
@@ -182,7 +183,7 @@ fn a_follower_with_one_seed_discovers_the_other_nodes() {
     let mut leader = TestCluster::start(NODE, "sniff-east", 3);
     let follower = TestCluster::start(NODE, "sniff-west", 1);
     let settings = json!({"settings": {"number_of_shards": 1, "number_of_replicas": 2}});
-    leader.any().must(200, "PUT", "/w", Some(&settings));
+    leader.any().must(200, "PUT", "/w", Some(&varied("sniff", settings)));
     leader.wait_for_green();
     let seeds = json!({"persistent": {"cluster.remote.leader.seeds": [leader.nodes[0].seed()]}});
     follower.any().must(200, "PUT", "/_cluster/settings", Some(&seeds));
@@ -233,7 +234,7 @@ fn the_primaries_of_both_sides_move_while_one_follows_the_other() {
         "settings": {"number_of_shards": 1, "number_of_replicas": 0},
         "mappings": {"properties": {"id": {"type": "keyword"}, "v": {"type": "long"}}}
     });
-    leader.any().must(200, "PUT", "/w", Some(&index));
+    leader.any().must(200, "PUT", "/w", Some(&varied("moved", index)));
     let seeds = json!({"persistent": {"cluster.remote.leader.seeds": [leader.any().seed()]}});
     follower.any().must(200, "PUT", "/_cluster/settings", Some(&seeds));
     let start = json!({"leader_alias": "leader", "leader_index": "w"});

@@ -9,14 +9,15 @@ use std::time::Duration;
 use tandem_cluster_tests::client::Client;
 use tandem_cluster_tests::cluster::TestCluster;
 use tandem_cluster_tests::process::{TestNode, assert_same, eventually, follow, replication_status};
+use tandem_cluster_tests::varied::{Varied, varied};
 
-fn index(shards: u32, settings: Value) -> Value {
+fn index(name: &str, shards: u32, settings: Value) -> Value {
     let mut body = json!({
         "settings": {"number_of_shards": shards, "number_of_replicas": 0},
         "mappings": {"properties": {"id": {"type": "keyword"}}},
     });
     body["settings"].as_object_mut().unwrap().extend(settings.as_object().unwrap().clone());
-    body
+    varied(name, body)
 }
 
 /// Returns pseudo-random text that compresses poorly.
@@ -30,9 +31,13 @@ fn text(n: usize, round: &str) -> String {
 }
 
 fn write(node: &TestNode, index: &str, ids: impl IntoIterator<Item = usize>, round: &str) {
-    let mut lines = String::new();
+    let (mut lines, drawn) = (String::new(), Varied::named(index));
     for n in ids {
-        let document = json!({"id": format!("d{n}"), "round": round, "text": text(n, round)});
+        let mut document = json!({"id": format!("d{n}"), "round": round, "text": text(n, round)});
+        // Filling every document would make the large loads slow.
+        if n % 50 == 1 {
+            document = drawn.fill(document, n);
+        }
         lines.push_str(&format!("{{\"index\":{{\"_id\":\"d{n}\"}}}}\n{document}\n"));
     }
     bulk(node, index, &lines);
@@ -135,7 +140,7 @@ fn while_searched<T>(node: &TestNode, index: &str, least: u64, work: impl FnOnce
 fn the_old_leader_fails_back_by_delta_resync_and_saves_dropped_documents() {
     const DOCUMENTS: usize = 4_000;
     let (mut old, new) = (TestNode::start(NODE, "delta-old"), TestNode::start(NODE, "delta-new"));
-    old.must(200, "PUT", "/o", Some(&index(2, json!({}))));
+    old.must(200, "PUT", "/o", Some(&index("o", 2, json!({}))));
     for part in 0..8 {
         write(&old, "o", part * DOCUMENTS / 8..(part + 1) * DOCUMENTS / 8, "first");
     }
@@ -205,7 +210,7 @@ fn the_old_leader_fails_back_by_delta_resync_and_saves_dropped_documents() {
 fn followers_of_an_index_resync_when_it_fails_back() {
     const DOCUMENTS: usize = 600;
     let (mut old, new, third) = (TestNode::start(NODE, "fork-old"), TestNode::start(NODE, "fork-new"), TestNode::start(NODE, "fork-third"));
-    old.must(200, "PUT", "/k", Some(&index(2, json!({}))));
+    old.must(200, "PUT", "/k", Some(&index("k", 2, json!({}))));
     write(&old, "k", 0..DOCUMENTS, "first");
     for follower in [&new, &third] {
         follow(&old, follower, "k", "k");
@@ -254,7 +259,7 @@ fn ever_saved(node: &TestNode, index: &str) -> BTreeSet<String> {
 #[test]
 fn a_stopped_failback_loses_nothing_and_a_paused_one_resumes() {
     let (old, new) = (TestNode::start(NODE, "halted-old"), TestNode::start(NODE, "halted-new"));
-    old.must(200, "PUT", "/h", Some(&index(2, json!({}))));
+    old.must(200, "PUT", "/h", Some(&index("h", 2, json!({}))));
     write(&old, "h", 0..1_000, "first");
     follow(&old, &new, "h", "h");
     await_caught_up(&old, &new, "h");
@@ -287,7 +292,7 @@ fn a_stopped_failback_loses_nothing_and_a_paused_one_resumes() {
 fn replication_onto_an_index_without_shared_history_is_refused() {
     let (leader, follower) = (TestNode::start(NODE, "stranger-leader"), TestNode::start(NODE, "stranger-follower"));
     for node in [&leader, &follower] {
-        node.must(200, "PUT", "/s", Some(&index(1, json!({}))));
+        node.must(200, "PUT", "/s", Some(&index("s", 1, json!({}))));
         write(node, "s", 0..10, "own");
     }
     let seeds = json!({"persistent": {"cluster.remote.leader.seeds": [leader.seed()]}});
@@ -302,7 +307,7 @@ fn replication_onto_an_index_without_shared_history_is_refused() {
 fn a_follower_whose_history_is_gone_comes_back_by_delta_resync_and_answers_throughout() {
     const DOCUMENTS: usize = 3_000;
     let (leader, follower) = (TestNode::start(NODE, "gone-history-leader"), TestNode::start(NODE, "gone-history-follower"));
-    leader.must(200, "PUT", "/g", Some(&index(1, json!({"index.gc_deletes": "0s"}))));
+    leader.must(200, "PUT", "/g", Some(&index("g", 1, json!({"index.gc_deletes": "0s"}))));
     let period = |period: Value| {
         leader.must(200, "PUT", "/g/_settings", Some(&json!({"index.soft_deletes.retention_lease.period": period})));
     };
@@ -355,7 +360,7 @@ fn await_cluster_caught_up(leader: &TestCluster, follower: &TestCluster, index: 
 fn the_primary_of_a_shard_may_die_at_any_moment_of_a_delta() {
     const DOCUMENTS: usize = 2_000;
     let (leader, mut back) = (TestCluster::start(NODE, "delta-east", 3), TestCluster::start(NODE, "delta-west", 3));
-    let mut body = index(2, json!({"index.unassigned.node_left.delayed_timeout": "0s"}));
+    let mut body = index("w", 2, json!({"index.unassigned.node_left.delayed_timeout": "0s"}));
     body["settings"]["number_of_replicas"] = json!(1);
     leader.any().must(200, "PUT", "/w", Some(&body));
     leader.wait_for_green();

@@ -4,6 +4,7 @@ use super::plan::{Mode, Plan};
 use super::{Addresses, Region};
 use crate::client::Client;
 use crate::history::Written;
+use crate::varied::Varied;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -94,7 +95,7 @@ impl<'a> Operator<'a> {
         let has_replica = self.plan.nodes[0] > 1 && !(self.plan.arms_late() && self.plan.mode == Mode::Lossy);
         let settings =
             json!({"number_of_shards": self.plan.shards, "number_of_replicas": u32::from(has_replica), "refresh_interval": "-1"});
-        let body = json!({"settings": settings, "mappings": {"dynamic": false}});
+        let body = Varied::new(self.plan.seed).add_to(json!({"settings": settings, "mappings": {"dynamic": false}}));
         self.send(Region::East, "PUT", &format!("/{INDEX}"), Some(&body)).map(drop)
     }
 

@@ -21,6 +21,7 @@ use super::Until;
 use crate::checkers::loss::{self, Found, Reported};
 use crate::checkers::{Kind, Violation, prefix};
 use crate::random::Random;
+use crate::varied::varied;
 use clients::{Clients, Places};
 use history_recorder::{HistoryRecorder, Shard};
 use pair::{Pair, Side};
@@ -246,6 +247,7 @@ impl Run {
             },
             "mappings": {"properties": {"id": {"type": "keyword"}, "v": {"type": "long"}}},
         });
+        let body = varied(&self.index, body);
         self.pair.retry_until_ok(Side::Leader, "PUT", &format!("/{}", self.index), Some(&body), CHANGE_LIMIT)?;
         self.go();
         // Discard the snapshots and writes since the last check: they belong to the deleted index.

@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use std::time::Duration;
 use tandem_cluster_tests::cluster::{Plan, TestCluster};
 use tandem_cluster_tests::process::{TestNode, eventually};
+use tandem_cluster_tests::varied::varied;
 
 const GROUP: &str = "/_plugins/_replication/_group/shop";
 const LIMIT: Duration = Duration::from_secs(60);
@@ -86,7 +87,7 @@ fn create(node: &TestNode, index: &str, shards: u32) {
         200,
         "PUT",
         &format!("/{index}"),
-        Some(&json!({"settings": settings, "mappings": {"properties": {"id": {"type": "keyword"}}}})),
+        Some(&varied(index, json!({"settings": settings, "mappings": {"properties": {"id": {"type": "keyword"}}}}))),
     );
 }
 

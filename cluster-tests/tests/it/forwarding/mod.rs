@@ -7,6 +7,7 @@ use crate::NODE;
 use serde_json::{Value, json};
 use std::time::Duration;
 use tandem_cluster_tests::process::{TestNode, eventually};
+use tandem_cluster_tests::varied::varied;
 
 const GROUP: &str = "/_plugins/_replication/_group/shop";
 /// How long a condition may take on a busy machine.
@@ -22,7 +23,12 @@ fn allow_forwarder(leader: &TestNode, name: &str) {
 
 fn create_orders(leader: &TestNode) {
     let settings = json!({"number_of_shards": 2, "number_of_replicas": 0, "refresh_interval": "50ms"});
-    leader.must(200, "PUT", "/shop-orders", Some(&json!({"settings": settings, "aliases": {"orders": {"is_write_index": true}}})));
+    leader.must(
+        200,
+        "PUT",
+        "/shop-orders",
+        Some(&varied("forwarded", json!({"settings": settings, "aliases": {"orders": {"is_write_index": true}}}))),
+    );
 }
 
 /// Defines the group with forwarding and the fields of `more`, and waits until the orders are followed.

@@ -9,7 +9,7 @@ fn a_group_fails_over_and_back_with_its_write_alias_and_its_newest_index() {
         200,
         "PUT",
         "/shop-1",
-        Some(&json!({"settings": {"number_of_replicas": 0}, "aliases": {"orders": {"is_write_index": true}}})),
+        Some(&varied("shop-1", json!({"settings": {"number_of_replicas": 0}, "aliases": {"orders": {"is_write_index": true}}}))),
     );
     create(&east, "shop-users");
     west.must(200, "PUT", GROUP, Some(&definition(&east, &west)));
@@ -37,7 +37,7 @@ fn a_group_fails_over_and_back_with_its_write_alias_and_its_newest_index() {
     eventually(LIMIT, "east has west's write", || has(&east, "shop-1", "after"));
 
     // A planned switch waits for an index and an alias that the leader has only just made.
-    west.must(200, "POST", "/orders/_rollover/shop-2", Some(&json!({"settings": {"number_of_replicas": 0}})));
+    west.must(200, "POST", "/orders/_rollover/shop-2", Some(&varied("shop-2", json!({"settings": {"number_of_replicas": 0}}))));
     write(&west, "orders", "newest");
     let report = east.must(200, "POST", &format!("{GROUP}/_promote?drain_timeout=90s"), None);
     assert_eq!(report["promoted"], 3, "{report}");

@@ -9,6 +9,7 @@ use crate::NODE;
 use serde_json::{Value, json};
 use std::time::Duration;
 use tandem_cluster_tests::process::{TestNode, eventually};
+use tandem_cluster_tests::varied::varied;
 
 const GROUP: &str = "/_plugins/_replication/_group/shop";
 const LIMIT: Duration = Duration::from_secs(90);
@@ -19,7 +20,7 @@ pub(crate) fn clusters<const N: usize>(names: [&str; N]) -> [TestNode; N] {
 }
 
 pub(crate) fn create(node: &TestNode, index: &str) {
-    node.must(200, "PUT", &format!("/{index}"), Some(&json!({"settings": {"number_of_replicas": 0}})));
+    node.must(200, "PUT", &format!("/{index}"), Some(&varied(index, json!({"settings": {"number_of_replicas": 0}}))));
 }
 
 pub(crate) fn write(node: &TestNode, index: &str, id: &str) {

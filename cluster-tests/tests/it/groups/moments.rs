@@ -18,7 +18,7 @@ fn moments_with_gaps(name: &str, variables: &[(&str, &str)], wanted: usize) -> V
         (TestCluster::start_as(NODE, name, 2, &Plan { variables, ..Plan::default() }), TestNode::start(NODE, &format!("{name}-west")));
     for (index, node) in ["shop-a", "shop-b"].into_iter().zip(&east.nodes) {
         let settings = json!({"number_of_replicas": 0, "routing.allocation.require._name": node.name()});
-        east.any().must(200, "PUT", &format!("/{index}"), Some(&json!({"settings": settings})));
+        east.any().must(200, "PUT", &format!("/{index}"), Some(&varied(index, json!({"settings": settings}))));
     }
     if !variables.is_empty() {
         // The planted bug reads the shards one at a time, so these extra shards widen the gap between the two that are written.

@@ -4,6 +4,7 @@ use crate::NODE;
 use serde_json::{Value, json};
 use std::time::Duration;
 use tandem_cluster_tests::process::{TestNode, eventually};
+use tandem_cluster_tests::varied::varied;
 
 pub(crate) const LIMIT: Duration = Duration::from_secs(90);
 pub(crate) const GROUP: &str = "/_plugins/_replication/_group/shop";
@@ -73,7 +74,12 @@ impl Regions {
     /// Creates `shop-orders` in east, and its group in west.
     pub(crate) fn put_group(&self, synchronous: bool, mut failover: Value) {
         let [east, west] = &self.sides;
-        east.must(200, "PUT", "/shop-orders", Some(&json!({"settings": {"number_of_shards": 2, "number_of_replicas": 0}})));
+        east.must(
+            200,
+            "PUT",
+            "/shop-orders",
+            Some(&varied("shop-orders", json!({"settings": {"number_of_shards": 2, "number_of_replicas": 0}}))),
+        );
         failover["witnesses"] = json!(["w"]);
         let use_roles = json!({
             "leader_cluster_role": "cross_cluster_replication_leader_full_access",

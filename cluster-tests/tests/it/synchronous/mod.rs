@@ -11,6 +11,7 @@ use std::time::Duration;
 use tandem_cluster_tests::client::Request;
 use tandem_cluster_tests::cluster::{Plan, TestCluster};
 use tandem_cluster_tests::process::{TestNode, eventually, replication_status};
+use tandem_cluster_tests::varied::varied;
 
 const LIMIT: Duration = Duration::from_secs(60);
 const CCR: &str = "/_plugins/_replication";
@@ -78,7 +79,12 @@ impl Pair {
         });
         let mut settings = json!({"number_of_replicas": 0, FOLLOWERS: [format!("{name}-west")]});
         settings.as_object_mut().unwrap().extend(shape.settings.as_object().cloned().unwrap_or_default());
-        east.any().must(200, "PUT", "/w", Some(&json!({"settings": settings, "mappings": {"properties": {"n": {"type": "long"}}}})));
+        east.any().must(
+            200,
+            "PUT",
+            "/w",
+            Some(&varied(name, json!({"settings": settings, "mappings": {"properties": {"n": {"type": "long"}}}}))),
+        );
         east.wait_for_green();
         let early = write(east.any(), "/w/_doc/early");
         assert!(early.status == 201 && early.warning.is_some_and(|text| text.contains(&format!("[w] acknowledged without [{name}-west]"))));
