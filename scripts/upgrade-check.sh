@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Builds an earlier release from the repository's history and tests the current one against it: a rolling upgrade, a mixed cluster, and
-# replication in both directions.
+# Builds an earlier release from the repository's history and tests the current one against it: a rolling upgrade, a mixed cluster,
+# replication in both directions, and a group with automatic failover whose clusters are upgraded in every order.
 #
 #   scripts/upgrade-check.sh [COMMIT]      without a commit: one of each earlier data format
 set -euo pipefail
@@ -10,7 +10,8 @@ if (($# == 0)); then
     scripts/upgrade-check.sh 9188c2b
     scripts/upgrade-check.sh 50101f2
     scripts/upgrade-check.sh 531199a
-    exec scripts/upgrade-check.sh 5ab6260
+    scripts/upgrade-check.sh 5ab6260
+    exec scripts/upgrade-check.sh 533172f
 fi
 
 commit=$(git rev-parse --verify "$1^{commit}")

@@ -1,5 +1,7 @@
 //! Tests this release together with an earlier one, whose binary is named by `PREVIOUS_TANDEM`.
 
+mod groups;
+
 use serde_json::json;
 use std::time::Duration;
 use tandem_cluster_tests::cluster::TestCluster;
