@@ -38,6 +38,7 @@ mod rolling;
 mod scenarios;
 mod sign_in;
 mod snapshots;
+mod standby;
 mod stored;
 mod streams;
 mod synchronous;

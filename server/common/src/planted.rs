@@ -78,6 +78,8 @@ bugs! {
     LossUnderstated,
     /// A stopped follower leaves its retention leases on the leader.
     LeaseLeftBehind,
+    /// A standby keeps the definitions that its leader has deleted.
+    StandbyKeepsDeleted,
     /// A follower does not fetch mapping updates.
     MappingNotFetched,
     /// The target of a delta resync keeps its documents above the shared history.

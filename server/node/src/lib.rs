@@ -91,6 +91,7 @@ impl Node {
             settings: (*settings).clone(),
         };
         let cluster = ClusterService::open_with(cluster_config, config.tls.clone(), &tasks).await?;
+        ccr::standby::offer_file_copies(&cluster);
         tasks.spawn("data-format", data_directory::record_format(data.clone(), cluster.watch()));
         let remotes = RemoteClusters::new(Arc::clone(&settings)).with_tls(config.tls.clone());
         let buffer = IndexBuffer::from_setting(INDEX_BUFFER_SIZE.text(&config), memory::total())?;

@@ -34,6 +34,7 @@ mod search_pipelines;
 pub mod security;
 mod shards;
 pub mod snapshots;
+pub mod standby;
 pub mod streams;
 pub mod synchronous;
 mod templates;
@@ -230,6 +231,16 @@ impl Command {
 
     /// Applies the command. On error, the state is unchanged.
     pub fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
+        self.check_standby(state)?;
+        let had_copies_as_standby = state.followed_standby_group().is_some() && !state.analysis_files.is_empty();
+        self.dispatch(state, facts)?;
+        if had_copies_as_standby && state.followed_standby_group().is_none() {
+            std::sync::Arc::make_mut(&mut state.analysis_files).standby_until_millis = facts.at_millis;
+        }
+        Ok(())
+    }
+
+    fn dispatch(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         match self {
             Command::CreateIndex(command) => command.apply(state, facts),
             Command::DeleteIndex(command) => command.apply(state),

@@ -28,6 +28,8 @@ pub(super) struct Change {
     before: Arc<ClusterState>,
     /// The indices that it changes.
     names: Vec<String>,
+    /// Names the definitions that it changes, if a standby takes them.
+    definitions: Option<String>,
 }
 
 impl Change {
@@ -45,7 +47,8 @@ impl Change {
         let (named, _) = guarded::changed_by(&before, command);
         let expanded = |name: String| before.data_streams.get(&name).map_or(vec![name], |stream| stream.indices.clone());
         let names: Vec<String> = named.into_iter().flat_map(expanded).collect();
-        (!names.is_empty()).then_some(Change { before, names })
+        let definitions = command.carried_definitions(&before);
+        (!names.is_empty() || definitions.is_some()).then_some(Change { before, names, definitions })
     }
 
     /// Returns the indices of a group that the change is about, each with the last state that has it.
@@ -64,7 +67,18 @@ impl ClusterService {
     #[tandem_common::boxed]
     pub async fn wait_until_confirmed(&self, context: &Context, names: Vec<String>) -> Result<()> {
         let state = self.state();
-        self.wait_for_follower(context, &Change { before: Arc::clone(&state), names }, &state).await
+        self.wait_for_follower(context, &Change { before: Arc::clone(&state), names, definitions: None }, &state).await
+    }
+
+    /// As [`Self::wait_until_confirmed`], for the definitions that a standby takes. `what` names them.
+    ///
+    /// # Errors
+    /// As a change that the follower does not confirm.
+    #[tandem_common::boxed]
+    pub async fn wait_for_standby(&self, context: &Context, what: &str) -> Result<()> {
+        let state = self.state();
+        let change = Change { before: Arc::clone(&state), names: Vec::new(), definitions: Some(what.to_owned()) };
+        self.wait_for_follower(context, &change, &state).await
     }
 
     /// Returns when a committed change may be acknowledged: the follower has it, or can no longer take over by itself without it.
@@ -73,10 +87,12 @@ impl ClusterService {
         for group in after.groups.values() {
             let Some(part) = group.awaited_metadata() else { continue };
             let members = change.members(after, group);
-            if members.is_empty() {
+            let definitions = change.definitions.as_deref().filter(|_| group.options.standby);
+            if members.is_empty() && definitions.is_none() {
                 continue;
             }
-            let wait = Wait { cluster: self, context, group, names: members.iter().map(|(_, index)| index.name.as_str()).collect() };
+            let wait =
+                Wait { cluster: self, context, group, definitions, names: members.iter().map(|(_, index)| index.name.as_str()).collect() };
             let is_confirmed = |now: &ClusterState| {
                 let confirmed = now.groups.get(&group.name).and_then(|group| group.confirmed.as_ref());
                 confirmed.is_some_and(|now| now.confirmed >= part.changed && !wait.names.iter().any(|name| now.unfollowed.contains(*name)))
@@ -120,6 +136,7 @@ struct Wait<'a> {
     context: &'a Context,
     group: &'a Group,
     names: Vec<&'a str>,
+    definitions: Option<&'a str>,
 }
 
 impl Wait<'_> {
@@ -182,6 +199,12 @@ impl Wait<'_> {
     }
 
     fn warn(&self) {
-        self.context.warnings.extend(self.names.first().map(|name| format!("[{name}] acknowledged without [{}]", self.group.peer.name)));
+        self.context.warnings.extend(
+            self.names
+                .first()
+                .copied()
+                .or(self.definitions)
+                .map(|name| format!("[{name}] acknowledged without [{}]", self.group.peer.name)),
+        );
     }
 }

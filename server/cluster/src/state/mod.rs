@@ -20,6 +20,7 @@ pub mod retired;
 mod routing;
 pub mod security;
 pub mod snapshots;
+pub mod standby;
 pub mod streams;
 pub mod synchronous;
 mod templates;
@@ -129,6 +130,9 @@ pub struct ClusterState {
     /// The workload groups, by name.
     #[serde(default)]
     pub workload_groups: BTreeMap<String, Arc<workload::WorkloadGroup>>,
+    /// The analysis files that this cluster has taken as a standby.
+    #[serde(default, skip_serializing_if = "standby::AnalysisFiles::is_empty")]
+    pub analysis_files: Arc<standby::AnalysisFiles>,
     /// Users and roles; `None` until security is turned on. It holds secrets, so no response may render it.
     #[serde(default)]
     pub security: Option<Arc<security::SecurityDocument>>,

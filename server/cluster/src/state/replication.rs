@@ -191,6 +191,9 @@ pub struct FollowRule {
     /// Whether the rule has asked the leader to acknowledge writes only when this cluster has them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub synchronous: bool,
+    /// Whether the rule also matches the indices of saved objects, whatever its patterns. That of a group with `standby` does.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub saved_objects: bool,
 }
 
 /// Names or patterns of the leader's definitions that a rule mirrors.
@@ -229,6 +232,9 @@ impl FollowRule {
     /// Returns the follower name for a leader index, or `None` if the rule does not match. A backing index is matched and renamed by
     /// the name of its data stream.
     pub fn follower_of(&self, leader_index: &str) -> Option<String> {
+        if self.takes_saved_objects(leader_index) {
+            return Some(leader_index.to_owned());
+        }
         let backing = split_backing_name(leader_index);
         let name = backing.map_or(leader_index, |(stream, _)| stream);
         let matches = tandem_common::pattern::matches;
@@ -237,6 +243,11 @@ impl FollowRule {
         }
         let renamed = self.renamed(name);
         Some(backing.map_or_else(|| renamed.clone(), |(_, generation)| backing_index_name(&renamed, generation)))
+    }
+
+    /// Whether the rule matches an index because it holds saved objects. Such an index may be hidden, and begins with a dot.
+    pub fn takes_saved_objects(&self, index: &str) -> bool {
+        self.saved_objects && super::standby::holds_saved_objects(index)
     }
 
     /// Applies `follower_pattern` to a name or pattern of the leader.

@@ -197,6 +197,13 @@ pub struct Outcome {
 }
 
 impl Snapshots {
+    /// Whether a snapshot, restore or deletion is in progress in a repository.
+    pub fn is_in_use(&self, repository: &str) -> bool {
+        self.running_in(repository).next().is_some()
+            || self.restores.values().any(|restore| restore.repository == repository)
+            || self.deletions.values().any(|deletion| deletion.repository == repository)
+    }
+
     /// Whether a running snapshot includes this index.
     pub fn is_snapshotting(&self, index: &IndexUuid) -> bool {
         let mut copying = self.running.values().filter(|snapshot| snapshot.clone_of.is_none());

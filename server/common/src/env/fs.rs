@@ -423,6 +423,13 @@ pub fn file_len(path: &Path) -> io::Result<u64> {
     Ok(std::fs::metadata(path).map_err(with_path(path, "stat"))?.len())
 }
 
+/// When a file was last written, in epoch milliseconds.
+pub fn modified_millis(path: &Path) -> io::Result<i64> {
+    use std::os::unix::fs::MetadataExt as _;
+    let found = std::fs::metadata(path).map_err(with_path(path, "stat"))?;
+    Ok(found.mtime().saturating_mul(1_000).saturating_add(found.mtime_nsec() / 1_000_000))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

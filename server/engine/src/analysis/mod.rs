@@ -31,7 +31,7 @@ pub use registry::AnalyzerRegistry;
 pub use scoring::{Model, WordStatistics};
 pub use similarity::{Similarities, Similarity};
 pub use token::{Token, TokenKind};
-pub use word_files::{has_word_file, set_config_folder};
+pub use word_files::{FileCopy, has_word_file, read_word_file, set_config_folder, set_file_copies};
 
 #[cfg(test)]
 mod recorded_tests;

@@ -1,12 +1,32 @@
 //! Reads the files that analysis settings such as `synonyms_path` refer to. They must be inside the configuration folder of the process.
+//!
+//! A standby has copies of its leader's files. They are looked up by the text of the setting, and never touch the file system.
 
 use std::path::{Component, Path, PathBuf};
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 use tandem_common::env::fs;
 use tandem_common::{Error, Result};
 
 /// An absolute path. No file is read until it is set.
 static CONFIG_FOLDER: OnceLock<PathBuf> = OnceLock::new();
+
+/// Looks up the copy of a file by the path in a setting.
+type Copies = Box<dyn Fn(&str) -> Option<FileCopy> + Send + Sync>;
+
+static COPIES: OnceLock<Copies> = OnceLock::new();
+
+/// The copy of a file of another cluster. It is read instead of this node's file.
+pub struct FileCopy {
+    /// The contents.
+    pub text: Arc<str>,
+    /// This node's file is read if it was written after this time, in epoch milliseconds.
+    pub outdated_after_millis: i64,
+}
+
+/// Sets where this process finds the copies of files. Call it once, before any index is opened.
+pub fn set_file_copies(copies: Copies) {
+    COPIES.get_or_init(|| copies);
+}
 
 /// Sets the configuration folder of this process. Call it once, before any index is opened.
 ///
@@ -18,9 +38,17 @@ pub fn set_config_folder(folder: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Whether the path in an analysis setting resolves to a file on this node.
+/// Whether the path in an analysis setting resolves to a file on this node, or to a copy.
 pub fn has_word_file(path: &str) -> bool {
-    CONFIG_FOLDER.get().and_then(|folder| resolve_within(folder, path)).is_some_and(|file| fs::exists(&file))
+    current_copy(path).is_some() || own_file(path).is_some_and(|file| fs::exists(&file))
+}
+
+/// Returns the contents that an index gets for the path in an analysis setting.
+///
+/// # Errors
+/// A file that is outside of the configuration folder, cannot be read, is not UTF-8, or has more than `bytes_max` bytes.
+pub fn read_word_file(path: &str, bytes_max: u64) -> Result<Arc<str>> {
+    read(path, path, bytes_max)
 }
 
 /// Returns the trimmed, non-empty lines of the file that the setting `key` names.
@@ -28,19 +56,39 @@ pub fn has_word_file(path: &str) -> bool {
 /// # Errors
 /// A file that is outside of the configuration folder, cannot be read, or is not UTF-8.
 pub(super) fn read_lines(key: &str, path: &str) -> Result<Vec<String>> {
+    let text = read(key, path, u64::MAX)?;
+    let lines = text.trim_start_matches('\u{feff}').split(['\n', '\r']).map(str::trim_ascii);
+    Ok(lines.filter(|line| !line.is_empty()).map(str::to_owned).collect())
+}
+
+fn read(key: &str, path: &str, bytes_max: u64) -> Result<Arc<str>> {
+    if let Some(text) = current_copy(path) {
+        return Ok(text);
+    }
     let unreadable = |why: String| Error::IllegalArgument {
         reason: format!("IOException while reading {key}: file not readable"),
         cause: Some(Box::new(Error::illegal_argument(why))),
     };
-    let file = CONFIG_FOLDER.get().and_then(|folder| resolve_within(folder, path));
-    let file = file.ok_or_else(|| unreadable(format!("[{path}] is not below the configuration folder")))?;
+    let file = own_file(path).ok_or_else(|| unreadable(format!("[{path}] is not below the configuration folder")))?;
+    if fs::file_len(&file).is_ok_and(|bytes| bytes > bytes_max) {
+        return Err(unreadable(format!("[{path}] has more than [{bytes_max}] bytes")));
+    }
     let bytes = fs::read(&file).map_err(|error| unreadable(error.to_string()))?;
     // UTF-16 without a byte order mark may be valid UTF-8, with a zero beside each letter.
-    let text = std::str::from_utf8(&bytes).ok().filter(|text| !text.contains('\0')).ok_or_else(|| {
+    std::str::from_utf8(&bytes).ok().filter(|text| !text.contains('\0')).map(Arc::from).ok_or_else(|| {
         Error::illegal_argument(format!("Unsupported character encoding detected while reading {key}: files must be UTF-8 encoded"))
-    })?;
-    let lines = text.trim_start_matches('\u{feff}').split(['\n', '\r']).map(str::trim_ascii);
-    Ok(lines.filter(|line| !line.is_empty()).map(str::to_owned).collect())
+    })
+}
+
+/// Returns the copy of a file, unless this node's file has replaced it.
+fn current_copy(path: &str) -> Option<Arc<str>> {
+    let copy = COPIES.get()?(path)?;
+    let written = own_file(path).and_then(|file| fs::modified_millis(&file).ok());
+    written.is_none_or(|written| written <= copy.outdated_after_millis).then_some(copy.text)
+}
+
+fn own_file(path: &str) -> Option<PathBuf> {
+    resolve_within(CONFIG_FOLDER.get()?, path)
 }
 
 /// Resolves `path`, unless it leaves `folder`. Symbolic links are trusted and may point anywhere, as those of a mounted ConfigMap do.

@@ -76,6 +76,7 @@ pub async fn get(services: &Services, context: &Context, kind: &str, name: &str)
 pub async fn put(services: &Services, context: &Context, kind: &str, name: &str, content: Value, if_exists: IfExists) -> Result<bool> {
     let collection = Collection::of(services, context, kind)?;
     validate(name, &content)?;
+    services.cluster.state().refuse_on_standby("saved objects")?;
     create_index(services, &collection.context).await?;
     let object = json!({"name": name, "updated_at_millis": clock::wall_millis(), "content": content});
     let insert = |objects: &mut Objects| {
@@ -94,6 +95,7 @@ pub async fn put(services: &Services, context: &Context, kind: &str, name: &str,
 /// As [`get()`].
 #[tandem_common::boxed]
 pub async fn delete(services: &Services, context: &Context, kind: &str, name: &str) -> Result<()> {
+    services.cluster.state().refuse_on_standby("saved objects")?;
     let remove = |objects: &mut Objects| objects.remove(name).map(|_| true).ok_or_else(|| not_found(kind, name));
     Collection::of(services, context, kind)?.change(&remove).await.map(|_| ())
 }

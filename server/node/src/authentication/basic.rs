@@ -15,6 +15,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use tandem_cluster::command::security::SecurityCommand;
 use tandem_cluster::state::security::{InternalUser, SecurityDocument};
+use tandem_cluster::state::standby::OWN_ADMINISTRATOR;
 use tandem_cluster::{ClusterService, Command};
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::env::rng;
@@ -188,7 +189,8 @@ impl Authenticator {
         for (position, domain) in compiled.config.domains.iter().enumerate() {
             let Method::Basic(backend) = &domain.method else { continue };
             let source = match backend {
-                Backend::Internal => {
+                Backend::OwnAdministrator if basic.name != OWN_ADMINISTRATOR => None,
+                Backend::Internal | Backend::OwnAdministrator => {
                     let hashes = self.matching_hashes(compiled, basic, turn).await?;
                     if let [old, new] = hashes.as_slice() {
                         rehash(cluster, tasks, SecurityCommand::Rehash { user: basic.name.clone(), old: old.clone(), new: new.clone() });

@@ -49,6 +49,8 @@ pub(super) enum Method {
 /// The backend that checks a password.
 pub(super) enum Backend {
     Internal,
+    /// The internal user `admin`, and no other.
+    OwnAdministrator,
     Ldap(Box<Directory>),
 }
 
@@ -136,6 +138,14 @@ impl SignInConfig {
     pub(crate) fn lets_internal_users_in(&self) -> bool {
         let mut reached = self.domains.iter().take_while(|domain| domain.challenge() != Some(Rejection::Bearer));
         reached.any(|domain| matches!(domain.method, Method::Basic(Backend::Internal)))
+    }
+
+    /// Lets `admin` sign in with its password. The domain comes first and does not challenge, so the others work as before.
+    pub(super) fn admit_own_administrator(&mut self) {
+        if !self.lets_internal_users_in() {
+            let method = Method::Basic(Backend::OwnAdministrator);
+            self.domains.insert(0, Domain { name: "own_administrator".into(), method, challenges: false });
+        }
     }
 
     fn add_domain(&mut self, name: &str, domain: Section<'_>, folder: &Path) {

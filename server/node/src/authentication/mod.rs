@@ -195,10 +195,15 @@ impl Authenticator {
         if let Some(current) = before.as_ref().filter(|before| Arc::ptr_eq(&before.document, document)) {
             return Arc::clone(current);
         }
+        let is_alike =
+            |old: &SecurityDocument| old.config == document.config && old.admits_own_administrator == document.admits_own_administrator;
         let config = match &before {
-            Some(before) if before.document.config == document.config => Arc::clone(&before.config),
+            Some(before) if is_alike(&before.document) => Arc::clone(&before.config),
             _ => {
-                let config = SignInConfig::parse(&document.config, &self.folder);
+                let mut config = SignInConfig::parse(&document.config, &self.folder);
+                if document.admits_own_administrator {
+                    config.admit_own_administrator();
+                }
                 config.unusable.iter().for_each(|problem| tracing::warn!(%problem, "a part of the sign-in configuration is not used"));
                 Arc::new(config)
             }

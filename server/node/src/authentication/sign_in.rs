@@ -166,7 +166,11 @@ impl Authenticator {
         if user.kind != UserKind::Mapped || target.is_empty() || !allowed.iter().any(|allowed| pattern::matches(allowed, target)) {
             return Err(Rejection::Forbidden(format!("'{}' is not allowed to impersonate as '{target}'", user.name)));
         }
-        let has_external_users = compiled.config.domains.iter().any(|domain| !matches!(domain.method, Method::Basic(Backend::Internal)));
+        let has_external_users = compiled
+            .config
+            .domains
+            .iter()
+            .any(|domain| !matches!(domain.method, Method::Basic(Backend::Internal | Backend::OwnAdministrator)));
         let mut other = match compiled.document.users.get(target) {
             Some(internal) => internal_user(target, internal),
             None if has_external_users => User { name: target.to_owned(), ..User::default() },

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_cluster::index_names::write_index;
 use tandem_cluster::state::security::IndexPermission;
+use tandem_cluster::state::standby::SAVED_OBJECTS_INDEX;
 use tandem_cluster::state::streams::split_backing_name;
 use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::security::Restrictions;
@@ -16,8 +17,6 @@ const SECURITY_INDEX: &str = ".opendistro_security";
 /// The permission to access a system index. Wildcards do not grant it.
 const SYSTEM_INDEX: &str = "system:admin/system_index";
 
-/// Where the saved objects of all users of the console are kept.
-pub const SAVED_OBJECTS_INDEX: &str = ".tandem-console";
 /// The prefixes of the actions that read, write or copy documents.
 const DOCUMENT_ACTIONS: [&str; 2] = ["indices:data/", "indices:admin/resize"];
 

@@ -17,7 +17,8 @@ pub(crate) mod tests;
 mod validate;
 
 pub use builtin::{builtin_action_groups, builtin_role_mappings, builtin_roles};
-pub use grants::{ANY_ACTION, Grants, SAVED_OBJECTS_INDEX};
+pub use grants::{ANY_ACTION, Grants};
+pub use tandem_cluster::state::standby::SAVED_OBJECTS_INDEX;
 pub use validate::{validate_role, validate_role_mapping};
 
 use compiled::Compiled;

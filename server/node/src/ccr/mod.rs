@@ -29,6 +29,7 @@ mod roles;
 pub mod rule_progress;
 pub mod rules;
 mod services;
+pub mod standby;
 pub mod stats;
 pub mod status;
 pub mod synchronous;

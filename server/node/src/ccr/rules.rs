@@ -177,6 +177,7 @@ pub(super) fn checked(request: RuleRequest) -> Result<FollowRule> {
     }
     match (request.leader_alias, request.name, request.pattern) {
         (Some(leader_alias), Some(name), Some(pattern)) if reasons.is_empty() => Ok(FollowRule {
+            saved_objects: false,
             name,
             leader_alias,
             pattern,

@@ -63,6 +63,9 @@ impl<'a> Runner<'a> {
         for _ in 0..STEPS_MAX {
             let state = self.services.cluster.state();
             let Some((index, managed)) = state.index_by_uuid(uuid).zip(state.lifecycle.managed.get(uuid)) else { break };
+            if state.is_standby_member(&index.name) {
+                break;
+            }
             rest.revision = managed.revision;
             match Box::pin(Turn { runner: self, index, managed, rest: &mut rest }.take()).await {
                 Ok(Next::GoOn) => continue,

@@ -66,9 +66,9 @@ async fn attach_while_active(services: &CcrServices) {
 fn attachments(services: &CcrServices, state: &ClusterState) -> Vec<LifecycleCommand> {
     let (lifecycle, templates) = (&state.lifecycle, Templates::of(&state.lifecycle));
     let mut by_policy = BTreeMap::new();
-    for index in
-        state.indices.values().filter(|index| !lifecycle.managed.contains_key(&index.uuid) && !lifecycle.removed.contains(&index.uuid))
-    {
+    let unmanaged =
+        state.indices.values().filter(|index| !lifecycle.managed.contains_key(&index.uuid) && !lifecycle.removed.contains(&index.uuid));
+    for index in unmanaged.filter(|index| !state.is_standby_member(&index.name)) {
         let mut older = templates.matching(state, index).filter_map(|(policy, is_older)| is_older.then_some(policy));
         if let Some(policy) =
             older.find(|policy| access::allows_index(services, &context_of(policy.user.as_ref()), &[MANAGE.0], &index.name))
@@ -92,9 +92,11 @@ async fn run_while_active(services: &CcrServices) {
             return;
         }
         let (now, interval) = (clock::now(), check_interval(services));
-        resting.retain(|uuid, _| state.lifecycle.managed.contains_key(uuid));
+        // The policies of a standby's members run on its leader.
+        let runs_here = |uuid: &IndexUuid| state.routing.get(uuid).is_some_and(|routing| !state.is_standby_member(&routing.index));
+        resting.retain(|uuid, _| state.lifecycle.managed.contains_key(uuid) && runs_here(uuid));
         let mut next = now + interval;
-        for (uuid, managed) in state.lifecycle.managed.iter().filter(|(uuid, _)| state.routing.contains_key(uuid)) {
+        for (uuid, managed) in state.lifecycle.managed.iter().filter(|(uuid, _)| runs_here(uuid)) {
             match resting.get(uuid).map_or(Some(now), |rest| due(rest, managed.revision, interval)) {
                 Some(due) if due > now => next = next.min(due),
                 Some(_) if runs.len() < RUNS_MAX && running.insert(uuid.clone()) => {

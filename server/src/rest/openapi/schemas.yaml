@@ -339,6 +339,7 @@ Group:
   synchronous: boolean
   apply_delay: time
   forward_writes: boolean
+  standby: boolean
   failover: Failover
 Failover: {mode: = automatic observe, witnesses: [string], lease: time, max_loss: time, rejoin: boolean}
 PromoteGroup: {at: string|integer, moment: integer, before_deletion_of: index, seq_no: {$name: integer}, indices: Indices, accept_two_leaders: boolean}

@@ -23,6 +23,12 @@ impl ClusterState {
         if group.rule.pattern.len().max(group.local_pattern().len()) > PATTERN_BYTES_MAX {
             return Err(Error::illegal_argument(format!("the pattern of a group must not be longer than {PATTERN_BYTES_MAX} bytes")));
         }
+        if let Some(other) = others().find(|other| other.options.standby && group.options.standby) {
+            return Err(Error::illegal_argument(format!(
+                "replication group [{}] of cluster [{}] has the option [standby] already; a cluster has only one such group",
+                other.name, self.cluster_name
+            )));
+        }
         let overlaps = |other: &&Arc<Group>| {
             pattern::overlap(&group.local_pattern(), &other.local_pattern()) && !group.excludes(other) && !other.excludes(group)
         };
@@ -67,8 +73,12 @@ impl ClusterState {
         }
         group.options.failover.clone_from(&before.options.failover);
         // A group that was promoted here keeps its connection and roles, so that it can follow again.
-        let rule =
-            FollowRule { pattern: group.rule.pattern.clone(), excludes: group.rule.excludes.clone(), ..FollowRule::clone(&before.rule) };
+        let rule = FollowRule {
+            pattern: group.rule.pattern.clone(),
+            excludes: group.rule.excludes.clone(),
+            saved_objects: group.rule.saved_objects,
+            ..FollowRule::clone(&before.rule)
+        };
         let promotions = group.promotions.max(before.promotions);
         Ok(Group { rule: Arc::new(rule), options: group.options, peer: group.peer, promotions, ..Group::clone(before) })
     }
@@ -91,6 +101,7 @@ impl Group {
         ours.leader_alias == theirs.leader_alias
             && ours.pattern == theirs.pattern
             && ours.excludes == theirs.excludes
+            && ours.saved_objects == theirs.saved_objects
             && ours.follower_pattern == theirs.follower_pattern
             && self.peer.uuid == other.peer.uuid
     }

@@ -1,11 +1,12 @@
 //! Brings all indices of a followed group to the metadata that their leader had at one version of its cluster state, in one step.
 
 use super::super::retired::retire;
-use super::super::{DeleteIndex, Facts, FollowAgain, StartReplication, delay, leader_metadata};
+use super::super::{DeleteIndex, Facts, FollowAgain, StartReplication, delay, leader_metadata, standby};
 use super::pause::pause_entry;
 use super::stale;
 use crate::state::groups::{Group, TakenMetadata};
 use crate::state::retired::RetiredReason;
+use crate::state::standby::Change;
 use crate::state::{ClusterState, IndexMetadata, ReplicationState};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -35,6 +36,9 @@ pub struct TakeMetadata {
     pub paused: Vec<(IndexUuid, String)>,
     /// As [`Group::unfollowed`]. The indices that cannot be created are added.
     pub unfollowed: BTreeMap<String, String>,
+    /// The changes of a standby's definitions.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub definitions: Vec<Change>,
 }
 
 /// An index that leaves its name.
@@ -81,7 +85,7 @@ impl TakeMetadata {
     /// Whether the command would leave a group as it is.
     pub fn is_empty_for(&self, group: &Group) -> bool {
         let has_steps = !(self.removed.is_empty() && self.taken.is_empty() && self.deleted.is_empty() && self.paused.is_empty());
-        !has_steps && self.spared.is_none() && self.unfollowed == group.unfollowed && group.takes_metadata()
+        !has_steps && self.definitions.is_empty() && self.spared.is_none() && self.unfollowed == group.unfollowed && group.takes_metadata()
     }
 
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
@@ -126,6 +130,7 @@ impl TakeMetadata {
             let name = name_of_follower(state, uuid).ok_or_else(|| stale(&self.group))?;
             pause_entry(state, facts, &name, reason);
         }
+        standby::take(state, &self.group, &self.definitions)?;
         let group = state.group_mut(&self.group)?;
         group.metadata_serial += 1;
         group.unfollowed = unfollowed;

@@ -46,7 +46,16 @@ impl SecurityCommand {
     }
 
     pub(super) fn apply(&self, state: &mut ClusterState, _facts: &mut Facts) -> Result<()> {
-        self.apply_to(&mut state.security)
+        self.apply_to(&mut state.security)?;
+        // A configuration that is put after the standby group is gone is this cluster's own again.
+        let is_put = matches!(self, Self::Change { changes, .. } if changes.iter().any(|change| matches!(change, Change::Config(_))));
+        if is_put
+            && state.standby_group().is_none()
+            && let Some(document) = &mut state.security
+        {
+            Arc::make_mut(document).admits_own_administrator = false;
+        }
+        Ok(())
     }
 
     fn apply_to(&self, slot: &mut Option<Arc<SecurityDocument>>) -> Result<()> {

@@ -9,10 +9,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::script::StoredScripts;
 use tandem_common::security::User;
+use tandem_common::settings::catalogue::STANDBY_ALLOWED_CLUSTERS;
 use tandem_common::{Result, Settings};
 
-/// Settings with this prefix are neither saved nor replaced.
-const SECURITY_SETTINGS: &str = "plugins.security.";
+/// Whether a setting decides who gets in, or who gets the users. Those are neither saved nor replaced.
+fn is_of_security(key: &str) -> bool {
+    key.starts_with("plugins.security.") || key == STANDBY_ALLOWED_CLUSTERS.key
+}
 
 /// The global state of a snapshot. It is a stored format: a new field needs a default.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -38,7 +41,7 @@ impl GlobalState {
     pub fn of(state: &ClusterState) -> Self {
         let policies = state.lifecycle.policies.iter();
         Self {
-            persistent: filtered(&state.persistent, &|key| !key.starts_with(SECURITY_SETTINGS)),
+            persistent: filtered(&state.persistent, &|key| !is_of_security(key)),
             templates: Templates::clone(&state.templates),
             scripts: StoredScripts::clone(&state.scripts),
             search_pipelines: state.search_pipelines.clone(),
@@ -52,8 +55,8 @@ impl GlobalState {
     /// Restores it as OpenSearch does. Persistent settings are replaced. Legacy templates and policies are added by name. Every other kind
     /// is replaced as a whole, unless the snapshot has none of it.
     pub(super) fn restore(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
-        let mut persistent = filtered(&state.persistent, &|key| key.starts_with(SECURITY_SETTINGS));
-        persistent.apply(&filtered(&self.persistent, &|key| !key.starts_with(SECURITY_SETTINGS)));
+        let mut persistent = filtered(&state.persistent, &is_of_security);
+        persistent.apply(&filtered(&self.persistent, &|key| !is_of_security(key)));
         state.persistent = persistent;
         let templates = Arc::make_mut(&mut state.templates);
         templates.legacy.extend(self.templates.legacy.clone());

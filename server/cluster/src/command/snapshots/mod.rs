@@ -118,10 +118,7 @@ fn put_repository(snapshots: &mut Snapshots, name: &str, metadata: &RepositoryMe
 }
 
 fn remove_repository(snapshots: &mut Snapshots, name: &str) -> Result<()> {
-    let in_use = snapshots.running_in(name).next().is_some()
-        || snapshots.restores.values().any(|restore| restore.repository == name)
-        || snapshots.deletions.values().any(|deletion| deletion.repository == name);
-    if in_use {
+    if snapshots.is_in_use(name) {
         return Err(Error::IllegalState { reason: "trying to modify or unregister repository that is currently used".into() });
     }
     snapshots.repositories.remove(name);

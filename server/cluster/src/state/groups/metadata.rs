@@ -1,6 +1,7 @@
 //! How far a follower has taken the metadata of a group: the follower's record of each member, and the leader's record of its follower.
 
 use super::Group;
+use crate::state::standby::Definitions;
 use crate::state::{ClusterState, IndexMetadata, differing_keys};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -85,8 +86,10 @@ impl ClusterState {
         let is_changed =
             |name: &&String| self.indices.get(*name).map(|now| versions(now)) != before.indices.get(*name).map(|then| versions(then));
         let changed: Vec<String> = differing_keys(&self.indices, &before.indices).filter(is_changed).cloned().collect();
+        let has_new_definitions =
+            self.standby_group().is_some() && (before.standby_group().is_none() || Definitions::may_differ(self, before));
         for group in self.groups.values_mut().filter(|group| group.confirmed.is_some()) {
-            if changed.iter().any(|name| group.covers_name(name))
+            if (changed.iter().any(|name| group.covers_name(name)) || (group.options.standby && has_new_definitions))
                 && let Some(part) = &mut Arc::make_mut(group).confirmed
             {
                 part.changed = self.version + 1;

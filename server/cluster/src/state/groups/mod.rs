@@ -93,6 +93,9 @@ pub struct GroupOptions {
     pub forward_writes: bool,
     /// Automatic failover; `None` if it is off.
     pub failover: Option<Failover>,
+    /// Whether the follower is a standby of the whole cluster: it also has the leader's definitions and saved objects.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub standby: bool,
 }
 
 /// The configuration of automatic failover.
@@ -180,19 +183,19 @@ impl Group {
     pub fn would_start(&self, name: &str, entry: &ReplicationEntry) -> bool {
         self.is_followed()
             && entry.leader_alias == self.rule.leader_alias
-            && !is_system(&entry.leader_index)
+            && (!is_system(&entry.leader_index) || self.rule.takes_saved_objects(&entry.leader_index))
             && self.rule.follower_of(&entry.leader_index).is_some_and(|wanted| wanted == name || name.starts_with(HELD_PREFIX))
     }
 
-    /// Whether the patterns match an index of the leader cluster. Hidden indices are excluded, except backing indices.
+    /// Whether the patterns match an index of the leader cluster. Hidden indices are excluded, except backing indices and saved objects.
     pub fn covers(&self, index: &IndexMetadata) -> bool {
         let is_hidden = index.is_hidden() && split_backing_name(&index.name).is_none();
-        !is_hidden && self.covers_name(&index.name)
+        (!is_hidden && self.covers_name(&index.name)) || self.rule.takes_saved_objects(&index.name)
     }
 
     /// Whether the patterns would match a non-hidden index of this name in the leader cluster.
     pub fn covers_name(&self, name: &str) -> bool {
-        !is_system(name) && self.rule.follower_of(name).is_some()
+        (!is_system(name) && self.rule.follower_of(name).is_some()) || self.rule.takes_saved_objects(name)
     }
 
     /// Returns the group as its leader cluster stores it. `follower` is the cluster that follows it.
@@ -202,6 +205,7 @@ impl Group {
             name: self.rule.name.clone(),
             pattern: self.rule.pattern.clone(),
             excludes: self.rule.excludes.clone(),
+            saved_objects: self.options.standby,
             ..FollowRule::default()
         };
         Group {

@@ -37,6 +37,9 @@ pub struct SecurityDocument {
     pub salt: String,
     /// Join tokens, pairing codes and paired clusters.
     pub trust: super::trust::Trust,
+    /// Whether the password of `admin` is accepted whatever `config` says, because `config` may have come from another cluster.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub admits_own_administrator: bool,
 }
 
 /// Omits the contents, to keep hashes and keys out of logs.

@@ -56,6 +56,7 @@ mod reindex;
 mod replication;
 mod security;
 mod snapshots;
+mod standby;
 mod streams;
 mod synchronous;
 mod tls;
@@ -75,6 +76,7 @@ pub use reindex::*;
 pub use replication::*;
 pub use security::*;
 pub use snapshots::*;
+pub use standby::*;
 pub use streams::*;
 pub use synchronous::*;
 pub use tls::*;
@@ -98,6 +100,7 @@ pub fn all() -> impl Iterator<Item = &'static Definition> {
         synchronous::LISTS,
         lead::LISTS,
         forwarding::LISTS,
+        standby::LISTS,
         tls::LISTS,
         security::LISTS,
         access::LISTS,

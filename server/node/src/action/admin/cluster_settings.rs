@@ -1,6 +1,7 @@
 //! `cluster:admin/settings/update`, `cluster:monitor/settings`.
 
 use crate::action::monitor::nodes::without_secrets;
+use crate::action::security::caller::require_full_admin;
 use crate::action::{Services, certificates, resolve};
 use serde_json::Value;
 use tandem_cluster::Command;
@@ -8,7 +9,8 @@ use tandem_cluster::command::UpdateClusterSettings;
 use tandem_cluster::settings::{check_backpressure, check_cluster};
 use tandem_cluster::transport::check_remotes;
 use tandem_common::settings::catalogue::{
-    CLUSTER_READ_ONLY, CLUSTER_READ_ONLY_ALLOW_DELETE, DEFAULT_KEEP_ALIVE, MAX_KEEP_ALIVE, all, scope_of, warnings,
+    CLUSTER_READ_ONLY, CLUSTER_READ_ONLY_ALLOW_DELETE, DEFAULT_KEEP_ALIVE, MAX_KEEP_ALIVE, STANDBY_ALLOWED_CLUSTERS, all, scope_of,
+    warnings,
 };
 use tandem_common::settings::{SettingScope, SettingValue};
 use tandem_common::units::format_time;
@@ -79,6 +81,12 @@ pub async fn update(services: &Services, context: &Context, body: Value) -> Resu
     }
     if persistent.iter().chain(transient.iter()).any(|(key, _)| [DEFAULT_KEEP_ALIVE.key, MAX_KEEP_ALIVE.key].contains(&key)) {
         check_keep_alive(&effective)?;
+    }
+    if STANDBY_ALLOWED_CLUSTERS.get(&effective) != STANDBY_ALLOWED_CLUSTERS.get(&*state)
+        || [&persistent, &transient].iter().any(|changes| changes.get(STANDBY_ALLOWED_CLUSTERS.key).is_some())
+    {
+        state.require_feature_level(6, &format!("setting [{STANDBY_ALLOWED_CLUSTERS}]"))?;
+        require_full_admin(services, context, &format!("changing [{STANDBY_ALLOWED_CLUSTERS}]"))?;
     }
     services.remotes.test_changed(&state, &proposed).await?;
     certificates::check_settings(services, context, &effective).await?;

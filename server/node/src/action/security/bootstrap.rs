@@ -21,7 +21,7 @@ use tandem_common::settings::catalogue::{DATA_PATH, INITIAL_ADMIN_PASSWORD_FILE,
 use tandem_common::{Action, Config, Context, Error, Result, Settings, Subject, blocking, tls};
 
 /// The first user.
-pub(super) const ADMIN: &str = "admin";
+pub(super) const ADMIN: &str = tandem_cluster::state::standby::OWN_ADMINISTRATOR;
 /// The role that gives the first user the admin level of the security API.
 pub(super) const ADMIN_LEVEL_ROLE: &str = "security_rest_api_full_access";
 /// The folder of the YAML files, in the configuration folder.

@@ -113,6 +113,24 @@ impl Caller {
     }
 }
 
+/// Requires a user who may read every password hash and write every user, as export and import do. `what` names the request.
+///
+/// # Errors
+/// `security_exception`.
+pub fn require_full_admin(services: &Services, context: &Context, what: &str) -> Result<()> {
+    let Ok(caller) = Caller::of(services, context) else { return Ok(()) };
+    if caller.has_api_access(&services.settings)
+        && caller.is_admin(services, context, CONFIG_UPDATE)
+        && access::is_unlimited(services, context)
+    {
+        return Ok(());
+    }
+    audit_refusal(services, context);
+    let name = &caller.user.name;
+    let reason = format!("{what} needs all permissions and [{ADMIN_PERMISSIONS}{CONFIG_UPDATE}], which user [{name}] does not have");
+    Err(Error::named("security_exception", 403, reason))
+}
+
 /// Records in the audit log that the request was refused.
 pub fn audit_refusal(services: &Services, context: &Context) {
     audit::missing_privileges(&services.cluster.state(), context, &[context.action.0], &[]);

@@ -66,7 +66,12 @@ pub(super) async fn edit(services: &Services, context: &Context, mode: Mode, edi
         }
         edited.changes =
             changes.iter().map(|change| (change.operation(&before), change.target().0, change.target().1.to_owned())).collect();
-        if changes.is_empty() || mode == Mode::DryRun {
+        if mode == Mode::DryRun {
+            return Ok(edited);
+        } else if changes.is_empty() {
+            // An earlier attempt may have made the change, and timed out before the standby had it.
+            drop(editing);
+            services.cluster.wait_for_standby(context, "the security configuration").await?;
             return Ok(edited);
         }
         // Run in a separate task, so that a client cannot keep a change out of the audit log by disconnecting.
@@ -75,7 +80,8 @@ pub(super) async fn edit(services: &Services, context: &Context, mode: Mode, edi
         services.tasks.spawn("security-change", async move {
             let command = SecurityCommand::Change { version: before.version, changes: changes.clone() };
             let outcome = cluster.submit(&own, Command::Security(Box::new(command))).await;
-            if outcome.is_ok() {
+            // A change that a standby has not confirmed is in effect all the same.
+            if outcome.as_ref().err().is_none_or(|error| error.type_name() == "timeout_exception") {
                 audit::security_changed(&state, &own, &before, &changes);
             }
             let _ = sender.send(outcome);

@@ -60,7 +60,8 @@ fn restore_admin(document: &mut SecurityDocument, hash: &str) {
             admin.roles.push(role.to_owned());
         }
     }
-    if !SignInConfig::parse(&document.config, Path::new("")).lets_internal_users_in() {
+    // The configuration of a standby is its leader's, and does not apply to `admin`.
+    if !document.admits_own_administrator && !SignInConfig::parse(&document.config, Path::new("")).lets_internal_users_in() {
         // Add the domain first in order and without a challenge, so that the other domains work as before.
         let mut domain = default_config()["authc"][INTERNAL_DOMAIN].take();
         domain["order"] = json!(i32::MIN);

@@ -143,6 +143,7 @@ async fn prepare(services: &Services, state: &ClusterState, name: &str, snapshot
         return Err(invalid_name(name, snapshot, detail));
     }
     let repository = services.repositories.get(state, name).await?;
+    state.refuse_on_standby(&format!("the snapshots of repository [{name}]"))?;
     repository.require_writable("cannot create snapshot in a readonly repository")?;
     let mut earlier = repository.snapshots().await?;
     // A snapshot that has a manifest but is still running in the cluster state may yet be aborted.

@@ -23,6 +23,7 @@ pub async fn execute(services: &Services, context: &Context, repository: &str, n
         Some(uuids) => uuids,
         None => {
             let open = services.repositories.get(&state, repository).await?;
+            state.refuse_on_standby(&format!("the snapshots of repository [{repository}]"))?;
             open.require_writable("cannot delete snapshot from a readonly repository")?;
             let found = all(services, &state, repository).await?;
             if let Some(name) = names.iter().find(|name| !name.contains('*') && found.iter().all(|info| info.header.name != **name)) {

@@ -42,6 +42,7 @@ pub async fn put(
     let state = services.cluster.state();
     state.require_feature_level(4, "snapshots")?;
     resolve::refuse_read_only(&state)?;
+    state.refuse_on_standby("repositories")?;
     if let Some(detail) = name_fault(name) {
         return Err(failure(name, detail));
     }
@@ -111,7 +112,12 @@ pub async fn delete(services: &Services, context: &Context, names: &[String]) ->
 #[tandem_common::boxed]
 pub async fn verify(services: &Services, context: &Context, name: &str) -> Result<Vec<DiscoveryNode>> {
     let state = services.cluster.state();
-    verify_on_nodes(services, context, name, state.snapshots.repository(name)?).await
+    let mut metadata = RepositoryMetadata::clone(state.snapshots.repository(name)?);
+    // A standby writes nothing into the repositories of its leader, not even a probe.
+    if state.followed_standby_group().is_some() {
+        metadata.settings.set("readonly", "true");
+    }
+    verify_on_nodes(services, context, name, &metadata).await
 }
 
 /// Writes a probe file. Each data node and cluster-manager-eligible node must read it and write a file of its own.
@@ -148,6 +154,7 @@ async fn verify_on_nodes(services: &Services, context: &Context, name: &str, met
 #[tandem_common::boxed]
 pub async fn cleanup(services: &Services, _context: &Context, name: &str) -> Result<FileCount> {
     let repository = services.repositories.get(&services.cluster.state(), name).await?;
+    services.cluster.state().refuse_on_standby(&format!("the files of repository [{name}]"))?;
     repository.require_writable("cannot run cleanup on readonly repository")?;
     let removed = repository.sweep().await?;
     repository.publish().await?;

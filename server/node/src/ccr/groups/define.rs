@@ -4,7 +4,7 @@ use super::leader_calls::{Purpose, tell};
 use super::{metadata, publish, rejoin, require_whole, submit};
 use crate::action::resolve;
 use crate::ccr::rules::{self, RuleRequest};
-use crate::ccr::{CcrServices, lead, overrides, roles};
+use crate::ccr::{CcrServices, lead, overrides, roles, standby};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::command::groups::{DeleteGroup, GroupCommand, PutGroup};
@@ -39,6 +39,8 @@ pub struct Joined {
     pub resynced: Vec<String>,
     /// Those that were retired.
     pub retired: Vec<String>,
+    /// The definitions of a new standby that were changed or deleted.
+    pub replaced: Vec<String>,
 }
 
 /// Creates a group or replaces its definition.
@@ -57,6 +59,7 @@ pub async fn put(services: &CcrServices, context: &Context, request: GroupReques
     overrides::refuse_files(&group.rule.settings)?;
     let (rule, there) = rules::authorized(services, context, FollowRule::clone(&group.rule)).await?;
     group.rule = Arc::new(rule);
+    standby::check_request(services, context, &group)?;
     state.check_room_for(&group)?;
     let leader = tell(services, context, &group, Purpose::Check).await?;
     check_direction(before, &group, &leader)?;
@@ -65,16 +68,27 @@ pub async fn put(services: &CcrServices, context: &Context, request: GroupReques
     lead::check(services, context, &group).await?;
     let followed = before.filter(|before| before.is_followed());
     followed.map_or(Ok(()), |followed| followed.check_change(&group))?;
+    if group.options.standby {
+        standby::check_cluster(services, &state, &group.peer)?;
+        if followed.is_some_and(|followed| followed.is_paused() && !followed.options.standby) {
+            return Err(Error::illegal_argument(format!("resume replication group [{}] before it gets the option [standby]", group.name)));
+        }
+    }
+    let mut replaced = Vec::new();
     let mut put = PutGroup { group: group.clone(), replaces: before.map(|before| before.epoch), resyncs: Vec::new(), metadata: None };
     if followed.is_none_or(|followed| !followed.has_members_of(&group) && !followed.is_paused()) {
         match metadata::first_plan(services, context, &state, &group).await? {
-            Some(plan) => put.metadata = Some(plan.refusals.into_iter().next().map_or(Ok(Box::new(plan.command)), Err)?),
+            Some(plan) => {
+                replaced = plan.standby.checked(&group)?;
+                put.metadata = Some(plan.refusals.into_iter().next().map_or(Ok(Box::new(plan.command)), Err)?);
+            }
             None if followed.is_some() => {}
             None => put.resyncs = rejoin::resyncs(services, context, &state, &group, &there).await?.into_iter().collect::<Result<_>>()?,
         }
     }
     let resynced = put.resynced().cloned().collect();
     publish(services, context, GroupCommand::Put(put)).await?;
+    standby::log_replaced(&group, &replaced);
     let after = services.cluster.state();
     let retired = after.retired.iter().filter(|(uuid, retired)| retired.group == group.name && !state.retired.contains_key(*uuid));
     let retired = retired.map(|(_, retired)| retired.index.clone()).collect();
@@ -82,7 +96,7 @@ pub async fn put(services: &CcrServices, context: &Context, request: GroupReques
     tracing::info!(group = group.name, leader = group.peer.name, "a replication group is stored");
     tell(services, context, &group, Purpose::Announce).await?;
     lead::configure(services, context, &group.name, group.options.failover.clone()).await?;
-    Ok(Joined { resynced, retired })
+    Ok(Joined { resynced, retired, replaced })
 }
 
 /// Validates a request, and returns its group. Pure.
@@ -103,9 +117,10 @@ fn checked(request: GroupRequest) -> Result<Group> {
             "a group with failover cannot have a follower_index_pattern: its indices have the same names everywhere",
         ));
     }
+    standby::check_options(&rule, &options)?;
     let name = rule.name.clone();
     // The leader learns from the group's options, not from its rule, that it has to wait.
-    let rule = FollowRule { name: Group::rule_name(&name), synchronous: false, ..rule };
+    let rule = FollowRule { name: Group::rule_name(&name), synchronous: false, saved_objects: options.standby, ..rule };
     Ok(Group { name, rule: Arc::new(rule), options, ..Group::default() })
 }
 

@@ -4,7 +4,7 @@ use super::leader_calls::{Purpose, tell};
 use super::{metadata, submit};
 use crate::ccr::api::{self, StartRequest};
 use crate::ccr::resync::{self, Leader, Obstacle};
-use crate::ccr::{CcrServices, names, overrides, roles, rules};
+use crate::ccr::{CcrServices, names, overrides, roles, rules, standby};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::command::FollowAgain;
@@ -52,7 +52,7 @@ pub(in crate::ccr) async fn follow_again(
     let mut put = PutGroup { group: group.clone(), replaces: Some(before.epoch), resyncs: Vec::new(), metadata: None };
     if let Some(plan) = metadata::first_plan(services, context, &state, &group).await? {
         put.metadata = Some(Box::new(plan.command));
-        return submit(services, context, GroupCommand::Put(put)).await.map(drop);
+        return submit(services, context, GroupCommand::Put(put)).await.map(|_| standby::log_replaced(&group, &plan.standby.replaced));
     }
     let listing = wire::WatchIndicesRequest { current: true, ..rules::watch_request(&group.rule) };
     let there = services.remotes.get(&state, leader_alias)?.watch_indices(listing, ASK_LIMIT).await?;

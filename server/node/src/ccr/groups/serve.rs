@@ -2,7 +2,7 @@
 
 use super::{publish, submit, take};
 use crate::ccr::follower::metadata;
-use crate::ccr::{CcrServices, names, synchronous};
+use crate::ccr::{CcrServices, names, standby, synchronous};
 use crate::indices::history::guard::{Follower, VALIDATE};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -51,8 +51,11 @@ pub async fn answer_take_moment(
         Purpose::Withdraw if is_announced => {
             submit(services, context, GroupCommand::Withdraw(WithdrawGroup { group: group.name, follower: group.peer.uuid })).await?;
         }
-        // A leader stores a group only if it is synchronous or has failover, or was stored before.
+        // A leader stores a group only if it is synchronous, has failover or a standby, or was stored before.
         purpose @ (Purpose::Check | Purpose::Announce) if !response.follows_caller && (is_announced || constrains_leader(&group)) => {
+            if group.options.standby {
+                standby::check_caller(services, &state, &group, &follower)?;
+            }
             let adopted = state.adopted(&group)?;
             if constrains_leader(&group) {
                 follower.require(VALIDATE, &group.rule.pattern)?;
@@ -70,7 +73,7 @@ pub async fn answer_take_moment(
 }
 
 fn constrains_leader(group: &Group) -> bool {
-    group.options.synchronous || group.options.failover.is_some()
+    group.options.synchronous || group.options.failover.is_some() || group.options.standby
 }
 
 /// Reads the group of a request. Its peer is the caller, whatever the request says.

@@ -5,6 +5,8 @@ use crate::action::Services;
 use crate::action::access::{Caller, REPLICATION_USER};
 use std::collections::BTreeSet;
 use tandem_cluster::ClusterState;
+use tandem_cluster::state::groups::Peer;
+use tandem_cluster::state::standby::holds_saved_objects;
 use tandem_common::security::{User, UserKind};
 use tandem_common::settings::catalogue::ALLOWED_FOLLOWERS;
 use tandem_common::{Context, Error, IndexUuid, Result, Subject, pattern};
@@ -19,8 +21,14 @@ pub(super) const FILE_CHUNK: &str = "indices:data/read/plugins/replication/file_
 /// The permission to read templates, ingest pipelines, stored scripts and policies.
 const GET_DEFINITIONS: &str = "cluster:admin/plugins/replication/definitions/get";
 
-/// The identities that must all have the permission for a call. Empty if nothing is checked.
-pub(crate) struct Follower<'a>(Vec<Caller<'a>>);
+/// A follower cluster that makes a call.
+#[derive(Default)]
+pub(crate) struct Follower<'a> {
+    /// The identities that must all have the permission for the call. Empty if nothing is checked.
+    callers: Vec<Caller<'a>>,
+    /// Whether an administrator has allowed it to be the standby. That opens the saved objects, which no replication role can read.
+    may_be_standby: bool,
+}
 
 impl<'a> Follower<'a> {
     /// Looks up the caller. `role` is the `leader_cluster_role` of the call, and `user` is the user who starts a replication. Both may be
@@ -29,12 +37,13 @@ impl<'a> Follower<'a> {
     /// # Errors
     /// The cluster is not among the allowed followers, or the user does not have the role here.
     pub(crate) fn of(services: &Services, context: &'a Context, role: &str, user: &[u8]) -> Result<Self> {
-        let Subject::RemoteCluster { uuid, name } = &context.subject else { return Ok(Self(Vec::new())) };
+        let Subject::RemoteCluster { uuid, name } = &context.subject else { return Ok(Self::default()) };
         let allowed = ALLOWED_FOLLOWERS.get(&services.cluster.state());
         if !allowed.is_empty() && !allowed.iter().any(|allowed| pattern::matches(allowed, name) || pattern::matches(allowed, uuid)) {
             return Err(Error::Forbidden { reason: format!("[FORBIDDEN] cluster [{name}/{uuid}] is not among [{ALLOWED_FOLLOWERS}]") });
         }
-        let Some(connection) = Caller::of(services, context) else { return Ok(Self(Vec::new())) };
+        let Some(connection) = Caller::of(services, context) else { return Ok(Self::default()) };
+        let may_be_standby = connection.state.check_standby_consent(&Peer { uuid: uuid.clone(), name: name.clone() }).is_ok();
         let mut callers = vec![connection];
         if !user.is_empty() {
             let user: User = serde_json::from_slice(user).map_err(|_| Error::illegal_argument("the user of the call cannot be read"))?;
@@ -48,27 +57,34 @@ impl<'a> Follower<'a> {
         if !role.is_empty() {
             callers.push(Caller::with_roles(services, context, REPLICATION_USER, BTreeSet::from([role.to_owned()])));
         }
-        Ok(Self(callers))
+        Ok(Self { callers, may_be_standby })
     }
 
     /// Requires a permission on an index that no document or field rule limits.
     pub(crate) fn require(&self, action: &str, index: &str) -> Result<()> {
-        self.0.iter().try_for_each(|caller| caller.require_whole(&[action], index))
+        if self.may_be_standby && holds_saved_objects(index) {
+            return Ok(());
+        }
+        self.callers.iter().try_for_each(|caller| caller.require_whole(&[action], index))
     }
 
     /// Requires the permission to read definitions.
     pub(crate) fn require_definitions(&self) -> Result<()> {
-        self.0.iter().try_for_each(|caller| caller.require_cluster(&[GET_DEFINITIONS]))
+        self.callers.iter().try_for_each(|caller| caller.require_cluster(&[GET_DEFINITIONS]))
     }
 
     /// Requires the permission to list at least one index.
     pub(crate) fn require_listing(&self) -> Result<()> {
-        self.0.iter().filter(|caller| !caller.grants.allows_somewhere(VALIDATE)).try_for_each(|caller| caller.require(&[VALIDATE], &[]))
+        self.callers
+            .iter()
+            .filter(|caller| !caller.grants.allows_somewhere(VALIDATE))
+            .try_for_each(|caller| caller.require(&[VALIDATE], &[]))
     }
 
     /// Whether an index of `state` may be listed.
     pub(crate) fn lists(&self, state: &ClusterState, index: &str) -> bool {
-        self.0.iter().all(|caller| caller.grants.allows(state, VALIDATE, index) && !caller.grants.restricts(state, index))
+        (self.may_be_standby && holds_saved_objects(index))
+            || self.callers.iter().all(|caller| caller.grants.allows(state, VALIDATE, index) && !caller.grants.restricts(state, index))
     }
 }
 
@@ -84,7 +100,7 @@ pub(super) enum Need {
 /// Checks a call about a shard. The index is the one with the UUID, whatever name the call gives.
 pub(super) fn check(services: &Services, context: &Context, shard: Option<&wire::ShardRef>, need: Need) -> Result<()> {
     let follower = Follower::of(services, context, shard.map_or("", |shard| shard.role.as_str()), &[])?;
-    let Some(connection) = follower.0.first() else { return Ok(()) };
+    let Some(connection) = follower.callers.first() else { return Ok(()) };
     let shard = shard.ok_or_else(|| Error::illegal_argument("the shard is missing"))?;
     let Need::Permission(action) = need else { return Ok(()) };
     let index = connection.state.index_by_uuid(&IndexUuid(shard.index_uuid.clone()));

@@ -63,7 +63,7 @@ async fn put(app: App, call: Call) -> Result<Answer> {
         Err(error) => return unread(error),
     };
     let joined = groups::put(&app.services, &call.context, request).await?;
-    acknowledged([("resynced", joined.resynced), ("retired", joined.retired)])
+    acknowledged([("resynced", joined.resynced), ("retired", joined.retired), ("replaced", joined.replaced)])
 }
 
 async fn get(app: App, call: Call) -> Result<Answer> {

@@ -28,6 +28,7 @@ pub(super) fn group(call: &Call) -> Result<GroupRequest> {
             }
             "synchronous" => options.synchronous = field.bool(PARSER)?,
             "forward_writes" => options.forward_writes = field.bool(PARSER)?,
+            "standby" => options.standby = field.bool(PARSER)?,
             "failover" => options.failover = parse_failover(&field.value)?,
             "name" => return Err(field.unknown(PARSER)),
             "filters" if field.value.as_object().is_some_and(|filters| filters.keys().any(|key| key != "exclude_index")) => {

@@ -7,16 +7,17 @@ use crate::action::admin::create_index;
 use crate::action::questions::figures;
 use crate::ccr::api::{self, StartRequest};
 use crate::ccr::resync::{self, Leader};
-use crate::ccr::{CcrServices, analysis, overrides, roles};
+use crate::ccr::{CcrServices, analysis, overrides, roles, standby};
 use std::time::Duration;
 use tandem_cluster::command::groups::{GroupCommand, Removal, TakeMetadata, TakeStep, TakenIndex};
 use tandem_cluster::state::ReplicationState;
 use tandem_cluster::state::groups::Group;
 use tandem_cluster::state::retired::RetiredReason;
+use tandem_cluster::state::standby::Definitions;
 use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::BLOCK_START;
-use tandem_common::{Context, Error, IndexUuid, PrimaryTerm, Result};
+use tandem_common::{Context, Error, IndexUuid, PrimaryTerm, Result, Settings};
 use tandem_proto::history as wire;
 
 /// How many indices are planned at once.
@@ -36,6 +37,8 @@ pub(in crate::ccr::groups) struct Plan {
     pub(super) given_up: Vec<(wire::ShardRef, String)>,
     /// Whether new indices are left for the next command.
     pub(super) is_partial: bool,
+    /// What becomes of the definitions of a standby. The changes are in the command.
+    pub(in crate::ccr::groups) standby: standby::Taking,
 }
 
 struct Planner<'a> {
@@ -43,6 +46,7 @@ struct Planner<'a> {
     context: &'a Context,
     state: &'a ClusterState,
     group: &'a Group,
+    definitions: Option<&'a Definitions>,
 }
 
 /// Plans how this cluster takes the leader's metadata. `is_first` says that it starts to follow these indices.
@@ -72,7 +76,7 @@ pub(super) async fn plan(
     if !closed.is_empty() {
         submit(services, context, GroupCommand::KeepOpen(closed)).await?;
     }
-    let planner = Planner { services, context, state, group };
+    let planner = Planner { services, context, state, group, definitions: there.definitions.as_ref() };
     for some in found.wanted.chunks(AT_ONCE) {
         for (wanted, step) in some.iter().zip(futures::future::join_all(some.iter().map(|wanted| planner.step(wanted))).await) {
             match (step, &wanted.here) {
@@ -95,6 +99,11 @@ pub(super) async fn plan(
                 }
             }
         }
+    }
+    if let Some(definitions) = &there.definitions {
+        roles::require_definitions(services, context, group.rule.roles.as_ref())?;
+        plan.standby = standby::plan(state, group, definitions, &plan.command.taken);
+        plan.command.definitions = std::mem::take(&mut plan.standby.changes);
     }
     plan.command = TakeMetadata {
         group: group.name.clone(),
@@ -149,7 +158,7 @@ impl Planner<'_> {
         let (rule, leader) = (&self.group.rule, &**wanted.leader);
         if let Here::Member(index, entry) = wanted.here {
             if entry.taken_over.settings != leader.settings_version {
-                analysis::check_follower(self.services, self.context, leader, &entry.overrides).await?;
+                self.check_analysis(leader, &entry.overrides).await?;
             }
             return Ok((TakeStep::Update(index.uuid.clone()), None));
         }
@@ -186,10 +195,13 @@ impl Planner<'_> {
             return Err(Error::Forbidden { reason: "[FORBIDDEN] Replication START block is set".into() });
         }
         tandem_cluster::index_names::validate(&wanted.name)?;
-        roles::require_start(self.services, self.context, rule.roles.as_ref(), &wanted.name)?;
+        // The administrator who put the group has allowed the saved objects, whatever the role covers.
+        if !rule.takes_saved_objects(&wanted.name) {
+            roles::require_start(self.services, self.context, rule.roles.as_ref(), &wanted.name)?;
+        }
         create_index::check_version(&leader.name, &leader.settings)?;
         overrides::refuse_other_shards(&rule.settings, leader)?;
-        analysis::check_follower(self.services, self.context, leader, &rule.settings).await?;
+        self.check_analysis(leader, &rule.settings).await?;
         if wanted.listed.leader_cluster.is_empty() {
             return Ok(());
         }
@@ -202,6 +214,17 @@ impl Planner<'_> {
             true => Err(Error::illegal_argument(format!("Cannot Replicate a Replicated Index {}", leader.name))),
             false => Ok(()),
         }
+    }
+
+    async fn check_analysis(&self, leader: &IndexMetadata, overrides: &Settings) -> Result<()> {
+        if let Some(definitions) = self.definitions {
+            let mut settings = leader.replicated_settings();
+            settings.apply(overrides);
+            if standby::check_with_copies(settings, definitions).await? {
+                return Ok(());
+            }
+        }
+        analysis::check_follower(self.services, self.context, leader, overrides).await
     }
 
     /// Returns why an existing index cannot follow by delta resync, if it cannot.

@@ -2,7 +2,7 @@
 
 use super::super::serve::{read_group, visible_indices};
 use super::super::submit;
-use crate::ccr::CcrServices;
+use crate::ccr::{CcrServices, standby};
 use crate::indices::history::guard::Follower;
 use bytes::Bytes;
 use std::hash::{Hash, Hasher};
@@ -51,7 +51,7 @@ pub async fn answer_watch_group(
         submit(services, &own(), GroupCommand::ConfirmMetadata(confirmation)).await?;
     }
     let deadline = clock::now() + Duration::from_millis(request.wait_millis.into()).min(WAIT_MAX);
-    let mut states = services.cluster.watch();
+    let (mut states, mut offer) = (services.cluster.watch(), standby::Offer::default());
     loop {
         let state = Arc::clone(&states.borrow_and_update());
         refuse_cycle(&state, &group)?;
@@ -69,7 +69,11 @@ pub async fn answer_watch_group(
             fingerprint: fingerprint(&state, &group, &indices),
             ..wire::WatchGroupResponse::default()
         };
+        if group.options.standby {
+            response.fingerprint = offer.renew(services, (&state, &group), (&follower, &request), response.fingerprint).await?;
+        }
         if response.fingerprint != request.seen {
+            response.definitions = offer.into_bytes(&request)?;
             response.indices = indices.iter().map(|index| entry(&state, &group, &request, index)).collect::<Result<_>>()?;
             let from_caller = state.replications.values().filter(|entry| entry.leader_cluster == group.peer.uuid);
             response.followed_from_caller = from_caller.map(|entry| entry.leader_uuid.to_string()).collect();

@@ -4,11 +4,12 @@ use super::super::{moment_task, submit};
 use super::plan::{Plan, plan};
 use super::watch::{Cursor, LeaderState, known, watch};
 use crate::action::resolve;
-use crate::ccr::{CcrServices, synchronous};
+use crate::ccr::{CcrServices, standby, synchronous};
 use std::time::Duration;
 use tandem_cluster::ClusterState;
 use tandem_cluster::command::groups::{GroupCommand, TakeMetadata, TakeStep};
 use tandem_cluster::state::groups::Group;
+use tandem_cluster::state::standby::Kind;
 use tandem_cluster::transport::REGION_UNSUPPORTED;
 use tandem_common::env::clock;
 use tandem_common::planted::{self, Bug};
@@ -76,7 +77,7 @@ async fn round(services: &CcrServices, state: &ClusterState, group: &Group, curs
     };
     match there {
         Some(there) => *cursor = take(services, state, &group.name, &there).await?,
-        None if !group.unfollowed.is_empty() => cursor.seen = 0,
+        None if !group.unfollowed.is_empty() || cursor.is_deferred => cursor.seen = 0,
         None => {}
     }
     Ok(())
@@ -123,7 +124,7 @@ async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &
     }
     let is_unfollowed = |leader: &&String| group.rule.follower_of(leader).is_some_and(|follower| unfollowed.contains_key(&follower));
     let unfollowed = there.indices.iter().map(|index| &index.name).filter(is_unfollowed).cloned().collect();
-    Ok(Cursor { seen: there.fingerprint, taken_version: there.version, unfollowed })
+    Ok(Cursor { seen: there.fingerprint, taken_version: there.version, unfollowed, is_deferred: plan.standby.is_deferred })
 }
 
 /// The planted bug `AliasesOneByOne`.
@@ -164,6 +165,10 @@ fn log(state: &ClusterState, command: &TakeMetadata) {
     for taken in command.taken.iter().filter(|taken| !matches!(taken.step, TakeStep::Update(_))) {
         tracing::info!(group, leader_index = taken.leader.name, "a new index is followed");
     }
+    // Members change with every step of a policy.
+    for change in command.definitions.iter().filter(|change| change.kind != Kind::Member.name()) {
+        tracing::info!(group, ?change, "taking a definition of the leader");
+    }
     let is_new = |index: &String, reason: &String| state.groups.get(group).is_some_and(|group| group.unfollowed.get(index) != Some(reason));
     for (index, reason) in command.unfollowed.iter().filter(|(index, reason)| is_new(index, reason)) {
         tracing::warn!(group, index, reason, "an index of the leader is not followed");
@@ -192,11 +197,12 @@ pub(in crate::ccr::groups) async fn first_plan(
     state: &ClusterState,
     group: &Group,
 ) -> Result<Option<Plan>> {
+    standby::check_request(services, context, group)?;
     if state.feature_level < 6 {
         return Ok(None);
     }
     let there = match list(services, state, group).await {
-        Err(error) if is_unsupported(&error) => return Ok(None),
+        Err(error) if is_unsupported(&error) && !group.options.standby => return Ok(None),
         there => there?,
     };
     let plan = plan(services, context, (state, group), &there, true).await?;

@@ -1,11 +1,12 @@
 //! The follower's call of `Region.WatchGroup`.
 
 use super::super::leader_calls;
-use crate::ccr::{CcrServices, leader, roles};
+use crate::ccr::{CcrServices, leader, roles, standby};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::state::groups::Group;
+use tandem_cluster::state::standby::Definitions;
 use tandem_cluster::state::{ReplicationEntry, ReplicationState};
 use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::{IndexUuid, Result};
@@ -23,6 +24,8 @@ pub(super) struct Cursor {
     pub(super) taken_version: u64,
     /// Its indices that were not taken, by their names on the leader.
     pub(super) unfollowed: Vec<String>,
+    /// Whether a definition of it is left for later.
+    pub(super) is_deferred: bool,
 }
 
 /// The indices of a group at one version of the leader's cluster state.
@@ -33,6 +36,8 @@ pub(super) struct LeaderState {
     pub(super) indices: Vec<LeaderIndex>,
     /// The indices of this cluster that the leader follows.
     pub(super) followed_from_here: Vec<IndexUuid>,
+    /// Its definitions, if this cluster is its standby.
+    pub(super) definitions: Option<Definitions>,
 }
 
 /// One of them. The fields are described in `metadata.proto`.
@@ -72,7 +77,7 @@ pub(super) async fn watch(
     cursor: &Cursor,
     wait: Duration,
 ) -> Result<Option<LeaderState>> {
-    let request = wire::WatchGroupRequest {
+    let mut request = wire::WatchGroupRequest {
         group: leader_calls::announced(state, group)?,
         role: roles::leader_role(group.rule.roles.as_ref()),
         known: known(state, group).into_iter().collect(),
@@ -80,7 +85,9 @@ pub(super) async fn watch(
         wait_millis: u32::try_from(wait.as_millis()).unwrap_or(u32::MAX),
         taken_version: cursor.taken_version,
         unfollowed: cursor.unfollowed.clone(),
+        ..wire::WatchGroupRequest::default()
     };
+    let own = standby::ask(services, state, group, &mut request)?;
     let response = services.remotes.get(state, &group.rule.leader_alias)?.watch_group(request, wait + CALL_LIMIT).await?;
     leader_calls::check_peer(group, &response.cluster_uuid, &response.cluster_name)?;
     if response.fingerprint == cursor.seen {
@@ -89,6 +96,7 @@ pub(super) async fn watch(
     Ok(Some(LeaderState {
         version: response.version,
         fingerprint: response.fingerprint,
+        definitions: own.map(|own| standby::read(own, &response.definitions)).transpose()?,
         indices: response.indices.into_iter().map(read).collect::<Result<_>>()?,
         followed_from_here: response.followed_from_caller.into_iter().map(IndexUuid).collect(),
     }))

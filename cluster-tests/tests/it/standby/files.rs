@@ -1,0 +1,62 @@
+//! The analysis files of a standby.
+
+use super::*;
+
+fn with_synonyms(path: &str) -> Value {
+    let analyzer = json!({"default": {"tokenizer": "standard", "filter": ["same"]}});
+    json!({"settings": {"analysis": {"filter": {"same": {"type": "synonym", "synonyms_path": path}}, "analyzer": analyzer}}})
+}
+
+fn tokens(node: &TestNode, index: &str) -> Value {
+    node.must(200, "POST", &format!("/{index}/_analyze"), Some(&json!({"text": "tv"})))["tokens"][0]["token"].take()
+}
+
+#[test]
+fn a_standby_opens_indices_with_the_files_of_its_leader_and_names_a_file_that_is_too_large() {
+    let folder = tempfile::tempdir().unwrap();
+    let write = |path: &str, text: &str| std::fs::write(folder.path().join(path), text).unwrap();
+    let [mut east, mut west] = start(|node| {
+        std::fs::create_dir(folder.path().join(node.name())).unwrap();
+        let file = format!("{}/tandem.yml", node.name());
+        write(&file, "");
+        node.set_variable("TANDEM_CONFIG", folder.path().join(file).to_str().unwrap());
+    });
+    connect(&east, &west);
+    allow(&east, &west);
+    write("east/same.txt", "tv => television");
+    write("west/same.txt", "tv => stale");
+    put(&east, "/shop-a", &with_synonyms("same.txt"));
+    put(&east, "/shop-a/_doc/1", &json!({"name": "tv"}));
+    write("east/large.txt", &"#".repeat((8 << 20) + 1));
+    put(&east, "/shop-large", &with_synonyms("large.txt"));
+    west.must(200, "PUT", GROUP, Some(&definition("east")));
+    eventually(LIMIT, "the status names the file", || {
+        get(&west, &format!("{GROUP}/_status")).1["tandem"]["group"]["not_followed"]["shop-large"].to_string().contains("[large.txt]")
+    });
+    east.must(200, "DELETE", "/shop-large", None);
+    protected(&east, &west, &["shop-a"]);
+    assert_eq!(hits(&west, "shop-a", "name:television"), ["1"]);
+
+    // This path is inside the leader's folder, and outside of the standby's.
+    let outside = "../east/of-template.txt";
+    write("east/of-template.txt", "tv => telly");
+    put(&east, "/_index_template/shop", &json!({"index_patterns": ["shop-new*"], "template": with_synonyms(outside)}));
+
+    east.kill();
+    std::fs::remove_file(folder.path().join("east/of-template.txt")).unwrap();
+    promote(&west);
+    west.kill();
+    west.restart();
+    eventually(LIMIT, "the index is open", || get(&west, "/shop-a/_doc/1").0 == 200);
+    put(&west, "/shop-new", &json!({}));
+    assert_eq!([tokens(&west, "shop-a"), tokens(&west, "shop-new")], ["television", "telly"]);
+    assert_eq!(std::fs::read_dir(folder.path().join("west")).unwrap().count(), 2, "no copy is written to the folder");
+
+    // A file that is written after the promotion replaces its copy, and travels the other way.
+    write("west/same.txt", "tv => screen");
+    assert_eq!(tokens(&west, "shop-a"), "screen");
+    east.restart();
+    east.must(200, "PUT", GROUP, Some(&definition("west")));
+    protected(&west, &east, &["shop-a", "shop-new"]);
+    assert_eq!([tokens(&east, "shop-a"), tokens(&east, "shop-new")], ["screen", "telly"]);
+}

@@ -1,0 +1,176 @@
+//! Users, roles and the administrator of a secured standby.
+
+use super::*;
+use crate::lead::regions::Regions;
+use tandem_cluster_tests::client::{Client, Request};
+
+const API: &str = "/_plugins/_security/api";
+const PASSWORD: &str = "Of-1-long-passphrase!";
+const FOLLOWER_ROLE: &str = "cross_cluster_replication_follower_full_access";
+
+fn pair(east: &TestNode, west: &TestNode) {
+    let code = east.must(200, "POST", &format!("{API}/remote_clusters/_invite"), None)["code"].take();
+    west.must(200, "POST", "/_remote/_add", Some(&json!({"alias": "east", "seeds": [east.seed()], "code": code})));
+    east.must(200, "POST", "/_remote/_add", Some(&json!({"alias": "west", "seeds": [west.seed()]})));
+}
+
+fn under(follower_role: &str, leader: &str) -> Value {
+    let mut body = definition(leader);
+    body["use_roles"] =
+        json!({"leader_cluster_role": "cross_cluster_replication_leader_full_access", "follower_cluster_role": follower_role});
+    body
+}
+
+fn put_user(node: &TestNode, name: &str, role: &str) {
+    put(node, &format!("{API}/internalusers/{name}"), &json!({"password": PASSWORD, "opendistro_security_roles": [role]}));
+}
+
+fn status(client: &Client, target: &str) -> u16 {
+    client.send(&Request { method: "GET".into(), target: target.into(), ..Request::default() }).unwrap().status
+}
+
+fn signs_in(node: &TestNode, name: &str) -> bool {
+    status(&node.client_as(name, PASSWORD), "/_plugins/_security/authinfo") == 200
+}
+
+#[test]
+fn after_a_secured_failover_the_application_signs_in_and_finds_its_pipeline_block_and_repository() {
+    let repositories = tempfile::tempdir().unwrap();
+    let [mut east, west] = start(|node| {
+        node.secure();
+        node.configure([format!("path.repo={}", repositories.path().display())]);
+    });
+    pair(&east, &west);
+    allow(&east, &west);
+    put_user(&west, "of-west", "readall");
+    put(&east, "/_search/pipeline/public", &json!({"request_processors": [{"filter_query": {"query": {"term": {"public": true}}}}]}));
+    put(&east, "/shop-a", &json!({"settings": {"index.search.default_pipeline": "public"}}));
+    for (id, public) in [("shown", true), ("secret", false)] {
+        put(&east, &format!("/shop-a/_doc/{id}"), &json!({"public": public}));
+    }
+    west.must(200, "PUT", GROUP, Some(&under(FOLLOWER_ROLE, "east")));
+    protected(&east, &west, &["shop-a"]);
+    assert!(!signs_in(&west, "of-west"));
+    refused(&west, 403, &format!("PUT {API}/internalusers/of-west"), &json!({"password": PASSWORD}), "the standby of [east]");
+
+    put(&east, &format!("{API}/actiongroups/shopping"), &json!({"allowed_actions": ["crud"]}));
+    put(
+        &east,
+        &format!("{API}/roles/shop"),
+        &json!({"index_permissions": [{"index_patterns": ["shop-*"], "allowed_actions": ["shopping"]}]}),
+    );
+    put(&east, &format!("{API}/rolesmapping/shop"), &json!({"users": ["app"]}));
+    put(&east, &format!("{API}/tenants/sales"), &json!({"description": "d"}));
+    put(&east, &format!("{API}/internalusers/app"), &json!({"password": PASSWORD}));
+    let token = json!({"name": "reader", "index_permissions": [{"index_pattern": ["shop-*"], "allowed_actions": ["read"]}]});
+    let token = east.client().json("POST", &format!("{API}/apitokens"), Some(&token)).unwrap().1["token"].take();
+    east.client_as("app", PASSWORD).must(201, "PUT", "/_saved_objects/search/mine", Some(&json!({})));
+    put(&east, "/_snapshot/backups", &json!({"type": "fs", "settings": {"location": "backups"}}));
+    put(&east, "/_snapshot/backups/of-east?wait_for_completion=true", &json!({"indices": "shop-a"}));
+    put(&east, "/shop-a/_settings", &json!({"index.blocks.write": true}));
+    east.kill();
+    promote(&west);
+
+    let app = west.client_as("app", PASSWORD);
+    assert_eq!(hits(&west, "shop-a", "*"), ["shown"]);
+    assert_eq!(app.must(200, "GET", "/shop-a/_search", None)["hits"]["total"]["value"], 1);
+    app.must(200, "GET", "/_saved_objects/search/mine", None);
+    refused(&west, 403, "PUT /shop-a/_doc/new", &json!({}), "index write (api)");
+    west.must(200, "GET", "/_snapshot/backups/of-east", None);
+    put(&west, "/_snapshot/backups/of-west?wait_for_completion=true", &json!({"indices": "shop-a"}));
+    west.must(200, "GET", &format!("{API}/tenants/sales"), None);
+    let with_token = west.anonymous().with_header("Authorization", &format!("ApiKey {}", token.as_str().unwrap()));
+    assert_eq!(status(&with_token, "/shop-a/_search"), 200);
+
+    west.must(200, "DELETE", &format!("{API}/internalusers/app"), None);
+    put_user(&west, "successor", "shop");
+    east.restart();
+    east.must(200, "PUT", GROUP, Some(&under(FOLLOWER_ROLE, "west")));
+    protected(&west, &east, &[".tandem-console", "shop-a"]);
+    promote(&east);
+    assert!(signs_in(&east, "successor") && !signs_in(&east, "app"));
+}
+
+#[test]
+fn only_an_administrator_makes_a_standby_and_the_leader_cannot_lock_it_or_replication_out() {
+    let [east, west] = start(TestNode::secure);
+    pair(&east, &west);
+    allow(&east, &west);
+    put(&east, "/shop-a", &json!({}));
+    put_user(&west, "operator", "all_access");
+    for (target, body) in [(GROUP, under(FOLLOWER_ROLE, "east")), ("/_cluster/settings", json!({"transient": {ALLOWED: ["other"]}}))] {
+        let answer = west.client_as("operator", PASSWORD).must(403, "PUT", target, Some(&body));
+        assert!(answer.to_string().contains("restapi:admin/config/update"), "{answer}");
+    }
+    let actions = ["indices:admin/plugins/replication/*", "indices:data/write/plugins/replication/changes"];
+    let follows = json!({
+        "cluster_permissions": ["cluster:admin/plugins/replication/definitions/put"],
+        "index_permissions": [{"index_patterns": ["shop-*"], "allowed_actions": actions}],
+    });
+    put(&west, &format!("{API}/roles/follows"), &follows);
+    refused(&west, 400, &format!("PUT {GROUP}"), &under("follows", "east"), "lacks the role [follows]");
+    put(&east, &format!("{API}/roles/follows"), &follows);
+    west.must(200, "PUT", GROUP, Some(&under("follows", "east")));
+    protected(&east, &west, &["shop-a"]);
+
+    // East gives its admin another password and direct roles, and removes all that west's admin and replication might rest on.
+    let roles = ["all_access", "security_rest_api_full_access"];
+    put_user(&east, "app", "readall");
+    put(&east, "/_saved_objects/search/mine", &json!({}));
+    put(&east, &format!("{API}/internalusers/admin"), &json!({"password": PASSWORD, "opendistro_security_roles": roles}));
+    let admin = east.client_as("admin", PASSWORD);
+    admin.must(400, "DELETE", &format!("{API}/internalusers/admin"), None);
+    for entry in ["rolesmapping/all_access", "roles/follows"] {
+        admin.must(200, "DELETE", &format!("{API}/{entry}"), None);
+    }
+    admin.must(201, "PUT", "/shop-a/_doc/1", Some(&json!({})));
+    assert!(signs_in(&west, "app") && !signs_in(&west, "admin"));
+    let only_certificates =
+        json!({"certificates": {"http_authenticator": {"type": "clientcert"}, "authentication_backend": {"type": "noop"}}});
+    let patch = json!([{"op": "replace", "path": "/config/dynamic/authc", "value": only_certificates}]);
+    admin.must(200, "PATCH", &format!("{API}/securityconfig"), Some(&patch));
+    assert!(!signs_in(&west, "app"));
+    west.must(404, "GET", &format!("{API}/rolesmapping/all_access"), None);
+    west.must(200, "GET", &format!("{API}/roles/follows"), None);
+    promote(&west);
+    put(&west, "/shop-a/_doc/2", &json!({}));
+}
+
+#[test]
+fn a_secured_and_an_open_cluster_are_not_standbys_of_each_other() {
+    let [east, west] = start(|node| {
+        if node.name() == "west" {
+            node.secure();
+        }
+    });
+    set(&west, &json!({"cluster.remote.east.seeds": [east.seed()], "cluster.remote.east.tls.enabled": false}));
+    allow(&east, &west);
+    refused(&west, 400, &format!("PUT {GROUP}"), &under(FOLLOWER_ROLE, "east"), "both be secured, or both be open");
+    set(&west, &json!({"plugins.security_config.ssl_dual_mode_enabled": true}));
+    let connection = json!({"persistent": {"cluster.remote.west.seeds": [west.seed()]}});
+    eventually(LIMIT, "the open cluster gets as far as the check", || {
+        east.client().json("PUT", "/_cluster/settings", Some(&connection)).unwrap();
+        let (status, answer) = east.client().json("PUT", GROUP, Some(&definition("west"))).unwrap();
+        assert_ne!(status, 200);
+        answer.to_string().contains("cluster [west] cannot have a standby group")
+    });
+}
+
+#[test]
+fn a_leader_that_is_replaced_becomes_the_standby_without_a_person() {
+    let regions = Regions::start_secured();
+    let [east, west] = &regions.sides;
+    allow(east, west);
+    put(east, "/shop-a", &json!({}));
+    put(east, "/_saved_objects/search/mine", &json!({}));
+    let mut group = under(FOLLOWER_ROLE, "east");
+    group["failover"] = json!({"witnesses": ["w"], "lease": "5m"});
+    west.must(200, "PUT", GROUP, Some(&group));
+    for (name, leader) in [("of-east", 0), ("of-west", 1), ("of-east-again", 0)] {
+        assert_eq!(regions.leader_with_heir(), leader);
+        let standby = &regions.sides[1 - leader];
+        put_user(&regions.sides[leader], name, "readall");
+        assert!(signs_in(standby, name));
+        promote(standby);
+    }
+}
