@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# The three cases of docs/failover.md that use replication groups. failover-demo.sh --groups runs this once both clusters are up.
+# The cases of docs/failover.md that use replication groups. failover-demo.sh --groups runs this once both clusters are up.
 
 groups=/_plugins/_replication/_group
 # The longest that applications may have to wait when a region dies.
@@ -14,6 +14,19 @@ has_count() { # URL INDEX COUNT
   until_holds 30 "$1" "/$2/_count" "\"count\":$3,"
 }
 acknowledged() { ask "$@"; must 200 '"acknowledged":true'; }
+operate() { # URL VERB [BODY]: shows the plan of an operation on the group shop, and runs it to its end
+  ask "$1" POST "$groups/shop/$2?dry_run=true" "${3:-{\}}"
+  must 200 '"state":"planned"'
+  ask "$1" POST "$groups/shop/$2" "${3:-{\}}"
+  must 200 '"state":"running"'
+  local id
+  id=$(grep -o '"id":"[^"]*"' <<< "$answer" | cut -d'"' -f4)
+  until_holds 120 "$1" "/_plugins/_replication/_operations/$id" '"ended_at"'
+  [[ $answer != *'"error"'* ]] || fail "the operation has failed: $answer"
+}
+consent() { # URL
+  acknowledged "$1" PUT /_cluster/settings '{"persistent":{"plugins.replication.leader":{"may_hold_writes":["leader","follower"],"allowed_forwarders":["leader","follower"]}}}'
+}
 start_witness() {
   local http=$((port + 5))
   witness_seed=127.0.0.1:$((http + 100))
@@ -25,9 +38,8 @@ start_witness() {
 say "The clusters know each other, and each may hold and forward the other's writes"
 connect "$west" east "${east_seeds[@]}"
 connect "$east" west "${west_seeds[@]}"
-for url in "$east" "$west"; do
-  acknowledged "$url" PUT /_cluster/settings '{"persistent":{"plugins.replication.leader":{"may_hold_writes":["leader","follower"],"allowed_forwarders":["leader","follower"]}}}'
-done
+consent "$east"
+consent "$west"
 
 say "1. A wrong deletion is undone: west applies what east does an hour later"
 acknowledged "$east" PUT /docs-pages '{"settings":{"number_of_shards":2}}'
@@ -58,13 +70,12 @@ acknowledged "$west" POST $groups/shop/_promote
 has_count "$west" shop-orders 5000
 fill "$west" orders 5001 5100
 
-say "East returns and follows west; then it leads again"
+say "Failback: east returns, follows west, and leads again"
 start_east
-acknowledged "$east" PUT $groups/shop "{\"leader_alias\":\"west\",$shop}"
-until_holds 60 "$east" $groups/shop/_status '"status":"SYNCING","leader_alias"'
-ask "$east" GET $groups/shop/_verify
+operate "$east" _failback
+has_count "$east" shop-orders 5100
+ask "$west" GET $groups/shop/_verify
 must 200 '"group":"shop","equal":true'
-acknowledged "$east" POST $groups/shop/_promote
 
 say "3. Failover without a person: a witness joins, and the application writes to west"
 start_witness
@@ -94,5 +105,27 @@ until_holds 60 "$east" $groups/shop/_status '"status":"SYNCING","leader_alias"'
 ask "$east" GET $groups/shop/_leader
 must 503
 has_count "$east" shop-orders 5201
+
+say "4. A planned switch: east leads again"
+until_holds 60 "$east" "$groups/shop/_readiness?filter_path=ready" '"ready":true'
+operate "$east" _switchover
+ask "$east" GET $groups/shop/_leader
+must 200
+fill "$east" orders 5202 5300
+ask "$east" POST $groups/shop/_switchover
+must 200 '"state":"done"' '"steps":[]'
+
+say "5. East is lost with its disks, and is built anew"
+until_holds 60 "$west" "$groups/shop/_readiness?filter_path=ready" '"ready":true'
+kill_east
+rm -rf "${folder:?}/leader"
+start_east
+until_holds 60 "$west" $groups/shop/_leader '"leads":true'
+connect "$east" west "${west_seeds[@]}"
+connect "$east" witness "$witness_seed"
+consent "$east"
+operate "$east" _rejoin '{"leader_alias":"west"}'
+has_count "$east" shop-orders 5300
+until_holds 60 "$east" "$groups/shop/_readiness?filter_path=ready,takeover.would_happen" '"ready":true,"takeover":{"would_happen":true}'
 
 say "Every step was as it must be."

@@ -5,8 +5,9 @@
 #
 # Starts the clusters with scripts/dev-cluster.sh on free ports and in a separate folder, and removes them. With --compose it uses the
 # running clusters of docker-compose.yml, which must be empty, and kills and starts the leader's containers. Exits with 0 only if every
-# response was as expected. With --groups it runs the page's three cases with replication groups instead: an accidental deletion is undone,
-# a region is lost without losing an acknowledged write, and a region dies and applications resume within 10 s.
+# response was as expected. With --groups it runs the page's cases with replication groups instead: an accidental deletion is undone,
+# a region is lost without losing an acknowledged write and fails back, a region dies and applications resume within 10 s, a planned
+# switch, and a region that is rebuilt from empty disks.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh

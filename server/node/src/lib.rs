@@ -156,6 +156,7 @@ impl Node {
             action::certificates::start(&services);
             lifecycle::start(&services);
             ccr::lead::start(&services);
+            ccr::operations::start(&services);
             ccr::delay::start(&services);
             ccr::groups::start(&services);
             ccr::synchronous::start(&services);

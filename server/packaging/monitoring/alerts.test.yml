@@ -14,3 +14,13 @@ tests:
         eval_time: 2m
         exp_samples:
           - {labels: '{alertname="TandemLeaderUnreachable"}', value: 1}
+  - name: a group that is not ready for ten minutes raises an alert
+    interval: 1m
+    input_series:
+      - {series: 'tandem_replication_ready{job="tandem-west",leader_alias="east",group="shop"}', values: 1 0x15}
+      - {series: 'tandem_replication_ready{job="tandem-west",leader_alias="east",group=""}', values: 1 0x15}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{alertname="TandemGroupNotReady"}', value: 1}

@@ -59,6 +59,21 @@ groups:
         annotations:
           summary: "No other cluster has every acknowledged write of the group {{ $labels.group }}."
           action: It fails over by itself only within `max_loss`. Bring its follower back.
+      - alert: TandemGroupNotReady
+        expr: max by (job, group) (tandem_replication_ready{group!=""}) == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "If the leader of {{ $labels.group }} were lost now, {{ $labels.job }} would lack something."
+          action: "`tandem replication readiness` says what."
+      - alert: TandemLeaderNotCovered
+        # Remove this rule where only a part of the leader is meant to be protected.
+        expr: max by (job, leader_alias, kind) (tandem_replication_readiness_problems{group="",kind=~"not_covered|definitions"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.leader_alias }} has indices or definitions that {{ $labels.job }} lacks: {{ $labels.kind }}."
+          action: "`tandem replication readiness` names them."
       - alert: TandemMomentAging
         expr: max by (job, group) (tandem_replication_moment_age_seconds) > 60
         for: 2m

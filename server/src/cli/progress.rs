@@ -69,6 +69,11 @@ impl Progress {
         }
     }
 
+    /// Changes what the progress is said to be of.
+    pub(super) fn rename(&mut self, label: &str) {
+        self.label = escaped(label, &[]);
+    }
+
     /// Shows only the time.
     pub(super) fn tick(&mut self) {
         self.update(Unit::Bytes, 0, 0);

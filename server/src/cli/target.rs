@@ -50,9 +50,9 @@ pub(super) struct Target {
 /// The options of a command that also calls the leader's cluster.
 #[derive(Debug, clap::Args)]
 pub(super) struct LeaderTarget {
-    /// The URL of a node of the cluster that leads now
+    /// The URL of a node of the cluster that leads now, to give its consent if it is secured
     #[arg(long, value_name = "URL", help_heading = LEADER_HEADING)]
-    leader_url: String,
+    leader_url: Option<String>,
     /// As --cacert, which is the default
     #[arg(long, value_name = "FILE", help_heading = LEADER_HEADING)]
     leader_cacert: Option<PathBuf>,
@@ -74,13 +74,14 @@ pub(super) struct LeaderTarget {
 }
 
 impl LeaderTarget {
-    /// The API of the leader's cluster. Credentials are those of `own` unless any are given for the leader.
+    /// The API of the leader's cluster, if its URL is given. Credentials are those of `own` unless any are given for the leader.
     ///
     /// # Errors
     /// As [`Target::resolve`].
-    pub(super) fn api(&self, own: &Target) -> Result<Api> {
+    pub(super) fn api(&self, own: &Target) -> Result<Option<Api>> {
+        let Some(url) = &self.leader_url else { return Ok(None) };
         let mut target = Target {
-            url: Some(self.leader_url.clone()),
+            url: Some(url.clone()),
             cacert: self.leader_cacert.clone().or_else(|| own.cacert.clone().filter(|_| self.leader_data.is_none())),
             user: self.leader_user.clone(),
             password_file: self.leader_password_file.clone(),
@@ -94,7 +95,7 @@ impl LeaderTarget {
             (target.user, target.password_file) = (own.user.clone(), own.password_file.clone());
             (target.cert, target.key) = (own.cert.clone(), own.key.clone());
         }
-        target.api()
+        target.api().map(Some)
     }
 }
 

@@ -3,7 +3,7 @@
 use super::{answer, context_of};
 use tandem_common::Action;
 use tandem_node::action::write::forward;
-use tandem_node::ccr::{CcrServices, groups, lead};
+use tandem_node::ccr::{CcrServices, groups, lead, operations};
 use tandem_proto::region as wire;
 use tandem_proto::region::region_server::Region;
 use tonic::{Request, Response, Status};
@@ -40,5 +40,10 @@ impl Region for RegionHandlers {
     async fn forward(&self, request: Request<wire::ForwardRequest>) -> RpcResult<wire::ForwardResponse> {
         let context = context_of(&request, Action("indices:data/write/bulk"))?;
         answer(forward::answer(&self.services, &context, request.into_inner()).await)
+    }
+
+    async fn operate(&self, request: Request<wire::OperateRequest>) -> RpcResult<wire::OperateResponse> {
+        let context = context_of(&request, Action("indices:admin/plugins/replication/index/setup/validate"))?;
+        answer(operations::answer_operate(&self.services, &context, request.into_inner()).await)
     }
 }

@@ -30,3 +30,38 @@ fn a_wrong_deletion_is_undone_by_the_command_that_the_doctor_names() {
     assert_eq!(at(&west, "replication promote --all --yes --json").ends_with(0).json()["indices"]["shop-b"]["promoted"], true);
     west.must(201, "PUT", "/shop-b/_doc/2", Some(&json!({})));
 }
+
+#[test]
+fn a_group_is_made_checked_switched_over_and_tidied_by_commands() {
+    let (east, west) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"));
+    east.must(201, "PUT", "/shop-a/_doc/1", Some(&json!({})));
+    for stray in ["shop-old", "shop-older"] {
+        west.must(201, "PUT", &format!("/{stray}/_doc/1"), Some(&json!({})));
+    }
+    at(&west, &format!("remote add east {}", east.seed())).ends_with(0);
+    let create = "replication group create shop --from east --pattern shop-* --templates shop*";
+    at(&west, create).ends_with(4).says(&["or are retired: shop-old, shop-older"]);
+    at(&west, &format!("{create} --yes")).ends_with(0);
+    at(&west, "replication group edit shop --forward-writes").ends_with(0);
+    let definition = at(&west, "replication group show shop --json").ends_with(0).json()["definition"].take();
+    assert_eq!((&definition["templates"], &definition["forward_writes"]), (&json!(["shop*"]), &json!(true)));
+
+    eventually(LIMIT, "nothing would be missing", || at(&west, "replication readiness").code == Some(0));
+    east.must(200, "PUT", "/logs", None);
+    at(&west, "replication readiness").ends_with(3).says(&["[logs]"]);
+    assert!(findings(&west, "not_ready")[0]["message"].as_str().unwrap().contains("[logs]"));
+
+    at(&west, "replication retired list").ends_with(0).says(&["shop-older"]);
+    at(&west, "replication retired restore shop-old --as kept").ends_with(0);
+    west.must(200, "GET", "/kept/_doc/1", None);
+    at(&west, "replication retired purge shop-older --yes").ends_with(0);
+    assert_eq!(at(&west, "replication retired list --json").json(), json!({"retired": []}));
+
+    at(&west, "replication switchover --group shop --yes").ends_with(1).says(&["tandem remote add west"]);
+    at(&east, &format!("remote add west {}", west.seed())).ends_with(0);
+    at(&west, "replication switchover --group shop").ends_with(4).says(&["Stop writes in east"]);
+    at(&west, "replication switchover --group shop --yes").ends_with(0).says(&["west leads", "east follows west"]);
+    at(&west, "replication switchover --group shop --yes").ends_with(0).says(&["west leads already"]);
+    at(&west, "replication group edit shop --synchronous").ends_with(1).says(&["leads the group"]);
+    at(&east, "replication operations").ends_with(0).says(&["handover", "done"]);
+}

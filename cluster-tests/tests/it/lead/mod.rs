@@ -1,5 +1,6 @@
 //! Automatic failover, with two clusters and a witness of one node each. The simulations cover the timing of faults.
 
+mod operations;
 pub(crate) mod regions;
 
 use regions::{FAILOVER, GROUP, LIMIT, Regions, failover, leads, start_witness, wait_for_lead, write, write_eventually};

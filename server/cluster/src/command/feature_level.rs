@@ -22,6 +22,7 @@ impl Command {
 /// Names the feature of level 6 that a command uses.
 fn level_6_feature(command: &Command) -> Option<&'static str> {
     match command {
+        Command::Operation(_) => Some("switchover, failback and rejoin"),
         Command::RestoreRetired(_) => Some("retired indices"),
         Command::Group(command) if command.is_about_metadata() => Some("the metadata of replication groups"),
         _ => None,

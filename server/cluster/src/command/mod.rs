@@ -8,6 +8,7 @@
 //! - *How it is tested*: by comparing the state before and after.
 
 mod aliases;
+mod changed;
 pub(crate) mod chunk;
 mod create_index;
 pub mod delay;
@@ -21,6 +22,7 @@ pub mod lead;
 mod leader_metadata;
 pub mod lifecycle;
 mod nodes;
+pub mod operations;
 mod put_mapping;
 mod replicas;
 mod replication;
@@ -45,6 +47,7 @@ pub mod workload;
 
 pub use crate::facts::Facts;
 pub use aliases::{AliasChange, UpdateAliases};
+pub(crate) use changed::changed_by;
 pub use chunk::Chunk;
 pub use create_index::CreateIndex;
 pub use delete_index::DeleteIndex;
@@ -166,6 +169,8 @@ pub enum Command {
     Lead(Box<lead::LeadCommand>),
     /// Makes a retired index a regular one.
     RestoreRetired(RestoreRetired),
+    /// Changes a switchover, a failback or a rejoin.
+    Operation(Box<operations::OperationCommand>),
     /// A part of another command, which is too large for one log entry.
     Chunk(Chunk),
 }
@@ -223,6 +228,7 @@ impl Command {
             | Command::Delay(_)
             | Command::Lead(_)
             | Command::RestoreRetired(_)
+            | Command::Operation(_)
             | Command::PutFollowRule(_)
             | Command::PauseFollowRule(_)
             | Command::DeleteFollowRule(_) => ("URGENT", "replication".into()),
@@ -232,6 +238,7 @@ impl Command {
     /// Applies the command. On error, the state is unchanged.
     pub fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         self.check_standby(state)?;
+        operations::refuse_fenced(state, self)?;
         let had_copies_as_standby = state.followed_standby_group().is_some() && !state.analysis_files.is_empty();
         self.dispatch(state, facts)?;
         if had_copies_as_standby && state.followed_standby_group().is_none() {
@@ -289,6 +296,7 @@ impl Command {
             Command::Delay(command) => command.apply(state, facts),
             Command::Lead(command) => command.apply(state, facts),
             Command::RestoreRetired(command) => command.apply(state, facts),
+            Command::Operation(command) => command.apply(state, facts),
             Command::Chunk(_) => Err(Error::internal("a chunk cannot be applied by itself")),
         }
     }

@@ -1,9 +1,9 @@
 //! Delays the response to a change of metadata until the follower of a synchronous group has it. As with a write, only the response waits:
 //! the change is committed and in effect first.
 
-use super::{ClusterService, guarded};
-use crate::command::Command;
+use super::ClusterService;
 use crate::command::groups::GroupCommand;
+use crate::command::{Command, changed_by};
 use crate::state::groups::Group;
 use crate::state::{ClusterState, IndexMetadata};
 use std::sync::Arc;
@@ -44,7 +44,7 @@ impl Change {
         if matches!(command, Command::UpdateIndexSettings(update) if update.changes.iter().all(|(key, _)| is_about_follower(key))) {
             return None;
         }
-        let (named, _) = guarded::changed_by(&before, command);
+        let (named, _) = changed_by(&before, command);
         let expanded = |name: String| before.data_streams.get(&name).map_or(vec![name], |stream| stream.indices.clone());
         let names: Vec<String> = named.into_iter().flat_map(expanded).collect();
         let definitions = command.carried_definitions(&before);

@@ -14,6 +14,7 @@ pub mod health;
 mod index;
 pub mod lead;
 pub mod lifecycle;
+pub mod operations;
 mod persistent_task;
 mod replication;
 pub mod retired;
@@ -96,6 +97,9 @@ pub struct ClusterState {
     /// The leads of groups, and the votes of this cluster.
     #[serde(default)]
     pub leads: Arc<lead::Leads>,
+    /// Switchovers, failbacks and rejoins.
+    #[serde(default, skip_serializing_if = "operations::Operations::is_empty")]
+    pub operations: Arc<operations::Operations>,
     /// Index, component and legacy templates.
     #[serde(default)]
     pub templates: Arc<Templates>,

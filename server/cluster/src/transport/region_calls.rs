@@ -49,6 +49,12 @@ impl RemoteCluster {
         self.call_region(limit, request, async |mut client: Client, request| client.forward(request).await).await
     }
 
+    /// Asks the other cluster for its part in an operation.
+    #[tandem_common::boxed]
+    pub async fn operate(&self, request: wire::OperateRequest, limit: Duration) -> Result<wire::OperateResponse> {
+        self.call_region(limit, request, async |mut client: Client, request| client.operate(request).await).await
+    }
+
     /// Makes one call. `limit` includes the time to connect.
     async fn call_region<Q, A>(
         &self,

@@ -45,7 +45,8 @@ pub(super) fn with_needs(stored: &BTreeMap<String, Arc<Value>>, mut waiting: Vec
 }
 
 /// The definitions that an index needs to behave as it did on its leader, and that this cluster lacks.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Lacks {
     /// Its default and final pipeline, and those that they call. Writes fail without them.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]

@@ -10,6 +10,7 @@ use super::status::{ShardStatus, SharedHistory, StatusDetails, ask_leader, descr
 use super::{api, names, roles, synchronous};
 use crate::action::questions::{ForkFigures, figures};
 use crate::action::{access, resolve};
+use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use tandem_cluster::state::{ReplicationEntry, ReplicationState};
 use tandem_cluster::{ClusterState, IndexMetadata};
@@ -43,7 +44,8 @@ pub struct PromoteRequest {
 }
 
 /// The result of promoting one index.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Promoted {
     /// The index name.
     pub index: String,
@@ -60,7 +62,7 @@ pub struct Promoted {
 }
 
 /// The checkpoints of one promoted shard.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PromotedShard {
     /// `[index][0]`.
     pub shard_id: String,

@@ -31,6 +31,8 @@ pub struct CcrServices {
     pub(super) delay: Arc<super::delay::DelayMemory>,
     /// The in-memory state of automatic failover.
     pub(super) lead: Arc<super::lead::LeadMemory>,
+    /// The in-memory state of switchovers, failbacks and rejoins.
+    pub(super) operations: Arc<super::operations::OperationMemory>,
     progress: Arc<Mutex<ProgressByCopy>>,
 }
 
@@ -47,6 +49,7 @@ impl CcrServices {
             groups: Arc::default(),
             delay: Arc::default(),
             lead: Arc::default(),
+            operations: Arc::default(),
             progress: Arc::default(),
         }
     }

@@ -3,7 +3,7 @@
 
 use crate::cli::answer::{entries, items, number, text};
 use crate::cli::api::{Api, segment};
-use crate::cli::replication::Overview;
+use crate::cli::replication::{Group, Overview, call_new};
 use futures::future::join_all;
 use serde_json::{Map, Value, json};
 use std::time::Duration;
@@ -39,6 +39,10 @@ pub(super) struct Facts {
     pub(super) remotes: Value,
     pub(super) replication: Overview,
     pub(super) rules: Value,
+    /// `_readiness`, if the cluster follows another.
+    pub(super) readiness: Value,
+    /// `_operations`.
+    pub(super) operations: Value,
     /// The requests that failed, with their errors.
     pub(super) missing: Map<String, Value>,
 }
@@ -92,6 +96,12 @@ impl Facts {
         let places = [&mut self.node_stats, &mut self.node_info, &mut self.settings, &mut self.remotes, &mut self.rules, &mut repositories];
         places.into_iter().zip(found).for_each(|(place, answer)| *place = answer);
         self.replication = replication.map_err(|error| self.note("replication", &error)).unwrap_or_default();
+        if !self.replication.followers.is_empty() || self.replication.groups.iter().any(Group::is_followed) {
+            self.readiness = self.answer("readiness", call_new(api, "GET", "/_plugins/_replication/_readiness", None).await);
+        }
+        if entries(&self.remotes).next().is_some() {
+            self.operations = self.answer("operations", call_new(api, "GET", "/_plugins/_replication/_operations", None).await);
+        }
         if !self.health["tls"].is_null() {
             self.certificates = self.answer("certificates of other nodes", api.get("/_plugins/_security/api/certificates").await);
         }

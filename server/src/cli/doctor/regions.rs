@@ -4,7 +4,7 @@ use super::Severity::{Problem, Warning};
 use super::{Facts, Report};
 use crate::cli::answer::{items, text};
 use crate::cli::api::segment;
-use crate::cli::replication::{Group, Overview};
+use crate::cli::replication::{Group, Overview, subjects};
 use crate::cli::words::{listed, quoted};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -36,6 +36,46 @@ pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
         if !group.lead().is_null() {
             failover(group, report);
         }
+    }
+    readiness(facts, report);
+    operations(facts, report);
+}
+
+fn readiness(facts: &Facts, report: &mut Report<'_>) {
+    for one in subjects(&facts.readiness) {
+        // `--max-lag` decides about the lag.
+        let problems = items(&one["problems"]).iter().filter(|problem| problem["kind"] != "lag");
+        let reasons: Vec<&str> = problems.map(|problem| text(&problem["reason"])).collect();
+        if !reasons.is_empty() {
+            let of = one["group"].as_str().map(|name| format!(" of the group {name}")).unwrap_or_default();
+            let message =
+                format!("if {} were lost now, something{of} would be missing: {}", text(&one["leader_alias"]), reasons.join("; "));
+            report
+                .add(Warning, "not_ready", message)
+                .advise("Follow or copy what is missing, unless that is meant.")
+                .command("replication readiness");
+        }
+    }
+    let retired: Vec<&str> = items(&facts.readiness["retired"]).iter().map(|one| text(&one["index"])).collect();
+    if !retired.is_empty() {
+        report.add(Warning, "retired_index", format!("retired indices take up disk space: {}", listed(&retired)));
+        report.advise("Restore what you need of them, and purge the rest:").command("replication retired list");
+    }
+}
+
+fn operations(facts: &Facts, report: &mut Report<'_>) {
+    for operation in items(&facts.operations["operations"]).iter().filter(|operation| operation["state"] == "running") {
+        let Some(step) = items(&operation["steps"]).iter().find(|step| step["state"] == "running") else { continue };
+        let is_fence = operation["type"] == "handover" && matches!(text(&step["name"]), "stop_writes" | "hand_over" | "follow");
+        let (severity, effect) = if is_fence { (Problem, "writes are stopped by the") } else { (Warning, "there is a running") };
+        let waits = step["detail"].as_str().unwrap_or_else(|| text(&step["description"]));
+        report.add(
+            severity,
+            "operation_running",
+            format!("{effect} {} with {}: {waits}", text(&operation["type"]), text(&operation["peer"]["cluster_name"])),
+        );
+        report.advise("It goes on by itself. If the other cluster is lost, cancel it:");
+        report.command(&format!("replication operations {} --cancel", quoted(text(&operation["id"]))));
     }
 }
 
@@ -81,7 +121,8 @@ fn failover(group: &Group, report: &mut Report<'_>) {
                 "lead_lost",
                 format!("the group {name} is led by {}, and this cluster does not follow", text(&lead["leader"])),
             );
-            report.advise("With failover.rejoin it follows by itself once it reaches the new leader. Otherwise put the group here again.");
+            report.advise("With failover.rejoin it follows by itself once it reaches the new leader. Otherwise:");
+            report.command(&format!("replication rejoin --group {}", quoted(name)));
         }
         _ => {}
     }

@@ -76,7 +76,10 @@ impl Group {
     }
 
     pub(super) fn is_healthy(&self) -> bool {
-        !self.is_halted() && self.not_followed().is_empty() && !matches!(text(&self.lead()["state"]), "no_quorum" | "deposed")
+        !self.is_halted()
+            && self.status["tandem"]["synchronous"]["state"] != "alone"
+            && self.not_followed().is_empty()
+            && !matches!(text(&self.lead()["state"]), "no_quorum" | "deposed")
     }
 
     fn row(&self) -> (Tone, Vec<String>) {
@@ -92,7 +95,7 @@ impl Group {
             text(&own["synchronous"]["state"]).to_owned(),
             failover,
         ];
-        (if self.is_healthy() && own["synchronous"]["state"] != "alone" { Tone::Plain } else { Tone::Warning }, cells)
+        (if self.is_healthy() { Tone::Plain } else { Tone::Warning }, cells)
     }
 
     /// Returns the details that do not fit in a table row.

@@ -1,18 +1,24 @@
 //! `tandem replication`: manages followers, and automates the runbook of docs/failover.md.
 
 mod change;
-mod failback;
+mod define;
 mod follower;
 mod group;
+mod operations;
 mod overview;
 mod promote;
+mod readiness;
+mod retired;
 mod start;
+mod switch;
 mod wait;
 mod watch;
 
 pub(super) use follower::Follower;
 pub(super) use group::Group;
+pub(super) use operations::call_new;
 pub(super) use overview::Overview;
+pub(super) use readiness::subjects;
 
 use super::answer::{items, text};
 use super::api::{Api, segment};
@@ -26,6 +32,9 @@ use tandem_common::{Error, Result, pattern};
 
 /// The path prefix of the replication API.
 const API: &str = "/_plugins/_replication";
+/// The built-in roles that replication runs under.
+const LEADER_ROLE: &str = "cross_cluster_replication_leader_full_access";
+const FOLLOWER_ROLE: &str = "cross_cluster_replication_follower_full_access";
 /// The auto-follow rules.
 pub(super) const RULES: &str = "/_plugins/_replication/_autofollow";
 
@@ -52,7 +61,21 @@ enum Verb {
     /// Fails over: followers catch up if their leader is reachable, and open for writes
     Promote(promote::Promote),
     /// Makes this cluster the leader again: it catches up, is promoted, and the other cluster follows
-    Failback(Box<failback::Failback>),
+    Failback(Box<switch::Switch>),
+    /// Makes this follower the leader, and its leader the follower, without losing a write
+    Switchover(Box<switch::Switch>),
+    /// Makes a former leader, or a cluster that was rebuilt, follow
+    Rejoin(Box<switch::Switch>),
+    /// Lists, watches and cancels switchovers, failbacks and rejoins
+    Operations(operations::Operations),
+    /// Shows what would be missing if the leader were lost now; exit code 3 if anything would
+    Readiness(readiness::Readiness),
+    /// Creates, edits, shows and deletes replication groups
+    #[command(subcommand)]
+    Group(define::Define),
+    /// Lists, restores and purges the indices that groups have retired
+    #[command(subcommand)]
+    Retired(retired::Retired),
 }
 
 /// Runs the command.
@@ -65,7 +88,13 @@ pub(super) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         Verb::Resume(resume) => Box::pin(resume.run(&api, output)).await,
         Verb::Stop(stop) => Box::pin(stop.run(&api, output)).await,
         Verb::Promote(promote) => Box::pin(promote.run(&api, output)).await,
-        Verb::Failback(failback) => Box::pin(failback.run(&api, &arguments.target, output)).await,
+        Verb::Failback(switch) => Box::pin(switch.run("_failback", &api, &arguments.target, output)).await,
+        Verb::Switchover(switch) => Box::pin(switch.run("_switchover", &api, &arguments.target, output)).await,
+        Verb::Rejoin(switch) => Box::pin(switch.run("_rejoin", &api, &arguments.target, output)).await,
+        Verb::Operations(operations) => Box::pin(operations.run(&api, output)).await,
+        Verb::Readiness(readiness) => Box::pin(readiness.run(&api, output)).await,
+        Verb::Group(group) => Box::pin(group.run(&api, output)).await,
+        Verb::Retired(retired) => Box::pin(retired.run(&api, output)).await,
     }
 }
 
@@ -160,14 +189,18 @@ async fn open_indices(api: &Api) -> Result<Vec<String>> {
 #[derive(Debug, clap::Args)]
 struct Roles {
     /// The role in the leader cluster, if that is secured
-    #[arg(long, value_name = "ROLE", default_value = "cross_cluster_replication_leader_full_access")]
+    #[arg(long, value_name = "ROLE", default_value = LEADER_ROLE)]
     leader_role: String,
     /// The role in the follower cluster, if that is secured
-    #[arg(long, value_name = "ROLE", default_value = "cross_cluster_replication_follower_full_access")]
+    #[arg(long, value_name = "ROLE", default_value = FOLLOWER_ROLE)]
     follower_role: String,
 }
 
 impl Roles {
+    fn are_built_in(&self) -> bool {
+        self.leader_role == LEADER_ROLE && self.follower_role == FOLLOWER_ROLE
+    }
+
     /// Returns the fields that the bodies of `_start` and `_bulk_start` share.
     fn body(&self, alias: &str) -> Value {
         json!({"leader_alias": alias, "use_roles": {"leader_cluster_role": self.leader_role, "follower_cluster_role": self.follower_role}})

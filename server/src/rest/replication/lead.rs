@@ -6,7 +6,6 @@ use crate::rest::{App, Call};
 use http::Method;
 use serde_json::{Value, json};
 use std::time::Duration;
-use tandem_cluster::lead::Standing;
 use tandem_cluster::state::groups::{Failover, FailoverMode, Peer};
 use tandem_cluster::state::lead::{Mode, Record};
 use tandem_common::units::parse_time;
@@ -179,16 +178,8 @@ fn voter_json(record: &Record, voter: &Peer) -> Value {
 
 /// Renders whether this cluster would take over if the leader were lost now.
 fn takeover_json(report: &Report) -> Option<Value> {
-    let standing = report.standing?;
-    let reason = match standing {
-        Standing::Holder => return None,
-        Standing::Heir => "it has every acknowledged write",
-        Standing::WithinMaxLoss => "it is behind by no more than max_loss",
-        Standing::ByHand => "it is being promoted",
-        Standing::NoHeir => "it may lack acknowledged writes",
-        Standing::Unfit => report.unfit.as_deref().unwrap_or("its indices are not ready"),
-    };
-    Some(json!({"eligible": standing.may_stand(), "reason": reason, "would_take_over": report.would_take_over}))
+    let (is_eligible, reason) = report.eligibility()?;
+    Some(json!({"eligible": is_eligible, "reason": reason, "would_take_over": report.would_take_over}))
 }
 
 #[cfg(test)]

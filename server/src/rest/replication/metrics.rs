@@ -12,6 +12,7 @@ use tandem_common::{Action, Context, Result};
 use tandem_node::action::access::{self, Caller};
 use tandem_node::action::monitor::remote_info::{self, RemoteInfo};
 use tandem_node::ccr::followers::{self, Follower};
+use tandem_node::ccr::readiness::{self, LeaderReadiness, Problem};
 use tandem_node::ccr::rule_progress::RuleFigures;
 use tandem_node::ccr::stats::{self, CopyingFigures, FollowerFigures, FollowerState, FollowerStats, LeaderFigures};
 use tandem_node::ccr::synchronous::PartStatus;
@@ -58,12 +59,13 @@ pub(in crate::rest) fn is_metrics_path(app: &App, context: &Context, index: &str
 pub(in crate::rest) async fn metrics(app: App, call: Call) -> Result<Answer> {
     let (services, context) = (&app.services, &call.context);
     access::require_cluster(services, context, &[ACTION.0])?;
-    let (leaders, followers, rules, kept, remotes) = tokio::join!(
+    let (leaders, followers, rules, kept, remotes, ready) = tokio::join!(
         stats::leader_stats(services, context),
         stats::follower_stats(services, context),
         stats::rule_stats(services, context),
         followers::all(services, context),
-        remote_info::execute(services, context)
+        remote_info::execute(services, context),
+        readiness::of_cluster(services, context, readiness::LAG_MAX)
     );
     let mut text = Text::default();
     text.followers(&followers);
@@ -76,6 +78,7 @@ pub(in crate::rest) async fn metrics(app: App, call: Call) -> Result<Answer> {
     let ages: Vec<_> = ages.iter().map(|(group, age)| (labels(&[("group", group)]), age.as_secs_f64().to_string())).collect();
     text.series("moment_age_seconds", "gauge", "How long ago the leader was at the common checkpoint of a group.", ages);
     text.leads(services);
+    text.readiness(&ready);
     text.0.push_str(&crate::rest::certificates::metrics(&app, &call).await);
     Ok(Answer::text(text.0))
 }
@@ -96,13 +99,13 @@ impl Text {
             ("lead", "Whether this node holds the lead of a group with failover."),
             ("lead_epoch", "The epoch of the lead; it increases with each election."),
             ("lead_heirs", "The clusters that have every acknowledged write of the group."),
-            ("lead_ready", "Whether the indices of the group in this cluster could take writes, now or after a promotion."),
+            ("lead_ready", "Whether all indices of the group in this cluster could take writes, now or after a promotion."),
         ];
         let state = services.cluster.state();
         let mut groups = Vec::new();
         for seat in state.leads.groups.keys().filter_map(|group| state.seat(group)) {
             let record = seat.record();
-            let is_ready = state.groups.get(&record.group).is_some_and(|group| lead::unfitness(&state, group).is_none());
+            let is_ready = state.groups.get(&record.group).is_some_and(|group| lead::is_ready(&state, group));
             let is_held = services.cluster.lead_left(seat).is_ok();
             let values = [u64::from(is_held), record.epoch, record.heirs.len() as u64, u64::from(is_ready)];
             groups.push((labels(&[("group", &record.group)]), values));
@@ -110,6 +113,24 @@ impl Text {
         for (position, (name, help)) in SERIES.into_iter().enumerate() {
             self.series(name, "gauge", help, groups.iter().map(|(labels, values)| (labels.clone(), values[position].to_string())));
         }
+    }
+
+    /// Writes the readiness for each leader, under an empty `group`, and for each of its groups.
+    fn readiness(&mut self, leaders: &[LeaderReadiness]) {
+        let (mut ready, mut problems) = (Vec::new(), Vec::new());
+        for leader in leaders {
+            let groups = leader.groups.iter().map(|group| (group.name.as_str(), &group.findings, group.findings.problems.is_empty()));
+            for (group, findings, is_ready) in std::iter::once(("", &leader.findings, leader.is_ready())).chain(groups) {
+                let alias = findings.leader_alias.as_str();
+                ready.push((labels(&[("leader_alias", alias), ("group", group)]), u8::from(is_ready).to_string()));
+                problems.extend(Problem::KINDS.map(|kind| {
+                    let count = findings.problems.iter().filter(|problem| problem.kind == kind).count();
+                    (labels(&[("leader_alias", alias), ("group", group), ("kind", kind)]), count.to_string())
+                }));
+            }
+        }
+        self.series("ready", "gauge", "Whether nothing would be missing if the leader were lost now.", ready);
+        self.series("readiness_problems", "gauge", "The reasons why something would be missing, by kind.", problems);
     }
 
     fn followers(&mut self, stats: &FollowerStats) {

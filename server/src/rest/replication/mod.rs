@@ -8,6 +8,8 @@ mod groups;
 mod lead;
 mod lifecycle;
 pub(super) mod metrics;
+mod operations;
+mod readiness;
 mod retired;
 pub(super) mod state;
 mod stats;
@@ -27,6 +29,8 @@ pub(super) fn routes() -> Vec<Route> {
         groups::routes(),
         lead::routes(),
         retired::routes(),
+        operations::routes(),
+        readiness::routes(),
     ]
     .concat()
 }

@@ -68,8 +68,14 @@ impl ClusterState {
         let Some(before) = self.groups.get(&group.name) else { return Ok(group) };
         let is_bound = before.options.synchronous || before.options.failover.is_some();
         if before.side == Side::Follower || (is_bound && before.peer.uuid != group.peer.uuid) {
+            let (name, peer) = (&group.name, &before.peer);
             let role = if before.is_followed() { "follows it" } else { "leads it for another follower" };
-            return Err(Error::illegal_argument(format!("the leader cluster has a replication group [{}], and {role}", group.name)));
+            let first = if before.is_followed() { "promote the group in the leader cluster, and " } else { "" };
+            return Err(Error::illegal_argument(format!(
+                "the leader cluster has a replication group [{name}], and {role}. If this cluster replaces [{}/{}], {first}send POST \
+                 /_plugins/_replication/_group/{name}/_rejoin with [leader_alias] here",
+                peer.name, peer.uuid
+            )));
         }
         group.options.failover.clone_from(&before.options.failover);
         // A group that was promoted here keeps its connection and roles, so that it can follow again.

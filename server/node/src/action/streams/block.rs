@@ -59,7 +59,7 @@ pub async fn add(services: &Services, context: &Context, indices: IndexNames, bl
 
 /// Waits until every primary of the index has applied `state` and finished the writes that it admitted earlier. A primary that starts later
 /// has already applied that state.
-pub(super) async fn drain(services: &Services, context: &Context, state: &ClusterState, index: &IndexMetadata) -> Result<()> {
+pub(crate) async fn drain(services: &Services, context: &Context, state: &ClusterState, index: &IndexMetadata) -> Result<()> {
     let mut asked = Vec::new();
     for shard in 0..index.number_of_shards() {
         if let Some(node) = state.primary(&index.uuid, shard).filter(|copy| copy.is_started()).and_then(|copy| copy.node.as_ref()) {
@@ -81,14 +81,15 @@ pub(super) async fn drain_here(services: &Services, context: &Context, key: &Sha
 /// Admits a write request on its primary, which holds the permit until it has the outcome.
 ///
 /// # Errors
-/// A write block was added to the index after the request was routed.
+/// A write block was added to the index after the request was routed, or the index is being handed over.
 pub(crate) async fn admit_write(services: &Services, shard: &IndexShard) -> Result<OwnedRwLockReadGuard<()>> {
     let permit = shard.write_permit().await;
     let state = services.cluster.state();
-    if let Some(index) = state.index_by_uuid(&shard.shard_id().index_uuid)
-        && (BLOCKS_WRITE.get(&index.settings) || BLOCKS_READ_ONLY.get(&index.settings))
-    {
+    let Some(index) = state.index_by_uuid(&shard.shard_id().index_uuid) else { return Ok(permit) };
+    // An index that has just become a follower is no longer fenced, and this copy may not have changed its role yet.
+    if BLOCKS_WRITE.get(&index.settings) || BLOCKS_READ_ONLY.get(&index.settings) || !state.is_leader_index(index) {
         resolve::refuse_blocked(&index.name, state.write_blocks(index))?;
     }
+    state.refuse_fenced(&index.name)?;
     Ok(permit)
 }

@@ -62,7 +62,7 @@ impl Connections {
 }
 
 /// Asks which cluster a connection reaches.
-pub(super) async fn identify(services: &CcrServices, remote: &Arc<RemoteCluster>, limit: Duration) -> Result<Peer> {
+pub(in crate::ccr) async fn identify(services: &CcrServices, remote: &Arc<RemoteCluster>, limit: Duration) -> Result<Peer> {
     let attempts = async {
         match describe(remote, limit).await {
             Err(Error::ConnectTransport { .. }) => describe(remote, limit).await,
@@ -85,7 +85,7 @@ async fn describe(remote: &RemoteCluster, limit: Duration) -> Result<DescribeClu
 ///
 /// # Errors
 /// `connect_transport_exception` if no connection reaches it.
-pub(super) async fn connection_to(services: &CcrServices, peer: &Peer, limit: Duration) -> Result<Arc<RemoteCluster>> {
+pub(in crate::ccr) async fn connection_to(services: &CcrServices, peer: &Peer, limit: Duration) -> Result<Arc<RemoteCluster>> {
     let state = services.cluster.state();
     let (remotes, connections) = (services.remotes.list(&state), &services.lead.connections);
     if let Some(known) = remotes.iter().find(|remote| connections.uuid_of(remote).as_ref() == Some(&peer.uuid)) {

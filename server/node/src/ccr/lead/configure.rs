@@ -3,7 +3,7 @@
 
 use super::calls::{self, Call, Configuration};
 use super::{background, commit, submit};
-use crate::ccr::{CcrServices, roles};
+use crate::ccr::{CcrServices, operations, roles};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::ClusterState;
@@ -31,6 +31,7 @@ const PROMOTE: &str = "indices:admin/plugins/replication/index/promote";
 /// The failover is invalid, a voter cannot be reached or does not agree, or the change is not possible while failover is on.
 #[tandem_common::boxed]
 pub async fn check(services: &CcrServices, context: &Context, group: &Group) -> Result<()> {
+    operations::refuse_empty_leader(services, context, group).await?;
     let (state, name) = (services.cluster.state(), &group.name);
     if let Some((seat, before)) = state.seat(name).zip(state.groups.get(name)) {
         if seat.is_holder() {
@@ -172,12 +173,12 @@ pub(super) async fn as_holder(
 }
 
 /// Checks that this cluster agrees to share the lead with `other`, and reaches it and the witness. Returns the alias of the witness.
-pub(super) async fn check_here(services: &CcrServices, other: &Peer, terms: &Terms) -> Result<String> {
+pub(in crate::ccr) async fn check_here(services: &CcrServices, other: &Peer, witness: &Peer) -> Result<String> {
     check_consent(&services.cluster.state(), other)?;
     let needed =
         |error: Error| Error::illegal_argument(format!("failover needs connections to the other cluster and the witness: {error}"));
     calls::connection_to(services, other, CHECK_LIMIT).await.map_err(needed)?;
-    let witness = calls::connection_to(services, &terms.witness, CHECK_LIMIT).await.map_err(needed)?;
+    let witness = calls::connection_to(services, witness, CHECK_LIMIT).await.map_err(needed)?;
     calls::call(&witness, &Call::Probe, CHECK_LIMIT).await?;
     Ok(witness.alias().to_owned())
 }

@@ -13,11 +13,13 @@ mod situation;
 mod status;
 mod voting;
 
+pub(in crate::ccr) use calls::{connection_to, identify};
+pub(in crate::ccr) use configure::check_here;
 pub use configure::{check, configure, reconfigure, switch_off};
 pub use promote::promote_through_votes;
 pub use serve::{answer_renew, answer_take};
-pub use situation::unfitness;
-pub use status::{LeadStatus, Leader, Report, leader, status};
+pub use situation::is_ready;
+pub use status::{LeadStatus, Leader, Report, Takeover, leader, status, takeover};
 
 use super::CcrServices;
 use parking_lot::Mutex;

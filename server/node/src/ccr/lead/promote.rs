@@ -3,7 +3,7 @@
 use super::calls::{self, Call};
 use super::configure::CHANGE_LIMIT;
 use super::{background, commit};
-use crate::ccr::CcrServices;
+use crate::ccr::{CcrServices, operations};
 use futures::future::BoxFuture;
 use std::time::Duration;
 use tandem_cluster::state::lead::{Change, Phase, Record};
@@ -61,7 +61,8 @@ async fn claim(services: &CcrServices, context: &Context, name: &str, accept_two
     let Some(seat) = state.seat(name) else { return Ok(None) };
     state.followed_group(name)?;
     let (record, id) = (seat.record(), &seat.lead.id);
-    if seat.lead.is_claimed && !accept_two_leaders {
+    // An operation finds its own claim after the cluster manager has changed.
+    if seat.lead.is_claimed && !accept_two_leaders && context.action != operations::ACTION {
         return Err(Error::AlreadyExists { reason: format!("replication group [{name}] is being promoted already") });
     }
     let claim = Claim { services: services.clone(), id: id.clone(), is_automatic: record.is_automatic() };

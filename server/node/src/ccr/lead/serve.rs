@@ -99,7 +99,7 @@ async fn configured(services: &CcrServices, context: &Context, caller: &Peer, as
     if let Some(both) = terms.roles.as_ref().filter(|_| terms.rejoin) {
         Follower::of(services, context, &both.follower, user)?;
     }
-    let witness_alias = configure::check_here(services, caller, &terms).await?;
+    let witness_alias = configure::check_here(services, caller, &terms.witness).await?;
     if is_dry_run { Ok(None) } else { configure::as_holder(services, &own, &group, terms, Some(witness_alias)).await }
 }
 

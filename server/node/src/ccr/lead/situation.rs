@@ -5,7 +5,8 @@ use super::configure::DELAY_MAX;
 use crate::action::ask::ask;
 use crate::action::questions::{NodeAnswer, NodeQuestion};
 use crate::ccr::groups::questions::{GroupAnswer, GroupQuestion};
-use crate::ccr::{CcrServices, groups};
+use crate::ccr::{CcrServices, groups, readiness};
+use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::state::groups::Group;
 use tandem_cluster::state::{IndexState, ReplicationState};
@@ -18,7 +19,7 @@ const ASK_LIMIT: Duration = Duration::from_secs(1);
 const FENCE_PAUSE: Duration = Duration::from_millis(200);
 
 /// Returns why the indices of a group could not take writes, now or after a promotion. Pure.
-pub fn unfitness(state: &ClusterState, group: &Group) -> Option<String> {
+pub(super) fn unfitness(state: &ClusterState, group: &Group) -> Option<String> {
     if !group.is_followed() {
         let mut shards = open_members(state, group).into_iter().flat_map(|index| active_primaries(state, index)).peekable();
         return (shards.peek().is_some() && !shards.any(|is_active| is_active)).then(|| "no primary shard is active".to_owned());
@@ -47,6 +48,15 @@ pub fn unfitness(state: &ClusterState, group: &Group) -> Option<String> {
         };
         Some(format!("index [{name}] {problem}"))
     })
+}
+
+/// Whether every index of a group could take writes, now or after a promotion. Pure.
+pub fn is_ready(state: &ClusterState, group: &Group) -> bool {
+    let is_active =
+        |index: &&Arc<IndexMetadata>| index.state != IndexState::Open || active_primaries(state, index).all(|is_active| is_active);
+    unfitness(state, group).is_none()
+        && state.members_of(group).iter().all(is_active)
+        && (!group.is_followed() || readiness::unfollowed(state, group).is_empty())
 }
 
 fn open_members<'a>(state: &'a ClusterState, group: &Group) -> Vec<&'a IndexMetadata> {

@@ -3,7 +3,7 @@
 use super::background;
 use super::questions::{LeadAnswer, LeadQuestion, ask_manager};
 use crate::action::access;
-use crate::ccr::CcrServices;
+use crate::ccr::{CcrServices, readiness};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -29,6 +29,33 @@ pub struct Report {
     pub would_take_over: bool,
     /// Why the last promotion or rejoin failed.
     pub failure: Option<String>,
+}
+
+impl Report {
+    /// Returns whether this cluster would stand for election if the leader were lost, and why. `None` on the leader, or if unknown.
+    pub fn eligibility(&self) -> Option<(bool, &str)> {
+        let standing = self.standing?;
+        let reason = match standing {
+            Standing::Holder => return None,
+            Standing::Heir => "it has every acknowledged write",
+            Standing::WithinMaxLoss => "it is behind by no more than max_loss",
+            Standing::ByHand => "it is being promoted",
+            Standing::NoHeir => "it may lack acknowledged writes",
+            Standing::Unfit => self.unfit.as_deref().unwrap_or("its indices are not ready"),
+        };
+        Some((standing.may_stand(), reason))
+    }
+}
+
+/// Whether a follower would take over by itself if its leader were lost now.
+#[derive(Clone, Debug)]
+pub struct Takeover {
+    /// Whether the group has failover in the mode `automatic`.
+    pub is_automatic: bool,
+    /// Whether it would.
+    pub would_happen: bool,
+    /// Why, or why not.
+    pub reason: String,
 }
 
 /// The failover status of a group.
@@ -65,12 +92,17 @@ pub struct Leader {
 #[tandem_common::boxed]
 pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Option<LeadStatus> {
     let id = services.cluster.state().leads.get(name)?.id.clone();
-    let report = match ask_manager(services, &background(REPORT_LIMIT.min(context.remaining())), LeadQuestion::Report(id)).await {
+    let mut report = match ask_manager(services, &background(REPORT_LIMIT.min(context.remaining())), LeadQuestion::Report(id)).await {
         Ok(LeadAnswer::Report(report)) => report.unwrap_or_default(),
         _ => Report::default(),
     };
     let cluster_state = services.cluster.state();
     let seat = cluster_state.seat(name)?;
+    // The leader takes an heir's standing away as soon as it hears of such an index. This cluster knows of it first.
+    let unfollowed = cluster_state.followed_group(name).ok().and_then(|group| readiness::unfollowed(&cluster_state, group).pop_first());
+    if let Some((index, why)) = unfollowed.filter(|_| matches!(report.standing, Some(Standing::Heir | Standing::WithinMaxLoss))) {
+        (report.standing, report.unfit) = (Some(Standing::Unfit), Some(format!("index [{index}] {why}")));
+    }
     let left = services.cluster.lead_left(seat);
     let state = match left {
         Ok(_) => "leading",
@@ -89,6 +121,23 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Op
     };
     let not_following = cluster_state.indices.keys().filter(is_stray).cloned().collect();
     Some(LeadStatus { state, record, heirs, lease_left: left.unwrap_or_default(), is_forced: seat.lead.is_forced, not_following, report })
+}
+
+/// Returns whether this cluster would take a followed group over. Besides its own standing, that needs the witness's vote.
+#[tandem_common::boxed]
+pub async fn takeover(services: &CcrServices, context: &Context, name: &str) -> Takeover {
+    let Some(LeadStatus { record, report, .. }) = status(services, context, name).await else {
+        return Takeover { is_automatic: false, would_happen: false, reason: "the group has no failover".into() };
+    };
+    let witness = &record.terms.witness;
+    let (would_happen, reason) = match (report.eligibility(), report.voters.get(&witness.uuid)) {
+        _ if !record.is_automatic() => (false, "its failover only observes".to_owned()),
+        (None, _) => (false, "its cluster manager has not reported".to_owned()),
+        (Some((true, _)), Some(Some(error))) => (false, format!("the witness [{}] does not answer: {error}", witness.name)),
+        (Some((true, _)), None) => (false, format!("the witness [{}] has not answered yet", witness.name)),
+        (Some((is_eligible, reason)), _) => (is_eligible, reason.to_owned()),
+    };
+    Takeover { is_automatic: record.is_automatic(), would_happen, reason }
 }
 
 /// Returns whether this node may take the writes of a group. It asks no other node, so a load balancer may call it often.

@@ -17,7 +17,7 @@ pub use manager::start;
 pub use serve::answer_follower;
 pub(super) use serve::check_group;
 pub use status::PartStatus;
-pub(super) use status::{group_status, noted_json, parts, status_of};
+pub(super) use status::{group_status, incomplete_followers, is_peer_connected, noted_json, parts, status_of};
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;

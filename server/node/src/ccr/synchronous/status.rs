@@ -3,14 +3,15 @@
 use super::follower::noted;
 use super::questions::{Goal, reports};
 use crate::action::questions::figures;
-use crate::ccr::CcrServices;
+use crate::ccr::{CcrServices, readiness};
 use crate::indices::history::confirmations::WaitFigures;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::state::groups::Group;
 use tandem_cluster::state::synchronous::{FollowerIndex, FollowerPart, PartState};
+use tandem_cluster::state::{ReplicationEntry, ReplicationState};
 use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::settings::catalogue::ALONE_AFTER;
 use tandem_common::{Context, IndexUuid, units};
@@ -113,6 +114,32 @@ pub(in crate::ccr) async fn status_of(services: &CcrServices, context: &Context,
     Some(shown)
 }
 
+/// Returns the indices of a followed group that may lack acknowledged writes, those without a follower among them. What a follower has
+/// noted counts only while it runs and needs no resync: otherwise it would not hear that the leader has gone on alone. Pure.
+pub(in crate::ccr) fn incomplete_followers(state: &ClusterState, group: &Group) -> BTreeSet<String> {
+    let is_complete = |name: &str, entry: &ReplicationEntry| {
+        entry.state == ReplicationState::Running
+            && entry.deltas.values().all(|delta| delta.wanted().is_none())
+            && noted(state, name).is_some_and(|(_, noted)| noted.state == PartState::Complete && !noted.is_given_up)
+    };
+    let is_deleted = |entry: &ReplicationEntry| entry.taken.as_ref().is_some_and(|taken| taken.is_deleted);
+    let members = state.followers_of(group).into_iter().filter(|(name, entry)| !is_complete(name, entry) && !is_deleted(entry));
+    members.map(|(name, _)| name.clone()).chain(readiness::unfollowed(state, group).into_keys()).collect()
+}
+
+/// Whether the follower of a led group is connected to a primary.
+#[tandem_common::boxed]
+pub(in crate::ccr) async fn is_peer_connected(services: &CcrServices, context: &Context, group: &Group) -> bool {
+    let state = services.cluster.state();
+    let goals: Vec<(IndexUuid, Goal)> = state.members_of(group).into_iter().map(|index| (index.uuid.clone(), Goal::Look)).collect();
+    let reports = reports(services, context, &state, &goals).await;
+    reports
+        .values()
+        .flatten()
+        .flat_map(|report| &report.links)
+        .any(|link| link.is_connected && link.follower.cluster_uuid == group.peer.uuid)
+}
+
 /// Returns `tandem.synchronous` of a group: the weakest state among its indices, and those that are not complete.
 #[tandem_common::boxed]
 pub(in crate::ccr) async fn group_status(services: &CcrServices, context: &Context, group: &Group) -> Option<Value> {
@@ -130,16 +157,21 @@ pub(in crate::ccr) async fn group_status(services: &CcrServices, context: &Conte
         return None;
     }
     let is_in = |part: &Option<(PartState, i64)>, state| part.is_some_and(|(is, _)| is == state);
-    let incomplete: Vec<&str> = each.iter().filter(|(_, part)| !is_in(part, PartState::Complete)).map(|(name, _)| *name).collect();
+    let mut incomplete: BTreeSet<String> = match group.is_followed() {
+        true => incomplete_followers(&state, group),
+        false => each.iter().filter(|(_, part)| !is_in(part, PartState::Complete)).map(|(name, _)| (*name).to_owned()).collect(),
+    };
+    let metadata = group.awaited_metadata();
+    incomplete.extend(metadata.iter().flat_map(|part| part.unfollowed.iter().cloned()));
     let weakest = match each.iter().any(|(_, part)| is_in(part, PartState::Alone)) {
         true => PartState::Alone,
-        false if incomplete.is_empty() => PartState::Complete,
+        false if incomplete.is_empty() && metadata.is_none_or(|part| part.is_complete()) => PartState::Complete,
         false => PartState::Joining,
     };
     let times = each.iter().filter_map(|(_, part)| *part).filter(|(is, _)| is.as_str() == weakest.as_str()).map(|(_, since)| since);
     let since = if weakest == PartState::Complete { times.max() } else { times.min() };
     let mut shown = since.map_or_else(|| json!({"state": weakest.as_str()}), |since| state_json(weakest, since));
-    shown["incomplete_indices"] = incomplete.into();
+    shown["incomplete_indices"] = json!(incomplete);
     if !group.is_followed() {
         shown["waiting_writes"] = members.iter().filter_map(|index| led_part(index)).map(|status| status.waits.waiting).sum::<u64>().into();
     }
