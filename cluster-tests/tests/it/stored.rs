@@ -171,3 +171,24 @@ fn the_groups_of_the_fifth_format_keep_their_delay_and_their_votes() {
     west.must(200, "GET", "/delayed/_doc/held", None);
     west.must(200, "GET", "/voted/_doc/first", None);
 }
+
+#[test]
+fn a_standby_of_the_sixth_format_keeps_its_retired_indices_and_can_be_promoted() {
+    const REPLICATION: &str = "/_plugins/_replication";
+    let mut south = TestNode::new(NODE, "south", "south", Vec::new());
+    fs::rename(unpack(6).path().join("south"), south.data()).unwrap();
+    south.restart();
+    south.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote.north.seeds": null}})));
+    south.must(200, "GET", "/_cluster/health?wait_for_status=green&timeout=20s", None);
+    south.must(200, "POST", &format!("{REPLICATION}/_group/all/_promote?drain_timeout=0s"), None);
+    let retired = south.must(200, "GET", &format!("{REPLICATION}/_retired"), None)["retired"].take();
+    for (position, stored_in) in ["snapshot", "log"].into_iter().enumerate() {
+        south.must(200, "POST", &format!("{REPLICATION}/_retired/{}/_restore", retired[position]["id"].as_str().unwrap()), None);
+        south.must(200, "GET", &format!("/deleted-{stored_in}/_doc/1"), None);
+        south.must(400, "GET", &format!("/closed-{stored_in}/_doc/1"), None);
+        south.must(200, "POST", &format!("/closed-{stored_in}/_open"), None);
+        south.must(200, "GET", &format!("/closed-{stored_in}/_doc/1"), None);
+        south.must(200, "GET", &format!("/_ingest/pipeline/{stored_in}"), None);
+    }
+    assert_eq!(south.must(201, "PUT", "/writes/_doc/2", Some(&json!({})))["_index"], "orders");
+}
