@@ -1,10 +1,12 @@
 //! Delayed followers: holding operations back, releasing them, and promoting to an earlier moment.
 
 mod copies;
+mod forks;
 mod planted;
 mod release;
 mod rollback;
 mod secured;
+mod targets;
 
 use crate::NODE;
 use serde_json::{Value, json};
@@ -61,17 +63,8 @@ impl Regions {
         }
     }
 
-    /// Waits until the follower holds back this many operations and a moment contains them all. Returns that moment.
     fn moment_with(&self, held: u64) -> Value {
-        let mut found = Value::Null;
-        eventually(LIMIT, "a moment has all that was written", || {
-            let status = ask(self.west(), "GET", &format!("{GROUP}/_status"), None).unwrap_or_default();
-            let body = json!({"moment": status["tandem"]["group"]["common"]["moment"]});
-            let dry_run = ask(self.west(), "POST", &format!("{GROUP}/_promote?dry_run=true"), Some(&body)).unwrap_or_default();
-            found = dry_run["way_back"].clone();
-            status["tandem"]["delay"]["held_operations"] == held && found["dropped_operations"] == 0
-        });
-        found
+        moment_with(self.west(), held)
     }
 
     fn wait_until_held(&self, what: &str, expected: &Value) {
@@ -79,6 +72,23 @@ impl Regions {
             ask(self.west(), "GET", &format!("{GROUP}/_status"), None).is_some_and(|status| status["tandem"]["delay"][what] == *expected)
         });
     }
+}
+
+/// Waits until a follower holds back this many operations and a moment contains them all. Returns that moment.
+fn moment_with(follower: &TestNode, held: u64) -> Value {
+    let mut found = Value::Null;
+    eventually(LIMIT, "a moment has all that was written", || {
+        let status = ask(follower, "GET", &format!("{GROUP}/_status"), None).unwrap_or_default();
+        let body = json!({"moment": status["tandem"]["group"]["common"]["moment"]});
+        let dry_run = ask(follower, "POST", &format!("{GROUP}/_promote?dry_run=true"), Some(&body)).unwrap_or_default();
+        found = dry_run["way_back"].clone();
+        status["tandem"]["delay"]["held_operations"] == held && found["dropped_operations"] == 0
+    });
+    found
+}
+
+fn connect(from: &TestNode, to: &TestNode, alias: &str) {
+    from.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {format!("cluster.remote.{alias}.seeds"): [to.seed()]}})));
 }
 
 fn create(node: &TestNode, index: &str, shards: u32) {

@@ -1,5 +1,6 @@
 //! Keeps commands out of the Raft log that a node of an earlier release cannot read or would apply differently.
 
+use super::delay::DelayCommand;
 use super::{Command, CreateIndex, NewTemplate};
 use crate::state::{ClusterState, TemplateParts};
 use tandem_common::mapping::{Mapping, level_3_feature};
@@ -23,6 +24,7 @@ impl Command {
 fn level_6_feature(command: &Command) -> Option<&'static str> {
     match command {
         Command::Operation(_) => Some("switchover, failback and rejoin"),
+        Command::Delay(command) if matches!(**command, DelayCommand::CrossFork(_)) => Some("delayed followers across a fork"),
         Command::RestoreRetired(_) => Some("retired indices"),
         Command::Group(command) if command.is_about_metadata() => Some("the metadata of replication groups"),
         _ => None,

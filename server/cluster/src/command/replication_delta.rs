@@ -75,6 +75,7 @@ impl FollowAgain {
         let mut changed = state.clone();
         self.follow(&mut changed)?;
         self.metadata.apply(&mut changed, facts)?;
+        super::delay::note_following_again(&mut changed, &self.follower_index);
         *state = changed;
         Ok(())
     }
@@ -170,12 +171,15 @@ pub struct FollowFork {
 impl WantedDeltas {
     pub(super) fn note(&self, state: &mut ClusterState, follower: &str) -> Result<()> {
         if !self.shards.is_empty() {
-            super::delay::note_resync(state, follower);
+            super::delay::note_resync(state, follower, &self.shards);
         }
         let entry = Arc::make_mut(entry_of(state, follower)?);
         entry.deltas.extend(self.shards.iter().map(|shard| (*shard, ShardDelta::Wanted { id: self.id })));
         if let (Some(mapping), Some(index)) = (&self.mapping, state.indices.get_mut(follower)) {
-            Arc::make_mut(index).mapping = Arc::new(mapping.clone());
+            let index = Arc::make_mut(index);
+            // The mapping version may go back. Delayed followers of this index tell its old mappings from the new by the settings version.
+            index.settings_version += u64::from(state.feature_level >= 6);
+            index.mapping = Arc::new(mapping.clone());
         }
         Ok(())
     }

@@ -5,6 +5,7 @@ use super::{ClusterState, IndexMetadata, LeaderVersions, ReplicationEntry};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use tandem_common::mapping::{LeafField, Mapping};
 use tandem_common::settings::catalogue::PROVIDED_NAME;
 use tandem_common::{HistoryId, IndexUuid, SeqNo};
 
@@ -30,6 +31,27 @@ pub struct Journal {
     pub metadata: Vec<Arc<IndexMetadata>>,
     /// The first moment that applies to the index. Moments from before a delta resync have sequence numbers of another history.
     pub first_moment: u64,
+    /// The last fork of its leader that each shard was told to follow by operations.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub forks: Vec<LeaderFork>,
+    /// Whether another index of its name was promoted alone while this one was a member.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_superseded: bool,
+}
+
+/// A fork of a leader shard. A copy of the follower that is still in the history `left` is truncated at `place`, and adopts the new one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LeaderFork {
+    /// The shard.
+    pub shard: u32,
+    /// The history that the follower was in.
+    pub left: HistoryId,
+    /// The last sequence number that means the same in both histories.
+    pub place: SeqNo,
+    /// The leader's history.
+    pub history: HistoryId,
+    /// The forks that led to it, oldest first: each parent history, and the last operation shared with it.
+    pub parents: Vec<(HistoryId, SeqNo)>,
 }
 
 /// The point where a promoted shard forks from its leader's history.
@@ -41,7 +63,8 @@ pub struct Cut {
     pub history: HistoryId,
 }
 
-/// Returns the versions of the mapping, the settings and the aliases. Each is monotonic for a given leader index.
+/// Returns the versions of the mapping, the settings and the aliases. Each is monotonic for a given leader index, except that a fork
+/// can set the mapping back.
 fn versions(index: &IndexMetadata) -> [u64; 3] {
     [index.mapping.version, index.settings_version, index.aliases_version]
 }
@@ -56,7 +79,13 @@ impl Journal {
         let LeaderVersions { settings, aliases } = entry.taken_over;
         // Settings version 0 means that the overrides are not applied yet, so a journal entry must not use it.
         let own = IndexMetadata { settings_version: settings.max(1), aliases_version: aliases, ..index.clone() };
-        Journal { ceilings: vec![SeqNo::NONE; index.shards.len()], is_levelled: false, metadata: vec![Arc::new(own)], first_moment: 0 }
+        let (ceilings, metadata) = (vec![SeqNo::NONE; index.shards.len()], vec![Arc::new(own)]);
+        Journal { ceilings, is_levelled: false, metadata, first_moment: 0, forks: Vec::new(), is_superseded: false }
+    }
+
+    /// Whether `index`, the follower of this journal, has applied a mapping that `leader` gave up at a fork.
+    pub fn has_applied_abandoned_mapping(&self, index: &IndexMetadata, leader: &IndexMetadata) -> bool {
+        leader.has_abandoned(&index.mapping, self.metadata.first().map_or(0, |applied| applied.settings_version))
     }
 
     /// Raises the ceilings. None is lowered.
@@ -94,7 +123,24 @@ impl Journal {
     }
 }
 
+/// Whether `later` can have been made from `earlier` by updates. Version numbers do not tell, because two histories use the same ones.
+fn descends_from(later: &Mapping, earlier: &Mapping) -> bool {
+    if later.version <= earlier.version {
+        return later == earlier;
+    }
+    let inherited = later.leaves().iter().filter(|leaf| leaf.since_version <= earlier.version);
+    let identity = |leaf: &LeafField| (Arc::clone(&leaf.path), leaf.since_version, leaf.field_type);
+    inherited.map(identity).eq(earlier.leaves().iter().map(identity))
+}
+
 impl IndexMetadata {
+    /// Whether this leader index gave up `mapping`, which it had under `settings_version`, when it took over another history. That raises
+    /// the settings version, so a mapping that is merely newer than this description is not mistaken for an abandoned one.
+    pub(crate) fn has_abandoned(&self, mapping: &Mapping, settings_version: u64) -> bool {
+        let is_newer = settings_version >= self.settings_version && descends_from(mapping, &self.mapping);
+        !is_newer && !descends_from(&self.mapping, mapping)
+    }
+
     /// Whether the index has a provisional name, because its own is taken.
     pub fn is_held(&self) -> bool {
         self.name != self.wanted_name()
@@ -135,6 +181,11 @@ impl ClusterState {
         let cut = self.delays.cuts.get(&index.uuid)?.get(shard as usize)?.as_ref()?;
         let follows = self.replications.get(&index.name).is_some_and(|entry| entry.follows(index));
         (!follows && index.shards.get(shard as usize)?.history == cut.history).then_some(cut)
+    }
+
+    /// Returns the last fork of its leader that a delayed follower shard was told to follow.
+    pub fn leader_fork(&self, follower: &IndexUuid, shard: u32) -> Option<&LeaderFork> {
+        self.delays.journals.get(follower)?.forks.iter().find(|fork| fork.shard == shard)
     }
 
     /// Returns the newest versions of the leader's mapping, and of its settings and aliases, that a follower has applied or holds back.

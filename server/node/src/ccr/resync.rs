@@ -18,6 +18,7 @@ use tandem_common::env::rng;
 use tandem_common::json::to_bytes;
 use tandem_common::mapping::{Mapping, MappingRules};
 use tandem_common::{Context, Error, IndexUuid, Result};
+use tandem_engine::shard::HistoryState;
 use tandem_proto::history as wire;
 
 /// How long comparing the history of one shard may take.
@@ -50,6 +51,9 @@ pub struct Compared {
     pub by_operations: bool,
     /// Whether replay is impossible because the leader's history has forked from the local one.
     pub forked: bool,
+    /// Whether the leader has described the fork, which an earlier release does not.
+    #[serde(default)]
+    pub is_fork_described: bool,
 }
 
 impl ShardPair {
@@ -287,6 +291,11 @@ pub(super) async fn plan(
         if compared.forked && leader.is_restored() && !force {
             return Err(restored(&follower.name));
         }
+        // The task of a delayed shard follows a fork by itself, and keeps the delay if it can.
+        if compared.forked && compared.is_fork_described && !leader.is_restored() && state.feature_level >= 6 && state.holds_back(follower)
+        {
+            continue;
+        }
         match (compared.forked || force, compared.shares) {
             (true, true) => shards.push(shard),
             (true, false) => return Ok(None),
@@ -329,6 +338,15 @@ async fn compare(services: &CcrServices, context: &Context, state: &ClusterState
 
 /// Compares the history of a local primary with that of its leader shard.
 pub(super) async fn compare_here(services: &CcrServices, pair: &ShardPair) -> Result<Compared> {
+    let (_, wire::CompareHistoryResponse { shared, by_operations, forked, lineage }) = ask_leader_to_compare(services, pair).await?;
+    Ok(Compared { shares: shared.is_some(), by_operations, forked, is_fork_described: !lineage.is_empty() })
+}
+
+/// Returns the history of a local primary, and how its leader shard compares it with its own.
+pub(super) async fn ask_leader_to_compare(
+    services: &CcrServices,
+    pair: &ShardPair,
+) -> Result<(HistoryState, wire::CompareHistoryResponse)> {
     let state = services.cluster.state();
     let shard = super::primary_here(services, &state, &pair.uuid, pair.shard).await?;
     let history = shard.history();
@@ -343,5 +361,5 @@ pub(super) async fn compare_here(services: &CcrServices, pair: &ShardPair) -> Re
         max_seq_no: history.max_seq_no.0,
     };
     let answer = services.remotes.get(&state, &pair.leader_alias)?.compare_history(request, COMPARE_LIMIT).await?;
-    Ok(Compared { shares: answer.shared.is_some(), by_operations: answer.by_operations, forked: answer.forked })
+    Ok((history, answer))
 }

@@ -148,7 +148,7 @@ fn end_leases(indices: &IndicesService, shard: &Arc<IndexShard>, copies: &BTreeS
 }
 
 /// The copies on this node that are, or were until just now, primaries. Omits a copy that still has to truncate its translog for a
-/// promotion: a replica is matched only once per term, and would keep the truncated operations.
+/// promotion or a fork: a replica is matched only once per term, and would keep the truncated operations.
 fn active_primaries(
     indices: &IndicesService,
     state: &ClusterState,

@@ -9,6 +9,7 @@
 //! only under the term that results from the report.
 
 use super::delay::{self, Limits};
+use super::history::leases;
 use super::{IndicesService, Role, ShardKey, Slot};
 use super::{copies, recovery};
 use std::collections::{BTreeMap, BTreeSet};
@@ -308,9 +309,8 @@ fn apply_metadata(slot: &mut Slot, desired: Option<&Desired>) {
         shard.set_settings(Arc::clone(&desired.index.settings));
         slot.given = Some(Arc::clone(&desired.index));
     }
-    let cut = desired.limits.pending_cut(shard);
-    slot.is_cut_back &= cut.is_some();
-    shard.set_ceiling(desired.limits.ceiling.or(cut));
+    slot.is_cut_back &= desired.limits.pending_cut(shard).is_some();
+    shard.set_ceiling(desired.limits.ceiling(shard));
 }
 
 /// One step of one copy.
@@ -392,6 +392,9 @@ impl Job {
                 if planted::is(Bug::CeilingForgotten) {
                     shard.set_ceiling(None);
                 }
+                if !self.follow_fork(shard, desired).await? {
+                    return Ok(());
+                }
                 shard.activate_follower(primary_term, others).await?;
             }
             // A new history means that a follower is being promoted and opens for writes.
@@ -407,6 +410,7 @@ impl Job {
                     }
                     opened => opened?,
                 }
+                leases::retain_from_fork(&self.indices, &desired.index, shard);
             }
             Role::Primary => shard.activate_primary(primary_term, others).await?,
         }
@@ -422,7 +426,7 @@ impl Job {
     /// streams to the replicas start. Returns `false` if the step has to be retried.
     async fn cut_back(&self, shard: &IndexShard, desired: &Desired, primary_term: PrimaryTerm) -> Result<bool> {
         let Some(place) = desired.limits.pending_cut(shard) else { return Ok(true) };
-        let file = self.indices.cut_file(&desired.index, desired.shard);
+        let file = self.indices.cut_file(&desired.index, desired.shard, &desired.limits);
         match shard.cut_back(place, file).await {
             // The translog is unchanged, so retry. Failing the copy would not fix the disk.
             Err(error) if shard.failure().is_none() && !shard.is_closed() => {
@@ -438,6 +442,27 @@ impl Job {
         }
         self.indices.changed(&self.key);
         Ok(true)
+    }
+
+    /// Moves a delayed follower into the history of a leader that has forked. Returns `false` if the step has to be retried.
+    async fn follow_fork(&self, shard: &IndexShard, desired: &Desired) -> Result<bool> {
+        let Some(fork) = desired.limits.pending_fork(shard) else { return Ok(true) };
+        // The streams to the replicas must not start before the activation, which forgets what they have reported.
+        if let Some(slot) = self.own_slot(&mut self.indices.slots.lock()) {
+            slot.active = None;
+        }
+        self.indices.changed(&self.key);
+        let file = self.indices.cut_file(&desired.index, desired.shard, &desired.limits);
+        match shard.follow_fork(&delay::lineage_of(fork), fork.place, file).await {
+            // This copy has applied more than the primary that planned the step. Its shard task will ask for a delta resync.
+            Err(Error::HistoryMismatch { .. }) => Ok(true),
+            Err(error) if shard.failure().is_none() && !shard.is_closed() => {
+                tracing::warn!(shard = %self.name(), %error, "a shard does not follow a fork before its later operations are saved");
+                clock::sleep(LOOK_INTERVAL).await;
+                Ok(false)
+            }
+            followed => followed.map(|()| true),
+        }
     }
 
     /// Activates the copy as a follower primary before its promotion. The fork waits for the replicas, and only an active primary streams
@@ -577,7 +602,7 @@ async fn open_store(indices: &IndicesService, key: &ShardKey, desired: &Desired)
             progress: &progress,
             pace: &indices.pace,
             saved: indices.saved_file(&index.name, key.1),
-            cut_file: indices.cut_file(index, key.1),
+            cut_file: indices.cut_file(index, key.1, &desired.limits),
         };
         return recovery::peer::recover(&indices.cluster, &replica).await;
     }

@@ -144,6 +144,8 @@ fn way_back(dry_run: &Value, is_partial: bool) -> Plan {
         plan.warnings
             .push(format!("What came later is given up, and saved in dropped/ of the data folder: {}.", counted(dropped, "operation")));
     }
+    let lacking = way_back["warnings"].as_array().into_iter().flatten();
+    plan.warnings.extend(lacking.map(|warning| format!("Not all writes are there: {}.", text(warning))));
     if !is_partial {
         plan.warnings.extend(entries(&dry_run["not_promoted"]).map(|(index, why)| format!("{index} is not opened: {}.", text(why))));
     }

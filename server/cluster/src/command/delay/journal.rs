@@ -84,14 +84,29 @@ pub(in crate::command) fn note_moment(state: &mut ClusterState, group: &str, cha
     }
 }
 
-/// Restarts the journal of a follower, because a delta resync brings it to the leader's current state, possibly in another history.
-pub(in crate::command) fn note_resync(state: &mut ClusterState, name: &str) {
+/// Starts the journal of an index that follows again. The moments that its group has by now may be of the history that it gave up.
+pub(in crate::command) fn note_following_again(state: &mut ClusterState, name: &str) {
+    let Some(first_moment) = state.group_of_follower(name).map(|group| group.moments.last_id + 1) else { return };
+    let Some(follower) = state.indices.get(name).filter(|_| state.feature_level >= 6).map(|index| index.uuid.clone()) else { return };
+    if state.delays.journals.contains_key(&follower) {
+        // It has followed another leader until now.
+        Arc::make_mut(&mut state.delays).journals.remove(&follower);
+    }
+    begin_holding(state, name);
+    if let Some(journal) = state.journal_mut(&follower) {
+        journal.first_moment = first_moment;
+    }
+}
+
+/// Restarts the journal of a follower, because a delta resync brings `shards` to the leader's current state, possibly in another history.
+pub(in crate::command) fn note_resync(state: &mut ClusterState, name: &str, shards: &[u32]) {
     let Some(entry) = state.replications.get(name).cloned() else { return };
     let first_moment = state.group_of_follower(name).map_or(0, |group| group.moments.last_id + 1);
     let Some(journal) = state.journal_mut(&entry.follower_uuid) else { return };
     journal.first_moment = first_moment;
     journal.ceilings.fill(SeqNo::NONE);
     journal.is_levelled = false;
+    journal.forks.retain(|fork| !shards.contains(&fork.shard));
     journal.metadata.truncate(1);
     // Versions from different histories are not comparable, so the leader's next metadata must count as newer.
     if let Some(base) = journal.metadata.first_mut().map(Arc::make_mut) {
@@ -120,7 +135,7 @@ pub(super) fn forget_deleted(state: &mut ClusterState) {
 }
 
 /// Keeps a journal within its bound: one version for each moment of the group, and two more.
-fn thin(state: &mut ClusterState, name: &str) {
+pub(super) fn thin(state: &mut ClusterState, name: &str) {
     let (Some(entry), Some(group)) = (state.replications.get(name).cloned(), state.group_of_follower(name).cloned()) else { return };
     if state.delays.journals.get(&entry.follower_uuid).is_some_and(|journal| journal.metadata.len() > 2)
         && let Some(journal) = state.journal_mut(&entry.follower_uuid)

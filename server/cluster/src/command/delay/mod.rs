@@ -4,6 +4,7 @@
 //! ceiling, the highest sequence number that it may apply. Metadata waits in the follower's [`crate::state::delay::Journal`]. One command
 //! releases both operations and metadata.
 
+mod fork;
 mod journal;
 mod names;
 mod promotion;
@@ -12,8 +13,9 @@ mod release;
 mod tests;
 
 use super::leader_metadata as metadata;
+pub use fork::CrossFork;
 pub use journal::{LevelCeilings, NoteMetadata};
-pub(in crate::command) use journal::{begin_holding, note_moment, note_resync, settle_aliases};
+pub(in crate::command) use journal::{begin_holding, note_following_again, note_moment, note_resync, settle_aliases};
 pub use promotion::PromotionTarget;
 pub(in crate::command) use promotion::{begin_promotion, stop_holding};
 pub use release::ReleaseMoment;
@@ -36,6 +38,8 @@ pub enum DelayCommand {
     TakeOverrides(IndexUuid),
     /// Releases everything that this follower index holds back, because it is not in a delayed group.
     Lift(IndexUuid),
+    /// Takes a follower shard across a fork of its leader's history.
+    CrossFork(CrossFork),
 }
 
 impl DelayCommand {
@@ -43,6 +47,7 @@ impl DelayCommand {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         match self {
             DelayCommand::NoteMetadata(command) => command.apply(state),
+            DelayCommand::CrossFork(command) => command.apply(state),
             DelayCommand::LevelCeilings(command) => {
                 command.apply(state);
                 Ok(())

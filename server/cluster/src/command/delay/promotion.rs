@@ -68,6 +68,9 @@ pub(in crate::command) fn begin_promotion(
         let renames = renames_of(state, name, moment.map(Arc::as_ref), chosen.is_none());
         open(state, facts, name, exact.map(Arc::as_ref), !renames.is_empty());
         promotion.renames.extend(renames);
+        if state.feature_level >= 6 && way_back.is_some_and(|way_back| way_back.partial) {
+            supersede_namesakes(state, &members, name);
+        }
     }
     if !way_back.is_some_and(|way_back| way_back.partial) {
         // An alias must not point to an index that the leader did not have at that moment.
@@ -85,6 +88,18 @@ pub(in crate::command) fn begin_promotion(
 /// Applies everything that a follower index holds back, before its replication is stopped.
 pub(in crate::command) fn stop_holding(state: &mut ClusterState, name: &str) {
     release::release_all(state, None, name);
+}
+
+/// Marks the members whose leader index had the same name as a promoted one. Once that index is brought back, their deletions are the less likely ones
+/// to be meant.
+fn supersede_namesakes(state: &mut ClusterState, members: &[String], promoted: &str) {
+    let Some(wanted) = state.indices.get(promoted).map(|index| index.wanted_name().to_owned()) else { return };
+    for member in members {
+        let namesake = state.indices.get(member).filter(|index| index.wanted_name() == wanted);
+        if let Some(journal) = namesake.map(|index| index.uuid.clone()).and_then(|uuid| state.journal_mut(&uuid)) {
+            journal.is_superseded = true;
+        }
+    }
 }
 
 fn already_released(group: &Group) -> Error {

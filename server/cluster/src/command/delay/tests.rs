@@ -4,12 +4,13 @@ use super::super::groups::{GroupCommand, NewMoment, NoteMoment, OpenedIndex, Pro
 use super::super::tests::{cluster_with, create, facts, joined_as, start_all};
 use super::super::{Command, CreateIndex, StartReplication};
 use super::*;
+use crate::state::delay::LeaderFork;
 use crate::state::groups::{Group, GroupOptions, IndexPlace};
 use crate::state::{AliasMetadata, FollowRule, IndexMetadata, IndexOrigin, LeaderVersions, ReplicationState};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::mapping::Mapping;
-use tandem_common::{PrimaryTerm, SeqNo, Settings};
+use tandem_common::mapping::{Mapping, MappingRules};
+use tandem_common::{HistoryId, PrimaryTerm, SeqNo, Settings};
 
 /// The follower of group "g", with a delay of 2 s.
 struct West(ClusterState);
@@ -212,4 +213,58 @@ fn a_promotion_has_the_metadata_of_its_moment_and_fails_once_a_release_has_passe
     assert!(west.promote(&["u-shop"], back_to(3, "u-shop", 4)).is_err());
     west.promote(&["u-shop"], back_to(3, "u-shop", 7)).unwrap();
     assert_eq!(west.shows("shop"), (None, 3, vec!["a3"]));
+}
+
+/// Returns the command by which "shop" follows a fork after `place`.
+fn cross(west: &West, place: i64, leader: Arc<IndexMetadata>) -> Command {
+    let (left, history) = (HistoryId("old".into()), HistoryId("new".into()));
+    let fork = LeaderFork { shard: 0, place: SeqNo(place), parents: vec![(left.clone(), SeqNo(place))], left, history };
+    let command = CrossFork { follower: uuid("u-shop"), epoch: west.0.replications["shop"].epoch, fork, leader };
+    Command::Delay(Box::new(DelayCommand::CrossFork(command)))
+}
+
+fn kept(west: &West) -> Vec<(u64, bool)> {
+    west.0.groups["g"].moments.kept.iter().map(|moment| (moment.id, moment.gap_from_millis.is_some())).collect()
+}
+
+#[test]
+fn a_fork_drops_the_moments_beyond_it_and_is_refused_once_one_of_them_is_released() {
+    let mut west = West::new();
+    for seq_no in [5, 7, 9] {
+        west.note(&[("l1", seq_no, 1)], &[]);
+    }
+    west.release(Some(2), &[]).unwrap();
+    let before = west.0.clone();
+    assert!(west.apply(cross(&west, 4, west.leader("l1", 2))).is_err());
+    assert_eq!(west.0, before);
+    west.apply(cross(&west, 8, west.leader("l1", 2))).unwrap();
+    assert_eq!((kept(&west), west.0.groups["g"].moments.common), (vec![(2, false), (3, true)], Some(3)));
+    assert_eq!((west.shows("shop").0, west.0.leader_fork(&uuid("u-shop"), 0).map(|fork| fork.place)), (Some(5), Some(SeqNo(8))));
+    assert!(west.0.indices["shop"].shards[0].primary_term > before.indices["shop"].shards[0].primary_term);
+    assert!(west.0.groups["g"].epoch > before.groups["g"].epoch);
+}
+
+#[test]
+fn a_fork_drops_the_mappings_that_the_leader_gave_up_whatever_their_version() {
+    let with_field = |west: &West, field_type: &str, settings_version| {
+        let body = serde_json::json!({"properties": {"price": {"type": field_type}}});
+        let mapping = Arc::new(west.leader("l1", 1).mapping.merge(&body, &MappingRules::default()).unwrap());
+        Arc::new(IndexMetadata { mapping, settings_version, ..IndexMetadata::clone(&west.leader("l1", 2)) })
+    };
+    let held = |west: &West| west.0.delays.journals[&uuid("u-shop")].metadata.last().unwrap().mapping.clone();
+    for is_released in [false, true] {
+        let mut west = West::new();
+        let (abandoned, forked) = (with_field(&west, "long", 2), with_field(&west, "float", 3));
+        west.apply(Command::Delay(Box::new(DelayCommand::NoteMetadata(NoteMetadata { follower: uuid("u-shop"), leader: abandoned }))))
+            .unwrap();
+        (0..3).for_each(|_| west.note(&[("l1", 3, 2)], &[]));
+        if is_released {
+            west.release(Some(2), &[]).unwrap();
+            assert!(west.apply(cross(&west, 3, forked)).is_err());
+            continue;
+        }
+        west.apply(cross(&west, 3, Arc::clone(&forked))).unwrap();
+        assert_eq!((kept(&west), held(&west)), (vec![(1, true)], Arc::clone(&forked.mapping)));
+        assert_eq!(west.0.delays.journals[&uuid("u-shop")].metadata.len(), 2);
+    }
 }

@@ -41,6 +41,10 @@ pub struct NewMoment {
     /// The metadata of the leader indices whose versions have changed. Only a delayed group asks for them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub metadata: Vec<Arc<IndexMetadata>>,
+    /// Set if the leader changed while it was not heard: from when on the previous moment may not have been its state. Needs feature
+    /// level 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub gap_from_millis: Option<i64>,
 }
 
 impl NewMoment {
@@ -50,7 +54,7 @@ impl NewMoment {
         indices.retain(|uuid, _| !self.gone.contains(uuid));
         indices.extend(self.changed.iter().map(|(uuid, place)| (uuid.clone(), Arc::new(place.clone()))));
         let heard_millis = before.map_or(0, |moment| moment.heard_millis).saturating_add(self.elapsed_millis);
-        Moment { id, at_millis: self.at_millis, heard_millis, indices }
+        Moment { id, at_millis: self.at_millis, heard_millis, indices, gap_from_millis: None }
     }
 }
 
@@ -64,6 +68,9 @@ impl NoteMoment {
         let places_max = PLACES_MAX / state.groups.values().filter(|group| group.is_followed()).count().max(1);
         let moments = &mut state.group_mut(&self.group)?.moments;
         if let Some(new) = &self.moment {
+            if let Some((before, from_millis)) = moments.kept.len().checked_sub(1).zip(new.gap_from_millis) {
+                moments.note_gap(before, from_millis);
+            }
             moments.last_id += 1;
             let moment = new.after(moments.newest(), moments.last_id);
             moments.kept.push(Arc::new(moment));

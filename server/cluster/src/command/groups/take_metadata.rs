@@ -198,6 +198,9 @@ impl TakenIndex {
             index.mapping = Arc::clone(&leader.mapping);
             index.settings_version += 1;
         }
+        if matches!(self.step, TakeStep::Resync(_)) {
+            delay::note_following_again(state, name);
+        }
         match state.journal_mut(&uuid) {
             Some(journal) => {
                 journal.metadata = vec![Arc::clone(leader)];

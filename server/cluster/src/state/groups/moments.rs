@@ -30,6 +30,9 @@ pub struct Moment {
     pub heard_millis: u64,
     /// The indices that the group had on the leader. An index that an earlier moment has and this one lacks was deleted.
     pub indices: Places,
+    /// Set if a gap follows: from this time on the leader's clock until the next moment, the leader's state is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub gap_from_millis: Option<i64>,
 }
 
 /// One leader index in a moment.
@@ -116,6 +119,27 @@ impl Moments {
     pub fn release(&mut self, id: u64) {
         self.released = self.released.max(Some(id));
         self.kept.retain(|moment| moment.id >= id);
+    }
+
+    /// Records that the leader's state is unknown from this time until the moment after the one at `position`.
+    pub(crate) fn note_gap(&mut self, position: usize, from_millis: i64) {
+        if let Some(moment) = self.kept.get_mut(position).map(Arc::make_mut) {
+            moment.gap_from_millis = Some(moment.gap_from_millis.map_or(from_millis, |known| known.min(from_millis)));
+        }
+    }
+
+    /// Drops the unreleased moments that `is_void` selects, and leaves gaps in their place. Returns whether there were any.
+    pub(crate) fn void(&mut self, is_void: impl Fn(&Moment) -> bool) -> bool {
+        let count = self.kept.len();
+        for moment in std::mem::take(&mut self.kept) {
+            if Some(moment.id) <= self.released || !is_void(&moment) {
+                self.kept.push(moment);
+            } else if let Some(before) = self.kept.len().checked_sub(1) {
+                self.note_gap(before, moment.at_millis);
+            }
+        }
+        self.common = self.kept.iter().map(|moment| moment.id).rfind(|id| Some(*id) <= self.common);
+        self.kept.len() < count
     }
 
     /// Drops all moments. Their numbers are not used again.

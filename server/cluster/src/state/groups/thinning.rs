@@ -23,13 +23,13 @@ struct Tier {
 
 impl Moments {
     /// Thins out the moments, and then drops more until both bounds hold. The oldest, the newest, the common and the released moment are
-    /// always kept. The last moment before an index deletion is dropped only as a last resort.
+    /// always kept. The last moment before an index deletion is dropped only as a last resort, and those around a gap only for the bounds.
     pub fn thin(&mut self, moments_max: usize, places_max: usize) {
         let mut position = 1;
         while position + 1 < self.kept.len() {
             let (before, this) = (self.kept[position - 1].heard_millis, self.kept[position].heard_millis);
             let is_close = self.tier(position).step_millis.is_some_and(|step| before / step == this / step);
-            if is_close && !self.is_needed(position) && !self.precedes_deletion(position) {
+            if is_close && !self.is_needed(position) && !self.precedes_deletion(position) && !self.borders_gap(position) {
                 self.kept.remove(position);
             } else {
                 position += 1;
@@ -38,7 +38,11 @@ impl Moments {
         let mut places: usize = self.kept.iter().map(|moment| moment.places()).sum();
         while self.kept.len() > moments_max || places > places_max {
             let Some(position) = self.least_useful() else { return };
-            places -= self.kept.remove(position).places();
+            let dropped = self.kept.remove(position);
+            places -= dropped.places();
+            if let Some(from_millis) = dropped.gap_from_millis {
+                self.note_gap(position - 1, from_millis);
+            }
         }
     }
 
@@ -61,6 +65,10 @@ impl Moments {
         [self.common, self.released].contains(&Some(self.kept[position].id))
     }
 
+    fn borders_gap(&self, position: usize) -> bool {
+        self.kept[position - 1..=position].iter().any(|moment| moment.gap_from_millis.is_some())
+    }
+
     fn precedes_deletion(&self, position: usize) -> bool {
         self.kept[position].deleted_by(&self.kept[position + 1]).next().is_some()
     }
@@ -81,7 +89,7 @@ mod tests {
         for id in 1..=seconds {
             let names: &[&str] = if id <= deleted_after { &["a", "b"] } else { &["a"] };
             let indices = names.iter().map(|name| (IndexUuid((*name).into()), Arc::clone(&place))).collect();
-            moments.kept.push(Arc::new(Moment { id, at_millis: 0, heard_millis: id * 1_000, indices }));
+            moments.kept.push(Arc::new(Moment { id, at_millis: 0, heard_millis: id * 1_000, indices, gap_from_millis: None }));
             moments.common = Some(id);
             moments.thin(moments_max, places_max);
         }
@@ -106,6 +114,17 @@ mod tests {
             assert!(moments.kept.len() <= 40 && moments.get(77).is_some() && moments.get(3_600).is_some());
             assert!(widest_gap(&moments, 1) < 2_400 && widest_gap(&moments, 3_540) < 10);
         }
+    }
+
+    #[test]
+    fn a_gap_keeps_the_moments_around_it_and_outlasts_them() {
+        let mut moments = noted(50, 0, MOMENTS_MAX, PLACES_MAX);
+        moments.note_gap(22, 7);
+        moments.kept.push(Arc::new(Moment { id: 51, heard_millis: 900_000, ..Moment::clone(&moments.kept[0]) }));
+        moments.thin(MOMENTS_MAX, PLACES_MAX);
+        assert_eq!(moments.kept.iter().map(|moment| moment.id).collect::<Vec<_>>(), [1, 23, 24, 50, 51]);
+        moments.thin(3, PLACES_MAX);
+        assert_eq!(moments.kept.iter().map(|moment| moment.gap_from_millis).collect::<Vec<_>>(), [Some(7), None, None]);
     }
 
     #[test]

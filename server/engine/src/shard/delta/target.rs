@@ -393,7 +393,7 @@ impl IndexShard {
     }
 
     /// Switches to a prepared generation. Closes this copy and reopens the store with `open`: inactive, at the source's checkpoint and with
-    /// its lineage. Open searchers keep working. This copy's retention leases are not carried over.
+    /// its lineage. Open searchers keep working. It has the retention leases of the copied translog, or none.
     ///
     /// # Errors
     /// [`Error::IllegalState`] if there is no such generation, or this copy was activated or written to since it was prepared; nothing has

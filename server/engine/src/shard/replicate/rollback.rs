@@ -1,10 +1,12 @@
-//! Rolls a delayed follower back: the operations above a chosen sequence number are saved to a file, and then truncated.
+//! Rolls a delayed follower back: the operations above a chosen sequence number are saved to a file, and then truncated. A promotion to an
+//! earlier moment does that, and so does a follower whose leader has forked from operations that it holds.
 //!
 //! The file is durable before the translog changes. After a crash at any step, repeating the call completes the rollback. It either
 //! rewrites the same file, or finds no operations above the sequence number and leaves the file unchanged.
 
 use super::truncation::READ_STEP_BYTES;
 use crate::shard::delta::saved::SavedFile;
+use crate::shard::seqno::Lineage;
 use crate::shard::{IndexShard, Inner, Role};
 use std::path::PathBuf;
 use tandem_common::planted::{self, Bug};
@@ -62,5 +64,38 @@ impl IndexShard {
         inner.cut_log(last).await?;
         inner.sequencer.lock().cut_back = true;
         Ok(())
+    }
+
+    /// Moves a follower into the history of `leader`, which has forked from its own after `place`. Saves the operations above `place` to
+    /// `file`, truncates them, and durably adopts the leader's history and forks. The translog is then a prefix of the leader's, and may end
+    /// before `place`.
+    ///
+    /// The copy is inactive afterwards. Its next activation must use a term under which no replica has been matched: the match is what
+    /// truncates the replicas and tells them of the fork.
+    ///
+    /// # Errors
+    /// [`Error::HistoryMismatch`] if operations above `place` are committed. Then, and if the file cannot be written, the translog is
+    /// unchanged. A failed truncation fails the shard.
+    #[tandem_common::boxed]
+    pub async fn follow_fork(&self, leader: &Lineage, place: SeqNo, file: PathBuf) -> Result<()> {
+        let inner = &self.inner;
+        let _turn = inner.flush_turn.lock().await;
+        inner.check()?;
+        inner.step_down(Role::Inactive)?;
+        let committed = {
+            let mut tracker = inner.tracker.lock();
+            // A ceiling that rises from now on releases nothing above the fork.
+            tracker.unconfirm_above(place);
+            tracker.global_checkpoint()
+        };
+        if committed > place {
+            let detail = format!("the leader has forked there, and the operations up to [{committed}] are applied");
+            return Err(Error::HistoryMismatch { seq_no: place.0, detail });
+        }
+        let owned = inner.clone();
+        blocking::run(move || owned.save_above(place, file)).await?;
+        inner.cut_log(place).await?;
+        inner.log.follow(leader);
+        inner.store_identity().await
     }
 }

@@ -80,6 +80,14 @@ impl Lineage {
         Some(parting.map_or(last, |place| SeqNo(place.0 - 1)))
     }
 
+    /// Returns the last sequence number at which both lineages are in the same history, however long their translogs are. Returns `None`
+    /// if they never part, or have no history in common.
+    pub fn fork_point(&self, other: &Lineage) -> Option<SeqNo> {
+        let differs = |seq_no: SeqNo| self.history_at(seq_no) != other.history_at(seq_no);
+        let forks = self.forks.iter().chain(&other.forks).map(|fork| fork.fork);
+        forks.filter(|fork| differs(SeqNo(fork.0.saturating_add(1)))).min().filter(|_| !differs(SeqNo::NONE))
+    }
+
     /// Returns the highest op term in the translog.
     pub fn last_op_term(&self) -> Option<PrimaryTerm> {
         self.terms.last().map(|start| start.op_term)
@@ -181,6 +189,10 @@ mod tests {
             let shared = one.last_shared(SeqNo(one_end), other, SeqNo(other_end));
             assert_eq!(shared, expected.map(SeqNo), "{one:?} {other:?}");
             assert_eq!(other.last_shared(SeqNo(other_end), one, SeqNo(one_end)), shared, "it is the same from both sides");
+        }
+        let forks = [(&leader, &twice, Some(4)), (&promoted, &twice, Some(7)), (&twice, &earlier, Some(2)), (&lost, &leader, None)];
+        for (one, other, expected) in forks.into_iter().chain([(&promoted, &stranger, None)]) {
+            assert_eq!([one.fork_point(other), other.fork_point(one)], [expected.map(SeqNo); 2], "{one:?} {other:?}");
         }
     }
 

@@ -174,6 +174,61 @@ async fn a_crash_between_saving_and_truncating_or_after_it_loses_nothing() {
     assert_before_the_mistake(&shard).await;
 }
 
+/// Returns the lineage of a leader that has forked after `place`.
+fn forked_after(shard: &IndexShard, place: i64) -> Lineage {
+    let mut lineage = shard.history().lineage;
+    lineage.fork(HistoryId("new".into()), SeqNo(place));
+    lineage
+}
+
+/// Returns the first operation of the forked leader, which overwrites document 0.
+async fn first_after(place: i64) -> LoggedOperation {
+    let kind = LoggedKind::Index { source: source("forked") };
+    LoggedOperation { seq_no: SeqNo(place + 1), op_term: PrimaryTerm(1000), kind, ..operations().await.remove(5) }
+}
+
+#[tokio::test]
+async fn a_follower_gives_up_what_it_holds_beyond_a_fork_and_goes_on_by_operations_on_all_copies() {
+    let (here, there) = (TestStore::new(), TestStore::new());
+    let (primary, replica) = delayed_pair(&here, &there, 2).await;
+    let (leader, file) = (forked_after(&primary, 4), here.path().join("dropped/books/shard-0.ndjson"));
+    primary.follow_fork(&leader, SeqNo(4), file.clone()).await.unwrap();
+    assert!(primary.queue_replicated(operations().await).is_err(), "a late batch of the old history");
+    let primary = crash(primary, &here, 2).await;
+    assert_eq!((primary.history().lineage, primary.max_seq_no(), saved(&file)), (leader.clone(), SeqNo(4), the_mistake()));
+
+    primary.activate_follower(PrimaryTerm(3), &names(&["b"])).await.unwrap();
+    assert!(!replica.has_more_than(PrimaryTerm(3), &leader, SeqNo(4)), "the replica must not take over with what is given up");
+    primary.queue_replicated(vec![first_after(4).await]).unwrap();
+    durable(&primary, 5).await;
+    assert_eq!(connect(&primary, "b", &replica).await, SeqNo(4));
+    pump(&primary, "b", &replica).await;
+    assert_eq!((primary.confirmed_checkpoint(), primary.history().global_checkpoint), (SeqNo(5), SeqNo(2)), "the delay is kept");
+    assert_eq!(replica.history().lineage, primary.history().lineage);
+    primary.set_ceiling(None);
+    replica.set_ceiling(None);
+    pump(&primary, "b", &replica).await;
+    for copy in [&primary, &replica] {
+        assert_eq!(
+            (copy.text("0").await, copy.text("1").await, copy.text("9").await),
+            (Some(source("forked")), Some(source("good")), None)
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_fork_is_followed_without_a_file_if_it_lies_ahead_and_not_at_all_below_applied_operations() {
+    let place = TestStore::new();
+    let (shard, file) = (delayed(&place, 5).await, place.path().join("dropped/shard-0.ndjson"));
+    let before = shard.history();
+    let refused = shard.follow_fork(&forked_after(&shard, 4), SeqNo(4), file.clone()).await;
+    assert!(matches!(refused, Err(Error::HistoryMismatch { .. })), "{refused:?}");
+    assert_eq!(shard.history(), before);
+    let leader = forked_after(&shard, 20);
+    shard.follow_fork(&leader, SeqNo(20), file.clone()).await.unwrap();
+    assert_eq!((shard.history().lineage, shard.max_seq_no(), fs::exists(&file)), (leader, SeqNo(7), false));
+}
+
 #[tokio::test]
 async fn nothing_is_truncated_while_the_file_cannot_be_written() {
     let place = TestStore::new();

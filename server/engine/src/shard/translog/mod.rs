@@ -572,6 +572,11 @@ impl Translog {
         queue.lineage.follow(primary);
     }
 
+    /// Adopts the history and forks of `other`, of which this translog must be a prefix. They are persisted with the next checkpoint.
+    pub(super) fn follow(&self, other: &Lineage) {
+        self.queue.lock().lineage.follow(other);
+    }
+
     /// Starts a new history at `fork`. It is persisted with the next checkpoint.
     pub(super) fn fork(&self, history: HistoryId, fork: SeqNo) {
         self.queue.lock().lineage.fork(history, fork);

@@ -4,12 +4,14 @@
 //! the clock in `contact_clock` advances. `rollback_plan` chooses where a promotion truncates the shards. `docs/internals/delay.md` explains the design.
 
 mod contact_clock;
+mod coverage;
 mod release;
 mod rollback_plan;
 mod status;
 mod successors;
 
 pub use contact_clock::{DelayMemory, contact_millis_since};
+pub(super) use coverage::gap_before;
 pub(super) use release::is_leader_deleted;
 pub use release::start;
 pub use rollback_plan::{Plan, Target, plan};

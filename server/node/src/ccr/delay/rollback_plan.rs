@@ -3,6 +3,7 @@
 //! A shard can be truncated only between its global checkpoint and the end of its translog, so both are fetched from the primaries. The
 //! plan is then a pure function. The promotion checks again that no release has gone past the planned point.
 
+use super::coverage::{self, Contact, label};
 use super::status::{Primaries, primaries};
 use crate::ccr::{CcrServices, names};
 use serde_json::{Map, Value, json};
@@ -10,8 +11,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::command::delay::PromotionTarget;
-use tandem_cluster::state::ReplicationEntry;
 use tandem_cluster::state::groups::{Group, Moment};
+use tandem_cluster::state::{ReplicationEntry, ReplicationState};
 use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::units::iso_time;
 use tandem_common::{Context, Error, IndexUuid, Result, SeqNo};
@@ -19,7 +20,7 @@ use tandem_engine::shard::ShardStats;
 
 /// How long a request waits for a moment that shows a deletion. The leader may have acknowledged the deletion only just now.
 const DELETION_WAIT: Duration = Duration::from_secs(3);
-/// If the moment for a time or a deletion cannot be opened, one that is at most this much older is taken instead.
+/// If the moment for a deletion, or for a time of a lost leader, cannot be opened, one that is at most this much older is taken instead.
 const FALLBACK_MILLIS: u64 = 10_000;
 
 /// The state in which a promotion opens its indices.
@@ -50,6 +51,8 @@ pub struct Plan {
     dropped_operations: u64,
     /// The members that stay followers.
     left: Vec<String>,
+    /// What the indices may lack of the state that was asked for.
+    warnings: Vec<String>,
 }
 
 impl Plan {
@@ -61,6 +64,7 @@ impl Plan {
             "dropped_operations": self.dropped_operations,
             "indices": self.reports,
             "not_opened": self.left,
+            "warnings": self.warnings,
         })
     }
 }
@@ -68,30 +72,55 @@ impl Plan {
 /// Plans the promotion of a group, or of the members that `indices` names. Changes nothing.
 ///
 /// # Errors
-/// 400 if the group has no delay, or the target is released already or has not arrived; 404 for an unknown group, index, moment or
+/// 400 if the group has no delay, or the target is released already, has not arrived or is a time at which the leader was not
+/// heard; 404 for an unknown group, index, moment or
 /// deletion; 503 if a primary is not active.
 #[tandem_common::boxed]
 pub async fn plan(services: &CcrServices, context: &Context, group: &str, target: &Target, indices: &[String]) -> Result<Plan> {
     if let Target::BeforeDeletionOf(index) = target {
         let waiting = Context::with_timeout(context.subject.clone(), context.action, DELETION_WAIT);
-        let is_decided = |found: &Arc<Group>| !found.is_delayed() || deletion_of(found, index).is_some();
-        services.cluster.wait_for(&waiting, |state| state.groups.get(group).is_none_or(is_decided).then_some(())).await;
+        let is_open = |state: &ClusterState| {
+            let deletion = state.groups.get(group).filter(|found| found.is_delayed()).map(|found| deletion_of(state, found, index));
+            deletion.is_some_and(|deletion| deletion.is_none_or(|deletion| deletion.is_superseded))
+        };
+        services.cluster.wait_for(&waiting, |state| (!is_open(state)).then_some(())).await;
     }
-    let state = services.cluster.state();
+    let (contact, state) = match target {
+        // The cluster manager may have stored a moment that this node has not applied yet.
+        Target::At(millis) => (coverage::wait_for_time(services, group, *millis).await, services.cluster.read_index(context).await?),
+        _ => (Contact::default(), services.cluster.state()),
+    };
     let group = state.followed_group(group)?;
     let uuids = state.followers_of(group).into_iter().map(|(_, entry)| entry.follower_uuid.clone()).collect();
     let primaries = primaries(services, context, &state, uuids).await;
-    Planner { state: &state, group, primaries: &primaries, asked: indices }.plan(target)
+    Planner { state: &state, group, primaries: &primaries, asked: indices, contact }.plan(target)
 }
 
-/// Finds the first held-back deletion of an index. Returns the position of the last moment before it, and the index. `name` may be the
-/// leader's or the follower's index name.
-fn deletion_of<'a>(group: &'a Group, name: &str) -> Option<(usize, &'a IndexUuid)> {
+/// A deletion that a group holds back. The least one is the one that a request means.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Deletion<'a> {
+    /// Whether the index had the name only between an earlier deletion and its undoing.
+    is_superseded: bool,
+    /// The position of the last moment before the deletion.
+    position: usize,
+    /// The leader index.
+    deleted: &'a IndexUuid,
+}
+
+/// Finds the first held-back deletion of an index that can still be undone: one that was undone before has no follower any more. `name`
+/// may be the leader's or the follower's index name.
+fn deletion_of<'a>(state: &ClusterState, group: &'a Group, name: &str) -> Option<Deletion<'a>> {
     let is_meant = |leader: &str| leader == name || group.rule.follower_of(leader).is_some_and(|follower| follower == name);
-    group.moments.kept.windows(2).enumerate().find_map(|(position, pair)| {
-        let deleted = pair[0].indices.iter().find(|(uuid, place)| !pair[1].indices.contains_key(*uuid) && is_meant(&place.name));
-        deleted.map(|(uuid, _)| (position, uuid))
-    })
+    let members = state.followers_of(group);
+    let mut found = Vec::new();
+    for (position, pair) in group.moments.kept.windows(2).enumerate() {
+        for (uuid, _) in pair[0].indices.iter().filter(|(uuid, place)| !pair[1].indices.contains_key(*uuid) && is_meant(&place.name)) {
+            let Some((_, entry)) = members.iter().find(|(_, entry)| entry.leader_uuid == *uuid) else { continue };
+            let is_superseded = state.delays.journals.get(&entry.follower_uuid).is_some_and(|journal| journal.is_superseded);
+            found.push(Deletion { is_superseded, position, deleted: uuid });
+        }
+    }
+    found.into_iter().min()
 }
 
 /// A follower index whose bootstrap is complete.
@@ -109,6 +138,7 @@ struct Planner<'a> {
     group: &'a Group,
     primaries: &'a Primaries,
     asked: &'a [String],
+    contact: Contact,
 }
 
 impl<'a> Planner<'a> {
@@ -126,13 +156,11 @@ impl<'a> Planner<'a> {
                     Err(Error::ResourceNotFound { reason: format!("replication group [{name}] has no moment [{id}]; {}", self.range()) })
                 }
             },
-            Target::At(millis) => match kept.iter().take_while(|moment| moment.at_millis <= *millis).count() {
-                0 => Err(Error::illegal_argument(format!("replication group [{name}] has no moment up to that time; {}", self.range()))),
-                count => self.at_last_of(&kept[..count]),
-            },
+            Target::At(millis) => self.at_time(*millis),
             Target::BeforeDeletionOf(index) => {
                 let reason = format!("replication group [{name}] holds back no deletion of [{index}]");
-                let (position, deleted) = deletion_of(self.group, index).ok_or(Error::ResourceNotFound { reason })?;
+                let Deletion { position, deleted, .. } =
+                    deletion_of(self.state, self.group, index).ok_or(Error::ResourceNotFound { reason })?;
                 let before = &kept[position];
                 let chosen = self.chosen(Some(before))?;
                 // If only the deleted index is promoted, it need not be consistent with others, so it keeps the writes after that moment
@@ -147,13 +175,7 @@ impl<'a> Planner<'a> {
 
     fn range(&self) -> String {
         match (self.group.moments.kept.first(), self.group.moments.newest()) {
-            (Some(first), Some(last)) => format!(
-                "it has some from [{}] at [{}] to [{}] at [{}]",
-                first.id,
-                iso_time(first.at_millis),
-                last.id,
-                iso_time(last.at_millis)
-            ),
+            (Some(first), Some(last)) => format!("it has some from {} to {}", label(first), label(last)),
             _ => "it has none yet".to_owned(),
         }
     }
@@ -191,13 +213,27 @@ impl<'a> Planner<'a> {
         self.assemble(moment, chosen.iter().map(|member| (*member, vec![None; member.index.shards.len()])).collect())
     }
 
+    /// Plans for the last moment up to a time. An older one is taken only if the leader is silent: otherwise the rest can still arrive.
+    fn at_time(&self, millis: i64) -> Result<Plan> {
+        let (name, moments) = (&self.group.name, coverage::up_to(self.group, millis));
+        let none = || Error::illegal_argument(format!("replication group [{name}] has no moment up to that time; {}", self.range()));
+        let last = moments.last().ok_or_else(none)?;
+        let warning = self.contact.check(self.group, last, millis)?;
+        let is_running = self.chosen(Some(last))?.iter().all(|member| member.entry.state == ReplicationState::Running);
+        let mut plan = if is_running && self.contact.failure.is_some() { self.at_last_of(moments) } else { self.at_moment(last) }?;
+        plan.warnings.extend(warning);
+        Ok(plan)
+    }
+
     /// Plans for the last of `moments`, or for one shortly before it if that cannot be opened.
     fn at_last_of(&self, moments: &[Arc<Moment>]) -> Result<Plan> {
         let Some((last, earlier)) = moments.split_last() else { return Err(Error::internal("there is no moment to choose from")) };
         self.at_moment(last).or_else(|error| {
             let may_pass = matches!(error, Error::IllegalArgument { .. });
             let near = earlier.iter().rev().take_while(|moment| may_pass && last.heard_millis - moment.heard_millis <= FALLBACK_MILLIS);
-            near.map(|moment| self.at_moment(moment)).find(Result::is_ok).unwrap_or(Err(error))
+            let Some(mut plan) = near.map(|moment| self.at_moment(moment)).find_map(Result::ok) else { return Err(error) };
+            plan.warnings.push(format!("an earlier moment is opened, which lacks acknowledged writes: {error}"));
+            Ok(plan)
         })
     }
 
@@ -206,7 +242,30 @@ impl<'a> Planner<'a> {
         for member in self.chosen(Some(moment))? {
             cuts.push((member, self.places_at(member, moment)?));
         }
-        self.assemble(Some(moment), cuts)
+        let mut plan = self.assemble(Some(moment), cuts)?;
+        plan.warnings.extend(self.lacking(moment, &plan));
+        Ok(plan)
+    }
+
+    /// Names the indices of a moment that a plan opens without all their operations, or that a promotion of the whole group cannot open.
+    fn lacking(&self, moment: &Moment, plan: &Plan) -> Vec<String> {
+        let members = self.state.followers_of(self.group).into_iter().filter(|(name, _)| plan.indices.contains(name));
+        let opened: BTreeMap<&IndexUuid, &IndexUuid> = members.map(|(_, entry)| (&entry.leader_uuid, &entry.follower_uuid)).collect();
+        let mut warnings = Vec::new();
+        for (leader, place) in &moment.indices {
+            let is_short = |follower: &IndexUuid| {
+                let received = |shard: u32| self.primaries.get(&(follower.clone(), shard)).map(|stats| stats.max_seq_no);
+                (0u32..).zip(&place.checkpoints).any(|(shard, wanted)| received(shard) < Some(wanted.0))
+            };
+            match opened.get(leader) {
+                Some(follower) if is_short(follower) => {
+                    warnings.push(format!("[{}] was deleted before all its writes arrived", place.name))
+                }
+                None if self.asked.is_empty() => warnings.push(format!("[{}] is in the moment, and has no follower to open", place.name)),
+                _ => {}
+            }
+        }
+        warnings
     }
 
     fn places_at(&self, member: Member<'a>, moment: &Moment) -> Result<Places> {
@@ -222,12 +281,24 @@ impl<'a> Planner<'a> {
             places.push(match moment.place(&entry.leader_uuid, shard) {
                 // A deleted index receives no further operations, so it keeps what it has.
                 Some(place) if now.is_none() && place > received => None,
+                Some(place) if place > received => return Err(refuse(&self.why_not_received(entry, shard, received, place))),
                 Some(place) => Some(self.checked(index, shard, place).map_err(|why| refuse(&why))?),
                 None if now.is_none_or(|now| now.checkpoints.is_empty()) => None,
                 None => return Err(refuse("its leader index was closed then")),
             });
         }
         Ok(places)
+    }
+
+    fn why_not_received(&self, entry: &ReplicationEntry, shard: u32, received: SeqNo, place: SeqNo) -> String {
+        let mut why = format!("shard [{shard}] has received the operations up to [{received}], not [{place}]");
+        if entry.state != ReplicationState::Running {
+            why += &format!(", and is paused ({})", entry.reason);
+        }
+        if let Some(common) = self.group.moments.common() {
+            why += &format!(". The newest moment that has arrived completely is {}", label(common));
+        }
+        why
     }
 
     fn at_seq_nos(&self, seq_nos: &BTreeMap<u32, i64>) -> Result<Plan> {

@@ -50,13 +50,22 @@ async fn describe(services: &CcrServices, context: &Context, state: &ClusterStat
     let missing = group.and_then(|group| Some(missing_at(state, group, group.moments.newest()?))).unwrap_or_default();
     let deletions: Vec<&String> =
         missing.into_iter().filter(|(_, entry)| uuids.contains(&entry.follower_uuid)).map(|(name, _)| name).collect();
+    let kept = group.map(|group| group.moments.kept.as_slice()).unwrap_or_default();
+    // A delta resync has brought these indices to their leader's state of that time, so the moments before it do not apply to them.
+    let first_moment = |uuid: &IndexUuid| {
+        let first = state.delays.journals.get(uuid)?.first_moment;
+        Some((&state.index_by_uuid(uuid).filter(|_| kept.first().is_some_and(|oldest| oldest.id < first))?.name, first))
+    };
+    let resynced: BTreeMap<&String, u64> = uuids.iter().filter_map(first_moment).collect();
+    let earliest = kept.iter().find(|moment| resynced.values().all(|first| moment.id >= *first));
     let primaries = primaries(services, context, state, uuids).await;
     let held = || primaries.values().filter_map(|stats| stats.held);
     let label = |moment: &Arc<Moment>| json!({"moment": moment.id, "at": iso_time(moment.at_millis)});
     json!({
         "apply_delay": group.map(|group| format_time(group.options.apply_delay)),
         "released": group.and_then(|group| group.moments.released()).map(label),
-        "earliest": group.and_then(|group| group.moments.kept.first()).map(label),
+        "earliest": earliest.map(label),
+        "resynced": resynced.keys().collect::<Vec<_>>(),
         "held_operations": held().map(|held| held.operations).sum::<u64>(),
         "held_bytes": held().map(|held| held.bytes).sum::<u64>(),
         "held_deletions": deletions,

@@ -3,20 +3,18 @@
 //! On any error, the prepared generation is discarded and the resync starts over. Until the switch to the new generation, the shard is
 //! unchanged and serves searches.
 
-use super::super::resync::{self, ShardPair};
 use super::super::status::{lease_of, shard_ref};
 use super::shard_task::{ACTION, ShardTask};
 use crate::indices::generations::Delta;
 use crate::indices::history::remote_delta::RemoteDelta;
+use crate::indices::recovery::leased_log;
 use crate::indices::recovery::progress::RecoveryProgress;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_cluster::Command;
-use tandem_cluster::command::FollowFork;
 use tandem_cluster::state::ReplicationEntry;
 use tandem_common::{Context, Error, Result, Subject};
 use tandem_engine::shard::IndexShard;
-use tandem_engine::shard::delta::{DeltaOptions, PreparedGeneration};
+use tandem_engine::shard::delta::{DeltaOptions, DeltaRequest, PreparedGeneration};
 
 /// The timeout for switching to the new generation. It starts before the generation is prepared.
 const SWITCH_LIMIT: Duration = Duration::from_secs(60);
@@ -44,31 +42,6 @@ pub(super) async fn resync(task: &ShardTask, entry: &ReplicationEntry, shard: Ar
     indices.switch_generation(&switching(), delta, shard, prepared).await
 }
 
-/// Schedules a delta resync if the leader's history has forked from the shard's. Returns `false` if it has not, a resync is pending, or
-/// the follower is delayed.
-///
-/// # Errors
-/// The leader does not answer, or was restored from a snapshot; the replication was changed meanwhile.
-pub(super) async fn follow_fork(task: &ShardTask, entry: &ReplicationEntry) -> Result<bool> {
-    // A resync would skip the delay, so a delayed follower pauses and leaves the decision to a person.
-    let state = task.services.cluster.state();
-    if state.index_by_uuid(&entry.follower_uuid).is_some_and(|index| state.holds_back(index)) {
-        return Ok(false);
-    }
-    if resync::waits(entry, task.number) || !resync::compare_here(&task.services, &ShardPair::of(entry, task.number)).await?.forked {
-        return Ok(false);
-    }
-    let leader = task.describe_leader(entry).await?;
-    if leader.is_restored() {
-        return Err(resync::restored(&task.index));
-    }
-    tracing::info!(index = task.index, shard = task.number, "the leader has switched to another history; following it");
-    let deltas = resync::wanted(vec![task.number], &leader);
-    let command = FollowFork { follower_index: task.index.clone(), epoch: entry.epoch, deltas };
-    task.services.cluster.submit(&Context::background(ACTION), Command::FollowFork(Box::new(command))).await?;
-    Ok(true)
-}
-
 async fn prepare(
     task: &ShardTask,
     entry: &ReplicationEntry,
@@ -81,9 +54,15 @@ async fn prepare(
     let calls = remote.calls().await?;
     let (lease_id, lease_source) = lease_of(&state, state.index(&task.index)?, task.number);
     let request = shard.request_delta(&lease_id, &lease_source).await?;
-    let begun = RemoteDelta::begin(&calls, shard_ref(entry, task.number), request, progress).await;
+    let (leader, leases) = (shard_ref(entry, task.number), leased_log::follower_leases(shard, &entry.leader_cluster));
+    let begun = RemoteDelta::begin(&calls, leader.clone(), DeltaRequest { whole_log: !leases.is_empty(), ..request }, progress).await;
     let pinned = remote.noted(&calls, begun).await?;
-    let prepared = read(task, entry, shard, id, &pinned).await;
+    let prepared = async {
+        let folder = task.services.indices.shard_folder(&(entry.follower_uuid.clone(), task.number));
+        let whole_log = !leases.is_empty() && leased_log::build((&calls, &leader), (shard, folder), &pinned.described()?, leases).await?;
+        read(task, entry, shard, (id, whole_log), &pinned).await
+    }
+    .await;
     pinned.end().await;
     remote.noted(&calls, prepared).await
 }
@@ -92,7 +71,7 @@ async fn read(
     task: &ShardTask,
     entry: &ReplicationEntry,
     shard: &Arc<IndexShard>,
-    id: u64,
+    (id, whole_log): (u64, bool),
     pinned: &RemoteDelta<'_>,
 ) -> Result<PreparedGeneration> {
     let begin = pinned.described()?;
@@ -100,6 +79,6 @@ async fn read(
     let state = task.services.cluster.state();
     let index = state.index_by_uuid(&entry.follower_uuid).ok_or_else(|| Error::IndexNotFound { index: task.index.clone() })?;
     let saved = task.services.indices.saved_file(&task.index, task.number);
-    let order = DeltaOptions { id, mapping: Arc::clone(&index.mapping), saved, whole_log: false };
+    let order = DeltaOptions { id, mapping: Arc::clone(&index.mapping), saved, whole_log };
     shard.prepare_delta(begin, pinned, order).await
 }

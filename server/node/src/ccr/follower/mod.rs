@@ -7,6 +7,7 @@ mod auto_pause;
 pub mod autofollow;
 pub(super) mod definitions;
 mod delta;
+mod fork;
 mod index_task;
 pub(super) mod metadata;
 mod shard_task;

@@ -10,7 +10,7 @@ mod promoted;
 use super::super::status::{describe_request, lease_of, shard_ref};
 use super::super::{leader, resync, roles, synchronous};
 use super::auto_pause::{self, Cause};
-use super::{delta, metadata};
+use super::{delta, fork, metadata};
 use crate::action::resolve;
 use crate::action::task_manager::TaskGuard;
 use crate::ccr::CcrServices;
@@ -124,13 +124,13 @@ impl ShardTask {
         self.entry().and_then(|(_, uuid)| state.synchronous.noted.get(&uuid).copied()).is_some_and(|noted| noted.state.holds_writes())
     }
 
-    /// Schedules a delta resync if a fork of the leader's history caused `error`; otherwise returns the error. So when an index fails back
-    /// and becomes a follower, its own followers resync with it.
+    /// Follows the fork of the leader's history that caused `error`; otherwise returns the error. So when an index is promoted, or fails
+    /// back and becomes a follower, its own followers come along.
     async fn follow_fork(&self, error: Error) -> Result<()> {
         let parted =
             matches!(error, Error::HistoryMismatch { .. } | Error::HistoryNotAvailable { .. } | Error::RetentionLeaseNotFound { .. });
         match self.entry().filter(|_| parted) {
-            Some((entry, _)) if delta::follow_fork(self, &entry).await? => Ok(()),
+            Some((entry, _)) if fork::follow(self, &entry).await? => Ok(()),
             _ => Err(error),
         }
     }

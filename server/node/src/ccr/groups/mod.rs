@@ -24,6 +24,7 @@ pub(in crate::ccr) use promote::open;
 pub use promote::{GroupPromotion, PromotedGroup, promote};
 pub(in crate::ccr) use rejoin::follow_again;
 pub use serve::answer_take_moment;
+pub(in crate::ccr) use status::progress;
 pub use status::{GroupProgress, GroupStatus, get, list, moment_ages, status};
 pub use verbs::{pause, resume, verify};
 

@@ -34,6 +34,8 @@ const QUIET_FAILURES: Duration = Duration::from_secs(10);
 pub(super) struct Watched {
     /// For each moment from the common checkpoint on: when the leader last reported it as current, and the age that the leader reported.
     current: BTreeMap<u64, (Instant, Duration)>,
+    /// The time on the leader's clock at which it was last known to be at the newest moment, and the age of that knowledge when it was asked.
+    heard: Option<(i64, Instant, Duration)>,
     waiting_for: Vec<String>,
     /// The error of the last round, and its time in epoch milliseconds.
     failure: Option<(Error, i64)>,
@@ -113,7 +115,7 @@ async fn run(services: CcrServices, name: String) {
 
 /// Takes one moment. The common checkpoint advances even if that fails.
 async fn round(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group) -> Result<()> {
-    let asked = clock::now();
+    let (asked, asked_millis) = (clock::now(), clock::wall_millis());
     let answer = leader_calls::take_moment(services, state, group, MOMENT_LIMIT).await;
     let mut note = NoteMoment { group: group.name.clone(), epoch: group.epoch, after: group.moments.last_id, ..NoteMoment::default() };
     if let Ok(moment) = &answer {
@@ -122,6 +124,10 @@ async fn round(services: &CcrServices, context: &Context, state: &ClusterState, 
     }
     let new = note.moment.as_mut().map(|new| {
         new.elapsed_millis = delay::contact_millis_since(services, group);
+        if state.feature_level >= 6 {
+            let heard = services.groups.watched.lock().get(&group.name).and_then(|watched| watched.heard);
+            new.gap_from_millis = delay::gap_before(group, new, heard.map(|(until_millis, ..)| until_millis));
+        }
         new.after(group.moments.newest(), note.after + 1)
     });
     let above = group.moments.kept.iter().map(|moment| &**moment).filter(|moment| Some(moment.id) > group.moments.common);
@@ -139,10 +145,18 @@ async fn round(services: &CcrServices, context: &Context, state: &ClusterState, 
     let moments = &now.group(&group.name)?.moments;
     watch(services, &group.name, |watched| {
         watched.waiting_for = reached.waiting_for;
+        watched.heard = answer.as_ref().ok().map(|moment| (current_until(moment, asked_millis), asked, moment.age)).or(watched.heard);
         watched.current.extend(answer.as_ref().ok().map(|moment| (newest, (asked, moment.age))));
         watched.current.retain(|id, _| Some(*id) >= moments.common && moments.get(*id).is_some());
     });
     answer.map(drop)
+}
+
+/// Returns the last time at which a moment is known to have been current. One that is handed on in a chain keeps its timestamp while the
+/// leader is idle, so its age tells. Pure.
+fn current_until(moment: &LeaderMoment, asked_millis: i64) -> i64 {
+    let by_age = asked_millis.saturating_sub(i64::try_from(moment.age.as_millis()).unwrap_or(i64::MAX));
+    if moment.age.is_zero() { moment.at_millis } else { moment.at_millis.max(by_age) }
 }
 
 /// Returns a moment as a diff against the group's newest moment, or `None` if it need not be recorded. Pure.
@@ -155,10 +169,12 @@ fn difference(group: &Group, moment: &LeaderMoment) -> Option<NewMoment> {
         changed: moment.indices.iter().filter(|(uuid, _)| is_changed(uuid)).map(|(uuid, place)| (uuid.clone(), place.clone())).collect(),
         gone: before.into_iter().flat_map(BTreeMap::keys).filter(|uuid| !moment.indices.contains_key(*uuid)).cloned().collect(),
         metadata: moment.metadata.clone(),
+        gap_from_millis: None,
     };
     // Moments drive the clock of a delay, so they are recorded for as long as operations are held back.
     let is_clock = group.may_hold_back() && group.moments.holds_back();
-    (before.is_none() || !new.changed.is_empty() || !new.gone.is_empty() || is_clock).then_some(new)
+    let ends_gap = group.moments.newest().is_none_or(|newest| newest.gap_from_millis.is_some());
+    (ends_gap || !new.changed.is_empty() || !new.gone.is_empty() || is_clock).then_some(new)
 }
 
 /// Returns the deleted leader indices whose followers leave the group now. Under a delay, they stay while a retained moment lists them.
@@ -192,6 +208,7 @@ pub(super) fn progress_here(services: &CcrServices) -> BTreeMap<String, GroupPro
         let attempts = services.rules.of(&group.rule.key()).attempts.into_iter().filter(|_| !group.takes_metadata());
         let progress = GroupProgress {
             age: current.map(|(asked, age)| age.saturating_add(clock::now().saturating_duration_since(*asked))),
+            heard: watched.heard.map(|(until, asked, age)| (until, age.saturating_add(clock::now().saturating_duration_since(asked)))),
             waiting_for: watched.waiting_for.clone(),
             failure: watched.failure.clone().or_else(|| watched.metadata_failure.clone()),
             not_followed: attempts.filter_map(|(_, attempt)| Some((attempt.follower_index, attempt.failure?))).collect(),

@@ -138,6 +138,7 @@ impl<'a> Asked<'a> {
             current
         } else {
             let taken = take::take(services, state, &indices).await?;
+            self.require_lead(services, &taken.state, &indices)?;
             response.at_millis = taken.at_millis;
             for index in self.indices(&taken.state)? {
                 response.indices.push(self.entry(index, &taken.places(index)?, None)?);
@@ -151,6 +152,13 @@ impl<'a> Asked<'a> {
 
     fn indices<'s>(&self, state: &'s ClusterState) -> Result<Vec<&'s Arc<IndexMetadata>>> {
         visible_indices(state, self.group, self.follower, &|index| self.known.contains_key(index.uuid.as_str()))
+    }
+
+    /// Refuses a moment to a third cluster while this one does not hold the lead: the other contender may be acknowledging writes that the
+    /// moment lacks. That contender itself needs moments while the lead is handed over.
+    fn require_lead(&self, services: &CcrServices, state: &ClusterState, indices: &[&Arc<IndexMetadata>]) -> Result<()> {
+        let is_third = |name: &&str| state.lead_over(name).is_some_and(|seat| seat.other() != self.group.peer.uuid);
+        indices.iter().map(|index| index.name.as_str()).filter(is_third).try_for_each(|name| services.cluster.check_still_holds_lead(name))
     }
 
     /// Responds with the newest moment of `upstream` that this cluster has applied. Its sequence numbers are also valid in this cluster.

@@ -30,6 +30,8 @@ pub struct GroupProgress {
     pub failure: Option<(Error, i64)>,
     /// The follower indices that could not be started, each with the error.
     pub not_followed: BTreeMap<String, Error>,
+    /// The last time at which the leader was known to be at the newest moment, in epoch milliseconds of its clock, and how long ago that is.
+    pub heard: Option<(i64, Duration)>,
 }
 
 /// The status of a group.
@@ -165,7 +167,7 @@ fn since(at_millis: i64) -> Duration {
 }
 
 /// Asks the cluster manager for the progress of the followed groups.
-async fn progress(services: &CcrServices) -> BTreeMap<String, GroupProgress> {
+pub(in crate::ccr) async fn progress(services: &CcrServices) -> BTreeMap<String, GroupProgress> {
     let follows_any = services.cluster.state().groups.values().any(|group| group.is_followed());
     let Some(manager) = services.cluster.manager().filter(|_| follows_any) else { return BTreeMap::new() };
     match ask_node(services, &take::context(), &manager.id, GroupQuestion::Progress, ASK_LIMIT).await {

@@ -31,7 +31,8 @@ pub(in crate::indices) fn pinned_deltas() -> PinnedDeltas {
     Pins::new(PinLimits { max: PINNED_MAX, idle: IDLE_LIMIT, many, gone })
 }
 
-fn read_lineage(bytes: &[u8]) -> Result<Lineage> {
+/// Parses the lineage in a message.
+pub(crate) fn read_lineage(bytes: &[u8]) -> Result<Lineage> {
     serde_json::from_slice(bytes).map_err(|error| Error::illegal_argument(format!("the lineage of a copy cannot be read: {error}")))
 }
 
@@ -47,7 +48,9 @@ pub async fn compare(services: &Services, context: &Context, request: wire::Comp
     }
     let shard = shard_of(services, context, request.shard.as_ref()).await?;
     let (theirs, end) = (read_lineage(&request.lineage)?, SeqNo(request.max_seq_no));
-    Ok(compared(&shard.history(), &theirs, end))
+    let here = shard.history();
+    let lineage = if here.history == theirs.history { Bytes::new() } else { to_bytes(&here.lineage)? };
+    Ok(wire::CompareHistoryResponse { lineage, ..compared(&here, &theirs, end) })
 }
 
 /// Compares the local history with that of a copy whose translog ends at `end`. A pure function.
@@ -59,6 +62,7 @@ fn compared(here: &HistoryState, theirs: &Lineage, end: SeqNo) -> wire::CompareH
         shared: shared.map(|shared| shared.0),
         by_operations: whole && alike && here.lowest_retained <= end.next(),
         forked: !alike && (whole || at_fork),
+        lineage: Bytes::new(),
     }
 }
 
@@ -324,7 +328,7 @@ mod tests {
             (0, &Lineage::new(HistoryId("x".into())), 9, None, false),
         ];
         for (number, (lowest, theirs, end, shared, by_operations)) in table.into_iter().enumerate() {
-            let expected = wire::CompareHistoryResponse { shared, by_operations, forked: false };
+            let expected = wire::CompareHistoryResponse { shared, by_operations, ..Default::default() };
             assert_eq!(compared(&here(lowest), theirs, SeqNo(end)), expected, "case {number}");
         }
         // Now the source has forked. The fork is reported as the cause unless the histories diverged earlier through lost operations.

@@ -131,7 +131,7 @@ pub(super) fn check_lease(services: &Services, context: &Context, lease_id: &str
 }
 
 /// A follower's lease is `replication:<cluster>:<cluster uuid>:[<index>/<index uuid>][<shard>]`.
-fn is_lease_of(lease_id: &str, cluster_uuid: &str) -> bool {
+pub(crate) fn is_lease_of(lease_id: &str, cluster_uuid: &str) -> bool {
     let holder =
         lease_id.strip_prefix("replication:").and_then(|rest| rest.split_once(":[")).and_then(|(holder, _)| holder.rsplit_once(':'));
     holder.is_some_and(|(_, uuid)| uuid == cluster_uuid)

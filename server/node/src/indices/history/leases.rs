@@ -3,8 +3,35 @@
 use super::guard::{self, CHANGES, Need};
 use super::{elsewhere, shard_of};
 use crate::action::Services;
+use crate::indices::IndicesService;
+use std::sync::Arc;
+use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::{Context, Error, Result, SeqNo};
+use tandem_engine::shard::IndexShard;
 use tandem_proto::history as wire;
+
+/// The id and the source of the lease that a promoted group holds for its old leader.
+pub(in crate::indices) const PROMOTION: &str = "promotion";
+
+/// Retains the operations of a shard that was just promoted with its group. The old leader copies them when it follows again, and so can
+/// take its own delayed followers across the fork. Without the lease those need a delta resync, so a promotion does not wait for it.
+pub(in crate::indices) fn retain_from_fork(indices: &IndicesService, index: &IndexMetadata, shard: &Arc<IndexShard>) {
+    let is_promoted = indices.cluster.state().group_of_leader(index).is_some_and(|group| group.promotions > 0);
+    let Some(fork) = shard.history().lineage.forks.pop().filter(|_| is_promoted) else { return };
+    let shard = Arc::clone(shard);
+    indices.tasks.spawn("promotion-lease", async move {
+        match shard.add_lease(PROMOTION, fork.fork.next(), PROMOTION).await {
+            Ok(_) | Err(Error::RetentionLeaseAlreadyExists { .. }) => {}
+            Err(error) => tracing::warn!(shard = %shard.shard_id(), %error, "the operations after a promotion are not retained"),
+        }
+    });
+}
+
+/// Whether the shard retains operations for an old leader that no longer needs them: it now holds `lease_id`, or the group is not led here.
+fn has_rejoined(state: &ClusterState, shard: &IndexShard, lease_id: &str) -> bool {
+    let group = || state.group_of_leader(state.index_by_uuid(&shard.shard_id().index_uuid)?);
+    shard.leases().iter().any(|lease| lease.id == PROMOTION) && group().is_none_or(|group| guard::is_lease_of(lease_id, &group.peer.uuid))
+}
 
 /// Advances a retention lease. An expired one is re-created if all operations from its sequence number on are still retained.
 ///
@@ -27,6 +54,10 @@ pub async fn renew(services: &Services, context: &Context, request: wire::RenewL
         other => {
             other?;
         }
+    }
+    if has_rejoined(&services.cluster.state(), &shard, &request.lease_id) {
+        // If this fails, the next renewal tries again.
+        shard.remove_lease(PROMOTION).await.ok();
     }
     Ok(wire::RenewLeaseResponse {})
 }

@@ -10,6 +10,7 @@
 pub mod bootstrap;
 mod by_delta;
 mod copy;
+pub(crate) mod leased_log;
 pub mod pace;
 pub mod peer;
 pub mod progress;

@@ -120,6 +120,9 @@ pub(super) fn moments(group: &Group, verbose: bool) -> Value {
         if !deleted.is_empty() {
             body["before_deletion_of"] = deleted.into();
         }
+        if let Some(from_millis) = moment.gap_from_millis {
+            body["gap_from"] = iso_time(from_millis).into();
+        }
         if verbose {
             body["indices"] =
                 moment.indices.values().map(|index| (local(&index.name), json!(index.checkpoints))).collect::<Map<_, _>>().into();
