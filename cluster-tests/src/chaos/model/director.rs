@@ -279,12 +279,12 @@ fn leader_among(operator: Operator<'_>, candidates: &[Region]) -> Answer<Region>
     operator.is_whole(leader).map(|()| leader)
 }
 
-/// Returns why a member of the group has paused, unless its leader index was closed or deleted.
+/// Returns why a member of the group has paused, unless it waits out its delay after a restore on the leader.
 fn pause_of(operator: Operator<'_>, follower: Region) -> Answer<Option<String>> {
     let status = operator.send(follower, "GET", &format!("{GROUP}/_status"), None)?;
     let paused = view::keys(&status["indices"]).into_iter().filter(|name| status["indices"][name]["status"] == "PAUSED");
     let mut reasons = paused.map(|name| format!("[{name}] {}", status["indices"][&name]["reason"]));
-    Ok(reasons.find(|reason| !reason.contains("IndexClosedException") && !reason.contains("IndexNotFoundException")))
+    Ok(reasons.find(|reason| !reason.contains("was restored from a snapshot")))
 }
 
 /// The parts of a response that two clusters must agree on.

@@ -136,9 +136,9 @@ impl IndexMetadata {
         self.shards.iter().all(|shard| !shard.in_sync.is_empty())
     }
 
-    /// Whether the index was restored from a snapshot, and has not forked again since.
+    /// Whether the index was restored from a snapshot, and has neither forked again nor begun to follow since.
     pub fn is_restored(&self) -> bool {
-        self.shards.iter().any(|shard| shard.history.as_str().starts_with(RESTORED))
+        !matches!(self.origin, IndexOrigin::Leader { .. }) && self.shards.iter().any(|shard| shard.history.as_str().starts_with(RESTORED))
     }
 
     /// Returns the id of a shard of this index.

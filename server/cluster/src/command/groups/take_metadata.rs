@@ -201,8 +201,13 @@ impl TakenIndex {
         if matches!(self.step, TakeStep::Resync(_)) {
             delay::note_following_again(state, name);
         }
+        let next_moment = state.group_of_follower(name).map_or(0, |group| group.moments.last_id + 1);
         match state.journal_mut(&uuid) {
             Some(journal) => {
+                // Earlier moments may have the index as it was before a restore.
+                if leader.is_restored() {
+                    journal.first_moment = journal.first_moment.max(next_moment);
+                }
                 journal.metadata = vec![Arc::clone(leader)];
                 delay::settle_aliases(state, name);
             }

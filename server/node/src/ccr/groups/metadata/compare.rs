@@ -63,6 +63,8 @@ pub(super) fn compare<'a>(
     let mut found = Differences { spared: there.followed_from_here.clone(), ..Differences::default() };
     let listed: BTreeMap<&IndexUuid, &LeaderIndex> = there.indices.iter().map(|index| (&index.uuid, index)).collect();
     let names: BTreeSet<&String> = there.indices.iter().map(|index| &index.name).collect();
+    let delay_millis = i64::try_from(group.options.apply_delay.as_millis()).unwrap_or(i64::MAX);
+    let has_waited = |entry: &ReplicationEntry| entry.still_since_millis.is_some_and(|since| now_millis - since >= delay_millis);
     let mut followed = BTreeSet::new();
     for (name, entry) in state.replications.iter().filter(|(name, entry)| group.would_start(name, entry)) {
         let index = state.index_by_uuid(&entry.follower_uuid).filter(|_| entry.state != ReplicationState::Failed);
@@ -80,7 +82,13 @@ pub(super) fn compare<'a>(
                 found.deleted.extend(entry.taken.as_ref().is_none_or(|taken| !taken.is_deleted).then(|| index.uuid.clone()));
             }
             (None, Some(_)) => remove((!DELETE_WITH_LEADER.get(state)).then_some(RetiredReason::Deleted)),
-            (Some(listed), Some(index)) if was_restored(entry, listed) && !state.holds_back(index) => remove(Some(RetiredReason::Restored)),
+            // A delayed member has paused itself. Until the delay has passed, a promotion can still undo the restore.
+            (Some(listed), Some(index)) if was_restored(entry, listed) && state.holds_back(index) && !has_waited(entry) => {
+                followed.insert(&entry.leader_uuid);
+                let reason = "its leader index was restored from a snapshot; it is copied anew when the delay has passed";
+                found.unfollowed.insert(name.clone(), reason.to_owned());
+            }
+            (Some(listed), Some(_)) if was_restored(entry, listed) => remove(Some(RetiredReason::Restored)),
             (Some(listed), Some(index)) => {
                 followed.insert(&entry.leader_uuid);
                 found.member(listed, index, entry);
