@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks the web console: that server/web/dist is what its sources build, the lints, and the unit tests.
+# Checks the web console: that server/web/dist is what its sources build, the lints, the types, and the unit tests.
 #
 #   scripts/console-check.sh [--browser] [BINARY]
 #
@@ -7,6 +7,7 @@
 # and Chromium, and says what it skips without them.
 #   CHROMIUM=FILE         the browser, if it is not on the PATH
 #   CONSOLE_SHOTS=FOLDER  keeps screenshots there
+#   CONSOLE_DIST=yes      tests server/web/dist, and not the bundle that BINARY embeds
 #   CONSOLE_PORT=PORT     the first port of the demos, which otherwise take free ones
 set -euo pipefail
 [[ ${TANDEM_ROUNDS:-} == full ]] && browser=yes || browser=
@@ -36,6 +37,7 @@ if [[ ! node_modules/.package-lock.json -nt package-lock.json ]]; then
 fi
 node build.js --check
 npm run --silent lint
+npm run --silent types
 node --test --test-reporter=dot test/*.unit.js
 
 [[ -n $browser ]] || skip "the browser tests: they run with --browser or TANDEM_ROUNDS=full"

@@ -44,6 +44,7 @@ async function disasterAndBack(page, index, press, look) {
   await settled(east);
   await summary.getByText("Both east and west take writes").waitFor();
   await press(button("Fail back to east", summary));
+  await dialog.getByText("Stop writes in west").waitFor();
   await screenshot(page, "failback-plan");
   await press(button("Fail back", dialog));
   await dialog.getByText("east leads again").waitFor();

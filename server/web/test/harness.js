@@ -3,8 +3,10 @@
 // CONSOLE_URL is the node whose console is opened. scripts/console-check.sh sets it, and CONSOLE_DEMO, to a fresh `tandem demo`.
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { gunzipSync } from "node:zlib";
 import axe from "axe-core";
 import { chromium } from "playwright-core";
 import { Cluster } from "../src/lib/api.js";
@@ -34,6 +36,7 @@ export function browserTest(name, body, options = {}) {
     const defaults = { viewport: { width: 1280, height: 800 }, permissions: ["clipboard-read", "clipboard-write"] };
     const context = await (await browser).newContext({ ...defaults, reducedMotion: "reduce", ...options });
     context.setDefaultTimeout(Number(process.env.CONSOLE_PATIENCE ?? PATIENCE_MILLIS));
+    if (process.env.CONSOLE_DIST) await context.route(/\/_console\/console-\w+\.(js|css)$/, serveDist);
     const page = await context.newPage();
     const problems = [];
     page.on("pageerror", (error) => problems.push(error.stack));
@@ -51,6 +54,12 @@ export function browserTest(name, body, options = {}) {
       await context.close();
     }
   });
+}
+
+/** Answers with the bundle in dist/, which a binary embeds only once it is built again. */
+function serveDist(route) {
+  const [kind, contentType] = route.request().url().endsWith(".js") ? ["js", "text/javascript"] : ["css", "text/css"];
+  return route.fulfill({ contentType, body: gunzipSync(readFileSync(new URL(`../dist/console.${kind}.gz`, import.meta.url))) });
 }
 
 /** Opens a page of the console, such as "search?index=orders". */

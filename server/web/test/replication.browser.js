@@ -52,18 +52,18 @@ browserTest("a group is added and switched over from the leader's console", asyn
   await create(east, "shop-1");
   await open(page, "replication", urlOf("east-1"));
   await page.getByRole("button", { name: "Switch over" }).waitFor();
-  await page.getByRole("button", { name: "Add a rule" }).click();
+  await page.getByRole("button", { name: "Add a group" }).click();
   await dialog.getByLabel("Name", { exact: true }).fill("shop");
-  await dialog.getByLabel("Pattern").fill("shop-*");
-  await dialog.getByLabel("As a group").check();
+  await dialog.getByLabel("Pattern", { exact: true }).fill("shop-*");
   await dialog.getByRole("button", { name: "Add the group" }).click();
   await groups.getByText("east → west, 1 index").waitFor();
   await groups.getByText("Following").waitFor();
   await write(east, "shop-1", "last");
 
   await groups.getByRole("button", { name: "Promote the group shop" }).click();
-  await dialog.getByText("PUT /shop-1/_block/write").waitFor();
-  await dialog.getByRole("button", { name: "Promote" }).click();
+  await dialog.getByText("Stop writes in east").waitFor();
+  await dialog.getByRole("button", { name: "Switch over" }).click();
+  await dialog.getByText("west takes the writes now").waitFor();
   await dialog.getByRole("button", { name: "Done" }).click();
   await groups.getByText("west → east, 1 index").waitFor();
   await checkLooks(page, "group");

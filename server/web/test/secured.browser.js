@@ -1,39 +1,8 @@
 // Two secured clusters of one node each: signing in, adding the other cluster, pairing, and a switchover under roles.
 
 import assert from "node:assert/strict";
-import { execFileSync, spawn } from "node:child_process";
-import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { after } from "node:test";
 import { browserTest, checkLooks, open, until } from "./harness.js";
-
-async function start(name) {
-  const data = mkdtempSync(`${tmpdir()}/console-`);
-  execFileSync(process.env.CONSOLE_BINARY, ["certs", "init", data], { stdio: "ignore" });
-  const settings = [`cluster.name=${name}`, `path.data=${data}`, "http.port=0", "transport.port=0"];
-  const node = spawn(
-    process.env.CONSOLE_BINARY,
-    settings.flatMap((setting) => ["-E", setting]),
-    { cwd: data, stdio: ["ignore", "pipe", "ignore"] },
-  );
-  const ended = once(node, "exit");
-  running.push(async () => {
-    node.kill("SIGKILL");
-    await ended;
-    rmSync(data, { recursive: true });
-  });
-  let banner = "";
-  node.stdout.on("data", (text) => {
-    banner += text;
-  });
-  const [, url] = await until(`${name} has started`, () => /REST +(\S+)\s/.exec(banner));
-  const password = readFileSync(`${data}/security/admin-password`, "utf8").trim();
-  return { name, url, password, authorization: `Basic ${btoa(`admin:${password}`)}` };
-}
-
-const running = [];
-after(() => Promise.all(running.map((stop) => stop())));
+import { startSecured as start } from "./nodes.js";
 
 async function securedClusters(page) {
   const [north, south] = await Promise.all([start("north"), start("south")]);
@@ -77,7 +46,9 @@ async function securedClusters(page) {
   await dialog.getByLabel("secrets").check();
   await dialog.getByRole("button", { name: "Start" }).click();
   await page.getByRole("button", { name: "Switch over" }).click();
-  await dialog.getByRole("button", { name: "Promote" }).click();
+  await dialog.getByRole("button", { name: "Connect north to south" }).click();
+  await dialog.getByRole("button", { name: "Switch over" }).click();
+  await dialog.getByText("south takes the writes now").waitFor();
   await dialog.getByRole("button", { name: "Done" }).click();
   await page.getByText("north follows 1 index of south").waitFor();
 

@@ -2,7 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { Field, Note, Scroll } from "../ui/index.js";
-import { DEFAULT_ROLES } from "./plans.js";
+import { DEFAULT_ROLES } from "./requests.js";
 
 /** A table of things with a check box each. `chosen` is a list of names; `columns` maps a heading to a function that renders a cell. */
 export function Choice({ label, things, nameOf = (thing) => thing.index, chosen, onChange, columns = {} }) {

@@ -9,7 +9,7 @@ import { Badge, Button, Dialog, ErrorNote, Note, Scroll } from "../ui/index.js";
 import { Verdict } from "./choice.jsx";
 import { Curves } from "./curves.jsx";
 import { API, leaseOf } from "./model.js";
-import { PATIENT } from "./plans.js";
+import { PATIENT } from "./requests.js";
 import { ConfirmDialog } from "./setup.jsx";
 
 export function FollowerDetails({ model, follower: opened, history, fleet, open, onClose }) {

@@ -1,30 +1,38 @@
 // The dialogs that change who leads: promote, switch over, and fail back.
 
 import { useState } from "preact/hooks";
-import { Note } from "../ui/index.js";
+import { FormDialog, Note } from "../ui/index.js";
 import { Choice, useRoles, useSwitchover, Verdict } from "./choice.jsx";
-import { PlanDialog } from "./plan-dialog.jsx";
-import { failback, promoting, switchover } from "./plans.js";
+import { API } from "./model.js";
+import { usePlan } from "./plan.jsx";
+import { PromotedDialog } from "./promoted.jsx";
+import { PATIENT } from "./requests.js";
 
 /** `only` names the index that is chosen at first; without it all are. */
-export function PromoteDialog({ model, link: opened, only, ...dialog }) {
+export function PromoteDialog({ model, link: opened, only, open, onChanged, onClose }) {
   const { site, leader, followers: all } = model.links.find(({ key }) => key === opened.key) ?? opened;
   const followers = all.filter(({ group, isCopying }) => !group && !isCopying);
   const [chosen, setChosen] = useState(only ? [only] : followers.map(({ index }) => index));
 
   const [roles, roleFields] = useRoles(site);
   const pairs = followers.filter(({ index }) => chosen.includes(index));
-  const canSwitch = leader.isLive && pairs.every(({ isRunning, isCutOff }) => isRunning && !isCutOff);
+  const canSwitch = leader.cluster?.state !== "down" && pairs.every(({ isRunning, isCutOff }) => isRunning && !isCutOff);
   const [switches, switchField] = useSwitchover(canSwitch, site, leader);
-  const steps = switches ? switchover({ site, leader, pairs, connections: model.connections, roles }) : [promoting(site, pairs)];
-  const done = `${site.name} takes the writes now. Point the writers at it.`;
+  const request = switches && pairs.length ? { type: "switchover", site, leader, pairs, roles } : undefined;
+  const plan = usePlan(request, { model, open, onChanged });
+  const promote = async () => {
+    const answer = await site.cluster.post(`${API}/_promote`, { indices: pairs.map(({ index }) => index) }, PATIENT).finally(onChanged);
+    open(PromotedDialog, { site, answer });
+  };
   return (
-    <PlanDialog
+    <FormDialog
       title={`Promote ${site.name}`}
-      submit="Promote"
+      kind="wide"
+      submit={switches ? "Switch over" : "Promote"}
       danger={!switches}
-      disabled={!pairs.length || (switches && !canSwitch)}
-      {...{ steps, done, ...dialog }}
+      disabled={!pairs.length || (switches && !plan.isReady)}
+      onSubmit={switches ? plan.run : promote}
+      onClose={onClose}
     >
       <Choice
         label="Indices to promote"
@@ -43,31 +51,41 @@ export function PromoteDialog({ model, link: opened, only, ...dialog }) {
           not get them. Aliases here have no write index until you set one.
         </Note>
       )}
-    </PlanDialog>
+      {plan.view}
+    </FormDialog>
   );
 }
 
-export function FailbackDialog({ model, splits, ...dialog }) {
+export function FailbackDialog({ model, splits, open, onChanged, onClose }) {
   const [{ site, leader }] = splits;
   const [chosen, setChosen] = useState(splits.map(({ index }) => index));
   const [takesLead, setTakesLead] = useState(true);
   const [roles, roleFields] = useRoles(leader);
-  const pairs = splits.filter(({ index }) => chosen.includes(index));
+  const pairs = splits
+    .filter(({ index }) => chosen.includes(index))
+    .map(({ index, leaderIndex }) => ({ index: leaderIndex, leaderIndex: index }));
   const [now, then] = [site, leader].map((old) => model.sites.find(({ id }) => id === old.id) ?? old);
-  const steps = failback({ site: now, leader: then, pairs, connections: model.connections, roles, takesLead });
-  const done = takesLead ? `${leader.name} leads again. Point the writers at it.` : `${leader.name} follows ${site.name}.`;
+  const request = { type: takesLead ? "failback" : "rejoin", site: then, leader: now, pairs, roles };
+  const plan = usePlan(pairs.length ? request : undefined, { model, open, onChanged });
   return (
-    <PlanDialog title={`Fail back to ${leader.name}`} submit="Fail back" disabled={!pairs.length} {...{ steps, done, ...dialog }}>
+    <FormDialog
+      title={`Fail back to ${leader.name}`}
+      kind="wide"
+      submit={takesLead ? "Fail back" : "Rejoin"}
+      disabled={!plan.isReady}
+      onSubmit={plan.run}
+      onClose={onClose}
+    >
       <Choice label="Indices to fail back" things={splits} chosen={chosen} onChange={setChosen} />
-      <Note tone="warn">
-        <strong>What {site.name} has counts.</strong> Writes that only {leader.name} has leave its indices, and are saved in files on its
-        nodes. Only the difference is copied.
-      </Note>
+      <p>
+        <strong>What {site.name} has counts.</strong> Only the difference is copied.
+      </p>
       <label class="check">
         <input type="checkbox" checked={takesLead} onChange={() => setTakesLead(!takesLead)} />
         Then make {leader.name} the leader again; writes stop for a moment
       </label>
       {roleFields}
-    </PlanDialog>
+      {plan.view}
+    </FormDialog>
   );
 }

@@ -3,12 +3,13 @@
 import { useState } from "preact/hooks";
 import { plural } from "../lib/format.js";
 import { useLoad } from "../lib/hooks.js";
-import { ErrorNote, Field, Note, Scroll } from "../ui/index.js";
+import { ErrorNote, Field, FormDialog, Note, Scroll } from "../ui/index.js";
 import { useSwitchover, Verdict } from "./choice.jsx";
-import { groupFailback, groupPath, groupSwitchover, isReversible, promotingGroup } from "./group-plans.js";
-import { PlanDialog } from "./plan-dialog.jsx";
+import { usePlan } from "./plan.jsx";
+import { PromotedDialog } from "./promoted.jsx";
+import { groupPath, PATIENT } from "./requests.js";
 
-export function GroupPromoteDialog({ model, group: opened, ...dialog }) {
+export function GroupPromoteDialog({ model, group: opened, open, onChanged, onClose }) {
   const group = model.groups.find(({ key }) => key === opened.key) ?? opened;
   const { name, site, peer: leader, definition } = group;
   const followers = model.followers.filter((follower) => follower.site === site && follower.group === name);
@@ -19,19 +20,28 @@ export function GroupPromoteDialog({ model, group: opened, ...dialog }) {
   const moments = useLoad(() => isDelayed && site.cluster.get(groupPath(name, "/_moments")), [isDelayed]).data?.moments ?? [];
   const body = { moment: moment ? Number(moment) : undefined, accept_two_leaders: forces || undefined };
   const trial = useLoad(() => moment && site.cluster.post(groupPath(name, "/_promote?dry_run=true"), { moment: Number(moment) }), [moment]);
-  const canSwitch = leader.isLive && isReversible(group) && followers.every(({ isRunning, isCutOff }) => isRunning && !isCutOff);
+  const canSwitch =
+    leader.cluster?.state !== "down" &&
+    !definition.follower_index_pattern &&
+    !group.isPaused &&
+    !followers.some(({ isCutOff }) => isCutOff);
   const [wantsSwitch, switchField] = useSwitchover(canSwitch, site, leader);
   const switches = wantsSwitch && !moment;
-  const steps = switches ? groupSwitchover({ site, leader, group, connections: model.connections }) : [promotingGroup(site, name, body)];
-  const done = `${site.name} takes the writes now. Point the writers at it.`;
+  const plan = usePlan(switches ? { type: "switchover", site, leader, group } : undefined, { model, open, onChanged });
+  const promote = async () => {
+    const answer = await site.cluster.post(groupPath(name, "/_promote"), body, PATIENT).finally(onChanged);
+    open(PromotedDialog, { site, answer });
+  };
   const hasVotes = definition.failover?.mode === "automatic";
   return (
-    <PlanDialog
+    <FormDialog
       title={`Promote the group ${name} in ${site.name}`}
-      submit="Promote"
+      kind="wide"
+      submit={switches ? "Switch over" : "Promote"}
       danger={!switches}
-      disabled={trial.loading || (switches && !canSwitch)}
-      {...{ steps, done, ...dialog }}
+      disabled={switches ? !plan.isReady : trial.loading}
+      onSubmit={switches ? plan.run : promote}
+      onClose={onClose}
     >
       {isDelayed && (
         <Field label="Open it as it was" hint="Later operations leave the indices, and are saved in files">
@@ -68,7 +78,8 @@ export function GroupPromoteDialog({ model, group: opened, ...dialog }) {
           Promote without a quorum of voters, although both clusters may then take writes
         </label>
       )}
-    </PlanDialog>
+      {plan.view}
+    </FormDialog>
   );
 }
 
@@ -97,29 +108,28 @@ function Losses({ followers }) {
   );
 }
 
-export function GroupFailbackDialog({ model, splits: [{ site, leader, group }], ...dialog }) {
-  const [takesLead, setTakesLead] = useState(true);
+/** `leader` is to follow the group that `site` leads. With `onlyFollows` it is not meant to lead afterwards, unless the user says so. */
+export function GroupFailbackDialog({ model, splits: [{ site, leader, group }], onlyFollows, open, onChanged, onClose }) {
+  const [takesLead, setTakesLead] = useState(!onlyFollows);
   const [now, then] = [site, leader].map((old) => model.sites.find(({ id }) => id === old.id) ?? old);
-  const steps = groupFailback({ site: now, leader: then, group, connections: model.connections, takesLead });
-  const done = takesLead ? `${leader.name} leads again. Point the writers at it.` : `${leader.name} follows ${site.name}.`;
+  const plan = usePlan({ type: takesLead ? "failback" : "rejoin", site: then, leader: now, group }, { model, open, onChanged });
   return (
-    <PlanDialog
-      title={`Fail the group ${group.name} back to ${leader.name}`}
-      submit="Fail back"
-      disabled={!isReversible(group)}
-      {...{ steps, done, ...dialog }}
+    <FormDialog
+      title={onlyFollows ? `Rejoin the group ${group.name} in ${leader.name}` : `Fail the group ${group.name} back to ${leader.name}`}
+      kind="wide"
+      submit={takesLead ? "Fail back" : "Rejoin"}
+      disabled={!plan.isReady}
+      onSubmit={plan.run}
+      onClose={onClose}
     >
-      {!isReversible(group) && (
-        <Note tone="bad">This group renames its indices. Delete it in {site.name}, then follow them one by one.</Note>
-      )}
-      <Note tone="warn">
-        <strong>What {site.name} has counts.</strong> Writes to {plural(group.indices.length, "index", "indices")} that only {leader.name}{" "}
-        has are dropped there, and saved in files on its nodes. Only the difference is copied.
-      </Note>
+      <p>
+        <strong>What {site.name} has counts.</strong> {leader.name} takes the definition of the group from it, and copies what it lacks.
+      </p>
       <label class="check">
         <input type="checkbox" checked={takesLead} onChange={() => setTakesLead(!takesLead)} />
-        Then make {leader.name} the leader again; writes stop for a moment
+        Then make {leader.name} the leader; writes stop for a moment
       </label>
-    </PlanDialog>
+      {plan.view}
+    </FormDialog>
   );
 }

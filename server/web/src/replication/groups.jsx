@@ -2,11 +2,12 @@
 
 import { bytes, count, plural, seconds } from "../lib/format.js";
 import { useAction } from "../lib/hooks.js";
-import { Badge, Button, ErrorNote, Note, Panel } from "../ui/index.js";
+import { Badge, Button, Empty, ErrorNote, Note, Panel } from "../ui/index.js";
 import { SynchronousBadge } from "./followers.jsx";
-import { GroupPromoteDialog } from "./group-dialogs.jsx";
-import { groupPath } from "./group-plans.js";
-import { PATIENT } from "./plans.js";
+import { GroupFailbackDialog, GroupPromoteDialog } from "./group-dialogs.jsx";
+import { AddGroupDialog, EditGroupDialog } from "./group-editor.jsx";
+import { membersOf } from "./missing.js";
+import { groupPath, PATIENT } from "./requests.js";
 import { ConfirmDialog } from "./setup.jsx";
 
 const STATES = {
@@ -14,7 +15,7 @@ const STATES = {
   BOOTSTRAPPING: ["info", "Copying"],
   PAUSED: ["warn", "Paused"],
   DEGRADED: ["bad", "Degraded"],
-  LEADING: ["ok", "Leading"],
+  LEADING: ["info", "Leading"],
 };
 
 export function Groups({ model, open, onChanged }) {
@@ -22,14 +23,22 @@ export function Groups({ model, open, onChanged }) {
   // Both clusters may know a group. It is shown once: as its follower sees it, or else its latest leader.
   const rank = (group) => (group?.site.isLive ? 1 + group.promotions + (group.isFollowed ? 0.5 : 0) : 0);
   const shown = model.groups.filter((group) => !twinOf(group) || rank(group) >= rank(twinOf(group)));
-  if (!shown.length) return null;
+  const add = (
+    <Button icon="plus" onClick={() => open(AddGroupDialog)}>
+      Add a group
+    </Button>
+  );
   return (
-    <Panel title="Groups">
-      <ul class="entries">
-        {shown.map((group) => (
-          <Group key={group.key} twin={twinOf(group)} {...{ group, model, open, onChanged }} />
-        ))}
-      </ul>
+    <Panel title="Groups" actions={add}>
+      {shown.length ? (
+        <ul class="entries">
+          {shown.map((group) => (
+            <Group key={group.key} twin={twinOf(group)} {...{ group, model, open, onChanged }} />
+          ))}
+        </ul>
+      ) : (
+        <Empty title="No groups">The indices of a group are followed, paused and promoted as one.</Empty>
+      )}
     </Panel>
   );
 }
@@ -37,8 +46,15 @@ export function Groups({ model, open, onChanged }) {
 function Group({ group, twin, model, open, onChanged }) {
   const { name, site, peer, definition, status, isFollowed, isPaused } = group;
   const { group: progress, synchronous, delay, lead } = status?.tandem ?? {};
-  const isCutOff = !isPaused && model.followers.some((follower) => follower.site === site && follower.group === name && follower.isCutOff);
-  const [tone, word] = isCutOff ? ["bad", "Leader lost"] : (STATES[status?.status] ?? ["muted", "Unknown"]);
+  const members = membersOf(group, model);
+  const isCutOff = !isPaused && members.some((member) => member.isCutOff);
+  const ailing = status?.status === "SYNCING" && members.find(({ state }) => state.tone !== "ok")?.state;
+  const [tone, word] = isCutOff
+    ? ["bad", "Leader lost"]
+    : ailing
+      ? [ailing.tone, ailing.word]
+      : (STATES[status?.status] ?? ["muted", "Unknown"]);
+  const isPartly = synchronous?.state === "complete" && members.some((member) => member.synchronous !== "complete");
   const waiting = (isFollowed ? twin?.status?.tandem.synchronous : synchronous)?.waiting_writes;
   const verb = isPaused ? "Resume" : "Pause";
   const toggle = useAction(() => site.cluster.post(groupPath(name, `/_${verb.toLowerCase()}`), {}, PATIENT).then(onChanged));
@@ -59,7 +75,6 @@ function Group({ group, twin, model, open, onChanged }) {
     delay && ["Delay", definition.apply_delay, `holds ${plural(delay.held_operations, "operation")}, ${bytes(delay.held_bytes)}`],
     delay?.earliest && ["Can go back to", new Date(delay.earliest.at).toLocaleString("en-GB")],
     lead && ["Lead", lead.leader ?? "nobody", `epoch ${lead.epoch}, ${lead.state.replaceAll("_", " ")}`],
-    lead?.takeover && ["May take over", lead.takeover.eligible ? "yes" : "no", lead.takeover.reason],
     lead && ["Voters", <Voters key="voters" voters={lead.voters} />],
   ].filter(Boolean);
   const problems = [
@@ -78,7 +93,13 @@ function Group({ group, twin, model, open, onChanged }) {
           <strong>{name}</strong>
           <code>{definition.pattern}</code>
           <Badge tone={tone}>{word}</Badge>
-          <SynchronousBadge state={synchronous?.state} />
+          {/* A leader goes on saying `complete` of a follower that it has lost. */}
+          {!isFollowed && synchronous?.state === "complete" ? (
+            <Badge>synchronous</Badge>
+          ) : (
+            <SynchronousBadge state={isPartly ? "joining" : synchronous?.state} />
+          )}
+          {definition.standby && <Badge>standby</Badge>}
           {definition.forward_writes && <Badge>forwards writes</Badge>}
           {definition.failover && <Badge>failover: {definition.failover.mode}</Badge>}
         </div>
@@ -125,7 +146,19 @@ function Group({ group, twin, model, open, onChanged }) {
             >
               Promote…
             </Button>
+            <Button small aria-label={`Edit the group ${name}`} disabled={!site.isLive} onClick={() => open(EditGroupDialog, { group })}>
+              Edit…
+            </Button>
           </>
+        )}
+        {!isFollowed && site.isLive && peer.isLive && (
+          <Button
+            small
+            aria-label={`Rejoin the group ${name} in ${peer.name}`}
+            onClick={() => open(GroupFailbackDialog, { splits: [{ site, leader: peer, group }], onlyFollows: true })}
+          >
+            Rejoin {peer.name}…
+          </Button>
         )}
         <Button small kind="quiet" icon="trash" label={`Delete the group ${name}`} disabled={!site.isLive} onClick={remove} />
       </div>

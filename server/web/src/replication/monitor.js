@@ -11,6 +11,9 @@ const PATIENCE = { timeout: 15_000 };
 const SOURCES = [
   ["status", `${API}/_status`, 1000],
   ["groups", loadGroups, 1500],
+  ["operations", `${API}/_operations`, 1000],
+  ["readiness", `${API}/_readiness`, 3000],
+  ["retired", `${API}/_retired`, 5000],
   ["remotes", "/_remote/info", 2000],
   ["indices", "/_resolve/index/*?expand_wildcards=all", 3000],
   ["leases", `${API}/_followers?filter_path=-indices.*.shards`, 3000],

@@ -11,10 +11,15 @@ import { Demo } from "./demo.jsx";
 import { FailbackDialog, PromoteDialog } from "./failover.jsx";
 import { Followers } from "./followers.jsx";
 import { GroupFailbackDialog, GroupPromoteDialog } from "./group-dialogs.jsx";
+import { AddGroupDialog } from "./group-editor.jsx";
 import { Groups } from "./groups.jsx";
-import { headline, pairKey, remembered } from "./model.js";
+import { pairKey, remembered } from "./model.js";
 import { Monitor } from "./monitor.js";
+import { Operations, ProgressDialog } from "./progress.jsx";
+import { Readiness } from "./readiness.jsx";
+import { Retired } from "./retired.jsx";
 import { FollowDialog, RuleDialog } from "./setup.jsx";
+import { summary } from "./summary.js";
 import { Topology } from "./topology.jsx";
 import { Connections, Rules, Splits } from "./wiring.jsx";
 
@@ -42,8 +47,17 @@ function Page({ fleet, onAddCluster }) {
 
   const [dialog, setDialog] = useState();
   const open = (Dialog, props) => setDialog({ Dialog, props });
+  // A form closes itself when it is done, also if it has opened the next dialog.
+  const close = () => setDialog((present) => (present === dialog ? undefined : present));
   const shared = { model, fleet, open, history: monitor.history, onChanged: () => monitor.refresh() };
-  const news = headline(model);
+  const news = summary(model);
+  // Neither an empty cluster nor one in the middle of a switch takes writes.
+  const busy = news.running?.operation;
+  const splits = model.splits.filter(({ group, index, leaderIndex }) =>
+    group
+      ? group !== news.rebuilt?.group && group.name !== busy?.group
+      : !busy?.indices?.some((one) => [index, leaderIndex].includes(one.index)),
+  );
   const promote = (link) => {
     const group =
       link?.followers.every(({ group }) => group) &&
@@ -54,6 +68,7 @@ function Page({ fleet, onAddCluster }) {
   useKeys({
     f: () => open(FollowDialog),
     r: () => open(RuleDialog),
+    g: () => open(AddGroupDialog),
     p: () => promote(news.link ?? model.links[0]),
     b: () => failBack(news.splits),
   });
@@ -83,9 +98,17 @@ function Page({ fleet, onAddCluster }) {
             Fail back to {news.splits[0].leader.name}…
           </Button>
         )}
-        {news.tone === "ok" && model.links.length === 1 && model.links[0].leader.isLive && (
-          <Button onClick={() => promote(model.links[0])}>Switch over…</Button>
+        {news.rebuilt && (
+          <Button kind="primary" onClick={() => open(GroupFailbackDialog, { splits: [news.rebuilt], onlyFollows: true })}>
+            Rejoin {news.rebuilt.leader.name}…
+          </Button>
         )}
+        {news.running && (
+          <Button kind="primary" onClick={() => open(ProgressDialog, news.running)}>
+            Show the progress
+          </Button>
+        )}
+        {news.tone === "ok" && model.links.length === 1 && <Button onClick={() => promote(model.links[0])}>Switch over…</Button>}
       </section>
       <Topology {...shared} onAddCluster={onAddCluster} />
       {fleet.config.demo_url && <Demo url={fleet.config.demo_url} model={model} />}
@@ -95,14 +118,17 @@ function Page({ fleet, onAddCluster }) {
           lines={model.links.map(({ key, leader, site }) => ({ key, name: `${leader.name} → ${site.name}` }))}
         />
       )}
-      <Splits {...shared} onFailBack={failBack} onDismiss={dismiss} />
+      <Splits {...shared} model={{ ...model, splits }} onFailBack={failBack} onDismiss={dismiss} />
+      <Readiness {...shared} />
       <Groups {...shared} />
       <Followers {...shared} />
+      <Operations {...shared} />
+      <Retired {...shared} />
       <div class="halves">
         <Rules {...shared} />
         <Connections {...shared} />
       </div>
-      {dialog && <dialog.Dialog {...shared} {...dialog.props} onClose={() => setDialog(undefined)} />}
+      {dialog && <dialog.Dialog {...shared} {...dialog.props} onClose={close} />}
     </div>
   );
 }
@@ -115,6 +141,7 @@ export default {
   keys: [
     ["f", "Follow indices"],
     ["r", "Add a rule"],
+    ["g", "Add a group"],
     ["p", "Plan a promotion"],
     ["b", "Plan a failback"],
     ["/", "Filter a long list of followers"],

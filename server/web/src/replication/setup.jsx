@@ -1,12 +1,11 @@
 // The forms that set replication up: a connection, followers, and a rule.
 
 import { useState } from "preact/hooks";
-import { path } from "../lib/api.js";
 import { plural } from "../lib/format.js";
 import { Field, FormDialog, Note, toast } from "../ui/index.js";
 import { Choice, useDirection, useRoles } from "./choice.jsx";
 import { API } from "./model.js";
-import { following, PATIENT } from "./plans.js";
+import { follow, PATIENT } from "./requests.js";
 
 const words = (text = "") => text.split(/[\s,]+/).filter(Boolean);
 
@@ -73,7 +72,7 @@ export function FollowDialog({ model, onChanged, onClose }) {
   const pairs = names.map((name) => ({ leaderIndex: name, index: pattern.trim().replaceAll("{{leader_index}}", () => name) || name }));
   const existing = pairs.filter(({ index }) => site.indices.has(index)).map(({ index }) => index);
   const start = async () => {
-    await following(site, target, pairs, alias, roles).run().finally(onChanged);
+    await follow(site, pairs, alias, roles).finally(onChanged);
     toast(`${site.name} follows ${plural(pairs.length, "more index", "more indices")}`);
   };
   return (
@@ -112,9 +111,8 @@ export function FollowDialog({ model, onChanged, onClose }) {
 export function RuleDialog({ model, onChanged, onClose }) {
   const [connection, directionField] = useDirection(model);
   const [roles, roleFields] = useRoles(connection?.site);
-  const [isGroup, setGroup] = useState(false);
   if (!connection) return <NoConnection onClose={onClose} />;
-  const add = async ({ name, pattern, except, rename, templates, synchronous, forward, delay }) => {
+  const add = async ({ name, pattern, except, rename, templates }) => {
     const body = {
       leader_alias: connection.alias,
       pattern,
@@ -123,15 +121,12 @@ export function RuleDialog({ model, onChanged, onClose }) {
       templates: words(templates).length ? words(templates) : undefined,
       use_roles: roles,
     };
-    const { cluster } = connection.site;
-    const options = { synchronous: Boolean(synchronous), forward_writes: Boolean(forward), apply_delay: delay?.trim() || undefined };
-    if (isGroup) await cluster.put(API + path`/_group/${name}`, { ...body, ...options }, PATIENT);
-    else await cluster.post(`${API}/_autofollow`, { ...body, name }, PATIENT);
-    toast(`The ${isGroup ? "group" : "rule"} ${name} is added`);
+    await connection.site.cluster.post(`${API}/_autofollow`, { ...body, name }, PATIENT);
+    toast(`The rule ${name} is added`);
     onChanged();
   };
   return (
-    <FormDialog title="Add a rule" submit={isGroup ? "Add the group" : "Add the rule"} onSubmit={add} onClose={onClose}>
+    <FormDialog title="Add a rule" submit="Add the rule" onSubmit={add} onClose={onClose}>
       {directionField}
       <Field label="Name">
         <input name="name" required />
@@ -139,25 +134,6 @@ export function RuleDialog({ model, onChanged, onClose }) {
       <Field label="Pattern" hint="Every index that matches is followed, now and later">
         <input name="pattern" required placeholder="logs-*" />
       </Field>
-      <label class="check">
-        <input type="checkbox" checked={isGroup} onChange={() => setGroup(!isGroup)} />
-        As a group: the indices are paused and promoted as one
-      </label>
-      {isGroup && (
-        <div class="stack nested">
-          <label class="check">
-            <input type="checkbox" name="synchronous" />
-            Synchronous: the leader's writes wait for this cluster
-          </label>
-          <label class="check">
-            <input type="checkbox" name="forward" />
-            Forward writes to the leader
-          </label>
-          <Field label="Delay" hint="Changes are held back for this long, so that a mistake can be undone">
-            <input name="delay" placeholder="1h" />
-          </Field>
-        </div>
-      )}
       <details>
         <summary>Exceptions, names and templates</summary>
         <div class="stack">
@@ -177,7 +153,7 @@ export function RuleDialog({ model, onChanged, onClose }) {
   );
 }
 
-function NoConnection({ onClose }) {
+export function NoConnection({ onClose }) {
   return (
     <FormDialog title="No connection" submit="OK" onSubmit={() => {}} onClose={onClose}>
       <p>A cluster follows another through a connection. Add one under Connections first.</p>

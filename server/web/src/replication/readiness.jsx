@@ -1,0 +1,59 @@
+// @ts-check
+// For each leader, the table of what its loss would cost.
+
+import { Badge, Note, Panel } from "../ui/index.js";
+import { Verdict } from "./choice.jsx";
+import { missingOf } from "./missing.js";
+
+/** @import { PageProps } from "./types.js" */
+
+const COLUMNS = /** @type {const} */ ([
+  ["lag", "Lag"],
+  ["indices", "Indices not covered"],
+  ["definitions", "Definitions that differ"],
+  ["takeover", "Takeover"],
+]);
+
+/** @param {PageProps} props */
+export function Readiness({ model }) {
+  return missingOf(model).map(({ key, site, leader, error, rows }) => (
+    <Panel key={key} title={`If ${leader.name} were lost now, what would be missing in ${site.name}?`}>
+      {error && site.isLive && (
+        <Note tone="warn">
+          {site.name} does not tell: {error.message}
+        </Note>
+      )}
+      <table class="cards readiness">
+        <thead>
+          <tr>
+            <th>Of</th>
+            <th>State</th>
+            {COLUMNS.map(([column, heading]) => (
+              <th key={column}>{heading}</th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {rows.map((row) => (
+            <tr key={row.group ?? ""}>
+              <th scope="row">{row.group ? `group ${row.group}` : `all of ${leader.name}`}</th>
+              <td class="state">
+                <Badge tone={row.verdict.tone}>{row.verdict.text}</Badge>
+                {row.problems.map((problem) => (
+                  <small key={problem} class="below clamp" title={problem}>
+                    {problem}
+                  </small>
+                ))}
+              </td>
+              {COLUMNS.map(([column, heading]) => (
+                <td key={column} class="whole" data-label={heading}>
+                  <Verdict of={{ detail: "", ...row[column] }} />
+                </td>
+              ))}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </Panel>
+  ));
+}

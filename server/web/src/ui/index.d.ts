@@ -1,0 +1,29 @@
+// The types of the shared components, for the files that are type-checked.
+
+import type { ButtonHTMLAttributes, ComponentChildren, VNode } from "preact";
+
+export type Tone = "ok" | "warn" | "bad" | "info" | "muted";
+type Component<Props> = (props: Props & { children?: ComponentChildren }) => VNode;
+type DialogProps = { title: string; kind?: "wide" | "side"; onClose: () => void };
+
+export const Badge: Component<{ tone?: Tone }>;
+export const Button: Component<
+  ButtonHTMLAttributes<HTMLButtonElement> & {
+    kind?: "primary" | "danger" | "quiet";
+    small?: boolean;
+    icon?: string;
+    label?: string;
+    busy?: boolean;
+  }
+>;
+export const Dialog: Component<DialogProps>;
+export const ErrorNote: Component<{ error: unknown }>;
+export const Field: Component<{ label: string; hint?: string }>;
+export const FormDialog: Component<
+  DialogProps & { submit: string; dismiss?: string; danger?: boolean; disabled?: boolean; onSubmit: () => unknown }
+>;
+export const Icon: Component<{ name: string }>;
+export const Note: Component<{ tone?: Tone; role?: string }>;
+export const Panel: Component<{ title: string; actions?: ComponentChildren }>;
+export function copy(text: string, confirmation?: string): Promise<void>;
+export function toast(text: string, tone?: Tone): void;
