@@ -41,6 +41,13 @@ scenarios:
       - {do: GET /_plugins/_replication/_group/none/_status, on: follower, status: 404, error: {type: resource_not_found_exception, reason: 'replication group [none] does not exist'}}
       - {do: PUT /_plugins/_replication/_group/grp, on: follower, body: {leader_alias: upstream}, status: 400, error: {type: action_request_validation_exception, like: Missing pattern}}
       - {do: PUT /_plugins/_replication/_group/grp, on: follower, body: {leader_alias: upstream, pattern: grp-*, delay: 1h}, status: 400, error: {type: x_content_parse_exception, like: 'unknown field \[delay\]'}}
-      - {do: PUT /grp-a/_doc/own, on: follower, body: {n: 1}, status: 201}
-      - {do: PUT /_plugins/_replication/_group/grp, on: follower, body: {leader_alias: upstream, pattern: grp-*}, status: 400, error: {type: illegal_argument_exception, like: 'index \[grp-a\] cannot follow'}}
       - {do: GET /_plugins/_replication/_group, on: follower, status: 200, match: {'': {groups: []}}}
+
+  - name: a local index that shares no history with the leader's is retired
+    steps:
+      - {do: PUT /grp-a/_doc/own, on: follower, body: {n: 1}, status: 201}
+      - {do: PUT /_plugins/_replication/_group/grp, on: follower, body: {leader_alias: upstream, pattern: grp-*}, status: 200, match: {retired: [grp-a]}}
+      - {do: GET /grp-a/_doc/own, on: follower, within_seconds: 60, status: 404, match: {found: false}}
+      - {do: GET /_plugins/_replication/_retired, on: follower, status: 200, match: {retired.0.index: grp-a, retired.0.group: grp}}
+      - {do: POST /_plugins/_replication/_group/grp/_promote, on: follower, status: 200}
+      - {do: DELETE /_plugins/_replication/_group/grp, on: follower, status: 200}
