@@ -47,6 +47,7 @@ for number in "${!long_tests[@]}"; do
 done
 
 step format cargo fmt --all --check
+step scripts scripts/lint-scripts.sh
 step build cargo test --workspace --locked --no-run
 lint &
 linting=$!
