@@ -12,11 +12,14 @@ use tandem_cluster::state::security::SecurityDocument;
 use tandem_cluster::transport::{CLUSTER_NAME_KEY, CLUSTER_UUID_KEY, MEMBER_KEY};
 use tandem_cluster::{ClusterState, is_another_cluster};
 use tandem_common::Subject;
+use tandem_common::env::rng;
 use tandem_common::tls::{Caller, Chain, RemoteCertificates, Tls};
 
 /// The other end of one connection.
 pub(crate) struct Peer {
     pub(crate) address: IpAddr,
+    /// Identifies the connection. Never 0.
+    pub(crate) connection: u64,
     proof: Proof,
     attempts: AtomicUsize,
 }
@@ -59,7 +62,7 @@ pub(crate) enum Identity {
 impl Peer {
     /// A peer of an open node.
     pub(crate) fn of_open_node(address: IpAddr) -> Self {
-        Self { address, proof: Proof::NotNeeded, attempts: AtomicUsize::new(0) }
+        Self { address, connection: rng::next_u64().max(1), proof: Proof::NotNeeded, attempts: AtomicUsize::new(0) }
     }
 
     /// Creates a peer that presented `caller` in its handshake.
@@ -74,7 +77,7 @@ impl Peer {
                 }
             },
         };
-        Self { address, proof, attempts: AtomicUsize::new(0) }
+        Self { address, connection: rng::next_u64().max(1), proof, attempts: AtomicUsize::new(0) }
     }
 
     /// Counts an attempt with a token or a code, and returns how many this connection has made before.

@@ -6,8 +6,8 @@ use clap::Parser as _;
 use sd_notify::NotifyState;
 use std::process::ExitCode;
 use std::time::Duration;
-use tandem_common::env::memory;
-use tandem_common::{Error, Result};
+use tandem_common::env::{machine, memory};
+use tandem_common::{Error, Result, blocking};
 use tokio::signal::unix::{SignalKind, signal};
 
 /// How long abandoned blocking work may delay the exit of the process.
@@ -18,14 +18,15 @@ pub fn main() -> ExitCode {
     let arguments = Arguments::parse();
     // This must run before any other thread starts.
     memory::use_ordinary_pages();
-    let runtime =
-        match tokio::runtime::Builder::new_multi_thread().thread_stack_size(tandem_engine::search::STACK_BYTES).enable_all().build() {
-            Ok(runtime) => runtime,
-            Err(error) => {
-                complain(&format!("the threads cannot be started: {error}"));
-                return ExitCode::FAILURE;
-            }
-        };
+    let mut builder = tokio::runtime::Builder::new_multi_thread();
+    builder.thread_stack_size(tandem_engine::search::STACK_BYTES).max_blocking_threads(blocking::divide_pool());
+    let runtime = match builder.enable_all().build() {
+        Ok(runtime) => runtime,
+        Err(error) => {
+            complain(&format!("the threads cannot be started: {error}"));
+            return ExitCode::FAILURE;
+        }
+    };
     let code = runtime.block_on(async {
         if let Some(verb) = arguments.command_verb() {
             return arguments.run(verb).await;
@@ -47,6 +48,7 @@ pub fn main() -> ExitCode {
 async fn run(arguments: &Arguments) -> Result<()> {
     let config = arguments.config()?;
     logging::start_configured(&config.settings());
+    machine::raise_open_files_max();
     tandem_engine::analysis::set_config_folder(&config.folder())?;
     for warning in &config.warnings {
         tracing::warn!("{warning}");

@@ -43,6 +43,7 @@ mod stored;
 mod streams;
 mod synchronous;
 mod tasks;
+mod threads;
 mod tls;
 mod transport;
 mod vectors;

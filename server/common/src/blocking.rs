@@ -1,25 +1,78 @@
 //! The blocking pool: file and index work runs here, never on the threads that serve the network.
+//!
+//! The pool has a fixed size, so that the threads of a node do not grow with its shards. Each [`Lane`] may use only a part of it: slow work
+//! of one kind cannot hold up the others, and some threads are always left for the translogs and Raft.
 
 use crate::env::simulation;
 use crate::error::{Error, Result};
 use parking_lot::Mutex;
 use std::panic::AssertUnwindSafe;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
+use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::task::{JoinError, JoinHandle};
 
 /// A boxed task, so that tokio's generic code is compiled once rather than for each caller.
 type Work = Box<dyn FnOnce() + Send>;
 
+/// A kind of blocking work. It waits, in order of arrival, while its kind has all the threads that it may use.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Lane {
+    /// Work that ends soon.
+    Short,
+    /// Searches and scripts, which take as long as a client makes them.
+    Requests,
+    /// Work on the whole store of a shard.
+    Stores,
+    /// Work that never waits for a lane: Raft's, and work whose caller limits it.
+    Express,
+}
+
+/// The permits of the lanes before [`Lane::Express`]. Unset in a process that has not called [`divide_pool`].
+static LANES: OnceLock<[Semaphore; 3]> = OnceLock::new();
+
+/// The threads that only [`Lane::Express`] may use, besides [`index_threads`].
+const EXPRESS_THREADS: usize = 5;
+
+/// Returns the number of processors that limits are derived from: at least two, and in a simulation the same on every machine.
+pub fn processors() -> usize {
+    static FOUND: OnceLock<usize> = OnceLock::new();
+    if simulation::is_active() { 2 } else { *FOUND.get_or_init(|| std::thread::available_parallelism().map_or(1, usize::from).max(2)) }
+}
+
+/// Returns how many indices of a node may be worked on at a time.
+pub fn index_threads() -> usize {
+    2 * processors() + 3
+}
+
+/// Puts the limits of the lanes in force for this process, and returns the size that the pool must have.
+pub fn divide_pool() -> usize {
+    let lanes = [processors() + 6, 2 * processors() + 2, processors() + 4];
+    LANES.get_or_init(|| lanes.map(Semaphore::new));
+    lanes.iter().sum::<usize>() + index_threads() + EXPRESS_THREADS
+}
+
+/// Runs `work` in [`Lane::Short`]. A panic becomes an error of this call.
+pub fn run<T, F>(work: F) -> impl Future<Output = Result<T>>
+where
+    T: Send + 'static,
+    F: FnOnce() -> Result<T> + Send + 'static,
+{
+    run_in(Lane::Short, work)
+}
+
 /// Runs `work` on the blocking pool. A panic becomes an error of this call.
-pub async fn run<T, F>(work: F) -> Result<T>
+///
+/// # Cancel safety
+/// Once the future has been polled, the work runs to completion.
+pub async fn run_in<T, F>(lane: Lane, work: F) -> Result<T>
 where
     T: Send + 'static,
     F: FnOnce() -> Result<T> + Send + 'static,
 {
     let outcome = Arc::new(Mutex::new(None));
     let place = Arc::clone(&outcome);
-    let ended = start(Box::new(move || *place.lock() = Some(work()))).await;
+    let ended = start(lane, Box::new(move || *place.lock() = Some(work()))).await;
     let outcome = outcome.lock().take();
     outcome.unwrap_or_else(|| Err(without_outcome(ended)))
 }
@@ -37,10 +90,27 @@ pub fn here<T>(work: impl FnOnce() -> Result<T>) -> Result<T> {
 }
 
 #[allow(clippy::disallowed_methods, reason = "this is the one place that may")]
-fn start(work: Work) -> JoinHandle<()> {
-    match simulation::world() {
-        Some(world) => simulated(world.work_wait(), work),
-        None => tokio::task::spawn_blocking(work),
+fn start(lane: Lane, work: Work) -> JoinHandle<()> {
+    if let Some(world) = simulation::world() {
+        return simulated(world.work_wait(), work);
+    }
+    let Some(permits) = LANES.get().and_then(|lanes| lanes.get(lane as usize)) else { return tokio::task::spawn_blocking(work) };
+    let spawn = move |permit: Option<SemaphorePermit<'static>>| {
+        tokio::task::spawn_blocking(move || {
+            work();
+            drop(permit);
+        })
+    };
+    match permits.try_acquire() {
+        Ok(permit) => spawn(Some(permit)),
+        // A task waits in place of the caller, which may be cancelled.
+        Err(_) => tokio::spawn(async move {
+            if let Err(error) = spawn(permits.acquire().await.ok()).await
+                && error.is_panic()
+            {
+                std::panic::resume_unwind(error.into_panic());
+            }
+        }),
     }
 }
 

@@ -3,7 +3,7 @@
 //! Each log has at most one group commit under way, so the queue is never longer than the number of logs. A disk merges concurrent flushes,
 //! but more than [`SYNCS_AT_ONCE`] gain nothing, and would only tie up the blocking pool when a disk is slow.
 
-use crate::blocking;
+use crate::blocking::{self, Lane};
 use crate::env::fs;
 use crate::error::{Error, Result};
 use parking_lot::Mutex;
@@ -71,7 +71,7 @@ impl SyncQueue {
         F: FnOnce() -> Result<T> + Send + 'static,
     {
         let turn = turns.clone().acquire_owned().await.map_err(|_| Error::internal("the queue of a disk is closed"))?;
-        blocking::run(move || {
+        blocking::run_in(Lane::Express, move || {
             let outcome = work();
             // The job itself releases the permit, because its caller may have been cancelled.
             drop(turn);

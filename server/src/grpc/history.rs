@@ -69,7 +69,7 @@ impl History for HistoryHandlers {
         let peer = extensions.get::<Arc<Peer>>().cloned().ok_or_else(|| Status::unauthenticated("the connection has no peer"))?;
         // A broken stream is treated as finished, because there is no caller left to report the error to.
         let requests = futures::stream::unfold(requests, |mut requests| async move { Some((requests.message().await.ok()??, requests)) });
-        let responses = stream::open(&self.services, context, requests.boxed(), self.stopping.clone());
+        let responses = stream::open(&self.services, context, peer.connection, requests.boxed(), self.stopping.clone());
         // A pairing may be revoked while the stream is open, so the gate checks each response.
         let gate = Gate { cluster: self.services.cluster.clone(), open_to: OpenTo::NodesAndRemotes };
         let caller = Request::from_parts(metadata, Extensions::default(), ());

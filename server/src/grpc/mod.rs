@@ -42,8 +42,9 @@ const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(5);
 const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The HTTP/2 flow control window, sized for large file chunks.
 const WINDOW_BYTES: u32 = 4 << 20;
-/// The maximum number of concurrent calls per connection.
-const STREAMS_MAX: u32 = 1_024;
+/// The maximum number of concurrent calls per connection. Each synchronous follower shard has one that never ends, and the renewals of a
+/// lead must find room beside them.
+const STREAMS_MAX: u32 = 16_384;
 
 /// Serves gRPC until `stopping` is cancelled. Calls in flight then finish, and long polls end at once.
 ///

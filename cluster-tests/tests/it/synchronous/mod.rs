@@ -1,6 +1,7 @@
 //! Synchronous followers: what an acknowledgement promises, and what happens while the follower is away.
 
 mod alone;
+mod heartbeat;
 mod planted;
 mod secured;
 mod strict;

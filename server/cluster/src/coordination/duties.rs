@@ -2,7 +2,7 @@
 //! configuration, and rerouting when a delayed or failed allocation is due.
 
 use super::voters;
-use crate::allocation::next_retry;
+use crate::allocation::{NextRetry, next_retry};
 use crate::command::{Command, Configure, Reroute};
 use crate::service::ClusterService;
 use crate::state::{ClusterState, DiscoveryNode, VotingExclusion};
@@ -22,13 +22,14 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
     let service = service.clone();
     tasks.spawn("cluster-manager-duties", async move {
         let (mut states, mut changes) = (service.watch(), service.raft.changes());
+        let mut retry = None;
         loop {
             states.borrow_and_update();
             changes.borrow_and_update();
             // Until this process has joined the cluster, it would count itself as a voter that has left.
             if service.is_manager()
                 && service.is_member()
-                && let Err(error) = check_duties(&service).await
+                && let Err(error) = check_duties(&service, &mut retry).await
             {
                 tracing::debug!(%error, "a duty of the cluster manager is tried again");
             }
@@ -46,7 +47,8 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
     });
 }
 
-async fn check_duties(service: &ClusterService) -> Result<()> {
+/// `retry` caches the next retry of allocations with the version of its cluster state, because finding it visits every shard.
+async fn check_duties(service: &ClusterService, retry: &mut Option<(u64, NextRetry)>) -> Result<()> {
     // A voter change takes two steps (joint consensus), and the cluster manager that made the first may be gone.
     if let [_, .., new] = service.raft.voting_configurations().as_slice() {
         tracing::info!(voters = new.len(), "completing an interrupted change of the voters");
@@ -69,7 +71,8 @@ async fn check_duties(service: &ClusterService) -> Result<()> {
         let configured = (*service.configured).clone();
         service.submit(&Context::background(ACTION), Command::Configure(Configure { configured })).await?;
     }
-    let (now, next) = (clock::wall_millis(), next_retry(&state));
+    retry.take_if(|(version, _)| *version != state.version);
+    let (now, next) = (clock::wall_millis(), retry.get_or_insert_with(|| (state.version, next_retry(&state))).1);
     let is_over = |until: Option<i64>| until.is_some_and(|until| until <= now);
     let retry_failed = is_over(next.given_up_until);
     if retry_failed || is_over(next.delayed_until) {

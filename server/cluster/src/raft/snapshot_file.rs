@@ -8,6 +8,7 @@ use openraft::LogId;
 use parking_lot::Mutex;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use tandem_common::blocking::Lane;
 use tandem_common::env::fs;
 use tandem_common::{Result, blocking, checked_file};
 
@@ -39,7 +40,7 @@ impl SnapshotFile {
         let sealed = Arc::new(checked_file::seal(bytes));
         let write = || {
             let (file, sealed) = (self.clone(), Arc::clone(&sealed));
-            blocking::run(move || {
+            blocking::run_in(Lane::Express, move || {
                 let mut stored = file.last.lock();
                 if last >= *stored {
                     fs::write_durably(&file.path, &sealed)?;

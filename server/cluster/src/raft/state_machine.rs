@@ -18,6 +18,7 @@ use std::collections::VecDeque;
 use std::io::Cursor;
 use std::path::Path;
 use std::sync::Arc;
+use tandem_common::blocking::Lane;
 use tandem_common::env::fs;
 use tandem_common::json::to_bytes;
 use tandem_common::{Error, Result, blocking};
@@ -191,7 +192,8 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         let mut applied = std::mem::take(&mut self.applied);
         let work = move || Ok((entries.into_iter().map(|entry| applied.apply(entry)).collect(), applied));
         let outcomes;
-        (outcomes, self.applied) = if takes_long { blocking::run(work).await } else { work() }.map_err(|error| machine_error(&error))?;
+        (outcomes, self.applied) =
+            if takes_long { blocking::run_in(Lane::Express, work).await } else { work() }.map_err(|error| machine_error(&error))?;
         self.publish_confirmed.send_replace(self.applied.confirmed.clone());
         if self.applied.state.version != before {
             self.publish.send_replace(Arc::new(self.applied.state.clone()));
@@ -213,7 +215,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         snapshot: Box<Cursor<Vec<u8>>>,
     ) -> Result<(), StorageError<u64>> {
         let bytes = snapshot.into_inner();
-        let decoded = blocking::run(move || Ok((Applied::decode(&bytes)?, bytes))).await;
+        let decoded = blocking::run_in(Lane::Express, move || Ok((Applied::decode(&bytes)?, bytes))).await;
         let (applied, bytes) = decoded.map_err(|error| machine_error(&error))?;
         self.file.store(applied.last, &bytes).await.map_err(|error| machine_error(&error))?;
         self.applied = applied;
@@ -224,7 +226,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<TypeConfig>>, StorageError<u64>> {
         let file = self.file.clone();
         let read = move || SnapshotFile::read(file.path())?.map(|bytes| Ok(snapshot_of(&Applied::decode(&bytes)?, bytes))).transpose();
-        blocking::run(read).await.map_err(|error| machine_error(&error))
+        blocking::run_in(Lane::Express, read).await.map_err(|error| machine_error(&error))
     }
 }
 
@@ -246,7 +248,7 @@ pub(super) struct SnapshotBuilder {
 impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
     async fn build_snapshot(&mut self) -> Result<Snapshot<TypeConfig>, StorageError<u64>> {
         let applied = Arc::clone(&self.applied);
-        let bytes = blocking::run(move || to_bytes(&applied)).await.map_err(|error| machine_error(&error))?;
+        let bytes = blocking::run_in(Lane::Express, move || to_bytes(&applied)).await.map_err(|error| machine_error(&error))?;
         self.file.store(self.applied.last, &bytes).await.map_err(|error| machine_error(&error))?;
         Ok(snapshot_of(&self.applied, bytes.into()))
     }

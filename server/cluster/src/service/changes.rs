@@ -13,6 +13,7 @@ use futures::future::{self, BoxFuture, FutureExt as _};
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_common::blocking::Lane;
 use tandem_common::env::{clock, rng};
 use tandem_common::json::to_bytes;
 use tandem_common::planted::{self, Bug};
@@ -54,7 +55,7 @@ impl ClusterService {
             self.wait_for_lead(context, index).await?;
         }
         let awaited = confirmed::Change::of(self.state(), context, &command);
-        let (command, json) = blocking::run(move || to_bytes(&command).map(|json| (command, json))).await?;
+        let (command, json) = blocking::run_in(Lane::Express, move || to_bytes(&command).map(|json| (command, json))).await?;
         let applied = async {
             let version = self.commit(rng::next_u64(), command, &json)?.await?;
             let mut states = self.watch();

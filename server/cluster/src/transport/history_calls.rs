@@ -24,6 +24,8 @@ pub struct HistoryCalls {
     pub(super) identity: Identity,
     /// The compression of responses, if any.
     encoding: Option<CompressionEncoding>,
+    /// Which of the connections to a remote cluster it uses, counted from 1; 0 for any other connection.
+    pub(super) connection: u64,
 }
 
 type Client = HistoryClient<Channel>;
@@ -57,7 +59,7 @@ impl HistoryCalls {
     pub const UNIMPLEMENTED: &'static str = "unsupported_operation_exception";
 
     pub(super) fn new(address: String, channel: Channel, identity: Identity) -> Self {
-        Self { address, channel, identity, encoding: None }
+        Self { address, channel, identity, encoding: None, connection: 0 }
     }
 
     /// Returns a client that asks for responses in this encoding, from nodes that support it.

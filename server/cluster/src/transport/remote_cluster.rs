@@ -63,7 +63,9 @@ pub struct RemoteCluster {
 
 #[derive(Default)]
 struct Connection {
-    channel: Option<(String, Channel)>,
+    calls: Option<HistoryCalls>,
+    /// When the last attempt to connect failed, and why.
+    failure: Option<(Instant, Error)>,
     /// Index of the address to try first, modulo the number of addresses.
     next: usize,
 }
@@ -275,7 +277,7 @@ impl RemoteCluster {
     #[tandem_common::boxed]
     pub async fn reachable(&self) {
         let mut backoff = Backoff::new(RECONNECT_WAIT, RECONNECT_WAIT, RECONNECT_SPREAD);
-        while self.channel().await.is_err() {
+        while self.connected().await.is_err() {
             clock::sleep(backoff.step()).await;
         }
     }
@@ -369,8 +371,7 @@ impl RemoteCluster {
     /// No address can be reached.
     #[tandem_common::boxed]
     pub async fn calls(&self) -> Result<HistoryCalls> {
-        let (address, channel) = self.channel().await?;
-        let calls = self.calls_over(address, channel);
+        let calls = self.connected().await?;
         let asked = self.nodes.lock().asked;
         let is_old = asked.is_none_or(|asked| clock::now().saturating_duration_since(asked) > NODES_INTERVAL);
         if is_old && self.settings.mode == RemoteMode::Sniff {
@@ -388,15 +389,20 @@ impl RemoteCluster {
     /// Returns `outcome` unchanged. If the node was unreachable or timed out, drops the connection so that the next call reconnects.
     pub async fn noted<A>(&self, calls: &HistoryCalls, outcome: Result<A>) -> Result<A> {
         if let Some(error) = outcome.as_ref().err().filter(|error| error.is_unreachable_or_timeout()) {
-            self.forget(calls.address(), error).await;
+            self.forget(calls, error).await;
         }
         outcome
     }
 
-    async fn channel(&self) -> Result<(String, Channel)> {
+    async fn connected(&self) -> Result<HistoryCalls> {
+        let began = clock::now();
         let mut connection = self.connection.lock().await;
-        if let Some(open) = &connection.channel {
+        if let Some(open) = &connection.calls {
             return Ok(open.clone());
+        }
+        // All who have waited for an attempt share its failure. There may be one for each shard.
+        if let Some((_, error)) = connection.failure.as_ref().filter(|(at, _)| *at > began) {
+            return Err(error.clone());
         }
         let mut last = Error::unreachable(format!("[{}] has no seeds", self.alias));
         let addresses = self.nodes.lock().after(&self.settings.addresses);
@@ -404,16 +410,18 @@ impl RemoteCluster {
             let address = &addresses[(connection.next + attempt) % addresses.len()];
             match self.open(address).await {
                 Ok(channel) => {
-                    connection.channel = Some((address.clone(), channel.clone()));
                     let mut contact = self.contact.lock();
                     contact.is_connected = true;
                     contact.connects += 1;
-                    return Ok((address.clone(), channel));
+                    let mut calls = self.calls_over(address.clone(), channel);
+                    calls.connection = contact.connects;
+                    return Ok(connection.calls.insert(calls).clone());
                 }
                 Err(failure) => last = failure.into_error(address),
             }
         }
         self.contact.lock().failure = Some((last.clone(), clock::wall_millis()));
+        connection.failure = Some((clock::now(), last.clone()));
         Err(last)
     }
 
@@ -429,10 +437,10 @@ impl RemoteCluster {
         }
     }
 
-    async fn forget(&self, address: &str, error: &Error) {
+    /// Drops the connection of `failed`, but not a newer one: the calls of a broken connection fail one after another.
+    async fn forget(&self, failed: &HistoryCalls, error: &Error) {
         let mut connection = self.connection.lock().await;
-        if connection.channel.as_ref().is_some_and(|(open, _)| open == address) {
-            connection.channel = None;
+        if connection.calls.take_if(|open| open.connection == failed.connection).is_some() {
             connection.next += 1;
             let mut contact = self.contact.lock();
             contact.is_connected = false;

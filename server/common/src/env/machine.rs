@@ -108,6 +108,15 @@ impl Machine {
     }
 }
 
+/// Raises the limit on open files to the hard limit. Each shard keeps a few open, and the usual soft limit is 1,024.
+pub fn raise_open_files_max() {
+    use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+    let maximum = getrlimit(Resource::Nofile).maximum;
+    if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }) {
+        tracing::debug!(%error, "the limit on open files stays as it is");
+    }
+}
+
 /// The number after a label, in the text of `/proc/self/status` or `/proc/meminfo`.
 fn number(text: &str, label: &str) -> u64 {
     let line = text.lines().find_map(|line| line.strip_prefix(label));

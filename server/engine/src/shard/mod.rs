@@ -15,6 +15,7 @@
 pub(crate) mod columns;
 pub mod delta;
 mod engine;
+mod events;
 pub mod field_data;
 mod get;
 pub mod index_document;
@@ -38,6 +39,7 @@ mod translog;
 pub(crate) mod vectors;
 mod write;
 
+pub use events::ShardEvents;
 pub use operation::{
     Condition, GetResult, LoggedKind, LoggedOperation, ParsedOperation, WriteKind, WriteOperation, WriteOutcome, WriteResult,
 };
@@ -467,6 +469,7 @@ impl Inner {
         self.progress.send_modify(|progress| {
             progress.failed.get_or_insert(error);
         });
+        self.buffer.events().count_failure();
         self.stop();
     }
 

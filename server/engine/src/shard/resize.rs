@@ -11,6 +11,7 @@ use super::{CopiedCommit, IndexShard, OpenShard, ShardSearcher};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_common::blocking::Lane;
 use tandem_common::env::{clock, fs};
 use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, blocking};
 use tantivy::DocAddress;
@@ -85,7 +86,7 @@ impl IndexShard {
     pub async fn link_store(&self, open: OpenShard) -> Result<Arc<IndexShard>> {
         let lease = self.acquire_commit().await?;
         let (from, to) = (index_folder(&self.inner.path), index_folder(&open.path));
-        let commit = blocking::run(move || -> Result<CopiedCommit> {
+        let commit = blocking::run_in(Lane::Stores, move || -> Result<CopiedCommit> {
             fs::create_folders(&to)?;
             for file in &lease.files {
                 if file.name == super::store::files::META {
@@ -142,7 +143,7 @@ impl IndexShard {
         let (mut next, mut count) = (Some(DocAddress::new(0, 0)), 0);
         while let Some(from) = next {
             let (searcher, treatment) = (searcher.clone(), treatment.clone());
-            let (mut operations, rest) = blocking::run(move || searcher.resize_batch(from, &treatment)).await?;
+            let (mut operations, rest) = blocking::run_in(Lane::Stores, move || searcher.resize_batch(from, &treatment)).await?;
             let (mut seq_no, mapping_version) = (self.inner.log.max_seq_no(), self.mapping().version);
             for operation in &mut operations {
                 seq_no = seq_no.next();

@@ -7,6 +7,7 @@
 //! - *How it fails*: transient errors are retried with backoff; others pause the index with a reason.
 //! - *How it is tested*: pure parts by unit tests, the whole with two clusters in `cluster-tests`.
 
+mod activity;
 mod analysis;
 pub mod api;
 pub mod bulk;

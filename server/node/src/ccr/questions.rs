@@ -5,7 +5,7 @@ use super::resync::{self, Compared, ShardPair};
 use super::stats::{self, ReplicationFigures};
 use super::status::{self, ShardStatus};
 use super::verify::{self, VerifiedShard};
-use super::{CcrServices, groups, lead, synchronous};
+use super::{CcrServices, activity, groups, lead, synchronous};
 use crate::action::ask::Question;
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
@@ -21,6 +21,8 @@ pub enum CcrQuestion {
     Status(String, u32),
     /// The node's replication statistics.
     Figures,
+    /// A fingerprint of the writes on the node.
+    Activity,
     /// Verifies that a follower shard has the same contents as its leader.
     Verify(String, u32),
     /// Compares the history of a primary on the node with that of a leader shard.
@@ -48,6 +50,8 @@ pub enum CcrAnswer {
     Status(Option<ShardStatus>),
     /// The node's replication statistics.
     Figures(Box<ReplicationFigures>),
+    /// The fingerprint.
+    Activity(u64),
     /// The result of the verification.
     Verified(VerifiedShard),
     /// The result of the history comparison.
@@ -85,6 +89,7 @@ async fn answer(services: &CcrServices, question: &CcrQuestion) -> Result<CcrAns
     Ok(match question {
         CcrQuestion::Status(index, shard) => CcrAnswer::Status(status::shard_status(services, index, *shard).await),
         CcrQuestion::Figures => CcrAnswer::Figures(Box::new(stats::local(services))),
+        CcrQuestion::Activity => CcrAnswer::Activity(activity::of_node(services)),
         CcrQuestion::Verify(index, shard) => CcrAnswer::Verified(verify::verify_shard(services, index, *shard).await?),
         CcrQuestion::CompareHistory(pair) => CcrAnswer::Compared(resync::compare_here(services, pair).await?),
         CcrQuestion::Synchronous(question) => CcrAnswer::Synchronous(synchronous::questions::answer(services, question).await?),

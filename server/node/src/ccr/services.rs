@@ -5,13 +5,15 @@ use super::follow_progress::FollowProgress;
 use super::rule_progress::RuleProgress;
 use crate::action::Services;
 use crate::indices::ShardKey;
+use crate::indices::history::deltas;
 use parking_lot::Mutex;
 use std::borrow::Borrow;
 use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
-use tandem_common::SessionId;
+use tandem_common::{Error, Result, SessionId};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// The services that cross-cluster replication uses. Dereferences to [`Services`], and is cheap to clone.
 #[derive(Clone)]
@@ -34,6 +36,8 @@ pub struct CcrServices {
     /// The in-memory state of switchovers, failbacks and rejoins.
     pub(super) operations: Arc<super::operations::OperationMemory>,
     progress: Arc<Mutex<ProgressByCopy>>,
+    /// The turns of delta resyncs, by the alias of the leader.
+    delta_turns: Arc<Mutex<BTreeMap<String, Arc<Semaphore>>>>,
 }
 
 type ProgressByCopy = BTreeMap<(ShardKey, SessionId), Arc<FollowProgress>>;
@@ -51,6 +55,7 @@ impl CcrServices {
             lead: Arc::default(),
             operations: Arc::default(),
             progress: Arc::default(),
+            delta_turns: Arc::default(),
         }
     }
 
@@ -58,6 +63,13 @@ impl CcrServices {
     pub(super) fn follow_progress(&self, key: &ShardKey) -> Option<Arc<FollowProgress>> {
         let session = self.indices.session(key)?;
         Some(Arc::clone(self.progress.lock().entry((key.clone(), session)).or_default()))
+    }
+
+    /// Waits until fewer shards of this node resync from a leader than one of its nodes serves at a time.
+    pub(super) async fn delta_turn(&self, leader_alias: &str) -> Result<OwnedSemaphorePermit> {
+        let new = || Arc::new(Semaphore::new(deltas::PINNED_MAX));
+        let turns = Arc::clone(self.delta_turns.lock().entry(leader_alias.to_owned()).or_insert_with(new));
+        turns.acquire_owned().await.map_err(|_| Error::internal("delta resyncs have no turns any more"))
     }
 
     /// Drops the progress of copies that were closed.

@@ -26,7 +26,7 @@ use tandem_cluster::{ClusterService, ClusterState, IndexMetadata};
 use tandem_common::env::{clock, fs, rng};
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{AllocationId, Context, Error, IndexUuid, PrimaryTerm, Result, SessionId, Tasks, blocking};
-use tandem_engine::shard::{IndexBuffer, IndexShard};
+use tandem_engine::shard::{IndexBuffer, IndexShard, ShardEvents};
 use tokio::sync::watch;
 
 /// An index UUID and a shard number.
@@ -81,6 +81,12 @@ struct Slot {
     is_outdated: bool,
     /// Whether the translog has been truncated for the promotion that the cluster state asks for.
     is_cut_back: bool,
+}
+
+/// Returns the slots of some indices in the order of their keys, without visiting the others.
+fn slots_of<'a>(slots: &'a BTreeMap<ShardKey, Slot>, uuids: &'a [IndexUuid]) -> impl Iterator<Item = (&'a ShardKey, &'a Slot)> {
+    let uuids: BTreeSet<&IndexUuid> = uuids.iter().collect();
+    uuids.into_iter().flat_map(|uuid| slots.range((uuid.clone(), 0)..=(uuid.clone(), u32::MAX)))
 }
 
 /// The role of an active copy.
@@ -243,7 +249,7 @@ impl IndicesService {
         let me = &self.cluster.local_node().id;
         let started = |key: &ShardKey| state.copies(&key.0, key.1).iter().any(|copy| copy.is_started() && copy.node.as_ref() == Some(me));
         let slots = self.slots.lock();
-        let open = slots.iter().filter(|(key, slot)| uuids.contains(&key.0) && (slot.active.is_some() || started(key)));
+        let open = slots_of(&slots, uuids).filter(|(key, slot)| slot.active.is_some() || started(key));
         open.filter_map(|(key, slot)| Some((key.clone(), Arc::clone(slot.shard.as_ref()?)))).collect()
     }
 
@@ -283,7 +289,7 @@ impl IndicesService {
     /// Returns the running and completed recoveries of the local copies of these indices.
     pub fn recoveries(&self, uuids: &[IndexUuid]) -> Vec<(ShardKey, recovery::progress::RecoveryCounters)> {
         let slots = self.slots.lock();
-        slots.iter().filter(|(key, _)| uuids.contains(&key.0)).map(|(key, slot)| (key.clone(), slot.recovery.get())).collect()
+        slots_of(&slots, uuids).map(|(key, slot)| (key.clone(), slot.recovery.get())).collect()
     }
 
     /// Records the operations that a recovering copy has received.
@@ -301,6 +307,11 @@ impl IndicesService {
     /// Wakes whenever a shard of this node is opened, activated or closed.
     pub fn changes(&self) -> watch::Receiver<u64> {
         self.changes.subscribe()
+    }
+
+    /// The counters of all shards of this node.
+    pub(crate) fn events(&self) -> &ShardEvents {
+        self.buffer.events()
     }
 
     /// The commits pinned for file-based recoveries.

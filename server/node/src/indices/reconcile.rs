@@ -2,7 +2,7 @@
 //!
 //! A new cluster state or a finished step wakes the loop. It compares the desired copies with the actual ones, and the pure function
 //! `next_step` picks the next step for each. Changed indices are checked at once, and all indices only once a second: a node may have
-//! thousands of copies, and one of them is nearly always changing.
+//! thousands of copies, and one of them is nearly always changing. While nothing changes and no copy fails, even that pass is rare.
 //!
 //! Each step runs in its own task. Meanwhile its slot is busy and gets no other step. Steps are idempotent: reports carry the allocation id
 //! and the session, and activation is keyed by primary term. This order makes a restart safe: open the store, report it, and activate it
@@ -19,6 +19,7 @@ use std::time::Duration;
 use tandem_cluster::Command;
 use tandem_cluster::command::{ShardFailed, ShardStarted};
 use tandem_cluster::state::{ClusterState, CopyState, IndexMetadata, IndexOrigin, IndexState, UnassignedReason};
+use tandem_common::blocking::Lane;
 use tandem_common::env::{clock, fs};
 use tandem_common::planted::{self, Bug};
 use tandem_common::tasks::CancellationToken;
@@ -30,6 +31,8 @@ use tandem_engine::shard::{IndexShard, OpenShard};
 const REPLAYED_MAX: u64 = 5_000;
 /// The interval between passes over all copies.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+/// The same interval if nothing has changed since the last such pass. Only time makes a step due then, as for an abandoned retention lease.
+const IDLE_LOOK_INTERVAL: Duration = Duration::from_secs(30);
 const ACTION: Action = Action("internal:cluster/shard/started");
 
 /// The copies that a reconcile pass covers.
@@ -136,11 +139,11 @@ pub fn start(indices: &Arc<IndicesService>, tasks: &Tasks) {
         let mut states = indices.cluster.watch();
         let mut changes = indices.changes.subscribe();
         let mut before: Option<Arc<ClusterState>> = None;
-        let mut looked = clock::now();
+        let (mut looked, mut seen) = (clock::now(), None);
         let mut deleted = BTreeSet::new();
         loop {
             let state = states.borrow_and_update().clone();
-            changes.borrow_and_update();
+            let present = Some((state.version, *changes.borrow_and_update(), indices.events().failures()));
             let mut touched = std::mem::take(&mut *indices.touched.lock());
             if let Some(before) = before.as_ref().filter(|before| !Arc::ptr_eq(&state, before)) {
                 let changed = state.changed_since(before);
@@ -149,15 +152,18 @@ pub fn start(indices: &Arc<IndicesService>, tasks: &Tasks) {
                 touched.extend(delay::changed_since(&state, before));
             }
             let now = clock::now();
-            let scope = match before.filter(|_| now.saturating_duration_since(looked) < LOOK_INTERVAL) {
+            let interval = if present == seen { IDLE_LOOK_INTERVAL } else { LOOK_INTERVAL };
+            let scope = match before.filter(|_| now.saturating_duration_since(looked) < interval) {
                 Some(_) => Scope::Indices(touched),
                 None => {
-                    looked = now;
+                    (looked, seen) = (now, present);
                     Scope::All
                 }
             };
-            reconcile(&indices, &state, &scope);
-            copies::reconcile(&indices, &state, &scope);
+            if !matches!(&scope, Scope::Indices(touched) if touched.is_empty()) {
+                reconcile(&indices, &state, &scope);
+                copies::reconcile(&indices, &state, &scope);
+            }
             deleted.retain(|uuid| !remove_deleted(&indices, uuid));
             before = Some(state);
             indices.deltas.expire();
@@ -181,7 +187,7 @@ fn remove_deleted(indices: &IndicesService, uuid: &IndexUuid) -> bool {
     }
     let folder = indices.folder.join(uuid.as_str());
     indices.tasks.spawn("remove-index", async move {
-        if let Err(error) = blocking::run(move || Ok(fs::remove_folder(&folder)?)).await {
+        if let Err(error) = blocking::run_in(Lane::Stores, move || Ok(fs::remove_folder(&folder)?)).await {
             tracing::warn!(%error, "the data of a deleted index was not removed");
         }
     });
@@ -504,7 +510,7 @@ impl Job {
         if self.gone {
             let shard_folder = self.indices.shard_folder(&self.key);
             let index_folder = self.indices.folder.join(self.key.0.as_str());
-            blocking::run(move || {
+            blocking::run_in(Lane::Stores, move || {
                 fs::remove_folder(&shard_folder)?;
                 if fs::list(&index_folder)?.is_empty() {
                     fs::remove_folder(&index_folder)?;
@@ -607,7 +613,7 @@ async fn open_store(indices: &IndicesService, key: &ShardKey, desired: &Desired)
         return recovery::peer::recover(&indices.cluster, &replica).await;
     }
     let leftover = indices.shard_folder(key);
-    blocking::run(move || Ok(fs::remove_folder(&leftover)?)).await?;
+    blocking::run_in(Lane::Stores, move || Ok(fs::remove_folder(&leftover)?)).await?;
     let progress = indices.recovery_progress(key).unwrap_or_default();
     match &index.origin {
         IndexOrigin::Snapshot(source) if !desired.forced_empty => {

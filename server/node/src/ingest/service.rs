@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tandem_cluster::ClusterState;
+use tandem_common::blocking::Lane;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result, blocking};
 use tokio::sync::Semaphore;
@@ -77,7 +78,7 @@ impl IngestService {
         let Some(Ok(turn)) = clock::timeout(TURN_WAIT, Arc::clone(&self.turns).acquire_owned()).await else {
             return Err(Error::Rejected { reason: format!("all [{THREADS_MAX}] threads for pipelines are busy") });
         };
-        blocking::run(move || {
+        blocking::run_in(Lane::Express, move || {
             let _turn = turn;
             work()
         })

@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use std::path::Path;
 use std::sync::Arc;
 use tandem_cluster::state::snapshots::{FileCount, ShardOutcome, ShardSnapshotStats};
+use tandem_common::blocking::Lane;
 use tandem_common::env::clock;
 use tandem_common::env::fs::File;
 use tandem_common::ids::random_text_id;
@@ -99,7 +100,7 @@ impl Repository {
 
     async fn store_file(&self, commit: &Arc<CommitLease>, file: &StoredFile, progress: &Progress) -> Result<()> {
         let (pinned, name) = (Arc::clone(commit), file.name.clone());
-        blocking::run(move || pinned.verify(&name)).await?;
+        blocking::run_in(Lane::Stores, move || pinned.verify(&name)).await?;
         let upload = Upload { repository: self, commit, name: &file.name, progress };
         self.store.upload(&file.key, file.length, &upload).await.map_err(|error| self.failure(error))?;
         progress.lock().processed.files += 1;

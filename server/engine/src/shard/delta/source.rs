@@ -7,6 +7,7 @@ use crate::shard::stored_document::StoredDocument;
 use crate::shard::{IndexShard, Inner};
 use std::collections::HashMap;
 use std::sync::Arc;
+use tandem_common::blocking::Lane;
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo, blocking};
 use tantivy::DocAddress;
 
@@ -166,7 +167,7 @@ impl IndexShard {
             other => drop(other?),
         }
         let source = request.lease_source.clone();
-        let pinned = blocking::run(move || inner.pin(&request)).await?;
+        let pinned = blocking::run_in(Lane::Stores, move || inner.pin(&request)).await?;
         if !whole_log {
             self.renew_lease(&lease, pinned.begin.checkpoint.next(), &source).await?;
         }

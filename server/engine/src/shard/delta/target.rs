@@ -23,6 +23,7 @@ use std::collections::{HashMap, HashSet};
 use std::hash::BuildHasher as _;
 use std::path::PathBuf;
 use std::sync::Arc;
+use tandem_common::blocking::Lane;
 use tandem_common::env::fs;
 use tandem_common::mapping::Mapping;
 use tandem_common::planted::{self, Bug};
@@ -287,7 +288,7 @@ impl Work {
 /// Runs a step on the blocking pool, moving `work` there and back.
 async fn step<T: Send + 'static>(work: Box<Work>, step: impl FnOnce(&mut Work) -> Result<T> + Send + 'static) -> Result<(Box<Work>, T)> {
     let mut work = work;
-    blocking::run(move || {
+    blocking::run_in(Lane::Stores, move || {
         let done = step(&mut work)?;
         Ok((work, done))
     })
@@ -359,7 +360,7 @@ impl IndexShard {
         let files = inner.with_engine(|_, engine| Ok(engine.lease())).await?;
         let files = files.ok_or_else(|| Error::internal("there is no durable commit"))?;
         let owned = inner.clone();
-        let work = blocking::run(move || {
+        let work = blocking::run_in(Lane::Stores, move || {
             let mut work = Work::open(&owned, begin, order, &files)?;
             work.drop_above()?;
             Ok(Box::new(work))
@@ -368,8 +369,14 @@ impl IndexShard {
         let (work, wanted) = compare(work, peer).await?;
         let work = add_above(work, peer).await?;
         let work = add_shared(work, peer, wanted).await?;
-        let work = add_tombstones(work, peer).await?;
-        blocking::run(move || work.finish(replaces)).await
+        let mut work = add_tombstones(work, peer).await?;
+        work.engine.limit_by(inner.buffer.writers());
+        let turn = inner.buffer.writers().turn().await?;
+        blocking::run_in(Lane::Express, move || {
+            let _turn = turn;
+            work.finish(replaces)
+        })
+        .await
     }
 
     /// Returns the complete generation that awaits the switch, if any. It survives a crash.
@@ -414,7 +421,7 @@ impl IndexShard {
         let engine = inner.engine.clone().lock_owned().await;
         let owned = inner.clone();
         let number = prepared.generation;
-        blocking::run(move || {
+        blocking::run_in(Lane::Stores, move || {
             let mut engine = engine;
             engine.release_writer();
             let lock = owned.folder_lock.lock().take();

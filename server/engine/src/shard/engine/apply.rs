@@ -65,7 +65,7 @@ impl Engine {
         let open = match &mut self.open {
             Some(open) => open,
             None => {
-                let begun = OpenSegment::begin(self.writer()?.new_segment()).map_err(failed)?;
+                let begun = OpenSegment::begin(self.index.new_segment()).map_err(failed)?;
                 let plugin = VectorsPlugin::new(&self.directory, &self.graph_threshold);
                 self.open.insert(begun.with_vectors(VectorsWriter::new(&self.schema, plugin)))
             }

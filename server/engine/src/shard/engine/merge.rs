@@ -10,7 +10,7 @@ use tantivy::merge_policy::{LogMergePolicy, MergeCandidate, MergePolicy};
 const SEGMENTS_PER_LEVEL: usize = 8;
 
 /// Segments with fewer documents all belong to the lowest level.
-const LEVEL_FLOOR_DOCS: u32 = 10_000;
+pub(super) const LEVEL_FLOOR_DOCS: u32 = 10_000;
 
 /// Segments with more documents are not merged.
 const MERGED_DOCS_MAX: usize = 5_000_000;

@@ -1,7 +1,7 @@
 //! The index of a shard. It consumes the translog, and is the only state that searches see.
 //!
 //! - *What it is*: tantivy behind a small, blocking interface.
-//! - *Types to know*: [`Engine`], [`CommitPayload`], [`VersionMap`], [`OpenSegment`] and [`Removal`].
+//! - *Types to know*: [`Engine`], [`CommitPayload`], [`VersionMap`], [`OpenSegment`], [`Removal`] and [`Writers`].
 //! - **Invariants**: operations are applied in translog order, and only up to the global checkpoint. A commit records its last operation.
 //!   The schema only grows. No call is made from a network thread.
 //! - *How it fails*: any tantivy error fails the shard, except a full disk, which rolls the index back to its last commit. The translog
@@ -18,11 +18,13 @@ mod segment_writer;
 #[cfg(test)]
 mod tests;
 mod version_map;
+mod writers;
 
 pub(super) use segment_writer::SegmentWriter;
 
 pub(super) use commit::CommitPayload;
 pub(super) use version_map::{Version, VersionMap};
+pub(super) use writers::Writers;
 
 use super::columns::SegmentViews;
 use super::field_data::FieldDataCache;
@@ -45,9 +47,11 @@ use tandem_common::mapping::Mapping;
 use tandem_common::{Error, Result, SeqNo, ShardId};
 use tantivy::index::SegmentId;
 use tantivy::indexer::IndexWriterOptions;
+use tantivy::merge_policy::NoMergePolicy;
 use tantivy::schema::Schema;
 use tantivy::{FutureResult, Index, IndexReader, IndexSettings, IndexWriter, ReloadPolicy, SegmentMeta};
 use tokio::sync::watch;
+use writers::Share;
 
 /// The number of decompressed doc store blocks that a searcher caches per segment.
 const STORED_BLOCKS_CACHED: usize = 8;
@@ -64,6 +68,7 @@ pub(super) struct Engine {
     schema: Arc<ShardSchema>,
     analysis: Arc<AnalyzerRegistry>,
     writer: Option<IndexWriter<IndexDocument>>,
+    share: Share,
     /// The documents applied since the last commit. `removal` holds the pending deletes for earlier segments.
     open: Option<OpenSegment>,
     removal: Removal,
@@ -152,6 +157,7 @@ impl Engine {
             schema,
             analysis: analysis.clone(),
             writer: None,
+            share: Share::default(),
             open: None,
             removal: Removal::default(),
             ages: Ages::default(),
@@ -218,7 +224,12 @@ impl Engine {
             let options =
                 IndexWriterOptions::builder().num_worker_threads(1).num_merge_threads(1).memory_budget_per_thread(WRITER_BYTES).build();
             let writer: IndexWriter<IndexDocument> = self.index.writer_with_options(options).map_err(failed)?;
-            writer.set_merge_policy(Box::new(CountingMergePolicy::new(self.merges.clone())));
+            self.share.is_brief = !self.share.try_keep();
+            if self.share.is_brief {
+                writer.set_merge_policy(Box::new(NoMergePolicy));
+            } else {
+                writer.set_merge_policy(Box::new(CountingMergePolicy::new(self.merges.clone())));
+            }
             // A new writer's first opstamp equals that of the last commit. A delete with this opstamp counts as already applied to segments
             // whose deletes that commit wrote, so a merge that starts before the next commit would lose it. Consume the opstamp here.
             writer.run(std::iter::empty()).map_err(failed)?;
@@ -314,13 +325,18 @@ impl Engine {
         if self.ages.are_many() {
             self.ages.retain(&self.index.searchable_segment_ids().map_err(failed)?);
         }
-        if simulation::is_active() { self.merge_in_turn() } else { Ok(()) }
+        if simulation::is_active() {
+            return self.merge_at_once(u32::MAX);
+        }
+        self.share.has_postponed = self.share.is_brief;
+        if self.share.is_brief { self.merge_at_once(merge::LEVEL_FLOOR_DOCS) } else { Ok(()) }
     }
 
-    /// Runs the due merges synchronously.
-    fn merge_in_turn(&mut self) -> Result<()> {
+    /// Runs the merges that are due among the segments of fewer than `docs_max` documents, and waits for them.
+    fn merge_at_once(&mut self, docs_max: u32) -> Result<()> {
         let policy = CountingMergePolicy::new(self.merges.clone());
         let mut segments = self.index.searchable_segment_metas().map_err(failed)?;
+        segments.retain(|segment| segment.max_doc() < docs_max);
         // tantivy's segment order is not deterministic.
         segments.sort_by_key(|segment| (segment.max_doc(), segment.id()));
         for candidate in policy.due(&segments) {
@@ -413,6 +429,7 @@ impl Engine {
     pub(super) fn release_writer(&mut self) {
         if !self.uncommitted {
             self.writer = None;
+            self.share.give_back();
         }
     }
 
@@ -440,6 +457,7 @@ impl Engine {
     /// Drops the writer and closes the directory. The folder may be deleted afterwards.
     pub(super) fn close(&mut self) {
         self.writer = None;
+        self.share.give_back();
         self.directory.close();
     }
 

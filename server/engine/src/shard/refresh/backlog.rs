@@ -4,6 +4,8 @@
 //! Backpressure rises with the backlog: first the shard refreshes early, then writes wait for indexing, and finally writes are rejected
 //! before they are sequenced.
 
+use crate::shard::ShardEvents;
+use crate::shard::engine::Writers;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -24,7 +26,7 @@ const SMALL_BYTES: usize = 512 << 10;
 /// The minimum buffer size if it is set as a percentage (OpenSearch's `indices.memory.min_index_buffer_size`).
 const NODE_BYTES_MIN: usize = 48 << 20;
 
-/// The node-wide memory budget for unrefreshed operations. Cheap to clone; clones share the budget.
+/// The node-wide memory budget for unrefreshed operations. Every shard has a clone, so it also carries what else the shards share.
 #[derive(Clone, Debug)]
 pub struct IndexBuffer {
     shared: Arc<Shared>,
@@ -39,6 +41,8 @@ struct Shared {
     /// Wakes all indexing loops when memory pressure requires a refresh, and throttled writes when the pressure ends.
     changed: Notify,
     deferred_refresh: tokio::sync::Mutex<()>,
+    writers: Writers,
+    events: ShardEvents,
 }
 
 impl Default for IndexBuffer {
@@ -58,6 +62,8 @@ impl IndexBuffer {
                 shards: AtomicUsize::new(0),
                 changed: Notify::new(),
                 deferred_refresh: tokio::sync::Mutex::default(),
+                writers: Writers::default(),
+                events: ShardEvents::default(),
             }),
         }
     }
@@ -78,6 +84,15 @@ impl IndexBuffer {
             None => usize::try_from(units::parse_bytes(text, key)?).unwrap_or(usize::MAX),
         };
         Ok(Self::new(bytes))
+    }
+
+    /// Returns the counters of all shards that use this buffer.
+    pub fn events(&self) -> &ShardEvents {
+        &self.shared.events
+    }
+
+    pub(in crate::shard) fn writers(&self) -> &Writers {
+        &self.shared.writers
     }
 
     fn used(&self) -> usize {

@@ -11,7 +11,7 @@ use tandem_common::{Result, SeqNo};
 /// The size of the translog tail that an idle shard keeps in memory.
 const IDLE_TAIL_BYTES: usize = 16 << 10;
 
-/// How often an idle shard checks whether a merge still needs its writer, or a retention lease its translog.
+/// How often an idle shard checks whether a merge still needs a writer, or a retention lease its translog.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 impl Inner {
@@ -39,8 +39,9 @@ impl Inner {
         self.with_engine(|inner, engine| {
             let (now, gc_deletes) = (clock::now(), inner.settings.load().gc_deletes);
             let recheck = now + RECHECK_INTERVAL;
+            let is_merge_waiting = engine.resume_merges()?;
             inner.release_writer(engine)?;
-            let writer = engine.has_writer().then_some(recheck);
+            let writer = (is_merge_waiting || engine.has_writer()).then_some(recheck);
             inner.trim_log(SeqNo(inner.durable.load(Ordering::Acquire)))?;
             inner.log.shrink_tail(IDLE_TAIL_BYTES);
             let log = inner.log.oldest_closed_at().map(|closed| recheck.max(closed + gc_deletes));

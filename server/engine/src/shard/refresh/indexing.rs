@@ -11,6 +11,7 @@ use crate::shard::{IndexShard, Inner, RETRY_PAUSE};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
+use tandem_common::blocking::Lane;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, Result, SeqNo, blocking};
 use tokio::sync::OwnedMutexGuard;
@@ -109,25 +110,54 @@ impl Inner {
         Ok(())
     }
 
-    /// Runs `work` on the blocking pool while holding the engine lock.
+    /// Runs `work` on the blocking pool while holding the engine lock, and one of the node's turns.
     pub(in crate::shard) async fn with_engine<T: Send + 'static>(
         self: &Arc<Self>,
         work: impl FnOnce(&Inner, &mut Engine) -> Result<T> + Send + 'static,
     ) -> Result<T> {
         let mut engine: OwnedMutexGuard<Engine> = self.engine.clone().lock_owned().await;
+        let turn = match engine.take_turn() {
+            Some(turn) => turn,
+            None => self.buffer.writers().turn().await?,
+        };
         engine.set_graph_threshold(self.settings.load().graph_threshold);
         let owned = self.clone();
-        blocking::run(move || match work(&owned, &mut engine) {
-            Err(error) if engine.ran_out_of_space() || matches!(error, Error::DiskFull { .. }) => {
-                owned.note_space(true, &owned.work.index_full);
-                engine.rewind()?;
-                // The indexing loop does the retry, whichever caller hit the error.
-                owned.wake_index();
-                Err(Error::DiskFull { reason: error.to_string() })
+        blocking::run_in(Lane::Express, move || {
+            let worked = work(&owned, &mut engine);
+            let released = owned.release_surplus_writer(&mut engine);
+            let outcome = worked.and_then(|value| released.map(|()| value)).map_err(|error| owned.rewind_if_full(&mut engine, error));
+            engine.leave_turn(turn);
+            if owned.work.merging.load(Ordering::Acquire) == 0 {
+                engine.end_reservation();
             }
-            outcome => outcome,
+            // Only the indexing loop releases a kept writer.
+            if engine.has_writer() && !owned.work.index_running.load(Ordering::Acquire) {
+                owned.wake_index();
+            }
+            outcome
         })
         .await
+    }
+
+    /// Releases a brief writer. Also releases a kept one that does not merge, if another shard could not keep its own otherwise.
+    fn release_surplus_writer(&self, engine: &mut Engine) -> Result<()> {
+        let version = engine.mapping_version();
+        engine.end_brief_writer(|checkpoint| CommitPayload::new(checkpoint, version, self.log.lineage()))?;
+        if engine.may_release_writer() && self.buffer.writers().are_all_kept() { self.release_writer(engine) } else { Ok(()) }
+    }
+
+    /// Rolls the index back to its last commit if a full disk has caused `error`. Returns the error to report.
+    fn rewind_if_full(self: &Arc<Self>, engine: &mut Engine, error: Error) -> Error {
+        if !engine.ran_out_of_space() && !matches!(error, Error::DiskFull { .. }) {
+            return error;
+        }
+        self.note_space(true, &self.work.index_full);
+        if let Err(error) = engine.rewind() {
+            return error;
+        }
+        // The indexing loop does the retry, whichever caller hit the error.
+        self.wake_index();
+        Error::DiskFull { reason: error.to_string() }
     }
 
     /// Applies and refreshes everything up to `target`.

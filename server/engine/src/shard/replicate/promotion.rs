@@ -112,6 +112,9 @@ impl Inner {
             let mut moved = false;
             self.progress.send_if_modified(|progress| {
                 moved = global > progress.global;
+                if moved {
+                    self.buffer.events().count_checkpoint();
+                }
                 let changed = moved || copied != progress.copied || confirmed > progress.confirmed;
                 progress.confirmed = progress.confirmed.max(confirmed);
                 progress.global = progress.global.max(global);

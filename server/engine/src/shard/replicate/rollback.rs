@@ -9,6 +9,7 @@ use crate::shard::delta::saved::SavedFile;
 use crate::shard::seqno::Lineage;
 use crate::shard::{IndexShard, Inner, Role};
 use std::path::PathBuf;
+use tandem_common::blocking::Lane;
 use tandem_common::planted::{self, Bug};
 use tandem_common::{Error, Result, SeqNo, blocking};
 
@@ -60,7 +61,7 @@ impl IndexShard {
             inner.cut_log(last).await?;
         }
         let owned = inner.clone();
-        blocking::run(move || owned.save_above(last, file)).await?;
+        blocking::run_in(Lane::Stores, move || owned.save_above(last, file)).await?;
         inner.cut_log(last).await?;
         inner.sequencer.lock().cut_back = true;
         Ok(())

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use tandem_common::blocking::Lane;
 use tandem_common::env::clock::Instant;
 use tandem_common::env::fs::{self, File};
 use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, blocking};
@@ -165,7 +166,7 @@ impl IndexShard {
         let root = index_folder(&self.inner.path);
         let files = self.inner.with_engine(|_, engine| Ok(engine.lease())).await?;
         let files = files.ok_or_else(|| Error::internal("there is no durable commit"))?;
-        blocking::run(move || CommitLease::new(root, files)).await
+        blocking::run_in(Lane::Stores, move || CommitLease::new(root, files)).await
     }
 
     /// Like [`Self::acquire_commit`], for a commit that holds every acknowledged write. A new primary first waits until its global
@@ -192,7 +193,7 @@ impl IndexShard {
     /// is not contiguous up to the commit; [`Error::HistoryMismatch`] if that translog has a different lineage.
     #[tandem_common::boxed]
     pub async fn create_from_files(open: OpenShard, commit: CopiedCommit) -> Result<Arc<IndexShard>> {
-        blocking::run(move || {
+        blocking::run_in(Lane::Stores, move || {
             let root = index_folder(&open.path);
             let parts = OpenedStore::adopt(&open, commit.checkpoint, &commit.lineage, || verify(&root, &commit.files))?;
             Ok(parts.assemble(open))

@@ -6,6 +6,7 @@ use crate::shard::{IndexShard, Inner};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
+use tandem_common::blocking::Lane;
 use tandem_common::env::clock;
 use tandem_common::{Result, SeqNo, blocking};
 
@@ -43,7 +44,7 @@ impl Inner {
         let flushed = async {
             for _ in 0..SYNCS_AHEAD {
                 let directory = self.with_engine(|_, engine| Ok(engine.directory())).await?;
-                blocking::run(move || directory.sync_ahead()).await?;
+                blocking::run_in(Lane::Stores, move || directory.sync_ahead()).await?;
             }
             self.with_engine(move |inner, engine| inner.flush_with(engine, target)).await
         };

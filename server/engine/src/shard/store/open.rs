@@ -22,6 +22,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
 use std::time::Duration;
+use tandem_common::blocking::Lane;
 use tandem_common::checked_file;
 use tandem_common::env::clock;
 use tandem_common::env::fs::{self, File};
@@ -189,7 +190,8 @@ impl OpenedStore {
     }
 
     pub(in crate::shard) fn assemble(self, open: OpenShard) -> Arc<IndexShard> {
-        let OpenedStore { store, log, engine, mut sequencer, leases, lock } = self;
+        let OpenedStore { store, log, mut engine, mut sequencer, leases, lock } = self;
+        engine.limit_by(open.buffer.writers());
         sequencer.ceiling = open.ceiling;
         let applied = engine.applied();
         let leases = RetentionLeases::restore(leases, log.lowest(), clock::now());
@@ -274,7 +276,7 @@ impl IndexShard {
     /// [`Error::Corrupt`] with file and offset when something is damaged; [`Error::ShardNotReady`] when it is open elsewhere.
     #[tandem_common::boxed]
     pub async fn open(open: OpenShard) -> Result<Arc<IndexShard>> {
-        let shard = blocking::run(move || Ok(OpenedStore::open(&open)?.assemble(open))).await?;
+        let shard = blocking::run_in(Lane::Stores, move || Ok(OpenedStore::open(&open)?.assemble(open))).await?;
         shard.inner.catch_up(shard.inner.global()).await?;
         Ok(shard)
     }

@@ -6,7 +6,7 @@ use tandem_common::env::fs;
 /// Under a paused clock this takes no time.
 const LONG: Duration = Duration::from_secs(300);
 
-async fn holds_within(limit: Duration, holds: impl Fn() -> bool) -> bool {
+pub(super) async fn holds_within(limit: Duration, holds: impl Fn() -> bool) -> bool {
     let polled = async {
         while !holds() {
             clock::sleep(limit / 1_000).await;

@@ -18,6 +18,7 @@ mod streams;
 mod truncation;
 mod words;
 mod write;
+mod writers;
 
 use super::*;
 use bytes::Bytes;

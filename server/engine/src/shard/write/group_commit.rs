@@ -53,7 +53,10 @@ impl Inner {
             progress.written = progress.written.max(committed.written);
             progress.local = progress.local.max(committed.durable.unwrap_or(progress.local));
             if let Some((global, confirmed)) = checkpoints {
-                progress.global = progress.global.max(global);
+                if global > progress.global {
+                    self.buffer.events().count_checkpoint();
+                    progress.global = global;
+                }
                 progress.confirmed = progress.confirmed.max(confirmed);
             }
         });

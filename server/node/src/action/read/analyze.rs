@@ -3,6 +3,7 @@
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, IndicesOptions, Services};
 use tandem_cluster::IndexMetadata;
+use tandem_common::blocking::Lane;
 use tandem_common::mapping::FieldType;
 use tandem_common::settings::catalogue::MAX_TOKEN_COUNT;
 use tandem_common::{Context, Error, Result, blocking};
@@ -34,7 +35,7 @@ pub async fn execute(services: &Services, _context: &Context, request: AnalyzeTe
         if field.is_some() && !describes_itself {
             return Err(Error::illegal_argument("analysis based on a specific field requires an index"));
         }
-        return blocking::run(move || AnalyzerRegistry::default().answer(&analyze)).await;
+        return blocking::run_in(Lane::Requests, move || AnalyzerRegistry::default().answer(&analyze)).await;
     };
     let index = index_named(services, name)?;
     analyze.token_count_max = MAX_TOKEN_COUNT.get(&index.settings);
@@ -42,7 +43,7 @@ pub async fn execute(services: &Services, _context: &Context, request: AnalyzeTe
     if analyze.analyzer.is_none() && analyze.normalizer.is_none() {
         analyze.field = field.map(|field| analysis_of(&index, &field)).transpose()?.flatten();
     }
-    blocking::run(move || AnalyzerRegistry::new(&index.settings)?.answer(&analyze)).await
+    blocking::run_in(Lane::Requests, move || AnalyzerRegistry::new(&index.settings)?.answer(&analyze)).await
 }
 
 /// Resolves an index name or alias to exactly one index. Wildcards are not expanded.

@@ -4,6 +4,7 @@ use super::shard_read::{self, ShardRead};
 use super::{get, lookups, permission};
 use crate::action::Services;
 use serde_json::Value;
+use tandem_common::blocking::Lane;
 use tandem_common::script::StoredScripts;
 use tandem_common::{Context, Error, Result, Settings, blocking};
 use tandem_engine::script::{NoDocument, Script, contexts};
@@ -42,7 +43,7 @@ pub async fn execute(services: &Services, context: &Context, script: Script, scr
         return Err(Error::invalid_request("only inline scripts are supported"));
     }
     let (is_filter, ContextSetup { index, document, mut search }) = match script_context {
-        ExecuteContext::Test => return blocking::run(move || run_alone(&script)).await,
+        ExecuteContext::Test => return blocking::run_in(Lane::Requests, move || run_alone(&script)).await,
         ExecuteContext::Filter(setup) => (true, setup),
         ExecuteContext::Score(setup) => (false, setup),
     };

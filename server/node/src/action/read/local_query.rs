@@ -7,6 +7,7 @@ use crate::action::monitor::slow_log;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::ClusterState;
+use tandem_common::blocking::Lane;
 use tandem_common::env::{clock, simulation};
 use tandem_common::planted::{self, Bug};
 use tandem_common::settings::Definition;
@@ -126,7 +127,7 @@ impl LocalQuery {
         // If the client disconnects or the task is cancelled, dropping this guard cancels the search.
         let waiting = Waiting::default();
         let wanted = Arc::clone(&waiting.0);
-        let queried = blocking::run(move || self.search(&wanted, awaited)).await;
+        let queried = blocking::run_in(Lane::Requests, move || self.search(&wanted, awaited)).await;
         drop(waiting);
         queried
     }

@@ -11,6 +11,7 @@ use crate::action::write::wire::decode;
 use std::sync::Arc;
 use tandem_cluster::IndexMetadata;
 use tandem_cluster::transport::ShardCalls;
+use tandem_common::blocking::Lane;
 use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
 use tandem_common::json::to_bytes;
@@ -185,7 +186,7 @@ pub(super) async fn fetch_here(
 ) -> Result<Vec<Hit>> {
     let state = services.cluster.state();
     let settings = state.indices.get(&shard.shard_id().index).map(|index| Arc::clone(&index.settings)).unwrap_or_default();
-    blocking::run(move || {
+    blocking::run_in(Lane::Requests, move || {
         let began = clock::now();
         let _running = shard.running_fetch();
         let found = fetch_phase(&searcher, &source, &top_docs, now_millis, &settings)?;

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::IndexMetadata;
 use tandem_cluster::transport::ShardCalls;
+use tandem_common::blocking::Lane;
 use tandem_common::{Context, Error, IndexUuid, Result, Settings, blocking};
 use tandem_engine::search::Restriction;
 use tandem_engine::shard::ShardSearcher;
@@ -111,7 +112,7 @@ impl Question for ReadQuestion {
             let shard = services.indices.serving(context, &(self.index, self.shard)).await?;
             shard.begin_search().await;
             let searcher = super::shards::searcher(&services.cluster.state(), &shard);
-            blocking::run(move || match &self.restriction {
+            blocking::run_in(Lane::Requests, move || match &self.restriction {
                 Some(restriction) => handler(&self.read, &restriction.apply(&searcher, &settings)?, &settings),
                 None => handler(&self.read, &searcher, &settings),
             })

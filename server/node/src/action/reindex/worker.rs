@@ -9,6 +9,7 @@ use crate::action::write::{DocumentWrite, WriteResult};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_common::blocking::Lane;
 use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{REINDEX_RETRY_BACKOFF, REINDEX_RETRY_COUNT};
@@ -139,7 +140,8 @@ impl<'a> Worker<'a> {
     async fn write_page(&mut self, found: Vec<Found>) -> Result<()> {
         let Job { services, context, request, .. } = self.job;
         let (shared, stored, cancelled) = (Arc::clone(request), Arc::clone(&services.cluster.state().scripts), self.cancelled.clone());
-        let (writes, found) = blocking::run(move || Ok((documents::writes(&shared, &stored, &found, &cancelled)?, found))).await?;
+        let (writes, found) =
+            blocking::run_in(Lane::Requests, move || Ok((documents::writes(&shared, &stored, &found, &cancelled)?, found))).await?;
         if request.remote.is_none() {
             let read = found.iter().map(|found| found.index.as_str()).collect();
             let stores = writes.iter().flatten().filter(|write| documents::source_bytes(write) > 0);

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use std::sync::Arc;
 use tandem_cluster::ClusterState;
+use tandem_common::blocking::Lane;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, Result, blocking, json};
 use tandem_engine::script::{NoDocument, Script, Value, contexts};
@@ -54,7 +55,7 @@ impl UpdateScripts {
             return Err(Error::Timeout { reason: "the request timed out before the script of the update ran".to_owned() });
         }
         let (stored, now_millis) = (Arc::clone(&self.state.scripts), clock::wall_millis());
-        blocking::run(move || {
+        blocking::run_in(Lane::Requests, move || {
             let original = json::parse_tree(&source)?;
             entries.extend([("op", op.into()), ("_now", now_millis.into()), ("_source", Value::from_node(&original))]);
             let ctx = Value::object(entries)?;

@@ -31,9 +31,11 @@ pub(super) async fn resync(task: &ShardTask, entry: &ReplicationEntry, shard: Ar
     if let Some(made) = shard.applied_delta().await?.filter(|made| made.id == id) {
         return indices.report_switched(&switching(), &delta, &shard, &made).await;
     }
+    let turn = task.services.delta_turn(&entry.leader_alias).await?;
     tracing::info!(index = task.index, shard = task.number, "starting a delta resync from the leader");
     let progress = indices.recovery_progress(&delta.key).unwrap_or_default();
     let prepared = prepare(task, entry, &shard, id, &progress).await?;
+    drop(turn);
     progress.end();
     // The mapping may have been updated meanwhile. The store must open with the mapping that parsed its documents.
     let state = task.services.cluster.state();

@@ -188,7 +188,7 @@ impl ShardTask {
         }
     }
 
-    /// Applies incoming batches, and notifies `applied` of each. Returns `Ok` once the task's epoch has ended.
+    /// Applies incoming batches, and notifies `applied` if the lease needs a renewal. Returns `Ok` once the task's epoch has ended.
     #[tandem_common::boxed]
     async fn apply_all(
         &self,
@@ -215,7 +215,9 @@ impl ShardTask {
                 apply(shard, batch.operations, batch.leader_checkpoint, progress).await.inspect_err(|_| progress.count_failed_write())?;
             }
             feed.applied();
-            applied.notify_one();
+            if !batch.is_lease_fresh {
+                applied.notify_one();
+            }
         }
     }
 

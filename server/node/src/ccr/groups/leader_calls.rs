@@ -49,6 +49,17 @@ pub(super) async fn take_moment(services: &CcrServices, state: &ClusterState, gr
     read(response)
 }
 
+/// Asks the leader for a fingerprint of its activity, and its wall clock. Returns `None` if it gives none, as with an older release.
+///
+/// # Errors
+/// The leader does not answer.
+pub(super) async fn activity(services: &CcrServices, state: &ClusterState, group: &Group, limit: Duration) -> Result<Option<(u64, i64)>> {
+    match services.remotes.get(state, &group.rule.leader_alias)?.take_moment(request(state, group, Purpose::Activity)?, limit).await {
+        Err(error) if error.is_unreachable_or_timeout() => Err(error),
+        outcome => Ok(outcome.ok().and_then(|response| Some((response.activity?, response.at_millis)))),
+    }
+}
+
 /// Refuses the response of another cluster than the group's leader, which would report all indices as deleted.
 pub(super) fn check_peer(group: &Group, uuid: &str, name: &str) -> Result<()> {
     if uuid == group.peer.uuid {

@@ -1,5 +1,7 @@
 //! The task of a followed group on the cluster manager. Once a second it asks the leader for a moment and advances the common checkpoint.
 //! It records the moment if anything has changed or operations are held back. A task belongs to one epoch of its group.
+//!
+//! A moment lists every index. So after one that brought nothing new, the task only asks whether anything has happened on the leader.
 
 use super::leader_calls::{self, LeaderMoment, Purpose};
 use super::status::GroupProgress;
@@ -41,6 +43,15 @@ pub(super) struct Watched {
     failure: Option<(Error, i64)>,
     /// The same for the task that takes the metadata.
     metadata_failure: Option<(Error, i64)>,
+}
+
+/// A round that had nothing to record and nothing to wait for.
+#[derive(Clone, Copy)]
+struct Quiet {
+    /// The version of this cluster's state.
+    version: u64,
+    /// The activity of the leader before that round's moment, if it was asked for and told.
+    activity: Option<u64>,
 }
 
 /// Starts the loop that reconciles the tasks with the cluster state.
@@ -90,6 +101,7 @@ fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut BTreeMa
 
 async fn run(services: CcrServices, name: String) {
     let (mut is_announced, mut is_logged, mut succeeded) = (false, false, clock::now());
+    let mut quiet = None;
     for number in 0u64.. {
         let (began, state) = (clock::now(), services.cluster.state());
         let context = Context::with_timeout(Subject::Node, ACTION, ROUND_LIMIT);
@@ -98,7 +110,9 @@ async fn run(services: CcrServices, name: String) {
         if !is_announced && number % ANNOUNCE_ROUNDS == ANNOUNCE_ROUNDS - 1 {
             is_announced = leader_calls::tell(&services, &context, group, Purpose::Announce).await.is_ok();
         }
-        let failure = Box::pin(round(&services, &context, &state, group)).await.err();
+        let outcome = Box::pin(round_if_needed(&services, &context, &state, group, quiet)).await;
+        quiet = outcome.as_ref().ok().copied().flatten();
+        let failure = outcome.err();
         match &failure {
             None => (is_logged, succeeded) = (false, clock::now()),
             Some(error) if !is_logged && clock::now().saturating_duration_since(succeeded) > QUIET_FAILURES => {
@@ -113,8 +127,32 @@ async fn run(services: CcrServices, name: String) {
     }
 }
 
-/// Takes one moment. The common checkpoint advances even if that fails.
-async fn round(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group) -> Result<()> {
+/// Takes a moment, unless that of the last round, `before`, is still current.
+async fn round_if_needed(
+    services: &CcrServices,
+    context: &Context,
+    state: &ClusterState,
+    group: &Group,
+    before: Option<Quiet>,
+) -> Result<Option<Quiet>> {
+    let mut activity = None;
+    if let Some(before) = before.filter(|before| before.version == state.version) {
+        let asked = clock::now();
+        let at_millis;
+        (activity, at_millis) = leader_calls::activity(services, state, group, MOMENT_LIMIT).await?.unzip();
+        if activity.is_some() && activity == before.activity {
+            watch(services, &group.name, |watched| {
+                watched.heard = at_millis.map(|at_millis| (at_millis, asked, Duration::ZERO));
+                watched.current.insert(group.moments.last_id, (asked, Duration::ZERO));
+            });
+            return Ok(Some(before));
+        }
+    }
+    Ok(round(services, context, state, group).await?.then_some(Quiet { version: state.version, activity }))
+}
+
+/// Takes one moment, and returns whether the round was quiet. The common checkpoint advances even if the moment fails.
+async fn round(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group) -> Result<bool> {
     let (asked, asked_millis) = (clock::now(), clock::wall_millis());
     let answer = leader_calls::take_moment(services, state, group, MOMENT_LIMIT).await;
     let mut note = NoteMoment { group: group.name.clone(), epoch: group.epoch, after: group.moments.last_id, ..NoteMoment::default() };
@@ -138,6 +176,7 @@ async fn round(services: &CcrServices, context: &Context, state: &ClusterState, 
     let reached = common::reached(&open, &confirmed, &is_exempt);
     note.common = reached.common;
     let newest = note.after + u64::from(new.is_some());
+    let is_quiet = open.is_empty() && note.deleted.is_empty();
     if new.is_some() || note.common.is_some() || !note.deleted.is_empty() {
         submit(services, context, GroupCommand::NoteMoment(note)).await?;
     }
@@ -149,7 +188,7 @@ async fn round(services: &CcrServices, context: &Context, state: &ClusterState, 
         watched.current.extend(answer.as_ref().ok().map(|moment| (newest, (asked, moment.age))));
         watched.current.retain(|id, _| Some(*id) >= moments.common && moments.get(*id).is_some());
     });
-    answer.map(drop)
+    answer.map(|_| is_quiet)
 }
 
 /// Returns the last time at which a moment is known to have been current. One that is handed on in a chain keeps its timestamp while the

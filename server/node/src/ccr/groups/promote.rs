@@ -19,7 +19,7 @@ use tandem_common::{Context, Error, PrimaryTerm, Result};
 
 /// The maximum attempts to plan a promotion, if the group keeps changing before the commit.
 const ATTEMPTS: usize = 3;
-/// How many reports are completed at once.
+/// How many members are reported on, or release their retention leases, at once.
 const AT_ONCE: usize = 64;
 
 /// The parsed request of `_group/{name}/_promote`.
@@ -88,9 +88,14 @@ pub(in crate::ccr) async fn open(services: &CcrServices, context: &Context, name
     let (services, context) = (services.clone(), Context::with_timeout(context.subject.clone(), context.action, OPEN_LIMIT));
     // If the old leader is still up, it need not retain history for these followers.
     services.tasks.clone().spawn("promoted-group", async move {
-        for index in &planned.opened {
-            let Some(entry) = planned.before.replications.get(&index.name) else { continue };
-            drop(api::finish_stop(&services, &context, (&planned.before, &after), entry, index).await);
+        // A leader that stays silent loses these leases with its resync. Releasing them later could hit the leases of a failback.
+        for some in planned.opened.chunks(AT_ONCE).take_while(|_| !context.remaining().is_zero()) {
+            let mut stops = Vec::new();
+            for index in some {
+                let Some(entry) = planned.before.replications.get(&index.name) else { continue };
+                stops.push(api::finish_stop(&services, &context, (&planned.before, &after), entry, index));
+            }
+            futures::future::join_all(stops).await;
         }
     });
     Ok(())

@@ -2,7 +2,7 @@
 
 use super::{publish, submit, take};
 use crate::ccr::follower::metadata;
-use crate::ccr::{CcrServices, names, standby, synchronous};
+use crate::ccr::{CcrServices, activity, names, standby, synchronous};
 use crate::indices::history::guard::{Follower, VALIDATE};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,6 +11,7 @@ use tandem_cluster::command::groups::{AdoptGroup, GroupCommand, WithdrawGroup};
 use tandem_cluster::state::groups::{Group, Peer};
 use tandem_cluster::state::{LeaderVersions, ReplicationState};
 use tandem_cluster::{ClusterState, IndexMetadata};
+use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, Subject};
 use tandem_proto::region as wire;
@@ -48,6 +49,14 @@ pub async fn answer_take_moment(
     let is_announced = own.is_some_and(|own| !own.is_followed() && own.peer.uuid == group.peer.uuid);
     match Purpose::try_from(request.purpose).map_err(|_| Error::illegal_argument("the purpose of the call is unknown"))? {
         Purpose::Moment => Asked::new(&group, &follower, &request).moment(services, &state, &mut response).await?,
+        Purpose::Activity => {
+            // The writes are counted after the quorum read, so both were unchanged at the time of that read.
+            let current = services.cluster.read_index(&take::context()).await?;
+            response.at_millis = clock::wall_millis();
+            if !ages_while_idle(services, &current, &group) {
+                response.activity = activity::of_cluster(services, &current).await;
+            }
+        }
         Purpose::Withdraw if is_announced => {
             submit(services, context, GroupCommand::Withdraw(WithdrawGroup { group: group.name, follower: group.peer.uuid })).await?;
         }
@@ -70,6 +79,14 @@ pub async fn answer_take_moment(
         Purpose::Check | Purpose::Announce | Purpose::Withdraw => {}
     }
     Ok(response)
+}
+
+/// Whether a moment can become outdated although nothing happens here: it is relayed from upstream, or the caller is a third cluster and
+/// the other contender may hold the lead.
+fn ages_while_idle(services: &CcrServices, state: &ClusterState, group: &Group) -> bool {
+    let mut seats = state.leads.groups.keys().filter_map(|name| state.seat(name));
+    state.replications.keys().any(|name| group.covers_name(name))
+        || seats.any(|seat| seat.other() != group.peer.uuid && services.cluster.lead_left(seat).is_err())
 }
 
 fn constrains_leader(group: &Group) -> bool {

@@ -4,7 +4,7 @@
 use super::decide::{Case, Decision};
 use super::questions::{Goal, reports};
 use super::{ACTION, command};
-use crate::ccr::CcrServices;
+use crate::ccr::{CcrServices, activity};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_cluster::command::synchronous::{SetFollowerPart, SynchronousCommand};
@@ -23,20 +23,30 @@ const IDLE_PAUSE: Duration = Duration::from_secs(2);
 /// The maximum number of changes in one command.
 const CHANGES_MAX: usize = 256;
 
+/// What a round has found. It says when the next one is needed, which visits every index.
+#[derive(Clone, Copy)]
+enum Found {
+    /// Nothing to do until the cluster state changes.
+    Nothing,
+    /// Nothing to do until the cluster state changes, or a write waits. The activity of the cluster before the round, if that is known.
+    NoStalls(Option<u64>),
+    /// Parts that change or depend on reports.
+    Work,
+}
+
 /// Starts the background task.
 pub fn start(services: &CcrServices) {
     let owned = services.clone();
     services.tasks.spawn("synchronous-followers", async move {
         let mut states = owned.cluster.watch();
+        let mut last: Option<(u64, Found)> = None;
         loop {
             let state = states.borrow_and_update().clone();
-            let mut pause = IDLE_PAUSE;
+            let before = last.take().filter(|(version, _)| *version == state.version).map_or(Found::Work, |(_, found)| found);
             if owned.cluster.is_manager() && state.feature_level >= 5 {
-                pause = round(&owned, &state).await.unwrap_or_else(|error| {
-                    tracing::warn!(%error, "the parts of synchronous followers could not be changed");
-                    ROUND_PAUSE
-                });
+                last = Some((state.version, round_if_needed(&owned, &state, before).await));
             }
+            let pause = if matches!(last, None | Some((_, Found::Nothing))) { IDLE_PAUSE } else { ROUND_PAUSE };
             drop(state);
             if let Some(Err(_)) = clock::timeout(pause, states.changed()).await {
                 return;
@@ -46,19 +56,35 @@ pub fn start(services: &CcrServices) {
     });
 }
 
+/// `before` is the result of the last round in the same cluster state.
+async fn round_if_needed(services: &CcrServices, state: &ClusterState, before: Found) -> Found {
+    let activity = match before {
+        Found::Nothing => return before,
+        Found::NoStalls(known) => match activity::of_cluster(services, state).await {
+            now if now.is_some() && now == known => return before,
+            now => now,
+        },
+        Found::Work => None,
+    };
+    round(services, state, activity).await.unwrap_or_else(|error| {
+        tracing::warn!(%error, "the parts of synchronous followers could not be changed");
+        Found::Work
+    })
+}
+
 /// Returns the current and the desired state of the part `key`.
 pub(super) fn case<'a>(state: &'a ClusterState, index: &IndexMetadata, key: &'a str, wanted: Option<FollowerIndex>) -> Case<'a> {
     let part = state.synchronous.parts.get(&index.uuid).and_then(|parts| parts.get(key));
     Case { key, part, wanted, alone_after: ALONE_AFTER.get(&index.settings), shards: index.shards.len() }
 }
 
-/// Takes one step for every part. Returns the pause before the next round.
+/// Takes one step for every part. `activity` is that of the cluster just before.
 #[tandem_common::boxed]
-async fn round(services: &CcrServices, state: &ClusterState) -> Result<Duration> {
+async fn round(services: &CcrServices, state: &ClusterState, activity: Option<u64>) -> Result<Found> {
     let context = Context::background(ACTION);
     if state.obsolete_synchronous() != (Vec::new(), Vec::new()) {
         services.cluster.submit(&context, command(SynchronousCommand::Prune)).await?;
-        return Ok(ROUND_PAUSE);
+        return Ok(Found::Work);
     }
     let mut parts: Vec<(&IndexMetadata, String, Option<FollowerIndex>)> = Vec::new();
     let mut goals: BTreeMap<IndexUuid, Goal> = BTreeMap::new();
@@ -102,8 +128,13 @@ async fn round(services: &CcrServices, state: &ClusterState) -> Result<Duration>
     }
     if !changes.is_empty() {
         services.cluster.submit(&context, command(SynchronousCommand::SetFollowerParts(changes))).await?;
+        return Ok(Found::Work);
     }
-    Ok(if goals.is_empty() { IDLE_PAUSE } else { ROUND_PAUSE })
+    Ok(match goals.iter().map(|(_, goal)| *goal).max() {
+        None => Found::Nothing,
+        Some(Goal::Stalls) if reports.is_empty() => Found::NoStalls(activity),
+        Some(_) => Found::Work,
+    })
 }
 
 fn log(index: &IndexMetadata, key: &str, part: Option<&FollowerPart>, next: Option<PartState>) {

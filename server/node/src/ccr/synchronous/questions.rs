@@ -14,7 +14,7 @@ use tandem_common::{Context, Error, IndexUuid, NodeId, Result, SeqNo, Subject};
 
 /// How long a primary waits for its followers to confirm all its operations.
 const CATCH_UP_WAIT: Duration = Duration::from_secs(1);
-/// How long it waits for their next heartbeat.
+/// How long it waits for their next message.
 const ANSWER_WAIT: Duration = Duration::from_secs(3);
 
 /// A request.
@@ -135,6 +135,9 @@ async fn report(services: &CcrServices, state: &ClusterState, uuid: &IndexUuid, 
                 if part.state == PartState::Complete { goal == Goal::Answer && link.heard <= began } else { link.confirmed < max_seq_no }
             })
         };
+        if goal == Goal::Answer {
+            links.borrow().iter().for_each(Link::ask_for_message);
+        }
         let limit = if goal == Goal::Answer { ANSWER_WAIT } else { CATCH_UP_WAIT };
         clock::timeout(limit, links.wait_for(|links| !links.iter().any(is_late))).await;
     }

@@ -3,27 +3,33 @@
 //! This state is only in memory, and is reset when a store is reopened or its history changes. A new primary starts with no confirmations.
 
 use super::super::ShardKey;
+use super::heartbeats::{Heartbeat, Heartbeats};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tandem_cluster::state::synchronous::{FollowerIndex, FollowerPart};
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, HistoryId, Result, SeqNo};
 use tandem_engine::shard::IndexShard;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 /// How often a synchronous follower sends a message when it has nothing to confirm.
 pub(crate) const HEARTBEAT: Duration = Duration::from_secs(1);
-/// A synchronous follower that sends nothing for this long counts as disconnected.
+/// A synchronous follower that sends nothing on any stream of its route for this long counts as disconnected.
 const SILENCE_MAX: Duration = Duration::from_secs(3);
 /// The maximum number of follower indices per shard.
 const LINKS_MAX: usize = 1_024;
 
 /// The followers of each local primary.
 #[derive(Default)]
-pub struct Confirmations(Mutex<BTreeMap<ShardKey, Entry>>);
+pub struct Confirmations {
+    shards: Mutex<BTreeMap<ShardKey, Entry>>,
+    pub(super) heartbeats: Heartbeats,
+    waits: Arc<AtomicU64>,
+}
 
 struct Entry {
     shard: Weak<IndexShard>,
@@ -37,6 +43,8 @@ pub struct ShardFollowers {
     links: watch::Sender<Vec<Link>>,
     /// May be locked while `links` is borrowed, but not the other way round.
     waits: Mutex<Waits>,
+    /// See [`Confirmations::waits`].
+    waits_of_node: Arc<AtomicU64>,
 }
 
 /// The latest stream of one follower index. The entry outlives the stream, because the confirmed operations are still on the follower's
@@ -48,6 +56,9 @@ pub(crate) struct Link {
     pub(crate) is_open: bool,
     /// When its last message arrived.
     pub(crate) heard: Instant,
+    heartbeat: Arc<Heartbeat>,
+    /// Makes the stream send a response.
+    prompt: Arc<Notify>,
     /// Distinguishes this stream from earlier ones of the same follower.
     stream: u64,
 }
@@ -87,11 +98,11 @@ impl Confirmations {
     /// Returns the followers of a local primary.
     pub(crate) fn of(&self, shard: &Arc<IndexShard>) -> Arc<ShardFollowers> {
         let (key, history) = ((shard.shard_id().index_uuid.clone(), shard.shard_id().shard), shard.history().history);
-        let mut shards = self.0.lock();
+        let mut shards = self.shards.lock();
         if let Some(entry) = shards.get(&key).filter(|entry| entry.shard.as_ptr() == Arc::as_ptr(shard) && entry.history == history) {
             return Arc::clone(&entry.followers);
         }
-        let followers = Arc::<ShardFollowers>::default();
+        let followers = Arc::new(ShardFollowers { waits_of_node: Arc::clone(&self.waits), ..ShardFollowers::default() });
         shards.retain(|_, entry| entry.shard.strong_count() > 0);
         // A late caller with a closed copy must not displace the copy that has replaced it.
         if !shard.is_closed() {
@@ -99,12 +110,27 @@ impl Confirmations {
         }
         followers
     }
+
+    /// How often a write on this node has been found waiting for a synchronous follower.
+    pub(crate) fn waits(&self) -> u64 {
+        self.waits.load(Ordering::SeqCst)
+    }
 }
 
 impl Link {
     /// Whether the stream is open, and the heartbeats of a synchronous follower arrive.
     pub(crate) fn is_heard(&self) -> bool {
-        self.is_open && elapsed(self.heard) < SILENCE_MAX
+        self.is_open && elapsed(self.alive()) < SILENCE_MAX
+    }
+
+    /// When the stream was last known to be alive.
+    fn alive(&self) -> Instant {
+        if self.is_open { self.heartbeat.heard() } else { self.heard }
+    }
+
+    /// Makes the follower send a message on this stream, which it does after every response.
+    pub(crate) fn ask_for_message(&self) {
+        self.prompt.notify_one();
     }
 }
 
@@ -152,19 +178,20 @@ impl ShardFollowers {
     ///
     /// # Errors
     /// The shard has too many followers.
-    pub(super) fn connect(self: &Arc<Self>, follower: FollowerIndex, confirmed: SeqNo) -> Result<Connection> {
-        let mut stream = None;
+    pub(super) fn connect(self: &Arc<Self>, follower: FollowerIndex, confirmed: SeqNo, heartbeat: Arc<Heartbeat>) -> Result<Connection> {
+        let (mut stream, prompt) = (None, Arc::<Notify>::default());
         self.links.send_modify(|links| {
             let next = links.iter().map(|link| link.stream + 1).max().unwrap_or(0);
             let is_full = links.len() >= LINKS_MAX;
             links.retain(|link| !link.follower.is(&follower) && (link.is_open || !is_full));
             if links.len() < LINKS_MAX {
-                links.push(Link { follower, confirmed, is_open: true, heard: clock::now(), stream: next });
+                let (heartbeat, prompt) = (Arc::clone(&heartbeat), Arc::clone(&prompt));
+                links.push(Link { follower, confirmed, is_open: true, heard: heartbeat.hear(), heartbeat, prompt, stream: next });
                 stream = Some(next);
             }
         });
         let stream = stream.ok_or_else(|| Error::Rejected { reason: format!("[{LINKS_MAX}] indices follow this shard already") })?;
-        Ok(Connection { followers: Arc::clone(self), stream })
+        Ok(Connection { followers: Arc::clone(self), stream, heartbeat, prompt })
     }
 
     /// Returns for how long a follower has been known to be disconnected, or `None` if it is connected. For a synchronous follower this
@@ -173,7 +200,7 @@ impl ShardFollowers {
         if awaited.is_connected(links) {
             return None;
         }
-        let heard = links.iter().filter(|link| awaited.counts(link)).map(|link| link.heard).max();
+        let heard = links.iter().filter(|link| awaited.counts(link)).map(Link::alive).max();
         let Awaited::Part(key, _) = awaited else { return Some(elapsed(heard.map_or(began, |heard| heard.max(began)))) };
         let mut waits = self.waits.lock();
         let missed = waits.missed.entry(key.to_owned()).or_insert_with(clock::now);
@@ -187,6 +214,8 @@ impl ShardFollowers {
     pub(crate) fn note_unconfirmed(&self, key: &str, seq_no: SeqNo, confirmed: SeqNo) {
         let new = (seq_no, clock::now());
         let mut waits = self.waits.lock();
+        // Counted under the lock, so that a report that follows the count sees the wait.
+        self.waits_of_node.fetch_add(1, Ordering::SeqCst);
         let Some([oldest, newest]) = waits.unconfirmed.get_mut(key) else {
             waits.unconfirmed.insert(key.to_owned(), [new, new]);
             return;
@@ -221,12 +250,15 @@ impl ShardFollowers {
 pub(super) struct Connection {
     followers: Arc<ShardFollowers>,
     stream: u64,
+    pub(super) heartbeat: Arc<Heartbeat>,
+    /// Notified when the stream must send a response.
+    pub(super) prompt: Arc<Notify>,
 }
 
 impl Connection {
     /// Records a message of the follower.
     pub(super) fn confirm(&self, confirmed: SeqNo) {
-        self.change(|link| (link.confirmed, link.heard) = (link.confirmed.max(confirmed), clock::now()));
+        self.change(|link| (link.confirmed, link.heard) = (link.confirmed.max(confirmed), self.heartbeat.hear()));
     }
 
     fn change(&self, change: impl FnOnce(&mut Link)) {
@@ -236,7 +268,7 @@ impl Connection {
 
 impl Drop for Connection {
     fn drop(&mut self) {
-        self.change(|link| link.is_open = false);
+        self.change(|link| (link.heard, link.is_open) = (link.alive(), false));
     }
 }
 
@@ -271,9 +303,9 @@ mod tests {
     #[test]
     fn a_new_stream_discards_the_confirmations_of_earlier_ones() {
         let followers = Arc::<ShardFollowers>::default();
-        let old = followers.connect(west("a"), SeqNo(3)).unwrap();
+        let old = followers.connect(west("a"), SeqNo(3), Arc::default()).unwrap();
         old.confirm(SeqNo(9));
-        let new = followers.connect(west("a"), SeqNo(5)).unwrap();
+        let new = followers.connect(west("a"), SeqNo(5), Arc::default()).unwrap();
         old.confirm(SeqNo(12));
         drop(old);
         assert_eq!(confirmed(&followers, Awaited::Any), 5);
@@ -286,13 +318,25 @@ mod tests {
     #[test]
     fn another_index_of_the_cluster_does_not_stand_in_for_a_complete_follower() {
         let followers = Arc::<ShardFollowers>::default();
-        let _other = followers.connect(west("b"), SeqNo(7)).unwrap();
+        let _other = followers.connect(west("b"), SeqNo(7), Arc::default()).unwrap();
         let part = |state, uuid| FollowerPart { state, follower: west(uuid), ..FollowerPart::default() };
         assert_eq!(confirmed(&followers, Awaited::Part("west", &part(PartState::Complete, "a"))), -1);
         assert_eq!(confirmed(&followers, Awaited::Part("west", &part(PartState::Complete, ""))), -1);
         assert_eq!(confirmed(&followers, Awaited::Part("west", &part(PartState::Complete, "b"))), 7);
         assert_eq!(confirmed(&followers, Awaited::Part("west", &part(PartState::Alone, "a"))), 7);
         assert_eq!(confirmed(&followers, Awaited::Cluster("south")), -1);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_message_on_one_stream_keeps_the_others_of_its_route_heard() {
+        let (shards, shared): ([Arc<ShardFollowers>; 3], Arc<Heartbeat>) = Default::default();
+        let connect = |at: usize, heartbeat| shards[at].connect(west("a"), SeqNo(0), heartbeat).unwrap();
+        let streams = [connect(0, Arc::clone(&shared)), connect(1, shared), connect(2, Arc::default())];
+        let heard = || shards.each_ref().map(|shard| shard.links.borrow()[0].is_heard());
+        clock::sleep(SILENCE_MAX).await;
+        assert_eq!(heard(), [false; 3]);
+        streams[0].confirm(SeqNo(0));
+        assert_eq!(heard(), [true, true, false]);
     }
 
     #[test]

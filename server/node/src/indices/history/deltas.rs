@@ -20,7 +20,7 @@ use wire::read_delta_request::Part;
 /// A pinned state is released after this long without a read. The target may be busy for a while between two requests.
 const IDLE_LIMIT: Duration = Duration::from_secs(300);
 /// The maximum number of pinned states. Each retains old files, and a little memory per document that the target lacks.
-const PINNED_MAX: usize = 16;
+pub(crate) const PINNED_MAX: usize = 16;
 
 /// The delta sources pinned on this node.
 pub type PinnedDeltas = Pins<(ShardKey, Arc<DeltaSource>)>;

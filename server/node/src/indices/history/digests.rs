@@ -7,6 +7,7 @@ use crate::action::Services;
 use crate::indices::ShardKey;
 use bytes::Bytes;
 use std::time::Duration;
+use tandem_common::blocking::Lane;
 use tandem_common::{Context, Error, Result, SeqNo, blocking};
 use tandem_engine::shard::ShardSearcher;
 use tandem_engine::shard::delta::Digest;
@@ -80,7 +81,7 @@ pub async fn digest(services: &Services, context: &Context, request: wire::Diges
 /// The index cannot be read.
 #[tandem_common::boxed]
 pub async fn of_range(searcher: ShardSearcher, from: SeqNo, to: SeqNo) -> Result<Digest> {
-    blocking::run(move || searcher.digest(from..=to)).await
+    blocking::run_in(Lane::Stores, move || searcher.digest(from..=to)).await
 }
 
 /// Parses the digest from a response.

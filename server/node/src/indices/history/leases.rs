@@ -5,11 +5,18 @@ use super::{elsewhere, shard_of};
 use crate::action::Services;
 use crate::indices::IndicesService;
 use std::sync::Arc;
+use std::time::Duration;
 use tandem_cluster::{ClusterState, IndexMetadata};
+use tandem_common::env::{clock, rng};
+use tandem_common::settings::catalogue::RETENTION_LEASE_PERIOD;
 use tandem_common::{Context, Error, Result, SeqNo};
 use tandem_engine::shard::IndexShard;
 use tandem_proto::history as wire;
 
+/// The age at which an idle follower renews its lease at the latest. `tandem doctor` warns at ten minutes.
+const FRESH_MAX: Duration = Duration::from_secs(8 * 60);
+/// A lease is fresh for at most `1 / FRESH_SHARE` of its period.
+const FRESH_SHARE: u32 = 20;
 /// The id and the source of the lease that a promoted group holds for its old leader.
 pub(in crate::indices) const PROMOTION: &str = "promotion";
 
@@ -31,6 +38,19 @@ pub(in crate::indices) fn retain_from_fork(indices: &IndicesService, index: &Ind
 fn has_rejoined(state: &ClusterState, shard: &IndexShard, lease_id: &str) -> bool {
     let group = || state.group_of_leader(state.index_by_uuid(&shard.shard_id().index_uuid)?);
     shard.leases().iter().any(|lease| lease.id == PROMOTION) && group().is_none_or(|group| guard::is_lease_of(lease_id, &group.peer.uuid))
+}
+
+/// Whether the follower index `follower_uuid` has a lease from `from` on that needs no renewal yet. Each renewal syncs a file.
+pub(super) fn is_fresh(state: &ClusterState, shard: &IndexShard, follower_uuid: &str, from: SeqNo) -> bool {
+    let Some(index) = state.index_by_uuid(&shard.shard_id().index_uuid) else { return false };
+    let limit = RETENTION_LEASE_PERIOD.get(&index.settings).map_or(FRESH_MAX, |period| FRESH_MAX.min(period / FRESH_SHARE));
+    let limit = u64::try_from(limit.as_millis()).unwrap_or(0);
+    // Leases that were taken together must not all be renewed together.
+    let limit = limit - rng::below(limit / 2 + 1);
+    shard.leases().iter().any(|lease| {
+        let age = u64::try_from(clock::wall_millis() - lease.timestamp);
+        lease.id.contains(follower_uuid) && lease.retaining_seq_no == from && age.is_ok_and(|age| age < limit)
+    })
 }
 
 /// Advances a retention lease. An expired one is re-created if all operations from its sequence number on are still retained.

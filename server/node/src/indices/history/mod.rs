@@ -12,6 +12,7 @@ pub mod deltas;
 pub mod digests;
 pub mod files;
 pub(crate) mod guard;
+mod heartbeats;
 pub mod leases;
 pub mod operations;
 mod pins;

@@ -109,7 +109,7 @@ pub(super) async fn batch(
         aliases_version: index.map_or(0, |index| index.aliases_version),
         history_id: request.history_id.clone(),
         bytes_behind: behind,
-        synchronous: None,
+        ..wire::ReadOperationsResponse::default()
     })
 }
 

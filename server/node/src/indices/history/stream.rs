@@ -5,9 +5,10 @@
 
 use super::confirmations::{Connection, ShardFollowers};
 use super::guard::{self, CHANGES, Need};
+use super::heartbeats::{Member, Route};
 use super::operations::{batch, bytes_of, check_position, has_metadata_changed};
 use super::window::{BATCHES_MAX, Credit, Window};
-use super::{active_shard, elsewhere, shard_of};
+use super::{active_shard, elsewhere, leases, shard_of};
 use crate::action::Services;
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
@@ -42,9 +43,11 @@ type Requests = BoxStream<'static, wire::FollowRequest>;
 type Responses = mpsc::Sender<Result<wire::ReadOperationsResponse>>;
 
 /// Serves a stream in the background until the follower goes away or `stopping` is cancelled. An error is the last response.
+/// `connection` identifies the connection of the call.
 pub fn open(
     services: &Services,
     context: Context,
+    connection: u64,
     requests: BoxStream<'static, wire::FollowRequest>,
     stopping: CancellationToken,
 ) -> mpsc::Receiver<Result<wire::ReadOperationsResponse>> {
@@ -55,7 +58,7 @@ pub fn open(
             biased;
             () = stopping.cancelled() => Err(Error::ShardNotReady { reason: "the node is stopping".into() }),
             () = responses.closed() => Ok(()),
-            outcome = serve(&owned, &context, requests, &responses) => outcome,
+            outcome = serve(&owned, &context, connection, requests, &responses) => outcome,
         };
         if let Err(error) = outcome {
             // If the queue is full, the follower gets the error on its next stream.
@@ -66,7 +69,7 @@ pub fn open(
 }
 
 #[tandem_common::boxed]
-async fn serve(services: &Services, context: &Context, mut requests: Requests, responses: &Responses) -> Result<()> {
+async fn serve(services: &Services, context: &Context, connection: u64, mut requests: Requests, responses: &Responses) -> Result<()> {
     let first = clock::timeout(OPEN_LIMIT, requests.next()).await;
     let first = first.ok_or_else(|| Error::Timeout { reason: "the follower did not say where to begin".into() })?.unwrap_or_default();
     let begin = first.begin.clone().unwrap_or_default();
@@ -75,7 +78,7 @@ async fn serve(services: &Services, context: &Context, mut requests: Requests, r
     let outlet = Outlet { services, context, shard: begin.shard.clone(), responses };
     if let Some(calls) = calls {
         let FollowerIndex { cluster_uuid, cluster_name, index, index_uuid } = follower;
-        let follower = Some(wire::FollowerRef { index, index_uuid, cluster_uuid, cluster_name });
+        let follower = Some(wire::FollowerRef { index, index_uuid, cluster_uuid, cluster_name, connection });
         let begin = Some(wire::ReadOperationsRequest { relayed: true, ..begin });
         return relay(&outlet, &calls, wire::FollowRequest { begin, follower, ..first }, requests).await;
     }
@@ -85,11 +88,13 @@ async fn serve(services: &Services, context: &Context, mut requests: Requests, r
     check_position(&shard, &begin)?;
     let sent = AtomicI64::new(begin.from_seq_no - 1);
     let stream = Stream { outlet, shard, followers, follower, sent, credit: watch::channel(Credit::of(&first)).0 };
-    let connection = stream.followers.connect(stream.follower.clone(), stream.confirmed(&first)?)?;
+    let before_relay = first.follower.as_ref().filter(|_| begin.relayed).map(|follower| follower.connection);
+    let heartbeat = services.confirmations.heartbeats.of(Route { connection, before_relay });
+    let connection = stream.followers.connect(stream.follower.clone(), stream.confirmed(&first)?, heartbeat)?;
     tokio::select! {
         biased;
         outcome = stream.listen(&connection, requests) => outcome,
-        outcome = stream.send(begin) => outcome,
+        outcome = stream.send(&connection, begin) => outcome,
     }
 }
 
@@ -173,10 +178,11 @@ impl Stream<'_> {
     }
 
     /// Sends operations and metadata changes. `position` tracks the request that a polling follower would send next.
-    async fn send(&self, mut position: wire::ReadOperationsRequest) -> Result<()> {
+    async fn send(&self, connection: &Connection, mut position: wire::ReadOperationsRequest) -> Result<()> {
         let Outlet { services, context, .. } = self.outlet;
         let (mut states, mut credit, mut window) = (services.cluster.watch(), self.credit.subscribe(), Window::default());
         let (mut told, mut last_sent) = (None, clock::now());
+        let (mut member, mut is_prompted) = (None::<Member>, false);
         let mut idle_max = Duration::from_millis(u64::from(position.wait_millis)).min(IDLE_MAX);
         loop {
             let state = states.borrow_and_update().clone();
@@ -184,12 +190,15 @@ impl Stream<'_> {
                 return Ok(());
             }
             let part = state.synchronous.part_of(&self.shard.shard_id().index_uuid, &self.follower).map(part_to_wire);
+            if part.is_some() != member.is_some() {
+                member = part.is_some().then(|| connection.heartbeat.join(&connection.prompt));
+            }
             let room = window.room(*credit.borrow_and_update());
             let (from, checkpoint) = (SeqNo(position.from_seq_no), self.shard.history().global_checkpoint);
             let quiet = clock::now().saturating_duration_since(last_sent);
             let is_ready = room.is_some() && checkpoint >= from;
             let patience = match is_ready {
-                _ if part != told || has_metadata_changed(&state, &position) => Duration::ZERO,
+                _ if is_prompted || part != told || has_metadata_changed(&state, &position) => Duration::ZERO,
                 true if window.is_empty() => Duration::ZERO,
                 true if part.is_some() || self.followers.figures().waiting > 0 => PACE_AWAITED,
                 true => PACE,
@@ -201,6 +210,7 @@ impl Stream<'_> {
                     _ = self.shard.wait_global_checkpoint(from, IDLE_MAX), if room.is_some() && !is_ready => {}
                     _ = credit.changed(), if room.is_none() || is_ready => {}
                     changed = states.changed() => if changed.is_err() { return Ok(()) },
+                    () = connection.prompt.notified() => is_prompted = true,
                     () = clock::sleep(patience - quiet) => {}
                 }
                 continue;
@@ -216,11 +226,14 @@ impl Stream<'_> {
             position.settings_version = position.settings_version.map(|_| response.settings_version);
             position.aliases_version = position.aliases_version.map(|_| response.aliases_version);
             let is_idle = quiet >= IDLE_MAX && response.operations.is_empty() && part.is_none();
-            self.outlet.send(wire::ReadOperationsResponse { synchronous: part, ..response }).await?;
+            let omit_heartbeats = member.as_ref().is_some_and(|member| !member.is_carrier());
+            let lease_is_fresh = response.operations.is_empty() && leases::is_fresh(&state, &self.shard, &self.follower.index_uuid, from);
+            self.outlet.send(wire::ReadOperationsResponse { synchronous: part, omit_heartbeats, lease_is_fresh, ..response }).await?;
             if is_idle {
                 return Ok(());
             }
-            (told, last_sent, idle_max) = (part, clock::now(), IDLE_MAX);
+            (told, last_sent, is_prompted) = (part, clock::now(), false);
+            idle_max = if member.is_some() { connection.heartbeat.aligned(last_sent, IDLE_MAX) } else { IDLE_MAX };
         }
     }
 

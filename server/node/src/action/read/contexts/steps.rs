@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::state::IndexState;
+use tandem_common::blocking::Lane;
 use tandem_common::settings::catalogue::MAX_RESULT_WINDOW;
 use tandem_common::{Error, Result, Settings, blocking};
 use tandem_engine::search::{AggregationPartial, Restriction, SearchSource, TopDoc, dfs_phase};
@@ -75,9 +76,9 @@ pub(super) async fn run(
     let settings = Arc::clone(&index.settings);
     let searcher = visible(&reader, restriction, &settings).await?;
     match step {
-        Step::Dfs { source, now_millis } => {
-            blocking::run(move || dfs_phase(&searcher, &source, now_millis, &settings)).await.map(ContextAnswer::Statistics)
-        }
+        Step::Dfs { source, now_millis } => blocking::run_in(Lane::Requests, move || dfs_phase(&searcher, &source, now_millis, &settings))
+            .await
+            .map(ContextAnswer::Statistics),
         Step::Query { source, now_millis, pre_filter } => {
             let source = filtered(&reader, source)?;
             let query = LocalQuery { pre_filter, ..local_query(services, &reader, searcher, Arc::clone(&source), now_millis, settings) };
@@ -116,7 +117,7 @@ async fn visible(reader: &ReaderContext, restriction: Option<Arc<Restriction>>, 
         }
         (_, Some(now)) => {
             let (restriction, whole, settings) = (Arc::clone(&now), reader.searcher.clone(), Arc::clone(settings));
-            let searcher = blocking::run(move || restriction.apply(&whole, &settings)).await?;
+            let searcher = blocking::run_in(Lane::Requests, move || restriction.apply(&whole, &settings)).await?;
             *reader.restricted.lock() = Some((now, searcher.clone()));
             Ok(searcher)
         }

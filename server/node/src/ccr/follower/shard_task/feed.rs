@@ -13,7 +13,7 @@ use futures::StreamExt as _;
 use futures::stream::BoxStream;
 use parking_lot::Mutex;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tandem_cluster::ClusterState;
 use tandem_cluster::state::synchronous::NotedPart;
@@ -48,6 +48,8 @@ pub(super) struct Batch {
     pub(super) leader_checkpoint: SeqNo,
     pub(super) mapping_version: u64,
     pub(super) leader: LeaderVersions,
+    /// Whether the leader says that the retention lease needs no renewal.
+    pub(super) is_lease_fresh: bool,
     bytes: u64,
     responses: usize,
 }
@@ -62,6 +64,8 @@ pub(super) struct Feed<'a> {
     queue: watch::Sender<Queue>,
     /// Wakes the sender of confirmations.
     news: Notify,
+    /// Whether the leader says that other streams carry the heartbeat for the present one.
+    omits_heartbeats: AtomicBool,
     /// The leader's last report on whether its writes wait for this index; `None` before the first report.
     pub(super) part: watch::Sender<Option<Option<NotedPart>>>,
 }
@@ -87,7 +91,8 @@ impl<'a> Feed<'a> {
         let history = shard.history();
         let at = history.max_seq_no;
         let cursors = Mutex::new(Cursors { received: at, op_term: history.lineage.op_term_at(at), taken: at, confirmed: SeqNo::NONE });
-        Self { task, entry, shard, progress, cursors, queue: watch::Sender::default(), news: Notify::new(), part: watch::Sender::default() }
+        let (queue, part) = Default::default();
+        Self { task, entry, shard, progress, cursors, queue, news: Notify::new(), omits_heartbeats: AtomicBool::new(false), part }
     }
 
     /// Fills the queue. Never returns: [`Self::take`] reports the error that ends it.
@@ -160,6 +165,7 @@ impl<'a> Feed<'a> {
             let calls = remote.calls().await?;
             let (first, mut is_answered) = (self.first_request(), false);
             let (requests, sent) = requests(first);
+            self.omits_heartbeats.store(false, Ordering::Relaxed);
             let outcome = tokio::select! {
                 biased;
                 () = self.confirm(&requests) => Ok(()),
@@ -192,7 +198,9 @@ impl<'a> Feed<'a> {
                 return Ok(());
             }
             let part = Some(response.synchronous.map(part_from_wire));
-            if self.part.send_if_modified(|known| std::mem::replace(known, part) != part) {
+            self.omits_heartbeats.store(response.omit_heartbeats, Ordering::Relaxed);
+            // With an empty response the leader may be asking for a message, which must not wait for the batch that is being applied.
+            if self.part.send_if_modified(|known| std::mem::replace(known, part) != part) || response.operations.is_empty() {
                 self.news.notify_one();
             }
             self.accept(response, asked)?;
@@ -207,8 +215,15 @@ impl<'a> Feed<'a> {
     /// Sends a message after each change, and heartbeats if the leader's writes wait for this index.
     async fn confirm(&self, requests: &watch::Sender<wire::FollowRequest>) {
         loop {
-            let is_synchronous = matches!(*self.part.borrow(), Some(Some(_)));
-            clock::timeout(if is_synchronous { HEARTBEAT } else { IDLE_MAX }, self.news.notified()).await;
+            let (is_synchronous, cursors) = (matches!(*self.part.borrow(), Some(Some(_))), *self.cursors.lock());
+            // Nothing wakes this loop when a withheld confirmation becomes possible.
+            let is_quiet = self.omits_heartbeats.load(Ordering::Relaxed) && cursors.confirmed >= cursors.received;
+            let pause = match is_synchronous {
+                true if is_quiet => SILENCE_MAX,
+                true => HEARTBEAT,
+                false => IDLE_MAX,
+            };
+            clock::timeout(pause, self.news.notified()).await;
             requests.send_replace(self.next_request());
         }
     }
@@ -281,6 +296,7 @@ impl<'a> Feed<'a> {
             leader_checkpoint,
             mapping_version: response.mapping_version,
             leader: LeaderVersions { settings: response.settings_version, aliases: response.aliases_version },
+            is_lease_fresh: response.lease_is_fresh,
         };
         let mut cursors = self.cursors.lock();
         check_order(&batch.operations, cursors.received.next())?;
