@@ -103,14 +103,13 @@ fn a_report_of_a_copy_that_is_not_expected_is_refused() {
     assert!(Command::ShardStarted(stranger).apply(&mut state, &mut facts()).is_err());
 }
 
-fn start_replication(name: &str) -> Command {
-    let mut index = create(name, 1, 0);
-    index.settings.set(LEADER_INDEX.key, "east:l");
-    Command::StartReplication(Box::new(StartReplication {
-        follower_index: name.into(),
+/// Returns the command that makes a new index follow an index of the cluster `lc`, behind the connection `east`.
+pub(super) fn following(index: CreateIndex, leader_index: &str, leader_uuid: IndexUuid) -> StartReplication {
+    StartReplication {
+        follower_index: index.name.clone(),
         leader_alias: "east".into(),
-        leader_index: "l".into(),
-        leader_uuid: IndexUuid("lu".into()),
+        leader_index: leader_index.into(),
+        leader_uuid,
         leader_cluster: "lc".into(),
         taken_over: Default::default(),
         overrides: Settings::new(),
@@ -119,7 +118,13 @@ fn start_replication(name: &str) -> Command {
         rule: None,
         roles: None,
         leader_policy: None,
-    }))
+    }
+}
+
+fn start_replication(name: &str) -> Command {
+    let mut index = create(name, 1, 0);
+    index.settings.set(LEADER_INDEX.key, "east:l");
+    Command::StartReplication(Box::new(following(index, "l", IndexUuid("lu".into()))))
 }
 
 fn stop_replication(name: &str) -> Command {

@@ -1,7 +1,7 @@
 //! Tests that take a delayed group through moments, releases and promotions.
 
 use super::super::groups::{GroupCommand, NewMoment, NoteMoment, OpenedIndex, PromoteGroup};
-use super::super::tests::{cluster_with, create, facts, joined_as, start_all};
+use super::super::tests::{cluster_with, create, facts, following, joined_as, start_all};
 use super::super::{Command, CreateIndex, StartReplication};
 use super::*;
 use crate::state::delay::LeaderFork;
@@ -10,7 +10,7 @@ use crate::state::{AliasMetadata, FollowRule, IndexMetadata, IndexOrigin, Leader
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::mapping::{Mapping, MappingRules};
-use tandem_common::{HistoryId, PrimaryTerm, SeqNo, Settings};
+use tandem_common::{HistoryId, PrimaryTerm, SeqNo};
 
 /// The follower of group "g", with a delay of 2 s.
 struct West(ClusterState);
@@ -41,20 +41,8 @@ impl West {
         index.settings.set("index.provided_name", "shop");
         index.mapping.version = 1;
         index.aliases.insert("a1".into(), AliasMetadata::default());
-        let start = StartReplication {
-            follower_index: name.into(),
-            leader_alias: "east".into(),
-            leader_index: "shop".into(),
-            leader_uuid: uuid(leader),
-            leader_cluster: "east".into(),
-            taken_over: LeaderVersions { settings: 1, aliases: 1 },
-            overrides: Settings::new(),
-            index,
-            replaces: None,
-            rule: None,
-            roles: None,
-            leader_policy: None,
-        };
+        let taken_over = LeaderVersions { settings: 1, aliases: 1 };
+        let start = StartReplication { leader_cluster: "east".into(), taken_over, ..following(index, "shop", uuid(leader)) };
         self.apply(Command::StartReplication(Box::new(start))).unwrap();
         start_all(&mut self.0, name);
     }

@@ -1,12 +1,12 @@
 //! Tests that apply the commands of groups and check the resulting state.
 
-use super::super::tests::{cluster_with, create, facts, joined_as, start_all};
-use super::super::{Command, ResumeReplication, StartReplication, WantedDeltas};
+use super::super::tests::{cluster_with, create, facts, following, joined_as, start_all};
+use super::super::{Command, ResumeReplication, WantedDeltas};
 use super::*;
 use crate::state::groups::{Group, IndexPlace, Peer, Side};
 use crate::state::{AliasMetadata, FollowRule, ReplicationState};
 use std::time::Duration;
-use tandem_common::{IndexUuid, PrimaryTerm, SeqNo, Settings};
+use tandem_common::{IndexUuid, PrimaryTerm, SeqNo};
 
 fn group(name: &str, pattern: &str) -> Group {
     let rule = FollowRule { name: Group::rule_name(name), leader_alias: "east".into(), pattern: pattern.into(), ..FollowRule::default() };
@@ -32,20 +32,7 @@ fn leader_of(name: &str) -> IndexUuid {
 fn start(name: &str) -> Command {
     let mut index = create(name, 1, 0);
     index.aliases.insert("writes".into(), AliasMetadata { is_write_index: Some(false), ..AliasMetadata::default() });
-    Command::StartReplication(Box::new(StartReplication {
-        follower_index: name.into(),
-        leader_alias: "east".into(),
-        leader_index: name.into(),
-        leader_uuid: leader_of(name),
-        leader_cluster: "lc".into(),
-        taken_over: Default::default(),
-        overrides: Settings::new(),
-        index,
-        replaces: None,
-        rule: None,
-        roles: None,
-        leader_policy: None,
-    }))
+    Command::StartReplication(Box::new(following(index, name, leader_of(name))))
 }
 
 /// The group `shop` with `shop-a` and `shop-b`, and the follower `other`.

@@ -2,7 +2,7 @@
 
 use super::super::lifecycle::{Expected, LifecycleCommand};
 use super::super::security::SecurityCommand;
-use super::super::tests::{cluster_with, create, facts, joined_as};
+use super::super::tests::{cluster_with, create, facts, following, joined_as};
 use super::super::{Command, DeleteScript, PutSearchPipeline, StartReplication, UpdateClusterSettings};
 use crate::state::groups::{Group, GroupOptions, Peer};
 use crate::state::security::{self, ActionGroup, InternalUser, Role, SecurityDocument};
@@ -31,20 +31,7 @@ fn pair() -> (ClusterState, ClusterState) {
     east.groups.insert("shop".into(), Arc::new(group().for_leader(Peer::default())));
     let mut index = create("shop-a", 1, 0);
     (index.uuid, index.creation_date) = (IndexUuid("follower".into()), 999);
-    let start = StartReplication {
-        follower_index: "shop-a".into(),
-        leader_alias: "east".into(),
-        leader_index: "shop-a".into(),
-        leader_uuid: east.indices["shop-a"].uuid.clone(),
-        leader_cluster: "e".into(),
-        taken_over: Default::default(),
-        overrides: Settings::new(),
-        index,
-        replaces: None,
-        rule: None,
-        roles: None,
-        leader_policy: None,
-    };
+    let start = StartReplication { leader_cluster: "e".into(), ..following(index, "shop-a", east.indices["shop-a"].uuid.clone()) };
     let mut west = cluster_with(&[joined_as("n1", 1), Command::StartReplication(Box::new(start))]);
     west.groups.insert("shop".into(), Arc::new(group()));
     west.persistent.set(STANDBY_ALLOWED_CLUSTERS.key, "east");
