@@ -143,10 +143,10 @@ fn release_former_members(state: &mut ClusterState) {
         if entry.taken.is_some() && !groups.values().any(|group| group.takes_metadata() && group.would_start(name, entry)) {
             let entry = Arc::make_mut(entry);
             (entry.taken, entry.taken_over, entry.epoch) = (None, Default::default(), entry.epoch + 1);
-            // The index may be closed. It then waits for its leader's to be opened, as if it had paused itself.
+            // A single follower of a closed index is paused, until it is resumed.
             if state.kept_open.remove(&entry.follower_uuid) {
                 entry.state = ReplicationState::Paused;
-                "AutoPaused: IndexClosedException, the leader index is closed".clone_into(&mut entry.reason);
+                "the leader index was closed when this index left its group".clone_into(&mut entry.reason);
             }
         }
     }
