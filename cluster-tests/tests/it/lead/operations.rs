@@ -248,6 +248,20 @@ fn a_follower_is_replaced_only_when_its_leader_sees_that_it_is_gone() {
 }
 
 #[test]
+fn a_leader_does_not_call_a_wiped_follower_complete() {
+    let mut regions = Regions::start();
+    put_plain_group(&regions, &json!({"synchronous": true}));
+    let part = |east: &TestNode| east.must(200, "GET", &format!("{GROUP}/_status"), None)["tandem"]["synchronous"].take();
+    eventually(LIMIT, "the follower is complete", || part(&regions.sides[0])["state"] == "complete");
+    rebuild(&mut regions, 1);
+    let [east, west] = &regions.sides;
+    eventually(LIMIT, "the leader knows that its follower is gone", || part(east)["state"] == "joining");
+    assert_eq!((&part(east)["incomplete_indices"], &part(east)["connected"]), (&json!(["shop-orders"]), &json!(false)));
+    run(west, &format!("{GROUP}/_rejoin"), &json!({"leader_alias": "east"}));
+    eventually(LIMIT, "the new follower is complete", || part(east)["state"] == "complete");
+}
+
+#[test]
 fn a_follower_keeps_its_indices_when_an_empty_cluster_answers_for_its_leader() {
     let mut regions = Regions::start();
     put_plain_group(&regions, &json!({"synchronous": true}));

@@ -23,6 +23,9 @@ use tandem_proto::region as wire;
 /// The largest message that is read. A record is stored, so this also bounds the cluster state of a witness.
 const MESSAGE_BYTES_MAX: usize = 64 * 1024;
 
+/// How long a status request waits for a connection to say which cluster it reaches.
+const STATUS_LIMIT: Duration = Duration::from_millis(600);
+
 /// A request from one cluster to another. It is sent as JSON, so the names must not change between releases.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum Call {
@@ -102,6 +105,14 @@ pub(in crate::ccr) async fn connection_to(services: &CcrServices, peer: &Peer, l
         }
     }
     Err(Error::unreachable(format!("no connection of cluster [{}] reaches cluster [{}/{}]", state.cluster_name, peer.name, peer.uuid)))
+}
+
+/// Whether a cluster of the name of `peer` answers on a connection and `peer` on none, as after it was rebuilt from empty disks.
+pub(in crate::ccr) async fn is_replaced(services: &CcrServices, peer: &Peer) -> bool {
+    let remotes = services.remotes.list(&services.cluster.state());
+    let reached = futures::future::join_all(remotes.iter().map(|remote| identify(services, remote, STATUS_LIMIT))).await;
+    let namesakes: Vec<Peer> = reached.into_iter().flatten().filter(|found| found.name == peer.name).collect();
+    !namesakes.is_empty() && !namesakes.contains(peer)
 }
 
 /// Sends a request to a voter in another cluster.

@@ -13,7 +13,7 @@ mod situation;
 mod status;
 mod voting;
 
-pub(in crate::ccr) use calls::{connection_to, identify};
+pub(in crate::ccr) use calls::{connection_to, identify, is_replaced};
 pub(in crate::ccr) use configure::check_here;
 pub use configure::{check, configure, reconfigure, switch_off};
 pub use promote::promote_through_votes;
@@ -32,8 +32,6 @@ use tandem_cluster::{ClusterState, Command};
 use tandem_common::env::clock;
 use tandem_common::{Action, Context, Result, Subject};
 
-/// How often a node checks whether it has become the cluster manager, and thus the voter.
-const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 const ACTION: Action = Action("internal:replication/lead");
 
 /// What this node keeps in memory about automatic failover.
@@ -58,7 +56,8 @@ pub fn start(services: &CcrServices) {
                 services.lead.voters.observe(&services, term);
                 start_contenders(&services, &state);
             }
-            let limit = if state.leads.votes.is_empty() { Duration::from_secs(3600) } else { LOOK_INTERVAL };
+            // A node can become the cluster manager, and thus the voter, without a change of the cluster state.
+            let limit = if state.leads.votes.is_empty() { Duration::from_secs(3600) } else { clock::until_tick() };
             if let Some(Err(_)) = clock::timeout(limit, states.changed()).await {
                 return;
             }

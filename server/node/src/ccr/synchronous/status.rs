@@ -3,7 +3,7 @@
 use super::follower::noted;
 use super::questions::{Goal, reports};
 use crate::action::questions::figures;
-use crate::ccr::{CcrServices, readiness};
+use crate::ccr::{CcrServices, lead, readiness};
 use crate::indices::history::confirmations::WaitFigures;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -161,6 +161,11 @@ pub(in crate::ccr) async fn group_status(services: &CcrServices, context: &Conte
         true => incomplete_followers(&state, group),
         false => each.iter().filter(|(_, part)| !is_in(part, PartState::Complete)).map(|(name, _)| (*name).to_owned()).collect(),
     };
+    let is_connected = members.iter().filter_map(|index| led_part(index)).all(|status| status.is_connected);
+    let is_replaced = !is_connected && lead::is_replaced(services, &group.peer).await;
+    if is_replaced {
+        incomplete.extend(members.iter().map(|index| index.name.clone()));
+    }
     let metadata = group.awaited_metadata();
     incomplete.extend(metadata.iter().flat_map(|part| part.unfollowed.iter().cloned()));
     let weakest = match each.iter().any(|(_, part)| is_in(part, PartState::Alone)) {
@@ -172,7 +177,11 @@ pub(in crate::ccr) async fn group_status(services: &CcrServices, context: &Conte
     let since = if weakest == PartState::Complete { times.max() } else { times.min() };
     let mut shown = since.map_or_else(|| json!({"state": weakest.as_str()}), |since| state_json(weakest, since));
     shown["incomplete_indices"] = json!(incomplete);
+    if is_replaced {
+        shown["reason"] = format!("another cluster answers in the place of [{}]; send _rejoin there", group.peer.name).into();
+    }
     if !group.is_followed() {
+        shown["connected"] = is_connected.into();
         shown["waiting_writes"] = members.iter().filter_map(|index| led_part(index)).map(|status| status.waits.waiting).sum::<u64>().into();
     }
     Some(shown)
