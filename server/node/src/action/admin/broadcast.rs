@@ -6,7 +6,7 @@ use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, Services, ShardsHeader};
 use std::sync::Arc;
 use tandem_cluster::IndexMetadata;
-use tandem_cluster::state::ShardRouting;
+use tandem_cluster::state::{IndexState, ShardRouting};
 use tandem_common::error::ShardFailure;
 use tandem_common::{Context, Error, NodeId, Result};
 
@@ -97,12 +97,15 @@ async fn send_to_copy(
     })
 }
 
-/// Waits until the primary has started and returns its node.
+/// Waits until the primary has started and returns its node. An index that is deleted or closed meanwhile ends the wait.
 async fn started_primary(services: &Services, context: &Context, index: &IndexMetadata, number: u32) -> Result<NodeId> {
-    let started = services.cluster.wait_for(context, |state| {
-        let primary = state.primary(&index.uuid, number)?;
-        primary.node.clone().filter(|_| primary.is_started())
+    let started = services.cluster.wait_for(context, |state| match state.index_by_uuid(&index.uuid) {
+        None => Some(Err(Error::IndexNotFound { index: index.name.clone() })),
+        Some(now) if now.state == IndexState::Close => {
+            Some(Err(Error::IndexClosed { index: index.name.clone(), uuid: index.uuid.clone() }))
+        }
+        Some(_) => state.primary(&index.uuid, number).filter(|primary| primary.is_started())?.node.clone().map(Ok),
     });
     let missing = || Error::UnavailableShards { reason: format!("[{}][{number}] primary shard is not active", index.name) };
-    started.await.ok_or_else(missing)
+    started.await.ok_or_else(missing)?
 }
