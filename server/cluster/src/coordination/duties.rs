@@ -13,7 +13,7 @@ use tandem_common::{Action, Context, Result, Tasks};
 
 /// The interval between checks when neither the cluster state nor Raft changes.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
-/// The pause after each check, which coalesces a burst of changes into one check.
+/// The minimum time between two checks, which coalesces a burst of changes into one check.
 const LOOK_PAUSE: Duration = Duration::from_millis(50);
 const ACTION: Action = Action("internal:cluster/coordination/duties");
 
@@ -33,7 +33,7 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
             {
                 tracing::debug!(%error, "a duty of the cluster manager is tried again");
             }
-            clock::sleep(LOOK_PAUSE).await;
+            let checked = clock::now();
             let changed = async {
                 tokio::select! {
                     changed = states.changed() => changed.is_ok(),
@@ -42,6 +42,9 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
             };
             if clock::timeout(LOOK_INTERVAL, changed).await == Some(false) {
                 return;
+            }
+            if let Some(rest) = LOOK_PAUSE.checked_sub(checked.elapsed()) {
+                clock::sleep(rest).await;
             }
         }
     });

@@ -11,8 +11,6 @@ use std::time::Duration;
 use tandem_common::Tasks;
 use tandem_common::env::clock;
 
-/// How often a leader checks its quorum.
-const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// How long a voter has to answer a probe.
 const PROBE_LIMIT: Duration = Duration::from_millis(500);
 
@@ -26,7 +24,7 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
                 _ => None,
             };
             service.raft.mute(muted);
-            clock::sleep(CHECK_INTERVAL).await;
+            clock::sleep(clock::until_tick()).await;
         }
     });
 }

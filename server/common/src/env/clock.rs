@@ -36,6 +36,15 @@ pub async fn sleep(duration: Duration) {
     tokio::time::sleep(duration).await;
 }
 
+/// The interval of the checks that an idle node repeats.
+pub const TICK: Duration = Duration::from_millis(200);
+
+/// Returns the time until the next multiple of [`TICK`]. Checks that wait for it share one wake-up, which is most of what they cost.
+pub fn until_tick() -> Duration {
+    let tick = TICK.as_millis() as i64;
+    Duration::from_millis((tick - wall_millis().rem_euclid(tick)).unsigned_abs())
+}
+
 /// Runs `future` for at most `duration`; `None` when the time ran out.
 pub async fn timeout<F: Future>(duration: Duration, future: F) -> Option<F::Output> {
     tokio::time::timeout(duration, future).await.ok()

@@ -19,10 +19,15 @@ use futures::FutureExt as _;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 use tandem_cluster::ClusterState;
 use tandem_cluster::state::{ReplicationEntry, ReplicationState};
+use tandem_common::env::clock;
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{IndexUuid, Tasks};
+
+/// The pause after a pass, for each hundred followers. A pass visits all, and while many start, each of them wakes the loop several times.
+const PAUSE_PER_HUNDRED: Duration = Duration::from_millis(10);
 
 /// Identifies a follower task.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -48,6 +53,9 @@ pub fn start(services: &CcrServices, tasks: &Tasks) {
             reconcile(&services, &state, &mut running);
             services.prune_progress();
             metadata::reopen(&services, &state);
+            if let hundreds @ 1.. = u32::try_from(state.replications.len() / 100).unwrap_or(u32::MAX) {
+                clock::sleep(PAUSE_PER_HUNDRED * hundreds).await;
+            }
             tokio::select! {
                 changed = states.changed() => if changed.is_err() { return },
                 changed = changes.changed() => if changed.is_err() { return },

@@ -16,8 +16,10 @@ use tandem_cluster::state::lead::{Mode, Record, Seat};
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, Result};
 
-/// The maximum interval between two polls of the contender.
-const TICK: Duration = Duration::from_millis(40);
+/// The maximum interval between two polls of the contender, if its lease is short or a call is under way.
+const SHORT_TICK: Duration = Duration::from_millis(40);
+/// A lease of at least this many of the node's ticks is not short.
+const TICKS_PER_LEASE: u32 = 20;
 /// The timeout of a commit, and of the confirmation of the cluster manager.
 const COMMIT_LIMIT: Duration = Duration::from_secs(3);
 /// The timeout of a promotion or a rejoin.
@@ -82,10 +84,11 @@ pub(super) async fn run(services: &CcrServices, group: &str, id: &str) {
             seen = Some(Arc::clone(&state));
         }
         task.poll(seat);
+        let is_at_ease = seat.record().terms.lease >= clock::TICK * TICKS_PER_LEASE && task.running.is_empty();
         let done = tokio::select! {
             Some(done) = task.running.next() => Some(done),
             changed = states.changed() => if changed.is_ok() { None } else { return },
-            () = clock::sleep(TICK) => None,
+            () = clock::sleep(if is_at_ease { clock::until_tick() } else { SHORT_TICK }) => None,
         };
         if let Some(done) = done {
             task.handle_done(done);

@@ -14,8 +14,6 @@ use tandem_common::env::clock;
 use tandem_common::settings::catalogue::ALONE_AFTER;
 use tandem_common::{Context, IndexUuid, Result};
 
-/// The pause between two rounds while a part depends on reports.
-const ROUND_PAUSE: Duration = Duration::from_millis(200);
 /// The minimum pause between two rounds, however often the cluster state changes.
 const PAUSE_MIN: Duration = Duration::from_millis(20);
 /// The pause while idle. A node can become the cluster manager without a cluster state change.
@@ -46,12 +44,13 @@ pub fn start(services: &CcrServices) {
             if owned.cluster.is_manager() && state.feature_level >= 5 {
                 last = Some((state.version, round_if_needed(&owned, &state, before).await));
             }
-            let pause = if matches!(last, None | Some((_, Found::Nothing))) { IDLE_PAUSE } else { ROUND_PAUSE };
+            let pause = if matches!(last, None | Some((_, Found::Nothing))) { IDLE_PAUSE } else { clock::until_tick() };
             drop(state);
-            if let Some(Err(_)) = clock::timeout(pause, states.changed()).await {
-                return;
+            match clock::timeout(pause, states.changed()).await {
+                Some(Err(_)) => return,
+                Some(Ok(())) => clock::sleep(PAUSE_MIN).await,
+                None => {}
             }
-            clock::sleep(PAUSE_MIN).await;
         }
     });
 }
