@@ -151,3 +151,26 @@ fn clusters_a_release_apart_follow_each_other() {
         assert_eq!(follower.must(200, "GET", &format!("/{index}/_count?q=text"), None)["count"], 40);
     }
 }
+
+#[test]
+fn the_command_line_fails_back_between_clusters_a_release_apart() {
+    let (old, new) = (TestNode::start(previous(), "old"), TestNode::start(CURRENT, "new"));
+    for (from, to) in [(&old, &new), (&new, &old)] {
+        let name = to.must(200, "GET", "/", None)["cluster_name"].take();
+        let seeds = json!({"persistent": {format!("cluster.remote.{}.seeds", name.as_str().unwrap()): [to.seed()]}});
+        from.must(200, "PUT", "/_cluster/settings", Some(&seeds));
+    }
+    // Earlier formats lack parts of the API that the command needs.
+    if format_of(&old).parse::<u32>().unwrap() < 5 {
+        return;
+    }
+    for (id, (leader, follower)) in [(&old, &new), (&new, &old)].into_iter().enumerate() {
+        leader.must(201, "PUT", &format!("/orders/_doc/{id}"), Some(&json!({})));
+        let arguments = ["replication", "failback", "orders", "--yes", "--url", &follower.url(), "--leader-url", &leader.url()];
+        let ran = std::process::Command::new(CURRENT).args(arguments).output().unwrap();
+        assert!(ran.status.success(), "{}", String::from_utf8_lossy(&ran.stderr));
+        follower.must(200, "GET", &format!("/orders/_doc/{id}"), None);
+        leader.must(403, "PUT", "/orders/_doc/refused", Some(&json!({})));
+    }
+    old.must(201, "PUT", "/orders/_doc/last", Some(&json!({})));
+}

@@ -17,6 +17,7 @@ mod config;
 mod demo;
 mod doctor;
 mod health;
+mod interruption;
 mod manual;
 mod output;
 mod plan;

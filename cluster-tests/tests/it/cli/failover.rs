@@ -1,8 +1,9 @@
-//! `tandem remote` and `tandem replication`, between secured clusters.
+//! `tandem remote` and `tandem replication`.
 
-use super::{LIMIT, at, findings};
+use super::{LIMIT, Ran, at, command, findings, run};
 use crate::NODE;
 use serde_json::json;
+use std::process::{Command, Stdio};
 use tandem_cluster_tests::process::{TestNode, eventually, level};
 
 fn write(node: &TestNode, status: u16, id: &str) {
@@ -59,4 +60,33 @@ fn the_runbook_is_carried_out_by_commands() {
     west.must(201, "PUT", "/orders/_doc/free", Some(&json!({})));
     at(&east, "remote remove other").ends_with(0);
     assert_eq!(at(&east, "remote list --json").ends_with(0).json(), json!({}));
+}
+
+#[test]
+fn an_interrupted_switch_is_cancelled_and_a_failback_reports_its_delta_resyncs() {
+    let (east, west) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"));
+    at(&west, &format!("remote add east {}", east.seed())).ends_with(0);
+    at(&east, &format!("remote add west {}", west.seed())).ends_with(0);
+    east.must(201, "PUT", "/orders/_doc/1", Some(&json!({})));
+    at(&west, "replication start orders --from east").ends_with(0);
+    at(&west, "replication promote orders --yes").ends_with(0);
+    west.must(201, "PUT", "/orders/_doc/2", Some(&json!({})));
+    let failback = format!("replication failback --all --yes --json --url {} --leader-url {}", east.url(), west.url());
+
+    // An index without a primary cannot be copied, so the operation does not reach its promotion.
+    west.must(200, "PUT", "/stuck?wait_for_active_shards=0", Some(&json!({"settings": {"routing.allocation.require._name": "none"}})));
+    let running = command(&failback).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let state = || east.must(200, "GET", "/_plugins/_replication/_operations", None)["operations"][0]["state"].take();
+    eventually(LIMIT, "the operation runs", || state() == "running");
+    assert!(Command::new("kill").args(["-INT", &running.id().to_string()]).status().unwrap().success());
+    Ran::of(running.wait_with_output().unwrap()).ends_with(1).says(&["interrupted; west still leads"]);
+    assert_eq!(state(), "cancelled");
+    west.must(201, "PUT", "/orders/_doc/3", Some(&json!({})));
+
+    west.must(200, "DELETE", "/stuck", None);
+    at(&east, "replication stop --all --yes");
+    east.must(200, "DELETE", "/stuck?ignore_unavailable=true", None);
+    let resync = run(&mut command(&failback)).ends_with(0).json()["resync"]["orders"].take();
+    assert_eq!((&resync["status"], &resync["tandem"]["delta"]["shards"][0]["state"]), (&json!("SYNCING"), &json!("done")), "{resync}");
+    assert!(resync["tandem"]["delta"]["shards"][0]["documents"]["fetched"].is_u64(), "{resync}");
 }

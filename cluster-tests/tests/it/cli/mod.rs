@@ -8,7 +8,7 @@ mod snapshots;
 
 use crate::NODE;
 use serde_json::Value;
-use std::process::{Command, Stdio};
+use std::process::{Command, Output, Stdio};
 use std::time::Duration;
 use tandem_cluster_tests::process::{ADMIN_PASSWORD, TestNode};
 
@@ -24,6 +24,11 @@ struct Ran {
 }
 
 impl Ran {
+    fn of(output: Output) -> Self {
+        let [printed, errors] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
+        Ran { code: output.status.code(), printed, errors }
+    }
+
     #[track_caller]
     fn ends_with(self, code: i32) -> Self {
         assert_eq!(self.code, Some(code), "{}\n{}", self.printed, self.errors);
@@ -52,9 +57,7 @@ fn command(words: &str) -> Command {
 }
 
 fn run(command: &mut Command) -> Ran {
-    let output = command.output().unwrap();
-    let [printed, errors] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
-    Ran { code: output.status.code(), printed, errors }
+    Ran::of(command.output().unwrap())
 }
 
 /// Runs a command against a node, as its administrator if it is secured.

@@ -169,7 +169,7 @@ pub enum Start {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Report {
-    /// The shards that gave up writes in order to follow, by index.
+    /// The delta resyncs that made shards follow, by index.
     pub resynced: BTreeMap<String, Vec<(u32, DeltaOutcome)>>,
     /// Outside groups, the write index of each alias. Followers do not have these flags.
     pub write_indices: BTreeMap<String, String>,

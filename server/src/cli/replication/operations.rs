@@ -5,10 +5,13 @@ use crate::cli::answer::{entries, items, reason, text};
 use crate::cli::api::{Api, segment};
 use crate::cli::output::{Output, Page, Tone, failure_if};
 use crate::cli::progress::{POLL_INTERVAL, Progress};
-use crate::cli::words::{counted, parse_name};
+use crate::cli::words::{counted, parse_name, quoted};
 use serde_json::{Value, json};
 use std::process::ExitCode;
 use tandem_common::{Error, Result};
+
+/// The error type for a cluster that lacks a feature until it is upgraded.
+pub(super) const TOO_OLD: &str = "unsupported_operation_exception";
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Operations {
@@ -76,7 +79,7 @@ pub(in crate::cli) async fn call_new(api: &Api, method: &str, path: &str, body: 
         }
         let reason =
             format!("{} runs a release that is too old for this command; upgrade it, or use the tandem of that release", api.url());
-        Error::named("unsupported_operation_exception", 400, reason)
+        Error::named(TOO_OLD, 400, reason)
     })
 }
 
@@ -103,6 +106,16 @@ pub(super) async fn watch(api: &Api, here: &str, mut operation: Value, output: O
     }
 }
 
+/// Cancels the operation of an interrupted command, unless its promotion has begun. Returns the error that the command ends with.
+pub(super) async fn interrupt(api: &Api, id: &str, cause: &Error) -> Error {
+    let rest = match api.call("DELETE", &format!("{API}/_operations/{}", segment(id)), None).await {
+        Ok(operation) if operation["state"] == "done" => "the operation was done by then".to_owned(),
+        Ok(operation) => format!("{} still leads", text(&operation["peer"]["cluster_name"])),
+        Err(_) => format!("the operation goes on: {}", api.command(&format!("replication operations {} --wait", quoted(id)))),
+    };
+    Error::illegal_argument(format!("{cause}; {rest}"))
+}
+
 fn achieved(operation: &Value, here: &str, step: &str) -> Page {
     let (mut page, there) = (Page::default(), text(&operation["peer"]["cluster_name"]));
     match step {
@@ -118,14 +131,11 @@ fn achieved(operation: &Value, here: &str, step: &str) -> Page {
     page
 }
 
-/// Returns what an index has given up in order to follow, as its `_status` had it then.
+/// Returns the delta resync of an index, as its `_status` had it then.
 pub(super) fn resynced(operation: &Value, index: &str) -> Follower {
-    let shard = |one: &Value| {
-        let documents = json!({"dropped": one["dropped"], "brought_back": one["brought_back"]});
-        json!({"shard": one["shard"], "node": one["node"], "saved": one["saved"], "documents": documents})
-    };
-    let shards: Vec<Value> = items(&operation["resynced"][index]).iter().map(shard).collect();
-    Follower { index: index.to_owned(), status: json!({"tandem": {"delta": {"state": "done", "shards": shards}}}) }
+    let shards = &operation["resynced"][index];
+    let status = if shards.is_null() { json!({}) } else { json!({"tandem": {"delta": {"state": "done", "shards": shards}}}) };
+    Follower { index: index.to_owned(), status }
 }
 
 /// Fails unless an operation that has ended is done.

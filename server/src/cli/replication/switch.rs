@@ -1,13 +1,14 @@
 //! `tandem replication switchover`, `failback` and `rejoin`. Each is one operation of the server: the command shows its plan, starts it
 //! and watches it.
 
-use super::operations::{self, call_new};
-use super::{API, Follower, Group, Roles, Selection, follower, one_selection};
-use crate::cli::answer::{entries, items, text, texts};
+use super::operations::{self, TOO_OLD, call_new};
+use super::side::Side;
+use super::{API, Follower, Group, Roles, Selection, follower, one_selection, stepwise_failback};
+use crate::cli::answer::{items, text, texts};
 use crate::cli::api::Api;
+use crate::cli::interruption::Interruption;
 use crate::cli::output::{Output, Page};
 use crate::cli::plan::{Consent, Plan};
-use crate::cli::remote;
 use crate::cli::target::{LeaderTarget, Target};
 use crate::cli::words::{self, listed, quoted};
 use serde_json::{Map, Value, json};
@@ -19,38 +20,31 @@ use tandem_common::{Error, Result};
 #[command(group = one_selection(&["group"]))]
 pub(super) struct Switch {
     #[command(flatten)]
-    selection: Selection,
+    pub(super) selection: Selection,
     /// A replication group, instead of indices
     #[arg(long, value_name = "NAME", value_parser = words::parse_name, conflicts_with_all = ["indices", "all"])]
     group: Option<String>,
     /// What this cluster calls the present leader; default: the one that it follows or has led for, or the one at --leader-url
     #[arg(long, value_name = "ALIAS")]
-    from: Option<String>,
+    pub(super) from: Option<String>,
     /// What the present leader calls this cluster; default: found by the leader
     #[arg(long = "as", value_name = "ALIAS")]
-    known_as: Option<String>,
+    pub(super) known_as: Option<String>,
     /// How long each copy may take
     #[arg(long, default_value = "24h", value_name = "TIME", value_parser = words::parse_time)]
-    timeout: Duration,
+    pub(super) timeout: Duration,
     /// How long writes may be stopped before the switch is given up
     #[arg(long, default_value = "60s", value_name = "TIME", value_parser = words::parse_time)]
-    drain_timeout: Duration,
+    pub(super) drain_timeout: Duration,
     /// Return once the operation has begun
     #[arg(long)]
     no_wait: bool,
     #[command(flatten)]
-    roles: Roles,
+    pub(super) roles: Roles,
     #[command(flatten)]
-    consent: Consent,
+    pub(super) consent: Consent,
     #[command(flatten)]
     leader: LeaderTarget,
-}
-
-/// A cluster, as it says of itself.
-struct Side {
-    api: Api,
-    name: String,
-    uuid: String,
 }
 
 impl Switch {
@@ -63,9 +57,13 @@ impl Switch {
         };
         let path = self.group.as_ref().map_or_else(|| format!("{API}/{verb}"), |name| Group::path(name, verb));
         let body = self.body(&here, there.as_ref()).await?;
-        let planned = call_new(api, "POST", &format!("{path}?dry_run=true"), Some(&body))
-            .await
-            .map_err(|error| with_way_out(error, &here, there.as_ref()))?;
+        let is_stepwise = verb == "_failback" && self.group.is_none() && !self.no_wait;
+        let (planned, there) = match (call_new(api, "POST", &format!("{path}?dry_run=true"), Some(&body)).await, there) {
+            (Err(error), Some(there)) if is_stepwise && error.type_name() == TOO_OLD => {
+                return Box::pin(stepwise_failback::run(self, here, there, output)).await;
+            }
+            (planned, there) => (planned.map_err(|error| with_way_out(error, &here, there.as_ref()))?, there),
+        };
         let leader = text(&planned["peer"]["cluster_name"]);
         if planned["state"] == "done" {
             let line =
@@ -87,13 +85,18 @@ impl Switch {
             )
             .await?;
         }
+        let mut interruption = Interruption::listen()?;
         let mut operation = api.call("POST", &path, Some(&body)).await?;
         if self.no_wait {
             let watch = api.command(&format!("replication operations {} --wait", quoted(text(&operation["id"]))));
             output.print_line(&json!({"operation": operation}), &format!("The operation has begun: {watch}"));
             return Ok(ExitCode::SUCCESS);
         }
-        operation = Box::pin(operations::watch(api, &here.name, operation, output)).await?;
+        let id = text(&operation["id"]).to_owned();
+        operation = tokio::select! {
+            ended = Box::pin(operations::watch(api, &here.name, operation, output)) => ended?,
+            error = interruption.arrives() => return Err(operations::interrupt(api, &id, &error).await),
+        };
         operations::require_done(&operation)?;
         let (names, mut page) = (names(&operation, "index", None), Page::default());
         let mut followers = match there.as_ref().filter(|_| verb != "_rejoin") {
@@ -122,7 +125,7 @@ impl Switch {
         }
         match (&self.from, there) {
             (Some(alias), _) => body["leader_alias"] = alias.as_str().into(),
-            (None, Some(there)) => body["leader_alias"] = here.alias_of(there).await?.into(),
+            (None, Some(there)) => body["leader_alias"] = here.alias_of(there, "--from").await?.into(),
             (None, None) => {}
         }
         if let Some(alias) = &self.known_as {
@@ -163,39 +166,6 @@ impl Switch {
     }
 }
 
-impl Side {
-    async fn of(api: Api) -> Result<Side> {
-        let root = api.get("/").await?;
-        Ok(Side { name: text(&root["cluster_name"]).to_owned(), uuid: text(&root["cluster_uuid"]).to_owned(), api })
-    }
-
-    async fn addresses(&self) -> Vec<String> {
-        let nodes = self.api.get("/_nodes/transport").await.unwrap_or_default();
-        entries(&nodes["nodes"]).map(|(_, node)| text(&node["transport_address"]).to_owned()).collect()
-    }
-
-    /// Finds the connection to the other cluster by its name or addresses. One that followers use is preferred.
-    async fn alias_of(&self, other: &Side) -> Result<String> {
-        let (remotes, addresses, followers) =
-            (self.api.get("/_remote/info").await?, other.addresses().await, Follower::all(&self.api).await?);
-        let is_its = |address: &&str| addresses.iter().any(|own| own == address);
-        let fits = |(alias, remote): &(&str, &Value)| *alias == other.name || remote::addresses(remote).iter().any(is_its);
-        let found: Vec<&str> = entries(&remotes).filter(fits).map(|(alias, _)| alias).collect();
-        let in_use = found.iter().find(|alias| followers.iter().any(|follower| follower.alias() == **alias));
-        in_use.or(found.first()).map(|alias| (*alias).to_owned()).ok_or_else(|| {
-            let (here, there) = (&self.name, &other.name);
-            let add = self.api.command(&format!(
-                "remote add {} {}",
-                quoted(there),
-                quoted(addresses.first().map_or("HOST:9300", String::as_str))
-            ));
-            Error::illegal_argument(format!(
-                "{here} has no connection that is known to lead to {there}; name one with --from, or make one: {add}"
-            ))
-        })
-    }
-}
-
 /// Adds the command that makes a missing connection.
 fn with_way_out(error: Error, here: &Side, there: Option<&Side>) -> Error {
     if error.type_name() != "missing_connection_exception" {
@@ -217,7 +187,7 @@ fn resync_json(operation: &Value) -> Value {
     let status = |pair: &Value| {
         let index = text(&pair["index"]);
         let mut status = operations::resynced(operation, index).status;
-        (status["status"], status["follower_index"]) = ("SYNCING".into(), index.into());
+        (status["status"], status["reason"], status["follower_index"]) = ("SYNCING".into(), "User initiated".into(), index.into());
         (status["leader_alias"], status["leader_index"]) = (operation["leader_alias"].clone(), pair["leader_index"].clone());
         (index.to_owned(), status)
     };

@@ -8,7 +8,7 @@ use crate::rest::{App, Call};
 use http::Method;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
-use tandem_cluster::state::{ShardDelta, UseRoles};
+use tandem_cluster::state::{DeltaOutcome, ShardDelta, UseRoles};
 use tandem_common::{Action, Error, Result, Settings, json as text};
 use tandem_node::ccr::api::{
     self, BootstrapDetails, Lag, LeaderContact, ReplicationStatus, ShardStatus, StartRequest, StatusDetails, SyncingDetails,
@@ -343,26 +343,31 @@ fn last_failure<'a>(failures: impl Iterator<Item = (&'a Error, Option<i64>)>) ->
 fn deltas_json(deltas: &BTreeMap<u32, ShardDelta>) -> Value {
     let shard = |(number, delta): (&u32, &ShardDelta)| match delta {
         ShardDelta::Wanted { .. } => json!({"shard": number, "state": "running"}),
-        ShardDelta::Done(outcome) => json!({
-            "shard": number,
-            "state": "done",
-            "node": outcome.node,
-            "shared": outcome.shared,
-            "checkpoint": outcome.checkpoint,
-            "documents": {
-                "dropped": outcome.dropped,
-                "brought_back": outcome.brought_back,
-                "removed": outcome.removed,
-                "fetched": outcome.fetched,
-                "added": outcome.added,
-            },
-            "bytes_moved": outcome.bytes_moved,
-            "bytes_total": outcome.bytes_total,
-            "saved": outcome.saved,
-        }),
+        ShardDelta::Done(outcome) => delta_outcome_json(*number, outcome),
     };
     let done = deltas.values().all(|delta| delta.wanted().is_none());
     json!({"state": if done { "done" } else { "running" }, "shards": deltas.iter().map(shard).collect::<Vec<_>>()})
+}
+
+/// Renders the completed delta resync of a shard.
+pub(super) fn delta_outcome_json(number: u32, outcome: &DeltaOutcome) -> Value {
+    json!({
+        "shard": number,
+        "state": "done",
+        "node": outcome.node,
+        "shared": outcome.shared,
+        "checkpoint": outcome.checkpoint,
+        "documents": {
+            "dropped": outcome.dropped,
+            "brought_back": outcome.brought_back,
+            "removed": outcome.removed,
+            "fetched": outcome.fetched,
+            "added": outcome.added,
+        },
+        "bytes_moved": outcome.bytes_moved,
+        "bytes_total": outcome.bytes_total,
+        "saved": outcome.saved,
+    })
 }
 
 fn shard_json(shard: &ShardStatus) -> Value {

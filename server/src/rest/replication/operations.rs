@@ -217,7 +217,9 @@ fn add_report(body: &mut Value, operation: &Operation) {
         let mut resynced = Map::new();
         for (index, shards) in &report.resynced {
             let shards = shards.iter().map(|(shard, delta)| {
-                json!({"shard": shard, "node": delta.node, "dropped": delta.dropped, "brought_back": delta.brought_back, "saved": delta.saved})
+                let mut shown = super::lifecycle::delta_outcome_json(*shard, delta);
+                (shown["dropped"], shown["brought_back"]) = (delta.dropped.into(), delta.brought_back.into());
+                shown
             });
             resynced.insert(index.clone(), shards.collect());
         }

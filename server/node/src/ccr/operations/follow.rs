@@ -129,17 +129,22 @@ pub(super) async fn catch_up(services: &CcrServices, context: &Context, operatio
     Ok(Attempt::Done(Some(Report { resynced: resynced(&services.cluster.state(), operation), ..operation.report.clone() })))
 }
 
-/// Returns the shards that this operation has made follow, and that gave up writes for it. Pure.
+/// Returns the delta resyncs of this operation. Of a group, which may be large, only those that gave up writes. Pure.
 fn resynced(state: &ClusterState, operation: &Operation) -> BTreeMap<String, Vec<(u32, DeltaOutcome)>> {
-    let is_started = |name: &str| match &operation.scope {
-        Scope::Group(_) => state.group_of_follower(name).map(|group| group.name.as_str()) == operation.scope.group(),
+    let mut found: BTreeMap<String, Vec<(u32, DeltaOutcome)>> = BTreeMap::new();
+    if !operation.has_done(Step::Follow) {
+        return found;
+    }
+    let is_listed = |name: &str, outcome: &DeltaOutcome| match &operation.scope {
+        Scope::Group(definition) => {
+            outcome.saved.is_some() && state.group_of_follower(name).is_some_and(|group| group.name == definition.group.name)
+        }
         Scope::Indices(indices) => indices.pairs.iter().any(|pair| pair.here == name && pair.start == Start::DeltaResync),
     };
-    let mut found: BTreeMap<String, Vec<(u32, DeltaOutcome)>> = BTreeMap::new();
-    for (name, entry) in state.replications.iter().filter(|(name, _)| operation.has_done(Step::Follow) && is_started(name)) {
+    for (name, entry) in &state.replications {
         for (shard, delta) in &entry.deltas {
             if let ShardDelta::Done(outcome) = delta
-                && outcome.saved.is_some()
+                && is_listed(name, outcome)
             {
                 found.entry(name.clone()).or_default().push((*shard, DeltaOutcome::clone(outcome)));
             }

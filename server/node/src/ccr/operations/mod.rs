@@ -31,9 +31,10 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::command::operations::{OperationCommand, Progress};
 use tandem_cluster::state::operations::{Operation, Report};
+use tandem_cluster::transport::REGION_UNSUPPORTED;
 use tandem_cluster::{ClusterState, Command};
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Action, Context, Result};
+use tandem_common::{Action, Context, Error, Result};
 
 /// The feature level that operations need in both clusters.
 const LEVEL: u32 = 6;
@@ -78,6 +79,11 @@ pub fn start(services: &CcrServices) {
             }
         }
     });
+}
+
+/// Fails until all nodes are upgraded, with the error type of a cluster whose release has no operations.
+fn require_level(state: &ClusterState, feature: &str) -> Result<()> {
+    state.require_feature_level(LEVEL, feature).map_err(|error| Error::named(REGION_UNSUPPORTED, 400, error.to_string()))
 }
 
 async fn submit(services: &CcrServices, command: OperationCommand) -> Result<Arc<ClusterState>> {

@@ -1,7 +1,7 @@
 //! Serves `Region.Operate`.
 
 use super::calls::{Call, Status};
-use super::{LEVEL, change, handover, rebuilt, switch};
+use super::{change, handover, rebuilt, require_level, switch};
 use crate::ccr::{CcrServices, readiness, standby};
 use crate::indices::history::guard::Follower;
 use bytes::Bytes;
@@ -43,7 +43,7 @@ pub async fn answer_operate(services: &CcrServices, context: &Context, request: 
 
 async fn answer(services: &CcrServices, context: &Context, state: &Arc<ClusterState>, caller: &Peer, call: Call) -> Result<Bytes> {
     if !matches!(call, Call::Digests(_)) {
-        state.require_feature_level(LEVEL, &format!("switchover, failback and rejoin with cluster [{}]", state.cluster_name))?;
+        require_level(state, &format!("switchover, failback and rejoin with cluster [{}]", state.cluster_name))?;
     }
     match call {
         Call::Digests(role) => {
