@@ -157,7 +157,7 @@ async fn round(services: &CcrServices, context: &Context, state: &ClusterState, 
     let answer = leader_calls::take_moment(services, state, group, MOMENT_LIMIT).await;
     let mut note = NoteMoment { group: group.name.clone(), epoch: group.epoch, after: group.moments.last_id, ..NoteMoment::default() };
     if let Ok(moment) = &answer {
-        note.moment = difference(group, moment);
+        note.moment = difference(state, group, moment);
         note.deleted = departed(state, group, moment);
     }
     let new = note.moment.as_mut().map(|new| {
@@ -199,7 +199,7 @@ fn current_until(moment: &LeaderMoment, asked_millis: i64) -> i64 {
 }
 
 /// Returns a moment as a diff against the group's newest moment, or `None` if it need not be recorded. Pure.
-fn difference(group: &Group, moment: &LeaderMoment) -> Option<NewMoment> {
+fn difference(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> Option<NewMoment> {
     let before = group.moments.newest().map(|newest| &newest.indices);
     let is_changed = |uuid: &IndexUuid| before.and_then(|before| before.get(uuid)).map(Arc::as_ref) != moment.indices.get(uuid);
     let new = NewMoment {
@@ -211,9 +211,15 @@ fn difference(group: &Group, moment: &LeaderMoment) -> Option<NewMoment> {
         gap_from_millis: None,
     };
     // Moments drive the clock of a delay, so they are recorded for as long as operations are held back.
-    let is_clock = group.may_hold_back() && group.moments.holds_back();
+    let is_clock = group.may_hold_back() && (group.moments.holds_back() || awaits_first_release(state, group));
     let ends_gap = group.moments.newest().is_none_or(|newest| newest.gap_from_millis.is_some());
     (ends_gap || !new.changed.is_empty() || !new.gone.is_empty() || is_clock).then_some(new)
+}
+
+/// Whether the journal of a member has begun after the released moment. That moment has then released none of its operations. Pure.
+fn awaits_first_release(state: &ClusterState, group: &Group) -> bool {
+    let mut journals = state.followers_of(group).into_iter().filter_map(|(_, entry)| state.delays.journals.get(&entry.follower_uuid));
+    journals.any(|journal| group.moments.released.is_some_and(|released| released < journal.first_moment))
 }
 
 /// Returns the deleted leader indices whose followers leave the group now. Under a delay, they stay while a retained moment lists them.
@@ -269,17 +275,17 @@ mod tests {
 
     #[test]
     fn a_moment_is_recorded_as_a_diff_and_only_if_something_changed_or_is_held_back() {
-        let mut group = Group::default();
-        assert!(difference(&group, &answered(&[])).is_some(), "the first one");
+        let (state, mut group) = (ClusterState::default(), Group::default());
+        assert!(difference(&state, &group, &answered(&[])).is_some(), "the first one");
         group.moments.kept.push(Arc::new(moment(1, &[("a", 1), ("b", 2), ("c", 3)])));
         let same = answered(&[("a", 1), ("b", 2), ("c", 3)]);
-        assert_eq!(difference(&group, &same), None);
-        let new = difference(&group, &answered(&[("a", 1), ("b", 4), ("d", -1)])).unwrap();
+        assert_eq!(difference(&state, &group, &same), None);
+        let new = difference(&state, &group, &answered(&[("a", 1), ("b", 4), ("d", -1)])).unwrap();
         assert_eq!((new.changed.len(), new.gone.len()), (2, 1));
         assert_eq!(new.after(group.moments.newest(), 2), moment(2, &[("a", 1), ("b", 4), ("d", -1)]));
         group.options.apply_delay = Duration::from_secs(5);
-        assert!(difference(&group, &same).is_some_and(|new| new.changed.is_empty()));
+        assert!(difference(&state, &group, &same).is_some_and(|new| new.changed.is_empty()));
         group.moments.release(1);
-        assert_eq!(difference(&group, &same), None);
+        assert_eq!(difference(&state, &group, &same), None);
     }
 }
