@@ -13,8 +13,8 @@ use tandem_common::{Context, Error, Result, SeqNo};
 use tandem_engine::shard::IndexShard;
 use tandem_proto::history as wire;
 
-/// The age at which an idle follower renews its lease at the latest. `tandem doctor` warns at ten minutes.
-const FRESH_MAX: Duration = Duration::from_secs(8 * 60);
+/// From this age on, the next idle response asks for a renewal. That is at most two minutes later; `tandem doctor` warns at ten minutes.
+const FRESH_MAX: Duration = Duration::from_secs(7 * 60 + 30);
 /// A lease is fresh for at most `1 / FRESH_SHARE` of its period.
 const FRESH_SHARE: u32 = 20;
 /// The id and the source of the lease that a promoted group holds for its old leader.
@@ -40,11 +40,15 @@ fn has_rejoined(state: &ClusterState, shard: &IndexShard, lease_id: &str) -> boo
     shard.leases().iter().any(|lease| lease.id == PROMOTION) && group().is_none_or(|group| guard::is_lease_of(lease_id, &group.peer.uuid))
 }
 
+/// Returns the age up to which a lease on `shard` may count as fresh.
+pub(super) fn fresh_for(state: &ClusterState, shard: &IndexShard) -> Duration {
+    let Some(index) = state.index_by_uuid(&shard.shard_id().index_uuid) else { return Duration::ZERO };
+    RETENTION_LEASE_PERIOD.get(&index.settings).map_or(FRESH_MAX, |period| FRESH_MAX.min(period / FRESH_SHARE))
+}
+
 /// Whether the follower index `follower_uuid` has a lease from `from` on that needs no renewal yet. Each renewal syncs a file.
 pub(super) fn is_fresh(state: &ClusterState, shard: &IndexShard, follower_uuid: &str, from: SeqNo) -> bool {
-    let Some(index) = state.index_by_uuid(&shard.shard_id().index_uuid) else { return false };
-    let limit = RETENTION_LEASE_PERIOD.get(&index.settings).map_or(FRESH_MAX, |period| FRESH_MAX.min(period / FRESH_SHARE));
-    let limit = u64::try_from(limit.as_millis()).unwrap_or(0);
+    let limit = u64::try_from(fresh_for(state, shard).as_millis()).unwrap_or(0);
     // Leases that were taken together must not all be renewed together.
     let limit = limit - rng::below(limit / 2 + 1);
     shard.leases().iter().any(|lease| {

@@ -27,6 +27,8 @@ use tokio::sync::{mpsc, oneshot, watch};
 
 /// The longest time between two responses.
 pub(crate) const IDLE_MAX: Duration = Duration::from_secs(30);
+/// The same after a response that tells the follower to omit its heartbeats, if it accepts that. The carriers watch the route meanwhile.
+pub(crate) const QUIET_MAX: Duration = Duration::from_secs(120);
 /// The maximum number of responses queued for sending or applying. It exceeds the flow control window, so that both ends can always read:
 /// unread data would stall the other calls on the connection.
 pub(crate) const QUEUE_MAX: usize = 2 * BATCHES_MAX;
@@ -94,7 +96,7 @@ async fn serve(services: &Services, context: &Context, connection: u64, mut requ
     tokio::select! {
         biased;
         outcome = stream.listen(&connection, requests) => outcome,
-        outcome = stream.send(&connection, begin) => outcome,
+        outcome = stream.send(&connection, begin, first.accepts_silence) => outcome,
     }
 }
 
@@ -178,7 +180,7 @@ impl Stream<'_> {
     }
 
     /// Sends operations and metadata changes. `position` tracks the request that a polling follower would send next.
-    async fn send(&self, connection: &Connection, mut position: wire::ReadOperationsRequest) -> Result<()> {
+    async fn send(&self, connection: &Connection, mut position: wire::ReadOperationsRequest, accepts_silence: bool) -> Result<()> {
         let Outlet { services, context, .. } = self.outlet;
         let (mut states, mut credit, mut window) = (services.cluster.watch(), self.credit.subscribe(), Window::default());
         let (mut told, mut last_sent) = (None, clock::now());
@@ -207,7 +209,7 @@ impl Stream<'_> {
             if quiet < patience {
                 tokio::select! {
                     biased;
-                    _ = self.shard.wait_global_checkpoint(from, IDLE_MAX), if room.is_some() && !is_ready => {}
+                    _ = self.shard.wait_global_checkpoint(from, QUIET_MAX), if room.is_some() && !is_ready => {}
                     _ = credit.changed(), if room.is_none() || is_ready => {}
                     changed = states.changed() => if changed.is_err() { return Ok(()) },
                     () = connection.prompt.notified() => is_prompted = true,
@@ -233,7 +235,11 @@ impl Stream<'_> {
                 return Ok(());
             }
             (told, last_sent, is_prompted) = (part, clock::now(), false);
-            idle_max = if member.is_some() { connection.heartbeat.aligned(last_sent, IDLE_MAX) } else { IDLE_MAX };
+            let is_quiet = accepts_silence && omit_heartbeats && leases::fresh_for(&state, &self.shard) >= QUIET_MAX;
+            idle_max = if is_quiet { QUIET_MAX } else { IDLE_MAX };
+            if member.is_some() {
+                idle_max = connection.heartbeat.aligned(last_sent, idle_max);
+            }
         }
     }
 

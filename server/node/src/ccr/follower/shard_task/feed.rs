@@ -8,7 +8,7 @@ use crate::ccr::follow_progress::FollowProgress;
 use crate::ccr::status::shard_ref;
 use crate::indices::history::confirmations::HEARTBEAT;
 use crate::indices::history::operations::{bytes_of, from_wire};
-use crate::indices::history::stream::{IDLE_MAX, QUEUE_MAX, part_from_wire};
+use crate::indices::history::stream::{IDLE_MAX, QUEUE_MAX, QUIET_MAX, part_from_wire};
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
 use parking_lot::Mutex;
@@ -37,6 +37,8 @@ const NODE_BYTES: usize = 256 << 20;
 const BATCH_TIME: Duration = Duration::from_secs(5);
 /// The timeout for the next response from the leader, including its transfer.
 const SILENCE_MAX: Duration = IDLE_MAX.saturating_add(Duration::from_secs(30));
+/// The same for a stream whose heartbeat other streams carry.
+const QUIET_SILENCE_MAX: Duration = QUIET_MAX.saturating_add(Duration::from_secs(30));
 /// How long to pull from a leader without streams before trying one again.
 const PULL_TIME: Duration = Duration::from_secs(30);
 /// The minimum interval between opening two streams.
@@ -190,7 +192,8 @@ impl<'a> Feed<'a> {
         loop {
             let asked = clock::now();
             let silent = || Error::Timeout { reason: format!("[{}] did not answer in time", calls.address()) };
-            let Some(response) = clock::timeout(SILENCE_MAX, responses.next()).await.ok_or_else(silent)? else { return Ok(()) };
+            let limit = if self.omits_heartbeats.load(Ordering::Relaxed) { QUIET_SILENCE_MAX } else { SILENCE_MAX };
+            let Some(response) = clock::timeout(limit, responses.next()).await.ok_or_else(silent)? else { return Ok(()) };
             let response = response?;
             *is_answered = true;
             // The settings of the connection have changed.
@@ -219,7 +222,7 @@ impl<'a> Feed<'a> {
             // Nothing wakes this loop when a withheld confirmation becomes possible.
             let is_quiet = self.omits_heartbeats.load(Ordering::Relaxed) && cursors.confirmed >= cursors.received;
             let pause = match is_synchronous {
-                true if is_quiet => SILENCE_MAX,
+                true if is_quiet => QUIET_SILENCE_MAX,
                 true => HEARTBEAT,
                 false => IDLE_MAX,
             };
@@ -236,7 +239,7 @@ impl<'a> Feed<'a> {
         if self.part.borrow().is_none() && self.task.services.cluster.state().synchronous.noted.contains_key(&self.entry.follower_uuid) {
             begin.wait_millis = 0;
         }
-        wire::FollowRequest { begin: Some(begin), follower: Some(follower), ..self.next_request() }
+        wire::FollowRequest { begin: Some(begin), follower: Some(follower), accepts_silence: true, ..self.next_request() }
     }
 
     fn next_request(&self) -> wire::FollowRequest {
