@@ -5,6 +5,7 @@
 
 use super::*;
 use crate::analysis::AnalyzerRegistry;
+use crate::shard::add_segment;
 use crate::shard::index_document::IndexDocument;
 use crate::shard::schema::{DocumentMeta, ShardSchema};
 use crate::shard::searcher::ShardSearcher;
@@ -38,12 +39,11 @@ fn build(mapping: &Value, documents: &[Value]) -> ShardSearcher {
 fn build_without(mapping: &Value, documents: &[Value], deleted: &[&str]) -> ShardSearcher {
     let mapping = Mapping::parse(mapping, &MappingRules::default()).unwrap();
     open(mapping, |schema, writer| {
-        for (number, document) in documents.iter().enumerate() {
-            index_document(schema, writer, number, document);
-            // The first segment is the smaller one, so that segment order differs from indexing order.
-            if number == 1 {
-                writer.commit().unwrap();
-            }
+        let numbered: Vec<_> = documents.iter().enumerate().collect();
+        // The first segment is the smaller one, so that segment order differs from indexing order.
+        let segments: [_; 2] = numbered.split_at(numbered.len().min(2)).into();
+        for segment in segments.into_iter().filter(|segment| !segment.is_empty()) {
+            add_segment(writer, segment.iter().flat_map(|(number, document)| index_documents(schema, *number, document)));
         }
         writer.commit().unwrap();
         for id in deleted {
@@ -71,6 +71,10 @@ pub(super) fn open(mapping: Mapping, fill: impl FnOnce(&ShardSchema, &mut IndexW
 
 /// Indexes a document, preceded by its nested documents.
 pub(super) fn index_document(schema: &ShardSchema, writer: &mut IndexWriter<IndexDocument>, number: usize, document: &Value) {
+    writer.run(index_documents(schema, number, document).into_iter().map(tantivy::indexer::UserOperation::Add)).unwrap();
+}
+
+fn index_documents(schema: &ShardSchema, number: usize, document: &Value) -> Vec<IndexDocument> {
     let source = serde_json::to_vec(document).unwrap();
     let id = (number + 1).to_string();
     let parsed = schema.mapping().parse_document(&id, &source, ParseMode::Strict).unwrap();
@@ -82,7 +86,7 @@ pub(super) fn index_document(schema: &ShardSchema, writer: &mut IndexWriter<Inde
         version: 1,
         source: source.into(),
     };
-    writer.run(schema.documents(parsed, meta).into_iter().map(tantivy::indexer::UserOperation::Add)).unwrap();
+    schema.documents(parsed, meta)
 }
 
 /// Runs the query and fetch phases on one shard, and returns the result in the format of `CASES`.

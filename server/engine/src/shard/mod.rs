@@ -59,6 +59,8 @@ pub use store::open::stored_segments;
 use crate::analysis::AnalyzerRegistry;
 use arc_swap::ArcSwap;
 use engine::Engine;
+#[cfg(test)]
+pub(crate) use engine::add_segment;
 use parking_lot::Mutex;
 use seqno::{ReplicationTracker, RetentionLeases};
 use settings::{RefreshInterval, ShardSettings};

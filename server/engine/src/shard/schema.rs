@@ -85,8 +85,10 @@ pub struct DocumentMeta<'a> {
     pub source: Bytes,
 }
 
+pub(super) const FIELD_NAMES: &str = "_field_names";
+
 /// The `_field_names` term for a text without tokens. The field exists, but does not count in the statistics for scoring.
-fn wordless(path: &str) -> String {
+pub(super) fn wordless(path: &str) -> String {
     format!("\u{0}{path}")
 }
 
@@ -128,7 +130,7 @@ impl ShardSchema {
         let op_term = fields.field(FieldEntry::new_u64("_primary_term".to_owned(), FAST.into()));
         let version = fields.number("_version", FieldEntry::new_i64, column.clone());
         let routing = fields.text("_routing", raw_text().set_stored());
-        let field_names = fields.text("_field_names", raw_text());
+        let field_names = fields.text(FIELD_NAMES, raw_text());
         let ignored = fields.text("_ignored", raw_text().set_stored());
         let doc_count = fields.number("_doc_count", FieldEntry::new_i64, column);
         let nested = (!mapping.nested_paths().is_empty())
@@ -278,22 +280,17 @@ impl ShardSchema {
     }
 
     fn add_values(&self, document: &mut Vec<(Field, IndexValue)>, values: Vec<(u32, FieldValue)>) {
-        let mut present: SmallVec<[(u32, bool); 32]> = SmallVec::new();
+        let mut present: SmallVec<[u32; 32]> = SmallVec::new();
         for (number, value) in values {
             let Some(field) = self.leaf_field(number) else { continue };
-            let mut has_words = true;
             let value = match value {
-                FieldValue::Text(text) => {
-                    has_words = text.contains(|letter: char| letter.is_alphanumeric() || !letter.is_ascii());
-                    IndexValue::Text(text)
-                }
+                FieldValue::Text(text) => IndexValue::Text(text),
                 FieldValue::Long(value) => IndexValue::Long(value),
                 FieldValue::Double(value) => IndexValue::Double(value),
                 FieldValue::Bool(value) => IndexValue::Bool(value),
                 FieldValue::Unsigned(value) => IndexValue::Unsigned(value),
                 FieldValue::Ip(address) => IndexValue::Ip(address),
                 FieldValue::Words(words) => {
-                    has_words = !words.is_empty();
                     let tokens = words.into_iter().map(token_of).collect();
                     IndexValue::Words(Box::new(PreTokenizedString { text: String::new(), tokens }))
                 }
@@ -329,21 +326,12 @@ impl ShardSchema {
                 }
             };
             document.push((field, value));
-            if !self.is_named(number) {
-                continue;
-            }
-            match present.iter_mut().rfind(|(known, _)| *known == number) {
-                Some((_, known)) => *known |= has_words,
-                None => present.push((number, has_words)),
+            if self.is_named(number) && !present.iter().rev().any(|known| *known == number) {
+                present.push(number);
             }
         }
-        for (number, has_words) in present {
-            let Some(leaf) = self.mapping.leaf(number) else { continue };
-            document.push((self.field_names, IndexValue::Shared(leaf.path.clone())));
-            if !has_words && leaf.field_type.is_text() {
-                document.push((self.field_names, IndexValue::Text(wordless(&leaf.path))));
-            }
-        }
+        let names = present.into_iter().filter_map(|number| self.mapping.leaf(number));
+        document.extend(names.map(|leaf| (self.field_names, IndexValue::Shared(leaf.path.clone()))));
     }
 }
 
@@ -404,9 +392,7 @@ mod tests {
         for (id, source) in [("1", r#"{"t":"a b","k":"x","n":"X"}"#), ("2", r#"{"t":"...","l":"z"}"#), ("3", r#"{"l":[1,2]}"#)] {
             let parsed = schema.mapping().parse_document(id, source.as_bytes(), ParseMode::Strict).unwrap();
             let meta = DocumentMeta { id, routing: None, seq_no: SeqNo(0), op_term: PrimaryTerm(1), version: 1, source: source.into() };
-            for document in schema.documents(parsed, meta) {
-                writer.add_document(document).unwrap();
-            }
+            crate::shard::add_segment(&writer, schema.documents(parsed, meta));
         }
         writer.commit().unwrap();
         let searcher = index.reader().unwrap().searcher();

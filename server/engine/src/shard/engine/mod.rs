@@ -21,6 +21,8 @@ mod version_map;
 mod writers;
 
 pub(super) use segment_writer::SegmentWriter;
+#[cfg(test)]
+pub(crate) use segment_writer::add_segment;
 
 pub(super) use commit::CommitPayload;
 pub(super) use version_map::{Version, VersionMap};

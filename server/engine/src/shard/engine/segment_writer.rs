@@ -2,10 +2,11 @@
 //!
 //! tantivy has its own segment writer, which takes any document and keeps the terms of all fields in one table. This one exploits the
 //! structure of our documents, and that few of their terms repeat ([`FieldTerms`]). Doc values and stored fields are left to tantivy. Both
-//! writers produce identical bytes, which a test checks.
+//! writers produce identical bytes, which a test checks, except that this one counts field lengths as Lucene does.
 
 use super::field_terms::FieldTerms;
 use crate::shard::index_document::{IndexDocument, IndexValue};
+use crate::shard::schema::{FIELD_NAMES, wordless};
 use tantivy::directory::TerminatingWrite as _;
 use tantivy::fastfield::FastFieldsWriter;
 use tantivy::fieldnorm::{FieldNormReaders, FieldNormsSerializer, FieldNormsWriter};
@@ -39,12 +40,16 @@ struct SearchedField {
     /// The analyzer of its values. Without one, a value is a single term.
     analyzer: Option<TextAnalyzer>,
     has_norms: bool,
+    is_text: bool,
 }
 
 /// The position state of a field in the current document.
 #[derive(Default)]
 struct Words {
+    /// The field length. As in Lucene, tokens that share a position count once.
     count: u32,
+    /// The position of the last token.
+    last: Option<u32>,
     /// The position at which the next value begins.
     begin: u32,
     end: u32,
@@ -68,10 +73,11 @@ impl SearchedField {
             })?),
             None => None,
         };
-        Ok(Some(SearchedField { terms: FieldTerms::new(with_positions), analyzer, has_norms: entry.has_fieldnorms() }))
+        let is_text = with_positions && analyzer.is_some();
+        Ok(Some(SearchedField { terms: FieldTerms::new(with_positions), analyzer, has_norms: entry.has_fieldnorms(), is_text }))
     }
 
-    /// Indexes all values of a document in this field. Returns the number of tokens or numbers.
+    /// Indexes all values of a document in this field. Returns the field length.
     fn add(&mut self, doc: DocId, values: &[(Field, IndexValue)]) -> u32 {
         let mut words = Words::default();
         for (_, value) in values {
@@ -129,7 +135,7 @@ fn add_word(terms: &mut FieldTerms, doc: DocId, token: &Token, words: &mut Words
     }
     let position = words.begin + token.position as u32;
     words.end = words.end.max(position + token.position_length as u32);
-    words.count += 1;
+    words.count += u32::from(words.last.replace(position) != Some(position));
     terms.add(token.text.as_bytes(), doc, position);
 }
 
@@ -156,19 +162,38 @@ impl SegmentWriter {
 
     pub(in crate::shard) fn add(&mut self, document: &IndexDocument) -> tantivy::Result<()> {
         for (field, values) in document.fields() {
-            let place = &mut self.fields[field.field_id() as usize];
-            if place.is_none() {
-                *place = SearchedField::begin(&self.segment, &self.schema, field)?.map(Box::new);
+            let doc = self.max_doc;
+            let Some(searched) = self.searched(field)? else { continue };
+            let (length, has_norms, is_text) = (searched.add(doc, values), searched.has_norms, searched.is_text);
+            if has_norms {
+                self.norms.record(doc, field, length);
             }
-            let Some(searched) = place else { continue };
-            let words = searched.add(self.max_doc, values);
-            if searched.has_norms {
-                self.norms.record(self.max_doc, field, words);
+            if length == 0 && is_text {
+                self.mark_wordless(field)?;
             }
         }
         self.columns.add_document(document)?;
         self.stored.store(document, &self.schema)?;
         self.max_doc += 1;
+        Ok(())
+    }
+
+    fn searched(&mut self, field: Field) -> tantivy::Result<Option<&mut SearchedField>> {
+        let place = &mut self.fields[field.field_id() as usize];
+        if place.is_none() {
+            *place = SearchedField::begin(&self.segment, &self.schema, field)?.map(Box::new);
+        }
+        Ok(place.as_deref_mut())
+    }
+
+    /// Records that the current document has a text in `field` of which the analyzer has left no token.
+    fn mark_wordless(&mut self, field: Field) -> tantivy::Result<()> {
+        let (Ok(names), doc, term) = (self.schema.get_field(FIELD_NAMES), self.max_doc, wordless(self.schema.get_field_name(field))) else {
+            return Ok(());
+        };
+        if let Some(names) = self.searched(names)? {
+            names.terms.add(term.as_bytes(), doc, 0);
+        }
         Ok(())
     }
 
@@ -207,6 +232,15 @@ impl SegmentWriter {
     }
 }
 
+/// Adds `documents` to the index of `writer` as one segment, written as a shard writes it.
+#[cfg(test)]
+pub(crate) fn add_segment(writer: &tantivy::IndexWriter<IndexDocument>, documents: impl IntoIterator<Item = IndexDocument>) {
+    let mut written = SegmentWriter::begin(writer.new_segment()).unwrap();
+    documents.into_iter().for_each(|document| written.add(&document).unwrap());
+    let max_doc = written.max_doc();
+    writer.add_segment(writer.index().new_segment_meta(written.finish().unwrap().id(), max_doc)).unwrap();
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -239,6 +273,8 @@ mod tests {
         let text = || prop_oneof!["[ab ]{0,12}", "(the same beginning ){1,2}[a-c]{0,3}", Just("x".repeat(MAX_TOKEN_LEN + 1))];
         let words = prop::collection::vec(("[ab]{1,2}", 0..5_usize, 1..3_usize), 0..4).prop_map(|mut words| {
             words.sort_by_key(|(_, position, _)| *position);
+            // tantivy counts each of the tokens that share a position.
+            words.dedup_by_key(|(_, position, _)| *position);
             let token = |(text, position, position_length)| Token { text, position, position_length, ..Token::default() };
             IndexValue::Words(Box::new(PreTokenizedString { text: String::new(), tokens: words.into_iter().map(token).collect() }))
         });
