@@ -37,6 +37,7 @@ mod script_trial;
 mod scripts;
 mod search_after;
 mod shape;
+mod shard_doc;
 mod shard_order;
 mod sort;
 mod sort_cast;

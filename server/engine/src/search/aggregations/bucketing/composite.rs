@@ -20,7 +20,7 @@ use jiff::tz::TimeZone;
 use serde_json::{Map, Value};
 use std::cmp::Ordering;
 use tandem_common::json::Node;
-use tandem_common::mapping::field_types::{DateRounding, parse_zone};
+use tandem_common::mapping::field_types::{DateRounding, Rounding, parse_date_math, parse_zone};
 use tandem_common::{Error, Result, units};
 
 const SIZE_DEFAULT: i32 = 10;
@@ -297,6 +297,9 @@ impl Aggregation for CompositeAggregation {
         buckets.list.sort_by(|a, b| self.compare(&a.key, &b.key));
         reducing.add_buckets(buckets.list.len())?;
         let printers = buckets.format.printers(self.sources.len());
+        if self.after.is_some() {
+            buckets.list.iter().try_for_each(|bucket| check_readable(&printers, &bucket.key))?;
+        }
         let mut fields = Map::new();
         if let Some(last) = buckets.list.last() {
             fields.insert("after_key".to_owned(), self.shown(&printers, &last.key));
@@ -330,6 +333,23 @@ impl CompositeAggregation {
         });
         Value::Object(shown.collect())
     }
+}
+
+/// Fails if a date in `key` would not be the same date as `after`. The next page would then repeat or skip buckets, and might never end.
+fn check_readable(printers: &[Printer], key: &Key) -> Result<()> {
+    let Key::Several(parts) = key else { return Ok(()) };
+    for (printer, part) in printers.iter().zip(parts) {
+        if let (Printer::Date(format, zone), Key::Long(millis)) = (printer, part) {
+            let text = format.print_in(*millis, zone);
+            if parse_date_math(&text, format, 0, Rounding::Down, Some(zone)).ok() != Some(*millis) {
+                return Err(Error::illegal_argument(format!(
+                    "Format [{}] prints the key [{millis}] as [{text}], which does not read back as that key, so [after] cannot page with it",
+                    format.name()
+                )));
+            }
+        }
+    }
+    Ok(())
 }
 
 struct CompositeCollector<'s> {

@@ -123,9 +123,14 @@ impl Search<'_> {
         options.ignore_unavailable |= readers.iter().any(|reader| reader.host.cluster.is_some());
         let boosts = Boosts::resolve(services, context, source, options)?;
         let pre_filter = can_match::applies(source, readers.len(), request.pre_filter_shard_size);
-        let running = readers.iter().map(|reader| {
-            let source = boosts.apply(source, &reader.qualified_index());
-            query_reader(services, context, reader, Step::Query { source, now_millis, pre_filter })
+        let running = readers.iter().enumerate().map(|(position, reader)| {
+            let boosted = boosts.apply(source, &reader.qualified_index());
+            let step = Step::Query { source: boosted.for_shard_at(position).map_or(boosted, Arc::new), now_millis, pre_filter };
+            async move {
+                let mut answered = query_reader(services, context, reader, step).await?;
+                source.add_shard_position(position, &mut answered.found.result);
+                Ok(answered)
+            }
         });
         let mut outcomes = join_all(running).await;
         outcomes.extend(failures.iter().cloned().map(Err));
