@@ -13,15 +13,15 @@ use tandem_common::mapping::{Mapping, MappingRules};
 const NOW: i64 = 1_795_500_000_000;
 
 /// A small random generator, so that a seed reproduces a failure.
-struct Random(u64);
+pub(super) struct Random(pub(super) u64);
 
 impl Random {
-    fn below(&mut self, end: u64) -> u64 {
+    pub(super) fn below(&mut self, end: u64) -> u64 {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (self.0 >> 33) % end
     }
 
-    fn of<'a, T>(&mut self, choices: &'a [T]) -> &'a T {
+    pub(super) fn of<'a, T>(&mut self, choices: &'a [T]) -> &'a T {
         &choices[self.below(choices.len() as u64) as usize]
     }
 }
@@ -142,12 +142,12 @@ fn sort(random: &mut Random) -> Value {
     keys.into()
 }
 
-fn search(shard: &ShardSearcher, body: &Value) -> Reduced {
+pub(super) fn search(shard: &ShardSearcher, body: &Value) -> Reduced {
     let source = SearchSource::parse(body).unwrap();
     reduce(vec![query_phase(shard, &source, NOW, &Settings::new()).unwrap()], &source)
 }
 
-fn with(body: &Value, more: Value) -> Value {
+pub(super) fn with(body: &Value, more: Value) -> Value {
     let mut body = body.as_object().unwrap().clone();
     body.extend(more.as_object().unwrap().clone());
     body.into()

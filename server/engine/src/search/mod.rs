@@ -12,6 +12,7 @@
 
 mod aggregate;
 mod aggregations;
+mod block_maxima;
 mod collect;
 mod constant;
 mod deadline;
@@ -93,5 +94,7 @@ mod fast_path_tests;
 mod field_type_tests;
 #[cfg(test)]
 mod paging_tests;
+#[cfg(test)]
+mod pruning_tests;
 #[cfg(test)]
 mod search_tests;

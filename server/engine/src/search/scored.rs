@@ -3,6 +3,7 @@
 //! A query is split into a scoring part and filters. The more selective side leads the iteration, and the other is checked only on its
 //! matches. When the scoring part leads, dynamic pruning skips documents that cannot reach the minimum competitive score.
 
+use super::block_maxima::{lowered, share_of_query};
 use super::collect::Best;
 use super::deadline::Deadline;
 use super::filter::{Filter, Matches, NO_BLOCK, Order, Segment, SegmentContext, are_rare};
@@ -128,11 +129,13 @@ impl<'p> Scored<'p> {
         }
         let floor = self.floor(place, &mut admitted)?;
         let (best, deadline) = (&mut self.best, self.deadline);
-        let defers_ties = sequence.runs.is_some() && matching(&*self.split.scored).is::<TermQuery>();
+        let share = share_of_query(place.segment, &*self.split.scored)?;
+        // Without exact maxima no block of ties can be skipped.
+        let defers_ties = share == 1.0 && sequence.runs.is_some() && matching(&*self.split.scored).is::<TermQuery>();
         let at_first = best.score_wanted(sequence.lowest()).max(floor);
         let (mut wanted, mut failed, mut ties) = (at_first, None, Ties::default());
         let mut callback = |doc: DocId, score: Score| {
-            match admitted.has(doc) {
+            match if score > wanted { admitted.has(doc) } else { Ok(false) } {
                 Ok(true) => {
                     let seq_no = sequence.seq_no(doc);
                     best.offer_scored(seq_no, (place.ord, doc, score));
@@ -146,9 +149,9 @@ impl<'p> Scored<'p> {
                 wanted = ties.deferred().map_or(wanted, |(_, tied)| tied);
             }
             // An infinite threshold prunes all remaining documents, which ends the pass.
-            if failed.is_some() || (doc.is_multiple_of(64) && deadline.ends()) { Score::INFINITY } else { wanted }
+            if failed.is_some() || (doc.is_multiple_of(64) && deadline.ends()) { Score::INFINITY } else { lowered(wanted, share) }
         };
-        self.weight.for_each_pruning(at_first, place.segment, &mut callback).map_err(index_error)?;
+        self.weight.for_each_pruning(lowered(at_first, share), place.segment, &mut callback).map_err(index_error)?;
         failed.map_or_else(|| self.collect_ties(place, &ties, &sequence, &mut admitted), Err)
     }
 

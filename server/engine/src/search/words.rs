@@ -4,10 +4,11 @@
 //! of a window are summed in an array, term at a time, rarest term first. Once the most frequent term alone cannot reach the minimum
 //! competitive score, it only adds to documents that other terms have matched.
 
+use super::block_maxima::{lowered, share_of_field};
 use super::collect::Best;
 use super::deadline::Deadline;
 use super::filter::SegmentContext;
-use super::query::{Boosted, DisMax, FieldScored, matching};
+use super::query::{Boosted, DisMax, FieldScored};
 use super::scored::{Admitted, Sequence};
 use super::sort_keys::index_error;
 use crate::shard::searcher::ShardSearcher;
@@ -16,7 +17,7 @@ use tandem_common::mapping::FieldType;
 use tantivy::fieldnorm::FieldNormReader;
 use tantivy::postings::BlockSegmentPostings;
 use tantivy::query::{Bm25Weight, BooleanQuery, Occur, Query as IndexQuery, TermQuery};
-use tantivy::schema::{Field, IndexRecordOption};
+use tantivy::schema::IndexRecordOption;
 use tantivy::{DocId, Score, SegmentReader, Term};
 
 /// The number of documents in a scoring window.
@@ -28,12 +29,13 @@ const RARER: u32 = 64;
 /// How many postings a full block has.
 const POSTINGS: usize = 128;
 
-/// With `dis_max`, windows are faster if there is at least one posting per this many documents.
+/// With `dis_max`, or one term whose block maxima are inexact, windows are faster if there is at least one posting per this many documents.
 const DOCUMENTS_PER_POSTING: u64 = 64;
 
 /// A disjunction of terms with positive scores.
 pub(super) enum Words {
-    Word(Term, Bm25Weight),
+    /// A term, with the average length of its field.
+    Word(Term, Bm25Weight, Score),
     /// Scores its best clause, plus the tie breaker times the others. A sum has the tie breaker 1.
     Group(Vec<Words>, Score),
 }
@@ -44,7 +46,7 @@ impl Words {
     /// # Errors
     /// The index cannot be read.
     pub(super) fn of(shard: &ShardSearcher, query: &dyn IndexQuery) -> Result<Option<Words>> {
-        if matching(query).is::<TermQuery>() { Ok(None) } else { Self::within(shard, query, None, 1.0) }
+        Self::within(shard, query, None, 1.0)
     }
 
     fn within(shard: &ShardSearcher, query: &dyn IndexQuery, field: Option<&FieldScored>, boost: Score) -> Result<Option<Words>> {
@@ -68,7 +70,7 @@ impl Words {
             let weight = Bm25Weight::for_terms(&field.statistics(&shard.searcher), std::slice::from_ref(word.term()))
                 .map_err(index_error)?
                 .boost_by(boost);
-            return Ok(Some(Words::Word(word.term().clone(), weight)));
+            return Ok(Some(Words::Word(word.term().clone(), weight, field.average_length())));
         }
         let is_union = |boolean: &BooleanQuery| {
             boolean.get_minimum_number_should_match() <= 1 && boolean.clauses().iter().all(|(occur, _)| *occur == Occur::Should)
@@ -94,8 +96,9 @@ impl Words {
         sum.lists.sort_by_key(|list| list.postings.doc_freq());
         let pays_off = match sum.lists.as_slice() {
             _ if !sum.maxima.is_empty() => postings * DOCUMENTS_PER_POSTING >= u64::from(segment.max_doc()),
+            [only] => only.share < 1.0 && postings * DOCUMENTS_PER_POSTING >= u64::from(segment.max_doc()),
             [rarest, .., most_frequent] => most_frequent.postings.doc_freq() / RARER <= rarest.postings.doc_freq(),
-            _ => false,
+            [] => false,
         };
         Ok(pays_off.then_some(sum))
     }
@@ -103,14 +106,14 @@ impl Words {
     /// Returns the number of postings.
     fn open_into(&self, segment: &SegmentReader, sum: &mut WordLists) -> Result<u64> {
         match self {
-            Words::Word(term, weight) => {
+            Words::Word(term, weight, average) => {
                 let index = segment.inverted_index(term.field()).map_err(index_error)?;
                 let Some(info) = index.get_term_info(term)? else { return Ok(0) };
                 let lengths = segment.fieldnorms_readers().get_field(term.field()).map_err(index_error)?;
                 sum.lists.push(WordList {
                     postings: index.read_block_postings_from_terminfo(&info, IndexRecordOption::WithFreqs)?,
                     at: 0,
-                    field: term.field(),
+                    share: share_of_field(segment, term.field(), *average)?,
                     lengths: lengths.unwrap_or_else(|| FieldNormReader::constant(segment.max_doc(), 1)),
                     once: std::array::from_fn(|length| weight.score(length as u8, 1)),
                     weight: weight.clone(),
@@ -165,7 +168,8 @@ struct WordList {
     postings: BlockSegmentPostings,
     /// The index of the next posting in the loaded block.
     at: usize,
-    field: Field,
+    /// See [`super::block_maxima`].
+    share: Score,
     lengths: FieldNormReader,
     weight: Bm25Weight,
     /// The score for a term frequency of 1, by fieldnorm id.
@@ -174,12 +178,14 @@ struct WordList {
 
 impl WordLists {
     /// As [`WordList::add`]. Only the last list can know that no other term will add to a document.
-    fn add(&mut self, first: DocId, scores: &mut [Score], alone: Option<Score>) {
+    fn add(&mut self, first: DocId, scores: &mut [Score], alone: Option<Score>) -> bool {
         self.maxima.iter_mut().for_each(|maximum| maximum.add(first, scores));
+        let mut has_scores = !self.maxima.is_empty();
         if let Some((last, others)) = self.lists.split_last_mut() {
-            others.iter_mut().for_each(|list| list.add(first, scores, None));
-            last.add(first, scores, alone);
+            others.iter_mut().for_each(|list| has_scores |= list.add(first, scores, None, has_scores));
+            has_scores |= last.add(first, scores, alone, has_scores);
         }
+        has_scores
     }
 
     /// # Errors
@@ -192,15 +198,15 @@ impl WordLists {
         admitted: &mut Admitted<'_>,
         deadline: &Deadline<'_>,
     ) -> Result<()> {
-        // tantivy's block maxima can be too low for a field that many documents lack, which is common in searches across fields.
-        let is_one_field = self.maxima.is_empty() && self.lists.windows(2).all(|pair| pair[0].field == pair[1].field);
         let mut scores = vec![0.0; STRETCH];
         let mut wanted = best.score_wanted(sequence.lowest());
         for first in (0..place.segment.max_doc()).step_by(STRETCH) {
             if deadline.ends() {
                 break;
             }
-            self.add(first, &mut scores, is_one_field.then_some(wanted));
+            if !self.add(first, &mut scores, Some(wanted)) {
+                continue;
+            }
             for (part, some) in scores.chunks(64).enumerate() {
                 // `fold` instead of `any`, because an early exit prevents vectorization.
                 let least = wanted.max(0.0);
@@ -224,28 +230,44 @@ impl WordLists {
 
 impl WordList {
     /// Adds this term's scores to the window `scores`, which starts at doc id `first`. In blocks whose maximum score does not exceed
-    /// `alone`, adds only to documents that already have a score.
-    fn add(&mut self, first: DocId, scores: &mut [Score], alone: Option<Score>) {
-        let lengths = &self.lengths;
+    /// `alone`, adds only to documents that already have a score, of which there are none unless `has_scores`. Returns whether it may have
+    /// added any.
+    fn add(&mut self, first: DocId, scores: &mut [Score], alone: Option<Score>, has_scores: bool) -> bool {
+        let mut has_added = false;
         loop {
-            let only_others = alone.is_some_and(|wanted| self.postings.block_max_score(lengths, &self.weight) <= wanted);
+            let only_others = alone.is_some_and(|wanted| self.stays_at_or_below(wanted));
             let docs = self.postings.docs();
+            if only_others && !has_scores {
+                self.at = docs.partition_point(|doc| *doc < first + scores.len() as DocId);
+            }
             for doc in docs.get(self.at..).unwrap_or_default() {
-                let Some(score) = scores.get_mut((doc - first) as usize) else { return };
+                let Some(score) = scores.get_mut((doc - first) as usize) else { return has_added };
                 if !only_others || *score > 0.0 {
-                    let length = lengths.fieldnorm_id(*doc);
+                    let length = self.lengths.fieldnorm_id(*doc);
                     *score += match self.postings.freq(self.at) {
                         1 => self.once.get(usize::from(length)).copied().unwrap_or(0.0),
                         frequency => self.weight.score(length, frequency),
                     };
+                    has_added = true;
                 }
                 self.at += 1;
             }
             if docs.len() < POSTINGS {
-                return;
+                return has_added;
             }
             self.postings.advance();
             self.at = 0;
         }
+    }
+
+    /// Whether no document of the loaded block scores above `wanted`.
+    fn stays_at_or_below(&mut self, wanted: Score) -> bool {
+        let stored = self.postings.block_max_score(&self.lengths, &self.weight);
+        if self.share == 0.0 || stored > wanted {
+            return false;
+        }
+        // Among equal frequencies the shortest document is the best, whatever the average length.
+        let frequencies = self.postings.freqs();
+        stored <= lowered(wanted, self.share) || frequencies.iter().fold(true, |are_equal, one| are_equal & (*one == frequencies[0]))
     }
 }

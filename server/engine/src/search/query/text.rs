@@ -13,12 +13,13 @@ use tandem_common::mapping::field_types::split_typed_analyzer;
 use tandem_common::mapping::{FieldType, LeafField, Mapping};
 use tantivy::query::{Bm25StatisticsProvider, BooleanQuery, EnableScoring, Occur, Query as IndexQuery, Weight};
 use tantivy::schema::Field;
-use tantivy::{Searcher, Term};
+use tantivy::{Score, Searcher, Term};
 
 /// A query on one field, scored with BM25 statistics of only the documents that have the field.
 #[derive(Clone)]
 pub(in crate::search) struct FieldScored {
     pub(in crate::search) inner: Arc<dyn IndexQuery>,
+    pub(in crate::search) field: Field,
     documents: u64,
     tokens: u64,
     /// Overrides the document frequency of every term.
@@ -40,7 +41,12 @@ impl FieldScored {
         let counts = context.shared_field_counts(field, local);
         let (documents, tokens) = (counts.documents.max(1), counts.occurrences.max(1));
         let (resolved, visible) = (Arc::clone(&context.resolved), context.shard.visible_counts().cloned());
-        Box::new(FieldScored { inner: Arc::from(inner), documents, tokens, frequency, resolved, visible })
+        Box::new(FieldScored { inner: Arc::from(inner), field, documents, tokens, frequency, resolved, visible })
+    }
+
+    /// The average field length that the query is scored with.
+    pub(in crate::search) fn average_length(&self) -> Score {
+        self.tokens as Score / self.documents as Score
     }
 
     /// Returns the BM25 statistics that the query is scored with.
