@@ -95,3 +95,19 @@ scenarios:
         status: 200
         length: {hits.hits: 1}
         match: {hits.hits.0._id: '3'}
+
+  - name: blanks may follow a colon, and a dash between blanks is a word
+    steps:
+      - {do: GET /query-string/_count, body: {query: {query_string: {query: 'e: beauty'}}}, status: 200, match: {count: 2}}
+      - {do: GET /query-string/_count, body: {query: {query_string: {query: 'e : (sofa OR place)'}}}, status: 200, match: {count: 3}}
+      - {do: GET /query-string/_count, body: {query: {query_string: {query: 'n: >0'}}}, status: 200, match: {count: 1}}
+      - {do: GET /query-string/_count, body: {query: {query_string: {query: 'e:pla*~2'}}}, status: 200, match: {count: 2}}
+      - {do: GET /query-string/_count, body: {query: {query_string: {query: place - beauty, fields: [e]}}}, status: 200, match: {count: 3}}
+
+  - name: the analyzer of a query applies to keywords too
+    steps:
+      - {do: PUT /query-string/_mapping, body: {properties: {k: {type: keyword}}}, status: 200}
+      - {do: 'PUT /query-string/_doc/4?refresh=true', body: {k: sofa}, status: 201}
+      - {do: GET /query-string/_count, body: {query: {query_string: {query: 'k:SOFA', analyzer: standard}}}, status: 200, match: {count: 1}}
+      - {do: GET /query-string/_count, body: {query: {match: {k: {query: Old SOFA, analyzer: standard}}}}, status: 200, match: {count: 1}}
+      - {do: GET /query-string/_count, body: {query: {query_string: {query: 'k:SOFA'}}}, status: 200, match: {count: 0}}

@@ -168,6 +168,9 @@ pub(super) fn analyzed(context: &QueryContext<'_>, query: &str, field: &str, tex
         return Ok(Analyzed::Done(term_query(context, field, text)?));
     };
     let splits = leaf.options().splits_queries && context.shard.schema.leaf_field(number).is_some();
+    if let Some(analyzer) = options.analyzer.as_ref().filter(|_| leaf.field_type == FieldType::Keyword && !splits) {
+        return keyword_terms(context, (query, field), &words(context, query, analyzer, &text_of(text))?, options);
+    }
     if !leaf.field_type.is_text() && !splits {
         return match term_query(context, field, text) {
             Ok(built) => Ok(Analyzed::Done(built)),
@@ -193,6 +196,16 @@ pub(super) fn analyzed(context: &QueryContext<'_>, query: &str, field: &str, tex
         return Ok(Analyzed::NoTerms);
     }
     Ok(Analyzed::Words(found.into_iter().map(|word| (word.position, Term::from_field_text(index_field, &word.text))).collect()))
+}
+
+/// Builds the query for the tokens that the `analyzer` of a query has made for a keyword field.
+fn keyword_terms(context: &QueryContext<'_>, (query, field): (&str, &str), found: &[Word], options: &MatchOptions) -> Result<Analyzed> {
+    if query.starts_with("match_phrase") && found.last().is_some_and(|last| last.position > found[0].position) {
+        let reason = format!("field:[{field}] was indexed without position data; cannot run PhraseQuery");
+        return if options.lenient { Ok(Analyzed::Done(nothing())) } else { Err(Error::IllegalState { reason }) };
+    }
+    let clauses = found.iter().map(|word| term_query(context, field, &word.text.as_str().into())).collect::<Result<_>>()?;
+    Ok(options.combine(clauses)?.map_or(Analyzed::NoTerms, Analyzed::Done))
 }
 
 /// Splits a query text on whitespace and normalizes the parts, for a keyword field.
@@ -251,4 +264,9 @@ pub(super) fn leaf_of<'c>(context: &QueryContext<'c>, field: &str) -> Option<&'c
 
 pub(super) fn is_text(context: &QueryContext<'_>, field: &str) -> bool {
     leaf_of(context, field).is_some_and(|leaf| leaf.field_type.is_text())
+}
+
+/// Whether the `analyzer` of a query applies to a field.
+pub(super) fn takes_analyzer(context: &QueryContext<'_>, field: &str) -> bool {
+    leaf_of(context, field).is_some_and(|leaf| leaf.field_type.is_text() || leaf.field_type == FieldType::Keyword)
 }

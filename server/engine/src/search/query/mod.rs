@@ -44,6 +44,7 @@ mod percolate;
 pub(super) mod positional;
 mod query_string;
 mod query_syntax;
+mod query_tokens;
 mod range;
 mod range_field;
 mod regexp;

@@ -7,7 +7,7 @@ use super::field::FieldTarget;
 use super::flat_object::takes_patterns;
 use super::fuzzy::{Fuzziness, FuzzyOptions};
 use super::fuzzy_query::FuzzyQuery;
-use super::match_::{MatchOptions, is_and_operator, is_text, leaf_of};
+use super::match_::{MatchOptions, is_and_operator, is_text, leaf_of, takes_analyzer};
 use super::match_bool_prefix::build_analyzed_prefix;
 use super::match_phrase::build_phrase;
 use super::minimum_should_match::MinimumShouldMatch;
@@ -36,6 +36,8 @@ pub(super) struct QueryStringQuery {
     pub(super) text: String,
     /// Names or patterns, with their boosts; empty for the default fields of the index.
     pub(super) fields: Vec<(String, f32)>,
+    /// Whether `fields` is the `default_field`, which counts as if each clause named it.
+    has_default_field: bool,
     pub(super) all_words: bool,
     pub(super) lenient: Option<bool>,
     pub(super) analyzer: Option<String>,
@@ -67,7 +69,7 @@ pub(super) fn parse(body: &json::Node<'_>) -> Result<Query> {
         }
         match key {
             "query" => text = Some(shown(value)?),
-            "default_field" => query.fields = vec![(shown(value)?, 1.0)],
+            "default_field" => (query.fields, query.has_default_field) = (vec![(shown(value)?, 1.0)], true),
             "fields" => {
                 if !value.is_array() {
                     return Err(unsupported("query_string", key, value));
@@ -112,17 +114,20 @@ impl QueryStringQuery {
                 return Err(context.query_shard(format!("[query_string] {option} [{name}] not found"), None));
             }
         }
-        let text = self.text.trim();
-        if text.is_empty() {
+        let text = self.text.as_str();
+        if text.trim().is_empty() {
             return Ok(nothing());
         }
         let failed = |reason: String| {
             context.query_shard(format!("Failed to parse query [{}]", self.text), Some(Box::new(Error::QuerySyntax { reason })))
         };
         let escaped = self.escape.then(|| escaped(text));
-        let clauses = parse_syntax(escaped.as_deref().unwrap_or(text), self.all_words).map_err(|Syntax(detail)| failed(detail))?;
         let fields = or_default_fields(context, &self.fields)?;
         let every = fields.is_empty() || fields.iter().any(|(field, _)| field == "*");
+        let default_field =
+            if every { Some("*") } else { fields.first().map(|(field, _)| field.as_str()).filter(|_| self.has_default_field) };
+        let clauses = parse_syntax(escaped.as_deref().unwrap_or(text), self.all_words, default_field)
+            .map_err(|Syntax(detail)| failed(format!("Cannot parse '{text}': {detail}")))?;
         let lenient = self.lenient.unwrap_or_else(|| every || QUERY_STRING_LENIENT.get(context.settings));
         let fields = if every { Vec::new() } else { fields };
         let builder = Builder { context, query: self, lenient };
@@ -144,6 +149,15 @@ fn with_minimum(query: Built, minimum: &MinimumShouldMatch) -> Result<Built> {
     match query.downcast_ref::<Boosted>() {
         Some(outer) => Ok(boosted(with_minimum(outer.inner.box_clone(), minimum)?, outer.boost)),
         None => minimum.apply(query),
+    }
+}
+
+/// Reads what follows the `~` of a term. A number is rounded down, and counts as 2 at most.
+fn fuzziness_of(text: &str) -> Result<Fuzziness> {
+    match text.parse::<f32>() {
+        Ok(edits) => Ok(Fuzziness::Edits((edits as u8).min(2))),
+        Err(_) if text.eq_ignore_ascii_case("auto") => Ok(Fuzziness::AUTO),
+        Err(_) => Err(Error::NumberFormat { input: text.to_uppercase() }),
     }
 }
 
@@ -186,7 +200,7 @@ impl Builder<'_> {
 
     fn node(&self, node: &Node, fields: &[(String, f32)]) -> Result<Option<Built>> {
         match node {
-            Node::All => Ok(Some(everything())),
+            Node::All => Ok(Some(super::constant(everything()))),
             Node::Group(clauses) => self.clauses(clauses, fields),
             Node::In(field, inner) => self.node(inner, &[(field.clone(), 1.0)]),
             Node::Boosted(inner, boost) => Ok(self.node(inner, fields)?.map(|query| boosted(query, *boost))),
@@ -195,8 +209,8 @@ impl Builder<'_> {
                 build_cross_fields(self.context, &self.resolve(fields)?, &text.as_str().into(), &self.options(), self.query.tie_breaker)
             }
             Node::Words(text) => self.over_fields(fields, |field| self.words(field, text)),
-            Node::Fuzzy(text, edits) => {
-                let fuzziness = edits.map(Fuzziness::Edits).or(self.query.fuzzy.fuzziness).or(Some(Fuzziness::AUTO));
+            Node::Fuzzy(text, given) => {
+                let fuzziness = given.as_deref().map(fuzziness_of).transpose()?.or(self.query.fuzzy.fuzziness).or(Some(Fuzziness::AUTO));
                 let options = FuzzyOptions { fuzziness, ..self.query.fuzzy };
                 self.over_fields(fields, |field| {
                     FuzzyQuery::new(field, self.normalized(field, text), options).build(self.context).map(Some)
@@ -215,6 +229,7 @@ impl Builder<'_> {
             Node::Pattern(pattern) => self.pattern(pattern, fields),
             Node::Range { lower, upper } => self.over_fields(fields, |field| {
                 let bound = |bound: &Option<(String, bool)>| match bound {
+                    Some((text, included)) if takes_analyzer(self.context, field) => (Some(self.normalized(field, text).into()), *included),
                     Some((text, included)) => (Some(Value::from(text.as_str())), *included),
                     None => (None, true),
                 };
@@ -258,9 +273,10 @@ impl Builder<'_> {
     }
 
     fn multi_term(&self, field: &str, pattern: &str, kind: PatternKind) -> Result<Option<Built>> {
-        PatternQuery { rewrite: self.query.rewrite, ..PatternQuery::new(field, self.normalized(field, pattern), kind) }
-            .build(self.context)
-            .map(Some)
+        // A prefix of a keyword is not analyzed.
+        let is_literal = matches!(kind, PatternKind::Prefix) && !is_text(self.context, field);
+        let pattern = if is_literal { pattern.to_owned() } else { self.normalized(field, pattern) };
+        PatternQuery { rewrite: self.query.rewrite, ..PatternQuery::new(field, pattern, kind) }.build(self.context).map(Some)
     }
 
     fn normalized(&self, field: &str, text: &str) -> String {

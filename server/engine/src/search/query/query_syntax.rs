@@ -1,7 +1,11 @@
 //! Lucene's query syntax: `title:(quick OR "brown fox"~2) -tag:x* n:[1 TO 5}^2`.
 
+use super::query_tokens::{Token, tokens};
+
 /// How deep parentheses may nest, which bounds recursion.
 const DEPTH_MAX: usize = 50;
+/// The field whose terms are the names of fields that must exist.
+const EXISTS: &str = "_exists_";
 
 /// A clause of a query and its occurrence type.
 #[derive(Clone, Debug, PartialEq)]
@@ -44,8 +48,8 @@ pub(super) enum Node {
     Pattern(String),
     /// `/wor.d+/`, without the slashes.
     Regexp(String),
-    /// `word~`, with the edit distance.
-    Fuzzy(String, Option<u8>),
+    /// `word~`, with the fuzziness that follows.
+    Fuzzy(String, Option<String>),
     /// `[a TO b}`: each bound and whether it is inclusive; `None` for `*`.
     Range { lower: Option<(String, bool)>, upper: Option<(String, bool)> },
     /// `_exists_:field`, `field:*`
@@ -62,14 +66,12 @@ pub(super) enum Node {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Syntax(pub(super) String);
 
-/// Parses a query. With `all_words`, the default operator is `AND`.
-pub(super) fn parse_syntax(text: &str, all_words: bool) -> Result<Vec<Clause>, Syntax> {
-    let mut parser = Parser { letters: text.chars().collect(), at: 0, all_words, text };
-    let clauses = parser.clauses(0)?;
-    if parser.at < parser.letters.len() {
-        return Err(parser.error());
-    }
-    Ok(clauses)
+/// Parses a query. With `all_words`, the default operator is `AND`. `default_field` is the field of clauses that name none, if there is one.
+pub(super) fn parse_syntax(text: &str, all_words: bool, default_field: Option<&str>) -> Result<Vec<Clause>, Syntax> {
+    let tokens = tokens(text).map_err(|at| Syntax(format!("Lexical error at line 1, column {}.", text[..at].chars().count() + 1)))?;
+    let mut parser = Parser { text, tokens, at: 0, all_words };
+    let clauses = parser.clauses(default_field, 0)?;
+    if parser.peek(0).is_some() { Err(parser.error()) } else { Ok(clauses) }
 }
 
 /// Escapes each special character with a backslash. As in Lucene, `AND`, `OR`, `NOT`, `<` and `>` keep their meaning.
@@ -79,340 +81,186 @@ pub(super) fn escaped(text: &str) -> String {
 
 /// Returns the unescaped prefix of a pattern such as `wor*`, or `None` for other patterns.
 pub(super) fn prefix_of(pattern: &str) -> Option<String> {
-    let (mut letters, mut prefix) = (pattern.strip_suffix('*')?.chars(), String::new());
-    while let Some(letter) = letters.next() {
-        match letter {
-            '*' | '?' => return None,
-            '\\' => prefix.push(letters.next()?),
-            letter => prefix.push(letter),
+    let prefix =
+        pattern.strip_suffix('*').filter(|prefix| matches!(tokens(prefix).as_deref(), Ok([(token, _)]) if !has_wildcard(*token)))?;
+    unescaped(prefix).ok()
+}
+
+fn has_wildcard(token: Token<'_>) -> bool {
+    matches!(token, Token::Star | Token::Pattern(_))
+}
+
+/// Removes the backslashes of a token, and reads `\uXXXX`.
+fn unescaped(text: &str) -> Result<String, Syntax> {
+    let (mut letters, mut units) = (text.chars(), Vec::with_capacity(text.len()));
+    while let Some(mut letter) = letters.next() {
+        if letter == '\\' {
+            letter = letters.next().ok_or_else(|| Syntax("Term can not end with escape character.".to_owned()))?;
+            if letter == 'u' {
+                let digit = |unit: u16, _| {
+                    let letter = letters.next().ok_or_else(|| Syntax("Truncated Unicode escape sequence.".to_owned()))?;
+                    let digit =
+                        letter.to_digit(16).ok_or_else(|| Syntax(format!("Non-hex character in Unicode escape sequence: {letter}")))?;
+                    Ok(unit << 4 | digit as u16)
+                };
+                units.push((0..4).try_fold(0, digit)?);
+                continue;
+            }
         }
+        units.extend_from_slice(letter.encode_utf16(&mut [0; 2]));
     }
-    Some(prefix).filter(|prefix| !prefix.is_empty())
+    Ok(String::from_utf16_lossy(&units))
 }
 
 struct Parser<'t> {
-    letters: Vec<char>,
+    text: &'t str,
+    tokens: Vec<(Token<'t>, usize)>,
     at: usize,
     all_words: bool,
-    text: &'t str,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Joined {
-    Plainly,
-    And,
-    Or,
-}
-
-impl Parser<'_> {
+impl<'t> Parser<'t> {
     fn error(&self) -> Syntax {
-        let found = self.letters.get(self.at).map_or_else(|| "<EOF>".to_owned(), char::to_string);
-        Syntax(format!("Cannot parse '{}': Encountered \"{found}\" at line 1, column {}.", self.text, self.at))
+        let start = |at: usize| self.tokens.get(at).map_or(self.text.len(), |(_, start)| *start);
+        let found = Some(self.text[start(self.at)..start(self.at + 1)].trim_end()).filter(|found| !found.is_empty());
+        Syntax(format!("Encountered \"{}\" at line 1, column {}.", found.unwrap_or("<EOF>"), self.text[..start(self.at)].chars().count()))
     }
 
-    fn peek(&self) -> Option<char> {
-        self.letters.get(self.at).copied()
+    fn peek(&self, ahead: usize) -> Option<Token<'t>> {
+        self.tokens.get(self.at + ahead).map(|(token, _)| *token)
     }
 
-    fn take(&mut self, letter: char) -> bool {
-        let found = self.peek() == Some(letter);
-        self.at += usize::from(found);
+    /// Consumes the next token if `read` accepts it.
+    fn take<T>(&mut self, read: impl FnOnce(Token<'t>) -> Option<T>) -> Option<T> {
+        let found = self.peek(0).and_then(read);
+        self.at += usize::from(found.is_some());
         found
     }
 
-    fn skip_blanks(&mut self) {
-        while self.peek().is_some_and(char::is_whitespace) {
-            self.at += 1;
-        }
+    fn require<T>(&mut self, read: impl FnOnce(Token<'t>) -> Option<T>) -> Result<T, Syntax> {
+        self.take(read).ok_or_else(|| self.error())
     }
 
-    /// Consumes an operator such as `AND`, unless it is the start of a longer term.
-    fn take_word(&mut self, word: &str) -> bool {
-        let end = self.at + word.chars().count();
-        let found = self.letters.get(self.at..end).is_some_and(|letters| letters.iter().copied().eq(word.chars()));
-        let alone = self.letters.get(end).is_none_or(|next| next.is_whitespace() || matches!(next, '(' | ')' | '"'));
-        if found && (alone || word == "&&" || word == "||") {
-            self.at = end;
-            return true;
-        }
-        false
-    }
-
-    fn clauses(&mut self, depth: usize) -> Result<Vec<Clause>, Syntax> {
+    fn clauses(&mut self, field: Option<&str>, depth: usize) -> Result<Vec<Clause>, Syntax> {
         if depth > DEPTH_MAX {
             return Err(self.error());
         }
-        let mut clauses: Vec<Clause> = Vec::new();
-        // Whether the last clause consists of terms without an operator, so that more terms can be appended.
-        let mut may_join = false;
-        loop {
-            self.skip_blanks();
-            if self.peek().is_none_or(|letter| letter == ')') {
-                return Ok(clauses);
-            }
-            let joined = if self.take_word("AND") || self.take_word("&&") {
-                Joined::And
-            } else if self.take_word("OR") || self.take_word("||") {
-                Joined::Or
-            } else {
-                Joined::Plainly
+        let mut clauses = Vec::new();
+        while clauses.is_empty() || self.peek(0).is_some_and(|token| token != Token::Close) {
+            let conjunction = self.take(|token| Some(token).filter(|token| matches!(token, Token::And | Token::Or) && !clauses.is_empty()));
+            let modifier = self.take(|token| match token {
+                Token::Plus => Some(Occurs::Must),
+                Token::Not => Some(Occurs::Not),
+                _ => None,
+            });
+            let is_plain = conjunction.is_none() && modifier.is_none();
+            let node = match self.adjacent_terms().filter(|_| is_plain) {
+                Some(terms) => {
+                    self.at += terms.len();
+                    words(field, unescaped(&terms.join(" "))?)
+                }
+                None => self.clause(field, depth)?,
             };
-            if joined != Joined::Plainly && clauses.is_empty() {
-                return Err(self.error());
-            }
-            self.skip_blanks();
-            let modifier = if self.take('+') {
-                Some(Occurs::Must)
-            } else if self.take('-') || self.take('!') || self.take_word("NOT") {
-                Some(Occurs::Not)
-            } else {
-                None
+            let previous_occurs = match conjunction {
+                Some(Token::And) => Some(Occurs::Must),
+                Some(_) if self.all_words => Some(Occurs::May),
+                _ => None,
             };
-            self.skip_blanks();
-            let node = self.clause(depth)?;
-            let is_plain = joined == Joined::Plainly && modifier.is_none() && matches!(node, Node::Words(_));
-            // A term that is followed by an operator is a clause of its own.
-            let stands_alone = is_plain && !self.is_joined_next();
-            if let (true, true, Node::Words(word), Some(Clause { node: Node::Words(words), .. })) =
-                (stands_alone, may_join, &node, clauses.last_mut())
-            {
-                words.push(' ');
-                words.push_str(word);
-                continue;
-            }
-            let previous_occurs = match joined {
-                Joined::And => Some(Occurs::Must),
-                Joined::Or if self.all_words => Some(Occurs::May),
-                Joined::Or | Joined::Plainly => None,
-            };
-            let occurs = match modifier {
-                Some(occurs) => occurs,
-                None if joined == Joined::And || (self.all_words && joined != Joined::Or) => Occurs::Must,
-                None => Occurs::May,
-            };
-            may_join = stands_alone;
+            let is_required = conjunction.map_or(self.all_words, |conjunction| conjunction == Token::And);
+            let occurs = modifier.unwrap_or(if is_required { Occurs::Must } else { Occurs::May });
             clauses.push(Clause { occurs, has_modifier: modifier.is_some(), previous_occurs, node });
         }
+        Ok(clauses)
     }
 
-    fn is_joined_next(&mut self) -> bool {
-        let back = self.at;
-        self.skip_blanks();
-        let joined = ["AND", "&&", "OR", "||"].iter().any(|word| self.take_word(word));
-        self.at = back;
-        joined
-    }
-
-    fn clause(&mut self, depth: usize) -> Result<Node, Syntax> {
-        if let Some(field) = self.field_name() {
-            if field == "*" && self.take('*') {
-                return self.suffixed(Node::All);
-            }
-            if field == "_exists_" {
-                let (word, _) = self.word()?;
-                return self.suffixed(Node::Exists(word));
-            }
-            let node = self.value(depth)?;
-            if node == Node::Pattern("*".to_owned()) {
-                return self.suffixed(Node::Exists(field));
-            }
-            return Ok(Node::In(field, Box::new(node)));
-        }
-        self.value(depth)
-    }
-
-    /// Reads a field name and its colon.
-    fn field_name(&mut self) -> Option<String> {
-        let back = self.at;
-        let mut name = String::new();
-        loop {
-            match self.peek() {
-                Some('\\') => {
-                    self.at += 1;
-                    name.extend(self.peek());
-                    self.at += 1;
-                }
-                Some(':') if !name.is_empty() => {
-                    self.at += 1;
-                    return Some(name);
-                }
-                Some(letter) if letter.is_whitespace() || "()[]{}\"^~:/+!<>=".contains(letter) => break,
-                Some(letter) => {
-                    name.push(letter);
-                    self.at += 1;
-                }
-                None => break,
-            }
-        }
-        self.at = back;
-        None
-    }
-
-    fn value(&mut self, depth: usize) -> Result<Node, Syntax> {
-        let node = match self.peek() {
-            Some('(') => {
-                self.at += 1;
-                let inner = self.clauses(depth + 1)?;
-                if !self.take(')') || inner.is_empty() {
-                    return Err(self.error());
-                }
-                Node::Group(inner)
-            }
-            Some('"') => self.phrase()?,
-            Some('[' | '{') => self.range()?,
-            Some('<' | '>') => self.comparison()?,
-            Some('/') => self.regexp()?,
-            Some(letter) if ")]}^~:".contains(letter) => return Err(self.error()),
-            Some(_) => self.term()?,
-            None => return Err(self.error()),
+    /// Returns the next terms, if there are several that no operator binds to what follows them.
+    fn adjacent_terms(&self) -> Option<Vec<&'t str>> {
+        let binds = |token| matches!(token, Token::Colon | Token::Star | Token::Slop(_) | Token::Boost(_) | Token::And | Token::Or);
+        let free = |ahead| match self.peek(ahead)? {
+            Token::Term(term) if !self.peek(ahead + 1).is_some_and(binds) => Some(term),
+            _ => None,
         };
-        self.suffixed(node)
+        free(1).map(|_| (0..).map_while(free).collect::<Vec<_>>()).filter(|terms| terms.len() > 1)
     }
 
-    fn suffixed(&mut self, node: Node) -> Result<Node, Syntax> {
-        if !self.take('^') {
-            return Ok(node);
-        }
-        match self.number().parse() {
-            Ok(boost) => Ok(Node::Boosted(Box::new(node), boost)),
-            Err(_) => Err(self.error()),
-        }
-    }
-
-    fn number(&mut self) -> String {
-        let mut number = String::new();
-        while let Some(letter) = self.peek().filter(|letter| letter.is_ascii_digit() || *letter == '.') {
-            number.push(letter);
-            self.at += 1;
-        }
-        number
-    }
-
-    fn phrase(&mut self) -> Result<Node, Syntax> {
-        self.at += 1;
-        let mut text = String::new();
-        loop {
-            match self.peek() {
-                None => return Err(self.error()),
-                Some('"') => break,
-                Some('\\') => {
-                    self.at += 1;
-                    text.extend(self.peek());
-                }
-                Some(letter) => text.push(letter),
-            }
-            self.at += 1;
-        }
-        self.at += 1;
-        let slop = if self.take('~') { self.number().parse::<f32>().ok().map(|slop| slop as u32) } else { None };
-        Ok(Node::Phrase(text, slop))
-    }
-
-    fn regexp(&mut self) -> Result<Node, Syntax> {
-        self.at += 1;
-        let mut pattern = String::new();
-        while !self.take('/') {
-            if self.take('\\') {
-                pattern.push('\\');
-            }
-            pattern.push(self.peek().ok_or_else(|| self.error())?);
-            self.at += 1;
-        }
-        Ok(Node::Regexp(pattern))
-    }
-
-    /// Reads a term. Returns both its unescaped and its raw text.
-    fn word(&mut self) -> Result<(String, String), Syntax> {
-        let (mut word, mut raw) = (String::new(), String::new());
-        while let Some(letter) = self.peek() {
-            if letter.is_whitespace() || "()[]{}\"^~:/".contains(letter) {
-                break;
-            }
-            raw.push(letter);
-            self.at += 1;
-            if letter != '\\' {
-                word.push(letter);
-                continue;
-            }
-            match self.peek() {
-                Some(escaped) => {
-                    word.push(escaped);
-                    raw.push(escaped);
-                    self.at += 1;
-                }
-                None => return Err(self.error()),
-            }
-        }
-        if word.is_empty() { Err(self.error()) } else { Ok((word, raw)) }
-    }
-
-    fn term(&mut self) -> Result<Node, Syntax> {
-        let (word, raw) = self.word()?;
-        let mut escaped = false;
-        let is_pattern = raw.chars().any(|letter| {
-            let found = !escaped && matches!(letter, '*' | '?');
-            escaped = letter == '\\' && !escaped;
-            found
-        });
-        if is_pattern {
-            return Ok(Node::Pattern(raw));
-        }
-        if self.take('~') {
-            let number = self.number();
-            return Ok(Node::Fuzzy(word, number.parse::<f32>().ok().map(|edits| (edits as u8).min(2))));
-        }
-        Ok(Node::Words(word))
-    }
-
-    fn range(&mut self) -> Result<Node, Syntax> {
-        let include_lower = self.take('[');
-        self.at += usize::from(!include_lower);
-        let lower = self.bound()?;
-        self.skip_blanks();
-        if !self.take_word("TO") {
-            return Err(self.error());
-        }
-        let upper = self.bound()?;
-        self.skip_blanks();
-        let include_upper = match self.peek() {
-            Some(']') => true,
-            Some('}') => false,
-            _ => return Err(self.error()),
+    fn clause(&mut self, outer: Option<&str>, depth: usize) -> Result<Node, Syntax> {
+        let named = match (self.peek(0), self.peek(1)) {
+            (Some(Token::Term(name)), Some(Token::Colon)) => Some(unescaped(name)?),
+            (Some(Token::Star), Some(Token::Colon)) => Some("*".to_owned()),
+            _ => None,
         };
-        self.at += 1;
-        let open = |bound: String, included: bool| (bound != "*").then_some((bound, included));
-        Ok(Node::Range { lower: open(lower, include_lower), upper: open(upper, include_upper) })
-    }
-
-    fn bound(&mut self) -> Result<String, Syntax> {
-        self.skip_blanks();
-        if self.peek() == Some('"') {
-            return match self.phrase()? {
-                Node::Phrase(text, _) => Ok(text),
-                _ => Err(self.error()),
-            };
-        }
-        let mut text = String::new();
-        while let Some(letter) = self.peek().filter(|letter| !letter.is_whitespace() && !matches!(letter, ']' | '}')) {
-            self.at += 1;
-            match letter {
-                '\\' => {
-                    text.extend(self.peek());
-                    self.at += 1;
-                }
-                letter => text.push(letter),
+        self.at += if named.is_some() { 2 } else { 0 };
+        let field = named.as_deref().or(outer);
+        let first = self.require(|token| match token {
+            Token::And | Token::Or | Token::Not | Token::Plus | Token::Close | Token::Colon | Token::Boost(_) | Token::Slop(_) => None,
+            token => Some(token),
+        })?;
+        let compound = match first {
+            Token::Open => {
+                let inner = self.clauses(field, depth + 1)?;
+                self.require(|token| (token == Token::Close).then_some(Node::Group(inner))).map(Some)?
             }
-        }
-        if text.is_empty() { Err(self.error()) } else { Ok(text) }
+            Token::RangeStart(include_lower) => Some(self.range(include_lower)?),
+            _ => None,
+        };
+        let boost = self.boost();
+        let slop = self.take(|token| if let (Token::Slop(slop), None) = (token, &compound) { Some(slop) } else { None });
+        let boost = boost.or_else(|| self.boost());
+        let node = match compound {
+            Some(node) => node,
+            None => term(field, first, slop)?,
+        };
+        let node = match named {
+            Some(field) if !matches!(node, Node::All | Node::Exists(_)) => Node::In(field, Box::new(node)),
+            _ => node,
+        };
+        Ok(if let Some(boost) = boost { Node::Boosted(Box::new(node), boost) } else { node })
     }
 
-    fn comparison(&mut self) -> Result<Node, Syntax> {
-        let is_lower = self.take('>');
-        self.at += usize::from(!is_lower);
-        let included = self.take('=');
-        let bound = Some((self.bound()?, included));
-        Ok(if is_lower { Node::Range { lower: bound, upper: None } } else { Node::Range { lower: None, upper: bound } })
+    fn boost(&mut self) -> Option<f32> {
+        self.take(|token| if let Token::Boost(number) = token { number.parse().ok() } else { None })
     }
+
+    fn range(&mut self, include_lower: bool) -> Result<Node, Syntax> {
+        let bound = |token| match token {
+            Token::RangeText("*") => Some(None),
+            Token::RangeText(text) | Token::Quoted(text) => Some(Some(text)),
+            _ => None,
+        };
+        let lower = self.require(bound)?.map(unescaped).transpose()?;
+        self.require(|token| (token == Token::RangeText("TO")).then_some(()))?;
+        let upper = self.require(bound)?.map(unescaped).transpose()?;
+        let include_upper = self.require(|token| if let Token::RangeEnd(included) = token { Some(included) } else { None })?;
+        Ok(Node::Range { lower: lower.map(|text| (text, include_lower)), upper: upper.map(|text| (text, include_upper)) })
+    }
+}
+
+/// Returns the node of a single token. `slop` is what follows its `~`, which a pattern ignores.
+fn term(field: Option<&str>, token: Token<'_>, slop: Option<&str>) -> Result<Node, Syntax> {
+    Ok(match (token, field, slop) {
+        (Token::Star, Some("*"), _) => Node::All,
+        (Token::Star, Some(field), _) => Node::Exists(field.to_owned()),
+        (Token::Pattern(name) | Token::Quoted(name), Some(EXISTS), _) => Node::Exists(unescaped(name)?),
+        (Token::Pattern(pattern), ..) => unescaped(pattern).map(|_| Node::Pattern(pattern.to_owned()))?,
+        (Token::Regexp(pattern), ..) => Node::Regexp(pattern.to_owned()),
+        (Token::Quoted(text), ..) => Node::Phrase(unescaped(text)?, slop.and_then(|slop| slop.parse::<f32>().ok()).map(|slop| slop as u32)),
+        (Token::Term(text) | Token::BareOperator(text), _, None) => words(field, unescaped(text)?),
+        (Token::Term(text) | Token::BareOperator(text), _, Some(slop)) => {
+            Node::Fuzzy(unescaped(text)?, Some(slop.to_owned()).filter(|slop| !slop.is_empty()))
+        }
+        _ => Node::Pattern("*".to_owned()),
+    })
+}
+
+/// Returns the node of unquoted text. In a field, `>1`, `>=1`, `<1` and `<=1` are ranges.
+fn words(field: Option<&str>, text: String) -> Node {
+    if field == Some(EXISTS) {
+        return Node::Exists(text);
+    }
+    let Some(rest) = text.strip_prefix(['<', '>']).filter(|rest| field.is_some() && !rest.is_empty()) else { return Node::Words(text) };
+    let inclusive = rest.strip_prefix('=').filter(|bound| !bound.is_empty());
+    let bound = Some((inclusive.unwrap_or(rest).to_owned(), inclusive.is_some()));
+    if text.starts_with('>') { Node::Range { lower: bound, upper: None } } else { Node::Range { lower: None, upper: bound } }
 }
 
 #[cfg(test)]
@@ -438,14 +286,14 @@ mod tests {
             all.iter().for_each(|clause| clause.add_to(&mut joined, [node(&clause.node)]));
             joined.iter().map(|(occurs, node)| format!("{}{node}", sign(*occurs))).collect::<Vec<_>>().join(" ")
         }
-        match parse_syntax(text, all_words) {
+        match parse_syntax(text, all_words, None) {
             Ok(parsed) => clauses(&parsed),
             Err(_) => "refused".to_owned(),
         }
     }
 
     fn strip(node: &Node) -> String {
-        format!("{node:?}")
+        if let Node::Group(_) = node { "Group".to_owned() } else { format!("{node:?}") }
     }
 
     #[test]
@@ -466,7 +314,7 @@ mod tests {
             ("wo?d*", r#"Pattern("wo?d*")"#),
             (r"a\:b\*", r#"Words("a:b*")"#),
             ("word~", r#"Fuzzy("word", None)"#),
-            ("word~1", r#"Fuzzy("word", Some(1))"#),
+            ("word~1", r#"Fuzzy("word", Some("1"))"#),
             ("a^2.5", r#"Words("a")^2.5"#),
             ("[1 TO 5}", r#"Range { lower: Some(("1", true)), upper: Some(("5", false)) }"#),
             ("n:>=5", r#"n=Range { lower: Some(("5", true)), upper: None }"#),
@@ -477,6 +325,23 @@ mod tests {
             ("\"a", "refused"),
             ("[1 5]", "refused"),
             ("a-b", r#"Words("a-b")"#),
+            ("f: x", r#"f=Words("x")"#),
+            ("f : (a OR b)", "f=Group"),
+            ("n: >5", r#"n=Range { lower: Some(("5", false)), upper: None }"#),
+            (">5", r#"Words(">5")"#),
+            ("pyth*~2", r#"Pattern("pyth*")"#),
+            ("a - b", r#"Words("a") Words("-") Words("b")"#),
+            ("a!b", r#"Words("a") -Words("b")"#),
+            ("a&&b", r#"Words("a&&b")"#),
+            ("a b^2", r#"Words("a") Words("b")^2"#),
+            (r#""a b"^2~3"#, r#"Phrase("a b", Some(3))^2"#),
+            (r"\u0066oo", r#"Words("foo")"#),
+            ("_exists_:(a OR b)", "_exists_=Group"),
+            (r#"["*" TO 10:00]"#, r#"Range { lower: Some(("*", true)), upper: Some(("10:00", true)) }"#),
+            ("a^", "refused"),
+            ("a OR", "refused"),
+            ("+-a", "refused"),
+            ("a\\", "refused"),
         ] {
             assert_eq!(shown(text, false), expected, "{text}");
         }
