@@ -356,10 +356,11 @@ impl Longs {
     }
 }
 
-/// Decodes a raw doc value to an integer. Doubles are truncated; scaled floats stay multiplied by their scaling factor.
+/// Decodes a raw doc value to an integer. Fractions are cut off.
 fn value_of(kind: ValuesKind, number: u64) -> i64 {
     match kind {
-        ValuesKind::Long | ValuesKind::Date | ValuesKind::Scaled(_) => tantivy::u64_to_i64(number),
+        ValuesKind::Long | ValuesKind::Date => tantivy::u64_to_i64(number),
+        ValuesKind::Scaled(inverse) => (tantivy::u64_to_i64(number) as f64 * inverse) as i64,
         ValuesKind::Nanos => millis_of(tantivy::u64_to_i64(number)),
         ValuesKind::Double => tantivy::u64_to_f64(number) as i64,
         ValuesKind::Unsigned | ValuesKind::Point | ValuesKind::Boolean | ValuesKind::Text | ValuesKind::Ip => number as i64,

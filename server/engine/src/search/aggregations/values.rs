@@ -10,8 +10,8 @@ use crate::search::sort_keys::{has_words, no_columns};
 use serde_json::Value;
 use std::sync::Arc;
 use tandem_common::mapping::field_types::{DateFormat, Rounding};
-use tandem_common::mapping::field_types::{number_of_query, parse_date_math, parse_ip, parse_zone};
-use tandem_common::mapping::{FieldType, LeafField};
+use tandem_common::mapping::field_types::{number_of_query, parse_date_math, parse_ip, parse_zone, query_number};
+use tandem_common::mapping::{FieldType, FieldValue, LeafField};
 use tandem_common::{Error, Result};
 use tantivy::schema::Field;
 
@@ -30,8 +30,22 @@ pub(super) struct ValuesParams {
 const WITHOUT_SCRIPTS: [&str; 5] = ["geo_bounds", "geo_distance", "geohash_grid", "geotile_grid", "ip_range"];
 
 /// The names that `value_type` may have.
-const VALUE_TYPES: [&str; 13] =
-    ["string", "long", "integer", "short", "byte", "double", "float", "number", "numeric", "date", "ip", "boolean", "geo_point"];
+const VALUE_TYPES: [&str; 14] = [
+    "string",
+    "long",
+    "unsigned_long",
+    "integer",
+    "short",
+    "byte",
+    "double",
+    "float",
+    "number",
+    "numeric",
+    "date",
+    "ip",
+    "boolean",
+    "geo_point",
+];
 
 /// The kinds of values that an aggregation supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,6 +82,8 @@ pub(super) struct ValuesField {
     /// The name of its column; none for a field that no document of the shard has.
     pub(super) column: Option<String>,
     pub(super) kind: ValuesKind,
+    /// The type of a `float` or `half_float` field, whose values have less precision than those of a request.
+    pub(super) narrow_type: Option<FieldType>,
     pub(super) missing: Option<Value>,
     pub(super) format: Format,
     /// The format for dates in parameters such as bounds.
@@ -165,7 +181,7 @@ impl ValuesParams {
         if !is_fit {
             return Err(self.unsupported(aggregation, context));
         }
-        if let (ValuesKind::Text, Some("long" | "integer" | "short" | "byte" | "double" | "float" | "number" | "numeric")) =
+        if let (ValuesKind::Text, Some("long" | "unsigned_long" | "integer" | "short" | "byte" | "double" | "float" | "number" | "numeric")) =
             (field.kind, self.value_type.as_deref())
             && let Some((_, leaf)) = mapping.field(name)
         {
@@ -227,7 +243,7 @@ impl ValuesParams {
     fn declared(&self, aggregation: &str, accepts: Accepts) -> ValuesField {
         let takes_dates = ["date_histogram", "date_range", "auto_date_histogram"].contains(&aggregation);
         let (kind, format) = match (self.value_type.as_deref(), accepts) {
-            (Some("long" | "integer" | "short" | "byte"), _) => (ValuesKind::Long, Format::Long),
+            (Some("long" | "unsigned_long" | "integer" | "short" | "byte"), _) => (ValuesKind::Long, Format::Long),
             (Some("double" | "float" | "number" | "numeric"), _) => (ValuesKind::Double, Format::Double),
             (Some("date"), _) => (ValuesKind::Date, date_format_of(&DateFormat::default())),
             (Some("boolean"), _) => (ValuesKind::Boolean, Format::Boolean),
@@ -306,7 +322,15 @@ fn of_leaf(name: &str, leaf: &LeafField, context: &QueryContext<'_>) -> Result<V
     let constant = (leaf.field_type == FieldType::ConstantKeyword)
         .then(|| options.constant.clone().unwrap_or_else(|| context.shard.shard.index.clone()));
     let column = (constant.is_none() && words.is_none()).then(|| leaf.path.to_string());
-    Ok(ValuesField { column, date_format: DateFormat::clone(&options.date_format), constant, words, ..ValuesField::of(kind, format) })
+    let narrow_type = Some(leaf.field_type).filter(|field_type| matches!(field_type, FieldType::Float | FieldType::HalfFloat));
+    Ok(ValuesField {
+        column,
+        narrow_type,
+        date_format: DateFormat::clone(&options.date_format),
+        constant,
+        words,
+        ..ValuesField::of(kind, format)
+    })
 }
 
 impl ValuesField {
@@ -315,6 +339,7 @@ impl ValuesField {
         ValuesField {
             column: None,
             kind,
+            narrow_type: None,
             missing: None,
             format,
             date_format: DateFormat::default(),
@@ -323,6 +348,22 @@ impl ValuesField {
             words: None,
             as_text: false,
             script: None,
+        }
+    }
+
+    /// Returns what a document that was given `bound` reads as, so that it compares equal to the bound.
+    pub(super) fn as_stored(&self, bound: f64) -> f64 {
+        match (self.kind, self.narrow_type) {
+            _ if self.script.is_some() || !bound.is_finite() => bound,
+            (ValuesKind::Scaled(inverse), _) => {
+                let stored = (bound / inverse).round() * inverse;
+                if (stored - bound).abs() <= bound.abs() * 4.0 * f64::EPSILON { stored } else { bound }
+            }
+            (_, Some(field_type)) => match query_number(&bound.to_string(), field_type) {
+                Ok(Some(FieldValue::Double(stored))) => stored,
+                _ => bound,
+            },
+            _ => bound,
         }
     }
 

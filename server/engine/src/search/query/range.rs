@@ -167,7 +167,7 @@ impl RangeQuery {
 
     /// The inclusive bounds as scaled integers.
     fn scaled_bounds(&self, factor: f64) -> Result<Option<(i64, i64)>> {
-        let read = |value: &Value| number_of_query(&text_of(value)).map(|value| value * factor);
+        let read = |value: &Value| number_of_query(&text_of(value)).map(|value| scaled_bound(value, factor));
         let low = match &self.lower {
             Some(value) if self.include_lower => read(value)?.ceil() as i64,
             Some(value) => read(value)?.next_up().ceil() as i64,
@@ -377,6 +377,12 @@ impl RangeQuery {
         let high = upper.map_or(Some(i64::MAX), |end| end.checked_sub(i64::from(!self.include_upper)))?;
         (low <= high).then_some((low, high))
     }
+}
+
+/// Multiplies a bound by the scaling factor. A product that misses an integer only by rounding, as 19.99 × 100 does, is that integer.
+fn scaled_bound(value: f64, factor: f64) -> f64 {
+    let product = value * factor;
+    if (product - product.round()).abs() <= product.abs() * 2.0 * f64::EPSILON { product.round() } else { product }
 }
 
 /// Truncates a bound towards zero, and returns whether it had a fraction.

@@ -34,7 +34,7 @@ enum Choice {
     /// Numbers converted to the field's type, as `f64` bits.
     Numbers(HashSet<u64>),
     /// Exact integers, which may exceed the precision of a double.
-    Longs(HashSet<i64>),
+    Integers(HashSet<i128>),
     Texts(HashSet<String>),
     /// `partition` and `num_partitions`.
     Partition(i64, i64),
@@ -159,10 +159,11 @@ impl Choice {
                 ValuesKind::Text => Choice::Texts(values.iter().map(crate::search::sort_keys::text_of).collect()),
                 ValuesKind::Ip => Choice::Texts(values.iter().map(|value| Ok(ip_of(value)?.to_string())).collect::<Result<_>>()?),
                 _ => {
-                    if field.kind == ValuesKind::Long
-                        && let Some(longs) = values.iter().map(Value::as_i64).collect()
+                    let integer = |value: &Value| crate::search::sort_keys::text_of(value).parse().ok();
+                    if matches!(field.kind, ValuesKind::Long | ValuesKind::Unsigned)
+                        && let Some(integers) = values.iter().map(integer).collect()
                     {
-                        return Ok(Choice::Longs(longs));
+                        return Ok(Choice::Integers(integers));
                     }
                     let is_whole = !matches!(field.kind, ValuesKind::Double | ValuesKind::Scaled(_));
                     let number = |value: &Value| {
@@ -181,7 +182,8 @@ impl Choice {
             (Choice::Pattern(pattern, _), Key::Text(text)) => pattern.matches(text.as_bytes()),
             (Choice::Texts(texts), Key::Text(text)) => texts.contains(text),
             (Choice::Texts(texts), Key::Ip(address)) => texts.contains(&address.to_string()),
-            (Choice::Longs(longs), Key::Long(long)) => longs.contains(long),
+            (Choice::Integers(integers), Key::Long(long)) => integers.contains(&i128::from(*long)),
+            (Choice::Integers(integers), Key::Unsigned(long)) => integers.contains(&i128::from(*long)),
             (Choice::Numbers(numbers), key) => key.number().is_some_and(|number| numbers.contains(&number.to_bits())),
             (Choice::Partition(partition, partitions), key) => {
                 let hash = match key {

@@ -13,6 +13,7 @@ use crate::search::aggregations::values::{Accepts, ValuesField, ValuesParams};
 use crate::search::filter::SegmentContext;
 use crate::search::sort_keys::text_of;
 use serde_json::{Map, Value};
+use std::ops::Range;
 use tandem_common::env::clock;
 use tandem_common::json::{Node, java_double};
 use tandem_common::{Error, Result};
@@ -97,8 +98,10 @@ impl Aggregation for RangeAggregation {
             Some(field) => field,
             None => self.values.absent(self.kind == "date_range")?,
         };
+        let ranges = self.resolve(&field, building.query.now_millis)?;
         Ok(Box::new(RangeCollector {
-            ranges: self.resolve(&field, building.query.now_millis)?,
+            bounds: ranges.iter().map(|(from, to, _)| field.as_stored(*from)..field.as_stored(*to)).collect(),
+            ranges,
             subs: Subs::new(subs, building)?,
             format: field.format.clone(),
             values: Doubles::new(field, building.query.now_millis)?,
@@ -153,6 +156,8 @@ pub(super) fn range_row(printer: &Printer, key: &Key, doc_count: u64, keyed: boo
 
 struct RangeCollector<'s> {
     ranges: Vec<(f64, f64, Option<String>)>,
+    /// The ranges in the precision of the field.
+    bounds: Vec<Range<f64>>,
     subs: Subs<'s>,
     format: Format,
     values: Doubles,
@@ -175,8 +180,8 @@ impl Collector for RangeCollector<'_> {
         self.seen.resize(self.ranges.len(), 0);
         for (at, value) in self.values.read.at.iter().zip(&self.values.read.values) {
             let at = *at as usize;
-            for (number, (from, to, _)) in self.ranges.iter().enumerate() {
-                if !(*from..*to).contains(value) {
+            for (number, bounds) in self.bounds.iter().enumerate() {
+                if !bounds.contains(value) {
                     continue;
                 }
                 // Several values of a document in one range count once.
