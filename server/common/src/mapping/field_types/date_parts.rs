@@ -107,7 +107,8 @@ impl Parts {
                 let week = valid(week.unwrap_or(1), (1, 53), "WeekOfWeekBasedYear (valid values 1 - 52/53)")?;
                 return Ok(first_week(year_of(year)?) + week * 7 - 7 + day_of(day.unwrap_or(1))? - 1);
             }
-            ((None, None, None), (Some(year), week, day)) => {
+            // Beside a month, as in `YYYY-MM-dd`, a week-based year can only be meant as the year of the calendar.
+            ((None, None, None), (Some(year), week, day)) if week.is_some() || self.month.or(self.day_of_year).is_none() => {
                 // A weekday is ignored without a week.
                 let day = week.and(day);
                 return Ok(first_week(year_of(year)?) + week_of(week.unwrap_or(1))? * 7 - 7 + day_of(day.unwrap_or(1))? - 1);
@@ -115,7 +116,7 @@ impl Parts {
             ((None, None, None), _) => {}
             _ => return Err("Unable to obtain a date from a part of a week".to_owned()),
         }
-        let year = year_of(self.year.unwrap_or(1970))?;
+        let year = year_of(self.year.or(self.week.0).unwrap_or(1970))?;
         if let Some(day) = self.day_of_year {
             let day = valid(day, (1, 366), "DayOfYear (valid values 1 - 365/366)")?;
             if day > days_from_civil(year + 1, 1, 1) - days_from_civil(year, 1, 1) {

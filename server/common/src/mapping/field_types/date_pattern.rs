@@ -65,6 +65,8 @@ enum Piece {
     Literal(String),
     /// A pattern letter and its repeat count.
     Field(u8, usize),
+    /// `ppd`: a field after spaces that pad it to this width.
+    Padded(usize, u8, usize),
     /// `[…]`
     Optional(Vec<Piece>),
 }
@@ -73,8 +75,32 @@ enum Piece {
 const MONTHS: [&str; 12] = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 const WEEKDAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
 
+/// The common abbreviations that are no zone ids, by their offset in minutes. `CST` is that of America.
+const ZONE_ABBREVIATIONS: [(i32, &str); 20] = [
+    (-540, "AKST HDT"),
+    (-480, "PST AKDT"),
+    (-420, "PDT"),
+    (-360, "CST MDT"),
+    (-300, "CDT"),
+    (-240, "EDT AST"),
+    (-180, "ADT BRT ART"),
+    (60, "BST WEST WAT"),
+    (120, "CEST SAST CAT"),
+    (180, "EEST MSK EAT"),
+    (300, "PKT"),
+    (420, "ICT WIB"),
+    (480, "HKT SGT AWST"),
+    (540, "JST KST"),
+    (570, "ACST"),
+    (600, "AEST"),
+    (630, "ACDT"),
+    (660, "AEDT"),
+    (720, "NZST"),
+    (780, "NZDT"),
+];
+
 /// The letters of Java's patterns.
-const LETTERS: &str = "yuMLdDHkhKmsSnNAaBEecXxZzVOGQqYwWF";
+const LETTERS: &str = "yuMLdDHkhKmsSnNAaBEecXxZzVOGQqYwWFp";
 
 /// The letters that only the patterns of named formats use.
 const OWN_LETTERS: &str = "fgRIiW";
@@ -108,11 +134,12 @@ impl Pattern {
                     _ => return Err("Pattern invalid as it contains ] without previous [".to_owned()),
                 },
                 letter if letter.is_ascii_alphabetic() && known.contains(letter) => {
-                    let mut count = 1;
-                    while letters.next_if_eq(&letter).is_some() {
-                        count += 1;
+                    let count = run_length(&mut letters, letter);
+                    match letters.next_if(|next| letter == 'p' && known.contains(*next)) {
+                        Some(padded) => Piece::Padded(count, padded as u8, run_length(&mut letters, padded)),
+                        None if letter == 'p' => return Err(format!("Pad letter 'p' must be followed by valid pad pattern: {pattern}")),
+                        None => Piece::Field(letter as u8, count),
                     }
-                    Piece::Field(letter as u8, count)
                 }
                 'A'..='Z' | 'a'..='z' => return Err(format!("Unknown pattern letter: {}", first_unknown(pattern).unwrap_or(letter))),
                 other => Piece::Literal(other.to_string()),
@@ -162,10 +189,15 @@ impl Pattern {
     }
 }
 
+/// Consumes the repetitions of a letter that has just been read, and returns how often it stands.
+fn run_length(letters: &mut std::iter::Peekable<std::str::Chars<'_>>, letter: char) -> usize {
+    1 + std::iter::from_fn(|| letters.next_if_eq(&letter)).count()
+}
+
 fn has_letter(pieces: &[Piece], wanted: u8) -> bool {
     pieces.iter().any(|piece| match piece {
         Piece::Literal(_) => false,
-        Piece::Field(letter, _) => *letter == wanted,
+        Piece::Field(letter, _) | Piece::Padded(_, letter, _) => *letter == wanted,
         Piece::Optional(inner) => has_letter(inner, wanted),
     })
 }
@@ -205,6 +237,13 @@ fn read(pieces: &[Piece], scanner: &mut Scanner<'_>, parts: &mut Parts, (strict,
                     *parts = before;
                 }
             }
+            Piece::Padded(width, letter, count) => {
+                let end = scanner.at + width;
+                let mut padded = Scanner { text: scanner.text.get(..end)?, at: scanner.at };
+                while padded.take(b' ') {}
+                read_field(*letter, *count, &mut padded, parts, (strict, has_name)).filter(|()| padded.done())?;
+                scanner.at = end;
+            }
             Piece::Field(letter, count) => {
                 // A field that is directly followed by another has exactly the width in the pattern.
                 let adjacent = matches!(pieces.get(position + 1), Some(Piece::Field(..)));
@@ -220,9 +259,12 @@ fn read_field(letter: u8, count: usize, scanner: &mut Scanner<'_>, parts: &mut P
     let two = |scanner: &mut Scanner<'_>| scanner.number(low.min(2), 2);
     match letter {
         b'y' | b'u' | b'Y' | b'R' => {
-            let negative = has_name && scanner.take(b'-');
+            let is_signed = !has_name && count != 2 && letter != b'y';
+            let negative = (has_name || is_signed) && scanner.take(b'-');
             let year = match count {
                 2 => 2000 + scanner.number(2, 2)?,
+                // A year of more digits than the pattern has needs a sign.
+                4.. if is_signed && !negative && scanner.take(b'+') => scanner.number(count + 1, 9)?,
                 4 if strict => scanner.number(4, 4)?,
                 4 if has_name => scanner.number(1, LENIENT_YEAR_DIGITS_MAX)?,
                 _ if letter == b'R' => scanner.number(4, 9)?,
@@ -288,10 +330,19 @@ fn read_field(letter: u8, count: usize, scanner: &mut Scanner<'_>, parts: &mut P
         b'E' | b'e' | b'c' => parts.week.2 = Some(name(&WEEKDAYS, scanner)?),
         b'W' if has_name => parts.zone = Some(offset(b'X', 3, scanner)?),
         b'X' | b'x' | b'Z' if !has_name => parts.zone = Some(offset(letter, count, scanner)?),
-        b'X' | b'x' | b'Z' | b'z' | b'V' | b'O' => parts.zone = Some(scanner.offset()?),
+        b'z' => parts.zone = Some(zone_abbreviation(scanner).or_else(|| scanner.offset())?),
+        b'X' | b'x' | b'Z' | b'V' | b'O' => parts.zone = Some(scanner.offset()?),
         _ => return None,
     }
     Some(())
+}
+
+/// Parses one of [`ZONE_ABBREVIATIONS`].
+fn zone_abbreviation(scanner: &mut Scanner<'_>) -> Option<jiff::tz::TimeZone> {
+    let name = scanner.rest().split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '/').next()?;
+    let (minutes, _) = ZONE_ABBREVIATIONS.iter().find(|(_, names)| names.split(' ').any(|known| known == name))?;
+    scanner.at += name.len();
+    jiff::tz::Offset::from_seconds(minutes * 60).ok().map(jiff::tz::TimeZone::fixed)
 }
 
 /// Parses an offset in exactly the form that the pattern requires.
@@ -333,6 +384,11 @@ fn write(pieces: &[Piece], (millis, nanos): (i64, u32), (has_name, zone): (bool,
             Piece::Optional(inner) => {
                 write(inner, (millis, nanos), (has_name, zone), out);
                 Ok(())
+            }
+            Piece::Padded(width, letter, count) => {
+                let mut field = String::new();
+                write(&[Piece::Field(*letter, *count)], (millis, nanos), (has_name, zone), &mut field);
+                write!(out, "{}{field}", " ".repeat(width.saturating_sub(field.len())))
             }
             Piece::Field(letter, count) => match letter {
                 // Years of an era count from 1 in both directions.

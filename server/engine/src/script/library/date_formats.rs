@@ -6,9 +6,11 @@ use crate::script::budget;
 use crate::script::fault::{Flow, fault, throw};
 use crate::script::value::family::{FORMATTER, SIMPLE_FORMAT, TEMPORAL};
 use crate::script::value::{Object, Time, TimeKind, Value, Zone};
+use jiff::ToSpan as _;
 use jiff::fmt::temporal::Pieces;
 use parking_lot::Mutex;
 use std::sync::Arc;
+use tandem_common::env::clock;
 use tandem_common::mapping::field_types::{DateFormat, Moment, Rounding};
 
 const PATTERN_BYTES_MAX: usize = 1_000;
@@ -34,7 +36,9 @@ pub(super) const MEMBERS: Members = &[
     }),
     (SIMPLE_FORMAT, "parse/1", |call| {
         let text = call.text(0)?;
-        Ok(formatter(call.this)?.parse(text).map_err(|_| fault!(Parse, "Unparseable date: \"{text}\""))?.to_kind(TimeKind::Date)?.into())
+        let formatter = formatter(call.this)?;
+        let parsed = formatter.parse(text).map_err(|_| fault!(Parse, "Unparseable date: \"{text}\""))?;
+        Ok(formatter.in_default_century(parsed)?.to_kind(TimeKind::Date)?.into())
     }),
     (SIMPLE_FORMAT, "setTimeZone/1", |call| {
         if let Some(Object::SimpleDateFormat(formatter)) = call.this.as_object() {
@@ -148,6 +152,18 @@ impl Formatter {
                 }
             }
         })
+    }
+
+    /// Moves a year of two digits into the century that ends 20 years from now, as `SimpleDateFormat` does.
+    fn in_default_century(&self, time: Time) -> Flow<Time> {
+        let Layout::Pattern(format, _) = &self.layout else { return Ok(time) };
+        let letters: String = format.name().split('\'').step_by(2).collect();
+        if !letters.as_bytes().chunk_by(|a, b| a == b).any(|run| run == b"yy") {
+            return Ok(time);
+        }
+        let (local, now) = (time.local()?, Time::of_millis(TimeKind::Instant, clock::wall_millis()).local()?);
+        let is_late = now.checked_add(20.years()).is_ok_and(|end| local >= end);
+        local.checked_sub(100.years()).ok().filter(|_| is_late).map_or(Ok(time), |local| Time::of_local(time.kind, local, time.zone))
     }
 
     /// The result is zoned if the text or the formatter has a zone.
