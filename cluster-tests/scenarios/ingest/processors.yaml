@@ -220,7 +220,7 @@ scenarios:
   - name: JSON, pairs and separated values are parsed
     steps:
       - do: POST /_ingest/pipeline/_simulate
-        body: {pipeline: {processors: [{json: {field: a}}]}, docs: [{_source: {a: '{"b":[1,2.5,null]}'}}, {_source: {a: '12'}}, {_source: {a: '"x"'}}, {_source: {a: 'null'}}, {_source: {a: true x}}, {_source: {a: 5}}, {_source: {a: null}}, {_source: {a: ''}}, {_source: {}}]}
+        body: {pipeline: {processors: [{json: {field: a}}]}, docs: [{_source: {a: '{"b":[1,2.5,null]}'}}, {_source: {a: '12'}}, {_source: {a: '"x"'}}, {_source: {a: 'null'}}, {_source: {a: 'true'}}, {_source: {a: 5}}, {_source: {a: null}}, {_source: {a: ''}}, {_source: {}}]}
         status: 200
         match: {docs.0.doc._source: {a: {b: [1, 2.5, null]}}, docs.1.doc._source: {a: 12}, docs.2.doc._source: {a: x}, docs.3.doc._source: {a: null}, docs.4.doc._source: {a: true}, docs.5.doc._source: {a: 5}, docs.6.doc._source: {a: null}, docs.7.doc._source: {a: null}, docs.8.error.reason: 'field [a] not present as part of path [a]'}
       - do: POST /_ingest/pipeline/_simulate

@@ -11,13 +11,36 @@ const BACKTRACK_STEPS_MAX: usize = 100_000;
 /// The largest compiled expression, in bytes.
 const SIZE_BYTES_MAX: usize = 10 << 20;
 
+/// Java's `$` outside multiline mode: the end of the text, or the place before its last line terminator.
+const END_BEFORE_TERMINATOR: &str = r"(?:\z|(?=(?:\r\n|[\r\x{85}\x{2028}\x{2029}])\z)|(?<!\r)(?=\n\z))";
+const LINE_TERMINATORS: [char; 5] = ['\n', '\r', '\u{85}', '\u{2028}', '\u{2029}'];
+
 /// A compiled expression.
 #[derive(Clone, Debug)]
-pub(crate) enum JavaRegex {
+pub(crate) struct JavaRegex {
+    usual: Program,
+    /// For a text that ends in a line terminator, if the expression has a `$`. Only then does that need a lookahead.
+    terminated: Option<Program>,
+}
+
+/// An expression as one of the two libraries has compiled it.
+#[derive(Clone, Debug)]
+pub(crate) enum Program {
     /// Runs in linear time.
     Linear(regex::Regex),
     /// Uses lookaround or backreferences.
     Backtracking(Box<fancy_regex::Regex>),
+}
+
+impl Program {
+    /// `full` is the translation of `pattern`.
+    fn new(pattern: &str, full: &str) -> Result<Program> {
+        RegexBuilder::new(full).size_limit(SIZE_BYTES_MAX).build().map(Program::Linear).or_else(|linear| {
+            let mut builder = fancy_regex::RegexBuilder::new(full);
+            let built = builder.backtrack_limit(BACKTRACK_STEPS_MAX).delegate_size_limit(SIZE_BYTES_MAX).build();
+            built.map(|regex| Program::Backtracking(Box::new(regex))).map_err(|_| syntax_error(pattern, &linear))
+        })
+    }
 }
 
 /// Where a match and its groups lie, in bytes.
@@ -43,22 +66,24 @@ impl JavaRegex {
     /// The expression is invalid or too large.
     pub(crate) fn new(pattern: &str, flags: &str) -> Result<JavaRegex> {
         let flags = Flags::parse(flags)?;
-        let body = if flags.literal { regex::escape(pattern) } else { translate(pattern, flags.unicode_classes) };
         let mut switches = String::new();
-        for (on, letter) in [(flags.ignore_case, 'i'), (flags.multi_line, 'm'), (flags.dot_all, 's'), (flags.comments, 'x')] {
-            if on {
-                switches.push(letter);
-            }
-        }
-        let full = if switches.is_empty() { body } else { format!("(?{switches}){body}") };
-        match RegexBuilder::new(&full).size_limit(SIZE_BYTES_MAX).build() {
-            Ok(regex) => Ok(JavaRegex::Linear(regex)),
-            Err(linear) => {
-                let mut builder = fancy_regex::RegexBuilder::new(&full);
-                let built = builder.backtrack_limit(BACKTRACK_STEPS_MAX).delegate_size_limit(SIZE_BYTES_MAX).build();
-                built.map(|regex| JavaRegex::Backtracking(Box::new(regex))).map_err(|_| syntax_error(pattern, &linear))
-            }
-        }
+        let all =
+            [(flags.ignore_case, 'i'), (flags.multi_line, 'm'), (flags.dot_all, 's'), (flags.comments, 'x'), (!flags.unix_lines, 'R')];
+        switches.extend(all.into_iter().filter_map(|(on, letter)| on.then_some(letter)));
+        let full = |end: &str| {
+            let body = if flags.literal { regex::escape(pattern) } else { translate(pattern, flags.unicode_classes, end) };
+            if switches.is_empty() { body } else { format!("(?{switches}){body}") }
+        };
+        let is_multiline = flags.multi_line
+            || pattern.split("(?").skip(1).any(|group| group.chars().take_while(char::is_ascii_alphabetic).any(|flag| flag == 'm'));
+        let (usual, terminated) = (full("$"), full(END_BEFORE_TERMINATOR));
+        let terminated = (!is_multiline && terminated != usual).then(|| Program::new(pattern, &terminated).ok()).flatten();
+        Ok(JavaRegex { usual: Program::new(pattern, &usual)?, terminated })
+    }
+
+    /// Returns the program that searches `text`.
+    pub(crate) fn program(&self, text: &str) -> &Program {
+        self.terminated.as_ref().filter(|_| text.ends_with(LINE_TERMINATORS)).unwrap_or(&self.usual)
     }
 
     /// Compiles an expression that must match the whole text.
@@ -80,9 +105,9 @@ impl JavaRegex {
         if at > text.len() {
             return None;
         }
-        match self {
-            JavaRegex::Linear(regex) => regex.find_at(text, at).map(|found| (found.start(), found.end())),
-            JavaRegex::Backtracking(regex) => regex.find_from_pos(text, at).ok().flatten().map(|found| (found.start(), found.end())),
+        match self.program(text) {
+            Program::Linear(regex) => regex.find_at(text, at).map(|found| (found.start(), found.end())),
+            Program::Backtracking(regex) => regex.find_from_pos(text, at).ok().flatten().map(|found| (found.start(), found.end())),
         }
     }
 
@@ -93,13 +118,13 @@ impl JavaRegex {
 
     /// Like [`JavaRegex::groups_at`], but the outer `Option` is `None` if backtracking exceeds its limit.
     pub(crate) fn try_groups_at(&self, text: &str, at: usize) -> Option<Option<Groups>> {
-        Some(match self {
+        Some(match self.program(text) {
             _ if at > text.len() => None,
-            JavaRegex::Linear(regex) => {
+            Program::Linear(regex) => {
                 let found = regex.captures_at(text, at);
                 found.map(|found| Groups(found.iter().map(|group| group.map(|group| (group.start(), group.end()))).collect()))
             }
-            JavaRegex::Backtracking(regex) => {
+            Program::Backtracking(regex) => {
                 let found = regex.captures_from_pos(text, at).ok()?;
                 found.map(|found| Groups(found.iter().map(|group| group.map(|group| (group.start(), group.end()))).collect()))
             }
@@ -108,17 +133,17 @@ impl JavaRegex {
 
     /// The number of capturing groups.
     pub(crate) fn group_count(&self) -> usize {
-        match self {
-            JavaRegex::Linear(regex) => regex.captures_len() - 1,
-            JavaRegex::Backtracking(regex) => regex.captures_len() - 1,
+        match &self.usual {
+            Program::Linear(regex) => regex.captures_len() - 1,
+            Program::Backtracking(regex) => regex.captures_len() - 1,
         }
     }
 
     /// The number of a group with a name.
     pub(crate) fn named(&self, name: &str) -> Option<usize> {
-        match self {
-            JavaRegex::Linear(regex) => regex.capture_names().position(|known| known == Some(name)),
-            JavaRegex::Backtracking(regex) => regex.capture_names().position(|known| known == Some(name)),
+        match &self.usual {
+            Program::Linear(regex) => regex.capture_names().position(|known| known == Some(name)),
+            Program::Backtracking(regex) => regex.capture_names().position(|known| known == Some(name)),
         }
     }
 
@@ -177,6 +202,7 @@ struct Flags {
     comments: bool,
     literal: bool,
     unicode_classes: bool,
+    unix_lines: bool,
 }
 
 impl Flags {
@@ -190,7 +216,8 @@ impl Flags {
                 "COMMENTS" => flags.comments = true,
                 "LITERAL" => flags.literal = true,
                 "UNICODE_CHAR_CLASS" | "UNICODE_CHARACTER_CLASS" => flags.unicode_classes = true,
-                "UNICODE_CASE" | "CANON_EQ" | "UNIX_LINES" => {}
+                "UNIX_LINES" => flags.unix_lines = true,
+                "UNICODE_CASE" | "CANON_EQ" => {}
                 _ => return Err(Error::illegal_argument(format!("Unknown regex flag [{name}]"))),
             }
         }
@@ -198,8 +225,8 @@ impl Flags {
     }
 }
 
-/// Translates Java's syntax. Its predefined classes are ASCII-only, and some have other names.
-fn translate(pattern: &str, unicode_classes: bool) -> String {
+/// Translates Java's syntax. Its predefined classes are ASCII-only, and some have other names. `end` is what `$` becomes.
+fn translate(pattern: &str, unicode_classes: bool, end: &str) -> String {
     let mut out = String::with_capacity(pattern.len() + 16);
     let mut letters = pattern.chars().peekable();
     let mut depth = 0_usize;
@@ -235,6 +262,7 @@ fn translate(pattern: &str, unicode_classes: bool) -> String {
                 }
                 None => out.push('\\'),
             },
+            '$' if depth == 0 => out.push_str(end),
             '[' => {
                 depth += 1;
                 out.push('[');
@@ -324,6 +352,16 @@ mod tests {
         assert_eq!(all(r"[^\W_]+", "a_b"), ["a", "b"]);
         assert_eq!(all(r"\p{L}+", "éa1"), ["éa"]);
         assert_eq!(all(r"\p{Punct}", "a.b-c"), [".", "-"]);
+    }
+
+    #[test]
+    fn a_line_may_end_in_crlf() {
+        for text in ["xa", "xa\n", "xa\r\n", "xa\r"] {
+            assert_eq!(all("a$", text), ["a"], "{text:?}");
+        }
+        assert!(all("a$", "a\n\n").is_empty() && all("a$", "a\r\nb").is_empty());
+        assert_eq!(all("(?m)^.+$", "a\r\nb\r\n"), ["a", "b"]);
+        assert_eq!(all(r"[$]\$", "$$\n"), ["$$"]);
     }
 
     #[test]

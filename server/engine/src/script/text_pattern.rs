@@ -1,6 +1,6 @@
 //! Splitting and replacing by a regular expression, with Java's rules, for callers outside scripts.
 
-use super::java_regex::{Groups, JavaRegex};
+use super::java_regex::{Groups, JavaRegex, Program};
 use super::watchdog::watched_search;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
@@ -75,10 +75,10 @@ impl TextPattern {
     }
 
     fn next(&self, text: &str, at: usize, deadline: Instant) -> Result<Option<(Groups, (usize, usize))>> {
-        let found = match &self.0 {
+        let found = match self.0.program(text) {
             _ if clock::now() > deadline => None,
-            JavaRegex::Backtracking(regex) if at <= text.len() => watched_search(regex, text, at).ok().map(|spans| spans.map(Groups)),
-            regex => regex.try_groups_at(text, at),
+            Program::Backtracking(regex) if at <= text.len() => watched_search(regex, text, at).ok().map(|spans| spans.map(Groups)),
+            _ => self.0.try_groups_at(text, at),
         };
         let found = found.ok_or_else(|| Error::illegal_argument("the regular expression takes too long on this text"))?;
         Ok(found.and_then(|groups| groups.get(0).map(|whole| (groups, whole))))

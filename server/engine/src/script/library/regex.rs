@@ -3,7 +3,7 @@
 use super::{Call, Members, Statics, strings};
 use crate::script::budget;
 use crate::script::fault::{Flow, fault, throw};
-use crate::script::java_regex::{Groups, JavaRegex};
+use crate::script::java_regex::{Groups, JavaRegex, Program};
 use crate::script::value::family::{BUILDER, MATCHER, PATTERN, STRING};
 use crate::script::value::{ListKind, Object, Value, push};
 use parking_lot::{Mutex, MutexGuard};
@@ -107,7 +107,10 @@ impl Matcher {
         };
         let found = groups.as_ref().and_then(|groups| groups.get(0));
         let scanned = found.map_or(self.text.len(), |(_, end)| end).saturating_sub(from);
-        budget::steps(scanned * (1 + self.pattern.source.len() / 32) + if matches!(regex, JavaRegex::Linear(_)) { 32 } else { 10_000 })?;
+        budget::steps(
+            scanned * (1 + self.pattern.source.len() / 32)
+                + if matches!(regex.program(&self.text), Program::Linear(_)) { 32 } else { 10_000 },
+        )?;
         // A search may read far beyond its match, as `a.*b|a` does. It rarely does, so the rest of the text is charged lightly.
         budget::steps(self.text.len().saturating_sub(from) / 512)?;
         (self.groups, self.next) = (groups, found.map_or(self.next, |found| JavaRegex::after(&self.text, found)));

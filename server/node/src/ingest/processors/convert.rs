@@ -111,8 +111,12 @@ pub(super) fn json(config: &mut Config<'_>) -> Result<Change> {
         let value = if text.trim_ascii().is_empty() {
             Value::Null
         } else {
-            let tree = json::parse_tree(text.as_bytes());
-            Value::from_node(&tree.map_err(|cause| because(cause.to_string(), cause))?)
+            let tree = json::parse_tree(text.as_bytes()).map_err(|cause| because(cause.to_string(), cause))?;
+            // Text that only begins with a number, such as `404 not found`, is not JSON.
+            if !tree.is_object() && !tree.is_array() && serde_json::from_str::<serde::de::IgnoredAny>(&text).is_err() {
+                return fail(format!("field [{field}] has text after its JSON value"));
+            }
+            Value::from_node(&tree)
         };
         if !to_root {
             return document.put(&target, value);

@@ -103,6 +103,12 @@ impl<'a> Expander<'a> {
             let after = &rest[letter.len_utf8()..];
             rest = match letter {
                 '\\' => self.escape(after, classes, &plain)?,
+                '[' if classes > 0 && posix_class(after).is_some() => {
+                    let (class, further) = posix_class(after).unwrap_or_default();
+                    self.copied(&class, further)
+                }
+                // A line may also end in CRLF.
+                '$' if classes == 0 => self.copied("(?:$|(?Rm:$))", after),
                 '[' => {
                     // A `]` at the start of a character class is a literal.
                     let start = ["^]", "^", "]"].into_iter().find(|start| after.starts_with(start)).unwrap_or_default();
@@ -205,6 +211,23 @@ impl<'a> Expander<'a> {
         };
         Ok(self.copied(&translated, rest))
     }
+}
+
+/// Translates the `:alpha:]` of a POSIX class, which covers all of Unicode, and returns what follows it.
+fn posix_class(text: &str) -> Option<(String, &str)> {
+    let (name, rest) = text.strip_prefix(':')?.split_once(":]")?;
+    let members = match name.trim_start_matches('^') {
+        "alpha" => r"\p{Alphabetic}",
+        "alnum" => r"\p{Alphabetic}\p{Nd}",
+        "digit" => r"\p{Nd}",
+        "lower" => r"\p{Lowercase}",
+        "upper" => r"\p{Uppercase}",
+        "space" => r"\p{White_Space}",
+        "blank" => r"\p{Zs}\t",
+        "word" => r"\p{Alphabetic}\p{M}\p{Nd}\p{Pc}",
+        _ => return None,
+    };
+    Some((format!("[{}{members}]", if name.starts_with('^') { "^" } else { "" }), rest))
 }
 
 /// Reads `{NAME}` or `{NAME:field}`, and returns what follows it.
