@@ -281,3 +281,14 @@ scenarios:
       body: {query: {nested: {path: "parts", query: {knn: {parts.v: {vector: [1, 0], k: 2, filter: {query_string: {query: "(parts.tag:x)"}}}}}}}}
       status: 200
       match: {hits.total.value: 1, hits.hits.0._id: "A"}
+
+  - name: a filter may name fields of the nested documents and of their roots
+    steps:
+    - do: POST /knn-a/_search
+      body: {query: {nested: {path: parts, query: {knn: {parts.v: {vector: [4, 0], k: 5, filter: {bool: {must: [{term: {parts.tag: z}}, {term: {name: a}}]}}}}}}}}
+      status: 200
+      match: {hits.total.value: 1, hits.hits.0._id: "A"}
+    - do: POST /knn-a/_search
+      body: {query: {nested: {path: parts, query: {knn: {parts.v: {vector: [4, 0], k: 5, filter: {bool: {should: [{term: {parts.tag: x}}, {term: {name: b}}]}}}}}}}}
+      status: 200
+      match: {hits.total.value: 2}

@@ -67,3 +67,22 @@ fn a_follower_finds_the_nearest_vectors_after_merges_and_a_crash() {
     level(&follower, "v", 2500);
     assert_recall(&follower, 100..2400);
 }
+
+#[test]
+fn all_copies_of_a_vector_are_found_before_any_other() {
+    let node = TestNode::start(NODE, "duplicates");
+    let settings = json!({"index.knn": true, "index.knn.advanced.approximate_threshold": 0});
+    node.must(
+        200,
+        "PUT",
+        "/v",
+        Some(&json!({"settings": settings, "mappings": {"properties": {"v": {"type": "knn_vector", "dimension": 2}}}})),
+    );
+    let vector = |n: usize| if n.is_multiple_of(3) { [0, 0] } else { [1 + n % 50, n / 50] };
+    let lines: String = (0..3_000).map(|n| format!("{{\"index\":{{}}}}\n{}\n", json!({"v": vector(n)}))).collect();
+    node.bulk("v", &lines).unwrap();
+    node.must(200, "POST", "/v/_forcemerge?max_num_segments=1", None);
+    node.must(200, "POST", "/v/_refresh", None);
+    let found = node.must(200, "POST", "/v/_search", Some(&json!({"size": 100, "query": {"knn": {"v": {"vector": [0, 0], "k": 100}}}})));
+    assert_eq!(found["hits"]["hits"].as_array().unwrap().iter().filter(|hit| hit["_score"] == 1.0).count(), 100);
+}

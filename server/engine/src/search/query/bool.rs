@@ -28,7 +28,7 @@ pub(super) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
             "must" => clauses(key, value, depth, &mut query.must)?,
             "filter" => clauses(key, value, depth, &mut query.filter)?,
             "should" => clauses(key, value, depth, &mut query.should)?,
-            "must_not" => clauses(key, value, depth, &mut query.must_not)?,
+            "must_not" | "mustNot" => clauses(key, value, depth, &mut query.must_not)?,
             "minimum_should_match" => query.minimum_should_match = Some(MinimumShouldMatch::read("bool", value)?),
             "adjust_pure_negative" => {
                 if !matches!(value.value, NodeValue::Bool(_) | NodeValue::Text(_)) {
@@ -69,6 +69,12 @@ impl BoolQuery {
         self.must.iter().chain(&self.must_not).chain(&self.should).chain(&self.filter)
     }
 
+    /// Returns how many `should` clauses must match: without a required clause at least one.
+    pub(super) fn minimum_should(&self) -> Result<usize> {
+        let wanted = self.minimum_should_match.as_ref().map_or(Ok(0), |minimum| minimum.of(self.should.len()))?;
+        Ok(if self.must.is_empty() && self.filter.is_empty() && !self.should.is_empty() { wanted.max(1) } else { wanted })
+    }
+
     pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         context.check_clauses(self.clauses().count())?;
         let must: Vec<Result<Built>> = self.must.iter().map(|query| query.build(context)).collect();
@@ -95,12 +101,7 @@ impl BoolQuery {
             // Every document that is not excluded matches, with a score of 0.
             clauses.push((Occur::Must, Constant::of(everything(), 0.0)));
         }
-        let wanted = match &self.minimum_should_match {
-            Some(minimum) => minimum.of(self.should.len())?,
-            None => 0,
-        };
-        // Without a required clause, at least one `should` clause must match.
-        let wanted = if !has_required && !self.should.is_empty() { wanted.max(1) } else { wanted };
+        let wanted = self.minimum_should()?;
         if wanted > self.should.len() {
             return Ok(super::nothing());
         }

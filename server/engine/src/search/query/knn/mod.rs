@@ -2,6 +2,7 @@
 //!
 //! The search runs while the query is built. Enclosing queries see a fixed list of documents with scores.
 
+mod filter;
 mod found;
 mod nearest;
 mod parse;

@@ -1,12 +1,12 @@
 //! Finds the nearest vectors of a shard: in each segment by its graph or exactly, whichever is cheaper.
 
 use super::KnnQuery;
-use crate::search::filter::{Filter, Order, SegmentContext};
+use super::filter::{VectorFilter, has};
+use crate::search::filter::SegmentContext;
 use crate::search::query::{Bits, QueryContext, around};
 use crate::search::sort_keys::index_error;
-use crate::shard::columns::{BLOCK, BlockBits, seq_no_of};
+use crate::shard::columns::{BlockBits, seq_no_of};
 use crate::shard::vectors::{Neighbor, SegmentVectors, distance, score};
-use serde_json::Value;
 use std::collections::HashSet;
 use std::sync::Arc;
 use tandem_common::Result;
@@ -18,6 +18,9 @@ use tantivy::{DocId, Score};
 
 /// An unfiltered graph search visits about this many vectors for each candidate that it keeps.
 const VISITS_PER_CANDIDATE: usize = 10;
+
+/// This many copies of a vector among the hits, before a worse hit, make the search exact.
+const DUPLICATES_MIN: usize = 8;
 
 pub(super) struct Nearest<'n> {
     pub(super) query: &'n KnnQuery,
@@ -38,7 +41,6 @@ struct Candidates<'s> {
     roots: Option<Bits>,
     /// The live documents that match the filter.
     filtered: Option<Vec<BlockBits>>,
-    filters_roots: bool,
 }
 
 impl Candidates<'_> {
@@ -48,14 +50,17 @@ impl Candidates<'_> {
     }
 
     fn accepts(&self, ordinal: u32) -> bool {
-        let doc = || if self.filters_roots { self.root(ordinal) } else { self.vectors.docs()[ordinal as usize] };
-        match &self.filtered {
-            Some(blocks) => {
-                let doc = doc() as usize;
-                blocks.as_flattened().get(doc / 64).is_some_and(|word| word >> (doc % 64) & 1 == 1)
-            }
-            None => self.place.segment.alive_bitset().is_none_or(|alive| alive.is_alive(doc())),
-        }
+        let doc = self.vectors.docs()[ordinal as usize];
+        self.filtered.as_ref().map_or_else(|| !self.place.segment.is_deleted(doc), |blocks| has(blocks, doc))
+    }
+
+    /// Whether `found` has so many copies of one vector that the graph may not lead to all of them: it links only a few to each other.
+    fn has_duplicates(&self, found: &[Neighbor]) -> bool {
+        found.chunk_by(|a, b| a.distance == b.distance).filter(|tied| tied.len() >= DUPLICATES_MIN).any(|tied| {
+            let first = self.vectors.of_ordinal(tied[0].ordinal);
+            let is_followed = found.last().is_some_and(|last| last.distance > tied[0].distance);
+            is_followed && tied.iter().filter(|other| self.vectors.of_ordinal(other.ordinal) == first).count() >= DUPLICATES_MIN
+        })
     }
 
     /// Returns the accepted ordinals with the same root as `ordinal`.
@@ -88,20 +93,15 @@ impl<'n> Nearest<'n> {
     }
 
     fn candidates(&self) -> Result<Vec<Candidates<'n>>> {
-        let (shard, filter) = (self.context.shard, self.query.filter.as_ref());
-        let scope = self.context.scope.filter(|path| filter.is_some_and(|(_, json)| names_field_below(json, &format!("{path}."))));
-        let filter = filter.map(|(filter, _)| Filter::of(shard, &*filter.build(&QueryContext { scope, ..self.context.clone() })?));
-        let filter = filter.transpose()?.map(Filter::cacheable);
+        let shard = self.context.shard;
+        let filter = self.query.filter.as_ref().map(|(filter, json)| VectorFilter::of(self.context, filter, json)).transpose()?;
         let nested = shard.schema.nested().filter(|_| self.context.scope.is_some());
         let mut segments = Vec::new();
         for place in SegmentContext::all(shard) {
             let Some(vectors) = place.view.vectors(self.field)? else { continue };
             let roots = nested.map(|nested| around(place.segment, nested.path, None)).transpose().map_err(index_error)?;
-            let filtered = filter.as_ref().map(|filter| {
-                let mut matches = filter.open(place, Order::Ascending)?;
-                (0..(place.segment.max_doc() as usize).div_ceil(BLOCK)).map(|block| matches.block(block)).collect::<Result<Vec<_>>>()
-            });
-            segments.push(Candidates { place, vectors, roots, filtered: filtered.transpose()?, filters_roots: scope.is_none() });
+            let filtered = filter.as_ref().map(|filter| filter.matches(place, vectors.docs(), roots.as_ref())).transpose()?;
+            segments.push(Candidates { place, vectors, roots, filtered });
         }
         Ok(segments)
     }
@@ -131,7 +131,7 @@ impl<'n> Nearest<'n> {
             let mut roots = HashSet::new();
             found.retain(|found| self.is_within_radius(found) && (segment.roots.is_none() || roots.insert(segment.root(found.ordinal))));
             if has_left_radius || found.len() >= self.limit {
-                return Some(found);
+                return (!segment.has_duplicates(&found[..self.limit.min(found.len())])).then_some(found);
             }
             ef *= 4;
         }
@@ -155,23 +155,5 @@ fn cut_after_ties(found: &mut Vec<Neighbor>, limit: usize) {
     if found.len() > limit {
         let worst = found.select_nth_unstable(limit.saturating_sub(1)).1.distance;
         found.retain(|found| found.distance.total_cmp(&worst).is_le());
-    }
-}
-
-/// Whether a filter names a field with this prefix outside of `nested` queries. If so it selects nested documents, otherwise roots.
-fn names_field_below(filter: &Value, prefix: &str) -> bool {
-    let is_below = |name: &Value| name.as_str().is_some_and(|name| name.starts_with(prefix));
-    let is_qualified = |word: &str| word.contains(':') && word.trim_start_matches(['(', '+', '-', '!']).starts_with(prefix);
-    match filter {
-        Value::Object(fields) => fields.iter().any(|(key, value)| match key.as_str() {
-            name if name.starts_with(prefix) => true,
-            "nested" => false,
-            "field" | "default_field" | "fields" if is_below(value) => true,
-            "fields" if value.as_array().is_some_and(|names| names.iter().any(is_below)) => true,
-            "query_string" if value["query"].as_str().is_some_and(|text| text.split_whitespace().any(is_qualified)) => true,
-            _ => names_field_below(value, prefix),
-        }),
-        Value::Array(items) => items.iter().any(|item| names_field_below(item, prefix)),
-        _ => false,
     }
 }
