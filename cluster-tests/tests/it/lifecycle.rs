@@ -84,3 +84,25 @@ fn a_follower_waits_for_its_leaders_rollover_and_is_not_fetched_again_after_its_
     eventually(LIMIT, "the later index is followed", || status_of(&follower, "/logs-later") == Some(200));
     assert_eq!((status_of(&follower, "/logs-000001"), status_of(&leader, "/logs-000001")), (Some(404), Some(200)));
 }
+
+#[test]
+fn a_restored_index_is_not_deleted_again_and_a_data_stream_keeps_the_policy_that_was_added() {
+    let repository = tempfile::tempdir().unwrap();
+    let node = TestNode::start_with(NODE, "lifecycle-restore", &[OFTEN, &format!("path.repo={}", repository.path().display())]);
+    node.must(200, "PUT", "/_snapshot/r", Some(&json!({"type": "fs", "settings": {"location": repository.path()}})));
+    let keep = json!({"name": "keep", "actions": [], "transitions": [{"state_name": "gone", "conditions": {"min_doc_count": 1}}]});
+    let gone = json!({"name": "gone", "actions": [{"snapshot": {"repository": "r", "snapshot": "s"}}, {"delete": {}}]});
+    put_policy(&node, "old-*", &json!([keep, gone]));
+    node.must(201, "PUT", "/old-1/_doc/1?refresh=true", Some(&json!({})));
+    eventually(LIMIT, "the policy deletes the index", || status_of(&node, "/old-1") == Some(404));
+    let snapshot = node.must(200, "GET", "/_snapshot/r/_all", None)["snapshots"][0]["snapshot"].take();
+    node.must(200, "POST", &format!("/_snapshot/r/{}/_restore?wait_for_completion=true", snapshot.as_str().unwrap()), None);
+
+    node.must(200, "PUT", "/_index_template/t", Some(&json!({"index_patterns": ["logs"], "data_stream": {}})));
+    node.must(200, "PUT", "/_data_stream/logs", None);
+    node.must(200, "POST", "/_plugins/_ism/add/logs", Some(&json!({"policy_id": "p"})));
+    node.must(200, "POST", "/logs/_rollover", None);
+    wait_for_step(&node, ".ds-logs-000002", "attempt_transition_step");
+    // The pass that has attached that policy has seen the restored index too.
+    assert_eq!(node.must(200, "GET", "/_plugins/_ism/explain/old-1", None)["old-1"]["tandem"]["matching_policy"], "p");
+}

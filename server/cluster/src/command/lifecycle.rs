@@ -37,6 +37,9 @@ pub enum LifecycleCommand {
         policy: String,
         /// The user whose permissions the actions run with.
         user: Option<User>,
+        /// See [`ManagedIndex::is_inherited`]. Needs feature level 6.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_inherited: bool,
     },
     /// Removes the policies of these indices.
     Detach(Vec<IndexUuid>),
@@ -89,10 +92,16 @@ impl LifecycleCommand {
                 lifecycle.policies.insert(id.clone(), Arc::new(policy));
             }
             Self::DeletePolicy(id) => drop(lifecycle.policies.remove(id).ok_or_else(|| not_found(format!("Policy {id} is not found")))?),
-            Self::Attach { indices, policy, user } => {
+            Self::Attach { indices, policy, user, is_inherited } => {
                 let policy = lifecycle.policies.get(policy).cloned().ok_or_else(|| not_found(format!("Could not find policy={policy}")))?;
-                let managed =
-                    Arc::new(ManagedIndex { revision: seq_no, policy, user: user.clone(), change: None, progress: Progress::default() });
+                let managed = Arc::new(ManagedIndex {
+                    revision: seq_no,
+                    policy,
+                    user: user.clone(),
+                    change: None,
+                    is_inherited: *is_inherited,
+                    progress: Progress::default(),
+                });
                 for uuid in indices.iter().filter(|uuid| state.routing.contains_key(uuid)) {
                     lifecycle.removed.remove(uuid);
                     lifecycle.managed.entry(uuid.clone()).or_insert_with(|| Arc::clone(&managed));
@@ -173,7 +182,7 @@ mod tests {
 
     fn managed_index() -> (ClusterState, IndexUuid) {
         let index = create("a", 1, 0).uuid;
-        let attach = LifecycleCommand::Attach { indices: vec![index.clone()], policy: "p".into(), user: None };
+        let attach = LifecycleCommand::Attach { indices: vec![index.clone()], policy: "p".into(), user: None, is_inherited: false };
         let [put, attach] = [put(Expected::Absent), attach].map(|command| Command::Lifecycle(Box::new(command)));
         (cluster_with(&[joined_as("n1", 1), Command::CreateIndex(create("a", 1, 0)), put, attach]), index)
     }

@@ -56,6 +56,9 @@ pub struct ManagedIndex {
     pub user: Option<User>,
     /// A requested change of policy that has not taken effect yet.
     pub change: Option<PolicyChange>,
+    /// Whether the policy was added to a whole data stream, so that the next backing index gets it too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_inherited: bool,
     /// Its progress through the policy.
     pub progress: Progress,
 }

@@ -74,8 +74,11 @@ pub async fn add(services: &Services, context: &Context, names: &IndexNames, pol
         Some(_) => Some("This index already has a policy, use the update policy API to update index policies"),
         None => None,
     })?;
-    let policy = policy_of(&services.cluster.state(), policy)?.id.clone();
-    sorted.commit(services, context, |indices| LifecycleCommand::Attach { indices, policy, user: user_of(context) }).await
+    let state = services.cluster.state();
+    let policy = policy_of(&state, policy)?.id.clone();
+    // Hidden backing indices match only through their data stream, or by a name that begins with a dot.
+    let is_inherited = state.feature_level >= 6 && !names.names.iter().any(|name| name.starts_with('.'));
+    sorted.commit(services, context, |indices| LifecycleCommand::Attach { indices, policy, user: user_of(context), is_inherited }).await
 }
 
 /// Removes the policies of indices.

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use std::time::Duration;
 use tandem_cluster::IndexMetadata;
 use tandem_cluster::command::lifecycle::LifecycleCommand;
+use tandem_cluster::state::IndexOrigin;
 use tandem_cluster::state::lifecycle::{ManagedIndex, Progress, StepStatus};
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Context, Error, IndexUuid, Result};
@@ -63,7 +64,7 @@ impl<'a> Runner<'a> {
         for _ in 0..STEPS_MAX {
             let state = self.services.cluster.state();
             let Some((index, managed)) = state.index_by_uuid(uuid).zip(state.lifecycle.managed.get(uuid)) else { break };
-            if state.is_standby_member(&index.name) {
+            if state.is_standby_member(&index.name) || matches!(index.origin, IndexOrigin::Snapshot(_)) {
                 break;
             }
             rest.revision = managed.revision;

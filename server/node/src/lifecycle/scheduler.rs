@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_cluster::ClusterState;
 use tandem_cluster::command::lifecycle::LifecycleCommand;
+use tandem_cluster::state::lifecycle::ManagedIndex;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::settings::catalogue::{ISM_CHECK_INTERVAL, ISM_ENABLED, ISM_JOB_INTERVAL, OLD_ISM_ENABLED, OLD_ISM_JOB_INTERVAL};
 use tandem_common::{Context, IndexUuid};
@@ -62,13 +63,22 @@ async fn attach_while_active(services: &CcrServices) {
     }
 }
 
-/// Returns one command for each policy whose template matches unmanaged indices.
+/// Returns the commands for the unmanaged indices that inherit a policy, or that a template matches.
 fn attachments(services: &CcrServices, state: &ClusterState) -> Vec<LifecycleCommand> {
     let (lifecycle, templates) = (&state.lifecycle, Templates::of(&state.lifecycle));
-    let mut by_policy = BTreeMap::new();
+    let (mut inherited, mut by_policy) = (Vec::new(), BTreeMap::new());
     let unmanaged =
         state.indices.values().filter(|index| !lifecycle.managed.contains_key(&index.uuid) && !lifecycle.removed.contains(&index.uuid));
-    for index in unmanaged.filter(|index| !state.is_standby_member(&index.name)) {
+    // A restored index has its old creation date, so the policy that has deleted it would do so again at once.
+    for index in unmanaged.filter(|index| !state.is_standby_member(&index.name) && !index.is_restored()) {
+        if let Some(before) = predecessor(state, &index.name).filter(|before| before.is_inherited) {
+            let (policy, user) = before.change.as_ref().map_or((&before.policy, &before.user), |change| (&change.policy, &change.user));
+            if lifecycle.policies.contains_key(&policy.id) {
+                let (indices, policy) = (vec![index.uuid.clone()], policy.id.clone());
+                inherited.push(LifecycleCommand::Attach { indices, policy, user: user.clone(), is_inherited: true });
+                continue;
+            }
+        }
         let mut older = templates.matching(state, index).filter_map(|(policy, is_older)| is_older.then_some(policy));
         if let Some(policy) =
             older.find(|policy| access::allows_index(services, &context_of(policy.user.as_ref()), &[MANAGE.0], &index.name))
@@ -76,10 +86,20 @@ fn attachments(services: &CcrServices, state: &ClusterState) -> Vec<LifecycleCom
             by_policy.entry(&policy.id).or_insert((policy, Vec::new())).1.push(index.uuid.clone());
         }
     }
-    by_policy
-        .into_values()
-        .map(|(policy, indices)| LifecycleCommand::Attach { indices, policy: policy.id.clone(), user: policy.user.clone() })
-        .collect()
+    let by_template = by_policy.into_values().map(|(policy, indices)| LifecycleCommand::Attach {
+        indices,
+        policy: policy.id.clone(),
+        user: policy.user.clone(),
+        is_inherited: false,
+    });
+    inherited.into_iter().chain(by_template).collect()
+}
+
+/// Returns the entry of the backing index before `index` in its data stream.
+fn predecessor<'a>(state: &'a ClusterState, index: &str) -> Option<&'a ManagedIndex> {
+    let (_, stream) = state.data_stream_of(index)?;
+    let before = stream.indices.iter().take_while(|name| *name != index).last()?;
+    state.lifecycle.managed.get(&state.indices.get(before)?.uuid).map(|managed| &**managed)
 }
 
 async fn run_while_active(services: &CcrServices) {

@@ -58,7 +58,12 @@ fn a_standby_gets_the_definitions_of_its_leader_and_loses_its_own() {
     let before = east.clone();
     assert!(!Definitions::may_differ(&east, &before));
     let policy = LifecycleCommand::PutPolicy { id: "p".into(), definition: json!({}), user: None, expected: Expected::Absent };
-    let attach = LifecycleCommand::Attach { indices: vec![east.indices["shop-a"].uuid.clone()], policy: "p".into(), user: None };
+    let attach = LifecycleCommand::Attach {
+        indices: vec![east.indices["shop-a"].uuid.clone()],
+        policy: "p".into(),
+        user: None,
+        is_inherited: false,
+    };
     let pipeline = Command::PutSearchPipeline(PutSearchPipeline { id: "s".into(), definition: json!({}) });
     let some_settings = settings(&json!({"search.max_buckets": 7, "cluster.routing.allocation.enable": "none"}));
     for command in [Command::Lifecycle(Box::new(policy)), Command::Lifecycle(Box::new(attach)), pipeline, some_settings] {
