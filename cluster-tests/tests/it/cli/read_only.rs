@@ -77,3 +77,15 @@ fn every_command_has_a_man_page_and_shell_completion() {
     run(&mut command("replication promote")).ends_with(2);
     run(&mut command("--json")).ends_with(1).says(&["--json is for commands"]);
 }
+
+#[test]
+fn the_doctor_finds_a_multi_field_that_copy_to_has_not_filled() {
+    let node = TestNode::start(NODE, "unfilled");
+    let mapping = |all| json!({"properties": {"title": {"type": "text", "copy_to": "all"}, "all": all}});
+    node.must(200, "PUT", "/pages", Some(&json!({"mappings": mapping(json!({"type": "text"}))})));
+    node.must(201, "PUT", "/pages/_doc/1?refresh=true", Some(&json!({"title": "fox"})));
+    node.must(200, "PUT", "/pages/_mapping", Some(&mapping(json!({"type": "text", "fields": {"plain": {"type": "text"}}}))));
+    assert_eq!(findings(&node, "copy_to_unfilled")[0]["message"], "[all.plain] of [pages] lacks the values of 1 document");
+    node.must(200, "POST", "/pages/_update_by_query?conflicts=proceed&refresh=true", Some(&json!({})));
+    assert!(findings(&node, "copy_to_unfilled").is_empty());
+}

@@ -200,7 +200,7 @@ fn parse_properties(value: &Value, rules: &MappingRules, parent: &str, into: &mu
         if parent.is_empty() && METADATA_FIELDS.contains(&name.as_str()) {
             return Err(Error::mapper_parsing(format!("Field [{name}] is defined more than once")));
         }
-        if name.split('.').any(|part| part.is_empty() || (!rules.takes_blank_names && part.trim().is_empty())) {
+        if name.split('.').any(|part| part.is_empty() || (rules.is_for_command && part.trim().is_empty())) {
             return Err(Error::illegal_argument("name cannot be empty string"));
         }
         let Value::Object(body) = value else {

@@ -445,7 +445,7 @@ impl<'m> Reader<'m> {
                 if depth < self.around.len() {
                     self.swap_with_around(depth);
                 }
-                let copied = self.leaf(number, leaf, value, 0);
+                let copied = self.leaf_with_multi_fields(number, leaf, value);
                 if depth < self.around.len() {
                     self.swap_with_around(depth);
                 }
@@ -461,6 +461,15 @@ impl<'m> Reader<'m> {
                 Ok(())
             }
         }
+    }
+
+    /// Indexes a copied value. The `copy_to` of its target does not apply to it.
+    fn leaf_with_multi_fields(&mut self, number: u32, leaf: &LeafField, value: &Json<'_>) -> Result<()> {
+        self.leaf(number, leaf, value, 0)?;
+        for sub in self.mapping.multi_fields(&leaf.path) {
+            self.field(sub, self.multi_field_value(leaf, sub.leaf, value), 0)?;
+        }
+        Ok(())
     }
 
     fn leaf(&mut self, number: u32, leaf: &LeafField, value: &Json<'_>, array_depth: usize) -> Result<()> {

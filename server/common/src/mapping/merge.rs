@@ -39,6 +39,15 @@ impl Mapping {
         self.merge_definition(definition, rules, false)
     }
 
+    /// As [`Mapping::merge`], but the first mapping of an index may also set `_source` and `_routing`.
+    ///
+    /// # Errors
+    /// As [`Mapping::merge`].
+    pub fn merge_or_begin(&self, body: &Value, rules: &MappingRules) -> Result<Mapping> {
+        let is_first = self.to_json().as_object().is_some_and(|mapping| mapping.is_empty());
+        self.merge_definition(Definition::parse(body, rules)?, rules, is_first)
+    }
+
     fn merge_definition(&self, definition: Definition, rules: &MappingRules, is_new: bool) -> Result<Mapping> {
         let mut merged = self.clone();
         let version = self.version + 1;

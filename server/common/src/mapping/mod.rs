@@ -31,7 +31,7 @@ pub use document::DocumentLimits;
 pub use feature_level::level_3_feature;
 pub use field_types::{FieldType, RangeBounds};
 pub use leaf::{IndexOptions, LeafField, LeafOptions};
-pub use rules::{ANALYSIS_LANGUAGES, MappingRules};
+pub use rules::{ANALYSIS_LANGUAGES, ANALYZERS_ADDED, MappingRules};
 pub use timestamp::{TIMESTAMP_FIELD, timestamp_layers};
 
 use serde::{Deserialize, Serialize};
@@ -299,6 +299,20 @@ impl Mapping {
                 }
             }
         }
+    }
+
+    /// Returns the multi-fields of the field at `path`.
+    fn multi_fields(&self, path: &str) -> impl Iterator<Item = &FieldNode> + use<'_> {
+        let (mut object, mut found) = (&self.root, None::<&FieldNode>);
+        for name in path.split('.') {
+            match (found, object.children.get(name)) {
+                (Some(field), _) => found = field.fields.get(name),
+                (None, Some(Node::Object(inner))) => object = inner,
+                (None, Some(Node::Field(field))) => found = Some(field),
+                (None, None) => break,
+            }
+        }
+        found.into_iter().flat_map(|field| field.fields.values())
     }
 
     /// Returns the non-alias field at `path`.

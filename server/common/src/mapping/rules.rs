@@ -51,6 +51,9 @@ pub const ANALYSIS_LANGUAGES: [&str; 35] = [
 const ANALYZERS_BUILT_IN: [&str; 9] =
     ["default", "default_search", "fingerprint", "keyword", "pattern", "simple", "standard", "stop", "whitespace"];
 
+/// Built-in analyzers that earlier releases lack.
+pub const ANALYZERS_ADDED: [&str; 3] = ["chinese", "classic", "snowball"];
+
 /// The constraints that an index puts on its mapping.
 #[derive(Clone, Debug)]
 pub struct MappingRules {
@@ -59,8 +62,8 @@ pub struct MappingRules {
     pub(super) similarities: BTreeSet<String>,
     /// Whether any analyzer, normalizer or similarity name is accepted.
     pub(super) trusts_names: bool,
-    /// Whether whitespace-only field names are accepted.
-    pub(super) takes_blank_names: bool,
+    /// See [`MappingRules::of_command`].
+    pub(super) is_for_command: bool,
     /// `index.mapping.total_fields.limit`.
     pub total_fields_max: usize,
     /// `index.mapping.depth.limit`.
@@ -91,7 +94,7 @@ impl MappingRules {
             normalizers: names_below(&INDEX_ANALYSIS.key_for("normalizer.")),
             similarities: names_below(INDEX_SIMILARITY.prefix()),
             trusts_names: false,
-            takes_blank_names: true,
+            is_for_command: false,
             total_fields_max: TOTAL_FIELDS_LIMIT.get(settings),
             depth_max: MAPPING_DEPTH_LIMIT.get(settings),
             field_name_length_max: FIELD_NAME_LENGTH_LIMIT.get(settings),
@@ -105,9 +108,9 @@ impl MappingRules {
     }
 
     /// Returns the rules for a merge inside a Raft command. The merge must give the same result on every release, and earlier releases
-    /// reject whitespace-only field names.
+    /// reject whitespace-only field names and [`ANALYZERS_ADDED`].
     pub fn of_command(settings: &Settings) -> Self {
-        MappingRules { takes_blank_names: false, ..Self::from_settings(settings) }
+        MappingRules { is_for_command: true, ..Self::from_settings(settings) }
     }
 
     /// Rules without limits, for mappings that are checked elsewhere.
@@ -123,7 +126,8 @@ impl MappingRules {
     }
 
     pub(super) fn knows_analyzer(&self, name: &str) -> bool {
-        self.trusts_names || ANALYZERS_BUILT_IN.contains(&name) || ANALYSIS_LANGUAGES.contains(&name) || self.analyzers.contains(name)
+        let is_built_in = ANALYZERS_BUILT_IN.contains(&name) || (!self.is_for_command && ANALYZERS_ADDED.contains(&name));
+        self.trusts_names || is_built_in || ANALYSIS_LANGUAGES.contains(&name) || self.analyzers.contains(name)
     }
 
     pub(super) fn knows_similarity(&self, name: &str) -> bool {

@@ -3,7 +3,7 @@
 use super::analyzer::{Analyzer, IndexTokenizer};
 use super::chain::Filter;
 use super::factory::{AnalyzerFactory, Bare, POSITION_INCREMENT_GAP, lowercase_normalizer};
-use super::filters::letters::Lowercase;
+use super::filters::letters::{self, Lowercase};
 use super::filters::search_as_you_type::SearchAsYouTypeShingles;
 use super::filters::words::{Stop, WordSet};
 use super::filters::{self, folding::AsciiFolding};
@@ -11,6 +11,7 @@ use super::languages;
 use super::section::{Limits, Section};
 use super::similarity::Similarities;
 use super::token::Token;
+use super::tokenizers::longest_match;
 use super::tokenizers::pattern::Pattern;
 use super::tokenizers::runs::{Keyword, Runs, Sort};
 use super::tokenizers::standard::{Standard, TOKEN_LENGTH_MAX};
@@ -24,7 +25,8 @@ use tandem_common::{Error, Result, Settings};
 use tantivy::tokenizer::{TextAnalyzer, TokenizerManager};
 
 /// The built-in analyzers other than the language analyzers.
-const ANALYZERS: [&str; 7] = ["fingerprint", "keyword", "pattern", "simple", "standard", "stop", "whitespace"];
+const ANALYZERS: [&str; 10] =
+    ["chinese", "classic", "fingerprint", "keyword", "pattern", "simple", "snowball", "standard", "stop", "whitespace"];
 
 /// The analyzers, normalizers and similarities of an index.
 #[derive(Clone, Debug)]
@@ -103,6 +105,12 @@ pub(super) fn built_in(type_name: &str, section: &Section<'_>) -> Result<Option<
             filters.push(filters::fingerprint(section)?);
             Analyzer::new(standard()?, filters)
         }
+        "chinese" => Analyzer::new(standard()?, vec![lowercase(), stop("english")?]),
+        "classic" => {
+            let tokenizer = Arc::new(longest_match::Classic { token_length_max: TOKEN_LENGTH_MAX });
+            Analyzer::new(tokenizer, vec![Filter::word(letters::Classic), lowercase(), stop("english")?])
+        }
+        "snowball" => Analyzer::new(standard()?, languages::snowball_filters(section)?),
         language => return languages::analyzer(language, section),
     }))
 }

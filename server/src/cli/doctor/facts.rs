@@ -1,6 +1,7 @@
 //! The data that the doctor collects from a node. A failed request is recorded and leaves its field empty, so that the other checks still
 //! run.
 
+use super::copy_to::{self, Unfilled};
 use crate::cli::answer::{entries, items, number, text};
 use crate::cli::api::{Api, segment};
 use crate::cli::replication::{Group, Overview, call_new};
@@ -43,6 +44,7 @@ pub(super) struct Facts {
     pub(super) readiness: Value,
     /// `_operations`.
     pub(super) operations: Value,
+    pub(super) unfilled: Vec<Unfilled>,
     /// The requests that failed, with their errors.
     pub(super) missing: Map<String, Value>,
 }
@@ -111,6 +113,7 @@ impl Facts {
                 answer => self.snapshots.push((name.to_owned(), answer)),
             }
         }
+        self.unfilled = copy_to::find(api).await.map_err(|error| self.note("copy_to targets", &error)).unwrap_or_default();
         if matches!(text(&self.health["status"]), "red" | "yellow") {
             self.explain(api).await;
         }

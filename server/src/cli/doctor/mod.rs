@@ -3,6 +3,7 @@
 //! [`facts`] collects data with read-only requests. The checks are pure functions from that data to findings.
 
 mod cluster;
+mod copy_to;
 mod facts;
 mod regions;
 mod replication;
@@ -124,6 +125,7 @@ fn examine(api: &Api, facts: &Facts, lag_max: Duration) -> Vec<Finding> {
     let mut report = Report { api, findings: Vec::new() };
     cluster::check(facts, &mut report);
     shards::check(facts, &mut report);
+    copy_to::check(facts, &mut report);
     replication::check(facts, lag_max, &mut report);
     regions::check(facts, &mut report);
     report.findings.sort_by_key(|finding| finding.severity);

@@ -6,7 +6,9 @@
 //! index is created. · *How it is tested*: table tests beside the code and in `analysis/registry_tests.rs`, against OpenSearch's output.
 
 mod cjk_bigram;
+mod concatenate;
 mod conditions;
+mod decompounder;
 pub(super) mod folding;
 mod grams;
 pub(super) mod letters;
@@ -14,6 +16,7 @@ mod min_hash;
 mod multiplexer;
 mod normalizations;
 mod patterns;
+mod payloads;
 mod repeats;
 pub(super) mod search_as_you_type;
 mod shingles;
@@ -203,6 +206,12 @@ pub(super) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Par
         "word_delimiter" | "word_delimiter_graph" => word_delimiter(section, type_name == "word_delimiter_graph")?,
         "pattern_replace" => pattern_replace(section)?,
         "pattern_capture" => pattern_capture(section)?,
+        "concatenate_graph" => Filter::expand(concatenate::ConcatenateGraph::read(section)?),
+        "dictionary_decompounder" => Filter::expand(decompounder::Decompounder::read(section)?),
+        "delimited_payload" => {
+            Filter::word(payloads::DelimitedPayload(section.text("delimiter").and_then(|text| text.chars().next()).unwrap_or('|')))
+        }
+        "type_as_payload" => Filter::Both(Vec::new()),
         "flatten_graph" => Filter::expand(synonyms::FlattenGraph),
         "multiplexer" => {
             let chains = section.list("filters").unwrap_or_default();

@@ -139,3 +139,22 @@ pub(in crate::analysis) fn analyzer(language: &str, section: &Section<'_>) -> Re
     }
     Ok(Some(analyzer))
 }
+
+/// Returns the filters of the `snowball` analyzer.
+///
+/// # Errors
+/// There is no stemmer for its `language`.
+pub(in crate::analysis) fn snowball_filters(section: &Section<'_>) -> Result<Vec<Filter>> {
+    let language = section.text("language").or_else(|| section.text("name")).unwrap_or("English");
+    let list = match language {
+        "English" => "english",
+        "Dutch" => "dutch",
+        "German" | "German2" => "german",
+        "French" => "french",
+        _ => "none",
+    };
+    let possessive = named("possessive_english").filter(|_| matches!(language, "English" | "Porter" | "Lovins")).map(stemming);
+    let lowercase = Filter::word(if language == "Turkish" { Lowercase::Turkish } else { Lowercase::Plain });
+    let stop = Filter::word(Stop(WordSet::new(stop_words(section, list)?, false)));
+    Ok(possessive.into_iter().chain([lowercase, stop]).chain(super::filter("snowball", section)?).collect())
+}

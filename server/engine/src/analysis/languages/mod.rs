@@ -9,6 +9,7 @@ mod analyzers;
 mod arabic;
 mod brazilian;
 mod endings;
+mod german;
 mod greek;
 mod indic;
 mod kstem;
@@ -24,7 +25,7 @@ mod stemmers;
 mod steps;
 mod stop;
 
-pub(super) use analyzers::analyzer;
+pub(super) use analyzers::{analyzer, snowball_filters};
 pub(super) use stemmers::filter;
 pub(super) use stop::{has_stop_words, stop_words};
 

@@ -135,6 +135,7 @@ pub(in crate::analysis) fn filter(type_name: &str, section: &Section<'_>) -> Res
         "czech_stem" => Stemmer::Letters(light::czech),
         "dutch_stem" => Stemmer::Snowball(Algorithm::DutchPorter),
         "french_stem" => Stemmer::Text(snowball::french),
+        "german_stem" => Stemmer::Text(super::german::stem),
         "persian_stem" => Stemmer::Letters(arabic::persian),
         "russian_stem" => Stemmer::Snowball(Algorithm::Russian),
         _ => return Ok(None),

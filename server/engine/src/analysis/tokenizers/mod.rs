@@ -6,7 +6,7 @@
 //! what OpenSearch answers.
 
 mod grams;
-mod longest_match;
+pub(super) mod longest_match;
 mod path;
 pub(super) mod pattern;
 pub(super) mod runs;

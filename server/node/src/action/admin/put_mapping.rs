@@ -6,7 +6,7 @@ use crate::action::{IndexNames, Services};
 use serde_json::Value;
 use tandem_cluster::command::{PutMapping, ReplaceMapping};
 use tandem_cluster::{Command, IndexMetadata, index_names};
-use tandem_common::mapping::MappingRules;
+use tandem_common::mapping::{ANALYZERS_ADDED, MappingRules};
 use tandem_common::{Context, Error, IndexUuid, Result};
 
 /// The attempt limit of `merge_and_replace`, which retries after a concurrent mapping change.
@@ -44,16 +44,25 @@ pub(crate) async fn add_fields(services: &Services, context: &Context, index: &I
 }
 
 async fn submit(services: &Services, context: &Context, uuids: Vec<IndexUuid>, body: &Value) -> Result<()> {
-    if has_blank_key(body) {
+    if ["_source", "_routing"].iter().any(|key| body.get(key).is_some()) || is_beyond_commands(body) {
         return merge_and_replace(services, context, &uuids, body).await;
     }
     let body = serde_json::to_string(body).map_err(|error| Error::internal(error.to_string()))?;
     services.cluster.submit(context, Command::PutMapping(PutMapping { uuids, body })).await.map(|_| ())
 }
 
-fn has_blank_key(body: &Value) -> bool {
+/// Whether a body has a blank field name, or an analyzer that earlier releases lack.
+fn is_beyond_commands(body: &Value) -> bool {
     let is_blank = |part: &str| !part.is_empty() && part.trim().is_empty();
-    body.as_object().is_some_and(|fields| fields.iter().any(|(key, value)| key.split('.').any(is_blank) || has_blank_key(value)))
+    let is_added =
+        |key: &str, value: &Value| key.ends_with("analyzer") && value.as_str().is_some_and(|name| ANALYZERS_ADDED.contains(&name));
+    match body {
+        Value::Object(fields) => {
+            fields.iter().any(|(key, value)| key.split('.').any(is_blank) || is_added(key, value) || is_beyond_commands(value))
+        }
+        Value::Array(items) => items.iter().any(is_beyond_commands),
+        _ => false,
+    }
 }
 
 /// Merges a body that [`MappingRules::of_command`] would refuse, and submits the result as a replacement mapping. A replacement is applied
@@ -65,7 +74,7 @@ async fn merge_and_replace(services: &Services, context: &Context, uuids: &[Inde
         let mut replacements = Vec::new();
         for uuid in uuids {
             let index = state.index_by_uuid(uuid).ok_or_else(|| Error::IndexNotFound { index: uuid.to_string() })?;
-            let mapping = index.mapping.merge(body, &MappingRules::from_settings(&index.settings))?;
+            let mapping = index.mapping.merge_or_begin(body, &MappingRules::from_settings(&index.settings))?;
             if mapping.version > index.mapping.version {
                 replacements.push(ReplaceMapping { uuid: uuid.clone(), mapping });
             }
