@@ -34,7 +34,7 @@ pub(super) fn routes() -> Vec<Route> {
 
 async fn explain(app: App, call: Call) -> Result<Answer> {
     let request = ExplainRequest {
-        meant: if call.body.is_empty() { None } else { Some(reroute_body::meant(&call.body)?) },
+        meant: if call.body.is_empty() { None } else { reroute_body::meant(&call.body)? },
         include_yes_decisions: call.params.bool("include_yes_decisions", false)?,
         include_disk_info: call.params.bool("include_disk_info", false)?,
     };

@@ -15,6 +15,7 @@ use serde_json::{Map, Value, json};
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::settings::SettingValue;
+use tandem_common::settings::catalogue::DATA_PATH;
 use tandem_common::units::format_time;
 use tandem_common::{Action, Result, SessionId, Settings};
 use tandem_node::action::monitor::hot_threads;
@@ -228,6 +229,13 @@ fn settings_of(node: &NodeDescription, figures: &NodeFigures) -> Settings {
     for key in ["path.data", "path.repo"] {
         if let Some(paths) = settings.list(key) {
             settings.insert(key, SettingValue::List(paths));
+        }
+    }
+    // A node keeps all its files in its data folder.
+    let home = settings.list("path.data").and_then(|paths| paths.into_iter().next()).unwrap_or_else(|| DATA_PATH.default.to_owned());
+    for key in ["path.home", "path.logs"] {
+        if settings.get(key).is_none() {
+            settings.set(key, home.as_str());
         }
     }
     settings.set("client.type", "node").set("node.name", node.name.as_str());

@@ -19,8 +19,8 @@ fn fields<'a, 'b>(node: &'b Node<'a>, parser: &str) -> Result<impl Iterator<Item
     }
 }
 
-/// Parses an allocation explain body, which selects the shard copy to explain.
-pub(super) fn meant(body: &[u8]) -> Result<CopySelector> {
+/// Parses an allocation explain body, which selects the shard copy to explain. `{}` selects none.
+pub(super) fn meant(body: &[u8]) -> Result<Option<CopySelector>> {
     let (mut index, mut shard, mut primary, mut current_node) = (None, None, None, None);
     let tree = parse_tree(body)?;
     for (name, node) in fields(&tree, EXPLAIN)? {
@@ -34,7 +34,8 @@ pub(super) fn meant(body: &[u8]) -> Result<CopySelector> {
         }
     }
     match (index, shard, primary) {
-        (Some(index), Some(shard), Some(primary)) => Ok(CopySelector { index, shard, primary, current_node }),
+        (Some(index), Some(shard), Some(primary)) => Ok(Some(CopySelector { index, shard, primary, current_node })),
+        (None, None, None) if current_node.is_none() => Ok(None),
         (index, shard, primary) => {
             let missing = [("index", index.is_none()), ("shard", shard.is_none()), ("primary", primary.is_none())];
             let reasons = missing.into_iter().filter(|(_, missing)| *missing).map(|(name, _)| format!("{name} must be specified"));
@@ -204,6 +205,6 @@ mod tests {
         assert_eq!(error, "Validation Failed: 1: shard must be specified;2: primary must be specified;");
         let unknown = meant(br#"{"index": "a1", "shard": 0, "primary": true, "x": 1}"#).unwrap_err().to_string();
         assert_eq!(unknown, "[1:46] [cluster/allocation/explain] unknown field [x]");
-        assert_eq!(meant(br#"{"index": "a", "shard": 1, "primary": true}"#).unwrap().shard, 1);
+        assert_eq!(meant(br#"{"index": "a", "shard": 1, "primary": true}"#).unwrap().unwrap().shard, 1);
     }
 }

@@ -207,8 +207,9 @@ pub async fn get(services: &Services, indices: IndexNames, names: &[String]) -> 
             response.indices.insert(index.name.clone(), matching);
         }
     }
-    for part in parts {
-        if let NamePart::Name(name) = part
+    for part in &parts {
+        if let NamePart::Name(name) = *part
+            && is_asked_for(&parts, name)
             && !response.indices.values().any(|aliases| aliases.contains_key(name))
         {
             response.missing.push(name.to_owned());
@@ -223,7 +224,7 @@ pub async fn get(services: &Services, indices: IndexNames, names: &[String]) -> 
 enum NamePart<'a> {
     Name(&'a str),
     Pattern(&'a str),
-    /// An exclusion, which is recognised only after a pattern. Before the first pattern, a leading minus is part of the name.
+    /// An exclusion. Before the first pattern, the leading minus of a name without a wildcard is part of that name.
     Excluded(&'a str),
 }
 
@@ -234,7 +235,7 @@ impl NamePart<'_> {
         for name in names {
             let wild = name.contains('*') || name == "_all";
             parts.push(match name.strip_prefix('-') {
-                Some(excluded) if behind_pattern => NamePart::Excluded(excluded),
+                Some(excluded) if behind_pattern || wild => NamePart::Excluded(excluded),
                 _ if wild => NamePart::Pattern(name),
                 _ => NamePart::Name(name),
             });
@@ -263,5 +264,6 @@ mod tests {
         };
         assert!(asked(&["al*", "-al1"], "al2") && !asked(&["al*", "-al1"], "al1"));
         assert!(!asked(&["-al1"], "al1") && asked(&["al1", "x"], "al1"));
+        assert!(!asked(&["al1", "-a*"], "al1"));
     }
 }

@@ -7,11 +7,14 @@ use tandem_common::settings::{Definition, Setting, SettingKind, SettingScope, Se
 /// Settings that are lists in OpenSearch but take a single value in Tandem.
 const LISTS_OF_ONE: [Setting<String>; 5] = [DATA_PATH, NETWORK_HOST, HTTP_HOST, TRANSPORT_HOST, PUBLISH_HOST];
 
+/// Its default is empty, and the Java client requires it.
+const STORE_TYPE: &str = "index.store.type";
+
 /// Returns the defaults of `catalogue`, overridden by the node's `configured` values, without the settings in `explicit`.
 pub(super) fn of<'a>(catalogue: impl IntoIterator<Item = &'a Definition>, configured: Settings, explicit: &[&Settings]) -> Settings {
     let mut defaults = configured;
     for setting in catalogue.into_iter().filter(|setting| !setting.key.contains('*') && setting.scope != SettingScope::IndexPrivate) {
-        if defaults.get(setting.key).is_none() && !setting.default.is_empty() {
+        if defaults.get(setting.key).is_none() && (!setting.default.is_empty() || setting.key == STORE_TYPE) {
             defaults.set(setting.key, setting.default);
         }
         if matches!(setting.kind, SettingKind::List) || LISTS_OF_ONE.iter().any(|list| list.key == setting.key) {

@@ -3,9 +3,10 @@
 use super::combination::{BOOST_MODES, Combination, Modes, SCORE_MODES, Weighted};
 use super::function::{self, FunctionBuilder};
 use super::{FormulaQuery, constant_of, label};
+use crate::search::query::bool::BoolQuery;
 use crate::search::query::{Built, Common, Kind, Query, QueryBuilder, QueryContext, number, parsing_at, text};
 use std::sync::Arc;
-use tandem_common::json::{Location, Node};
+use tandem_common::json::{Location, Node, NodeValue};
 use tandem_common::{Error, Result};
 use tantivy::Score;
 
@@ -84,6 +85,10 @@ fn parse_entry(node: &Node<'_>, depth: usize) -> Result<Entry> {
         let (key, value) = field?;
         match (key, value.is_object()) {
             ("filter", true) => entry.filter = Some(Query::parse_at(value, depth + 1)?),
+            ("filter", false) if matches!(value.value, NodeValue::Array(_)) => {
+                let filter = value.items().map(|item| Query::parse_at(item?, depth + 2)).collect::<Result<_>>()?;
+                entry.filter = Some(Common::new().query(Kind::Bool(BoolQuery { filter, ..BoolQuery::default() }))?);
+            }
             (_, true) => {
                 if let Some(first) = function_key.replace(key) {
                     let reason = format!("failed to parse function_score functions. already found [{first}], now encountering [{key}].");
