@@ -76,7 +76,7 @@ fn an_interrupted_switch_is_cancelled_and_a_failback_reports_its_delta_resyncs()
     // An index without a primary cannot be copied, so the operation does not reach its promotion.
     west.must(200, "PUT", "/stuck?wait_for_active_shards=0", Some(&json!({"settings": {"routing.allocation.require._name": "none"}})));
     let running = command(&failback).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    let state = || east.must(200, "GET", "/_plugins/_replication/_operations", None)["operations"][0]["state"].take();
+    let state = || east.must(200, "GET", "/_plugins/_replication/_operations", None)["operations"][0]["state"].clone();
     eventually(LIMIT, "the operation runs", || state() == "running");
     assert!(Command::new("kill").args(["-INT", &running.id().to_string()]).status().unwrap().success());
     Ran::of(running.wait_with_output().unwrap()).ends_with(1).says(&["interrupted; west still leads"]);
@@ -89,4 +89,6 @@ fn an_interrupted_switch_is_cancelled_and_a_failback_reports_its_delta_resyncs()
     let resync = run(&mut command(&failback)).ends_with(0).json()["resync"]["orders"].take();
     assert_eq!((&resync["status"], &resync["tandem"]["delta"]["shards"][0]["state"]), (&json!("SYNCING"), &json!("done")), "{resync}");
     assert!(resync["tandem"]["delta"]["shards"][0]["documents"]["fetched"].is_u64(), "{resync}");
+    assert_eq!(resync["syncing_details"], json!({"leader_checkpoint": 2, "follower_checkpoint": 2, "seq_no": 3}));
+    assert_eq!(resync["tandem"]["lag"]["operations"], 0);
 }

@@ -4,7 +4,7 @@
 use super::operations::{self, TOO_OLD, call_new};
 use super::side::Side;
 use super::{API, Follower, Group, Roles, Selection, follower, one_selection, stepwise_failback};
-use crate::cli::answer::{items, text, texts};
+use crate::cli::answer::{entries, items, text, texts};
 use crate::cli::api::Api;
 use crate::cli::interruption::Interruption;
 use crate::cli::output::{Output, Page};
@@ -189,7 +189,25 @@ fn resync_json(operation: &Value) -> Value {
         let mut status = operations::resynced(operation, index).status;
         (status["status"], status["reason"], status["follower_index"]) = ("SYNCING".into(), "User initiated".into(), index.into());
         (status["leader_alias"], status["leader_index"]) = (operation["leader_alias"].clone(), pair["leader_index"].clone());
+        if let Some(shards) = operation["promotion"]["indices"][index]["shards"].as_array() {
+            let shard = |one: &Value| {
+                let (details, tandem) = position_json(std::slice::from_ref(one));
+                json!({"shard_id": one["shard_id"], "syncing_task_details": details, "tandem": tandem})
+            };
+            let (details, tandem) = position_json(shards);
+            (status["syncing_details"], status["shard_replication_details"]) = (details, shards.iter().map(shard).collect());
+            entries(&tandem).for_each(|(key, value)| status["tandem"][key] = value.clone());
+        }
         (index.to_owned(), status)
     };
     items(&operation["indices"]).iter().map(status).collect::<Map<_, _>>().into()
+}
+
+/// Returns `syncing_details` and `tandem` of a `_status` for shards as a planned promotion found them: drained of a leader that answered.
+fn position_json(shards: &[Value]) -> (Value, Value) {
+    let sum = |key: &str| shards.iter().filter_map(|shard| shard[key].as_i64()).sum::<i64>();
+    let (leader, follower) = (sum("leader_checkpoint"), sum("follower_checkpoint"));
+    let next = shards.iter().fold(follower, |next, _| next + 1);
+    let details = json!({"leader_checkpoint": leader, "follower_checkpoint": follower, "seq_no": next});
+    (details, json!({"lag": {"operations": leader - follower, "bytes": 0, "seconds": 0.0}, "leader": "reachable"}))
 }
