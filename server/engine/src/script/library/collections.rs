@@ -83,6 +83,35 @@ pub(super) const STATICS: Statics = &[
         let (list, a, b) = (list(call)?.row()?, call.int(1)?, call.int(2)?);
         void(list.set(a, list.set(b, list.get(a)?)?))
     }),
+    ("Collections", "rotate/2", |call| {
+        let mut items = list(call)?.elements()?;
+        let distance = call.int(1)?.checked_rem_euclid(i32::try_from(items.len()).unwrap_or(i32::MAX)).unwrap_or(0);
+        items.rotate_right(distance as usize);
+        void(list(call)?.row()?.replace(items))
+    }),
+    ("Collections", "fill/2", |call| void(list(call)?.row()?.replace(list(call)?.elements()?.iter().map(|_| call.arg(1)).collect()))),
+    ("Collections", "replaceAll/3", |call| {
+        let (mut items, mut is_found) = (list(call)?.elements()?, false);
+        for item in &mut items {
+            if item.equals(&call.args[1])? {
+                (*item, is_found) = (call.arg(2), true);
+            }
+        }
+        list(call)?.row()?.replace(items).map(|()| is_found.into())
+    }),
+    ("Collections", "binarySearch/2", |call| {
+        let list = list(call)?.row()?;
+        let (mut low, mut high) = (0, i32::try_from(list.len()).unwrap_or(i32::MAX) - 1);
+        while low <= high {
+            let middle = low.midpoint(high);
+            match list.get(middle)?.compare_to(&call.args[1])? {
+                0 => return Ok(middle.into()),
+                ..0 => low = middle + 1,
+                _ => high = middle - 1,
+            }
+        }
+        Ok((-low - 1).into())
+    }),
     ("Collections", "max/1 max/2 min/1 min/2", |call| {
         let comparator = call.arg(1);
         extreme(call.machine, call.name, call.args[0].held_elements()?, &comparator)?.ok_or_else(|| fault!(NoSuchElement, ""))

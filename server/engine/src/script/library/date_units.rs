@@ -6,8 +6,19 @@ use super::{Call, Members, Statics};
 use crate::script::fault::{Flow, fault, throw};
 use crate::script::value::family::{CONSTANT, DURATION, INSTANT, TEMPORAL};
 use crate::script::value::{NANOS, Time, TimeKind, Value};
+use regex::Regex;
+use std::sync::LazyLock;
 
 const DAY_NANOS: i64 = 86_400 * NANOS;
+/// The mean length of a month of the Gregorian calendar.
+const MONTH_NANOS: i64 = 2_629_746 * NANOS;
+
+/// What `Duration.parse` reads: a sign, then days, hours, minutes, seconds and their fraction. Unlike ISO 8601, each part may have a sign.
+static DURATION_TEXT: LazyLock<Regex> = LazyLock::new(|| {
+    let part = "([-+]?[0-9]+)";
+    Regex::new(&format!("(?i)^([-+]?)P(?:{part}D)?(?:T(?:{part}H)?(?:{part}M)?(?:{part}(?:[.,]([0-9]{{0,9}}))?S)?)?$"))
+        .expect("the pattern is a constant")
+});
 
 #[derive(Clone, Copy)]
 enum Unit {
@@ -53,6 +64,15 @@ pub(super) const MEMBERS: Members = &[
     }),
     (DURATION, "toDays/0 toHours/0 toMinutes/0 toMillis/0 toNanos/0", |call| between(zero(), time(call.this)?, unit_of(call)?)),
     (DURATION, "getSeconds/0", |call| Ok(time(call.this)?.seconds.into())),
+    (DURATION, "withSeconds/1", |call| Ok(Time { seconds: call.long(0)?, ..time(call.this)? }.into())),
+    (DURATION, "withNanos/1", |call| match call.int(0)? {
+        nanos @ 0..1_000_000_000 => Ok(Time { nanos, ..time(call.this)? }.into()),
+        nanos => throw!(DateTime, "Invalid value for NanoOfSecond (valid values 0 - 999999999): {nanos}"),
+    }),
+    (CONSTANT, "getDuration/0", |call| match unit(call.this)? {
+        Unit::Nanos(size) => duration(size.into()),
+        Unit::Months(months) => duration(i128::from(months) * i128::from(MONTH_NANOS)),
+    }),
     (DURATION, "isNegative/0", |call| Ok((nanos(call.this)? < 0).into())),
     (DURATION, "isZero/0", |call| Ok((nanos(call.this)? == 0).into())),
     (DURATION, "abs/0", |call| duration(nanos(call.this)?.abs())),
@@ -65,6 +85,10 @@ pub(super) const MEMBERS: Members = &[
 
 pub(super) const STATICS: Statics = &[
     ("Duration", "between/2", |call| duration(nanos(&call.args[1])? - nanos(&call.args[0])?)),
+    ("Duration", "ofSeconds/2", |call| duration(i128::from(call.long(0)?) * i128::from(NANOS) + i128::from(call.long(1)?))),
+    ("Duration", "parse/1", |call| {
+        duration(parse_duration(call.text(0)?).ok_or_else(|| fault!(DateTimeParse, "Text cannot be parsed to a Duration"))?)
+    }),
     ("Duration", "of/2 ofDays/1 ofHours/1 ofMinutes/1 ofSeconds/1 ofMillis/1 ofNanos/1", |call| {
         add(zero(), call.long(0)?.into(), unit_of(call)?)
     }),
@@ -76,6 +100,18 @@ fn zero() -> Time {
 
 fn duration(nanos: i128) -> Flow<Value> {
     zero().with_nanos(nanos).map(Value::Time)
+}
+
+/// Returns the nanoseconds of a text such as `P2DT3H4M5.25S`.
+fn parse_duration(text: &str) -> Option<i128> {
+    let parts = DURATION_TEXT.captures(text).filter(|_| !text.ends_with(['P', 'p', 'T', 't']))?;
+    let part = |number: usize| parts.get(number).map_or("", |part| part.as_str());
+    let sign = |number: usize| if part(number).starts_with('-') { -1 } else { 1 };
+    let mut nanos = sign(5) * format!("{:0<9}", part(6)).parse::<i128>().ok()?;
+    for (number, seconds) in [(2, 86_400), (3, 3_600), (4, 60), (5, 1)].into_iter().filter(|(number, _)| !part(*number).is_empty()) {
+        nanos += i128::from(part(number).parse::<i64>().ok()?) * seconds * i128::from(NANOS);
+    }
+    Some(sign(1) * nanos)
 }
 
 fn nanos(value: &Value) -> Flow<i128> {

@@ -23,6 +23,10 @@ pub(super) const MEMBERS: Members = &[
     (LOCAL_DATE, "isLeapYear/0", |call| Ok(time(call.this)?.local()?.in_leap_year().into())),
     (LOCAL_DATE, "toEpochDay/0", |call| Ok(field(call.this, "EPOCH_DAY")?.into())),
     (LOCAL_TIME, "toSecondOfDay/0", int_field),
+    (LOCAL_TIME, "toNanoOfDay/0", |call| Ok(field(call.this, "NANO_OF_DAY")?.into())),
+    (WITH_DATE, "with/1", |call| adjusted(call.this, &call.args[0])),
+    (LOCAL_DATE, "atTime/1", |call| joined(call.this, &call.args[0])),
+    (LOCAL_TIME, "atDate/1", |call| joined(&call.args[0], call.this)),
     (TEMPORAL, "get/1", |call| Ok(Value::Int(field(call.this, enums::name(&call.args[0])?)? as i32))),
     (TEMPORAL, "getLong/1", |call| Ok(field(call.this, enums::name(&call.args[0])?)?.into())),
     (WITH_DATE, "withYear/1 withMonth/1 withDayOfMonth/1 withDayOfYear/1", |call| with(call.this, call.name, call.int(0)?)),
@@ -72,12 +76,32 @@ pub(super) const STATICS: Statics = &[
         Ok(Time::of_local(TimeKind::Zoned, civil(0, &call.args[..7])?, zone(&call.args[7])?)?.into())
     }),
     ("LocalDateTime", "of/5 of/6 of/7", |call| Ok(Time::of_local(TimeKind::LocalDateTime, civil(0, call.args)?, Zone::UTC)?.into())),
+    ("LocalDateTime", "of/2", |call| joined(&call.args[0], &call.args[1])),
+    ("ZonedDateTime OffsetDateTime", "of/3", |call| Ok(placed(&joined(&call.args[0], &call.args[1])?, &call.args[2])?.into())),
+    ("LocalDateTime", "ofEpochSecond/3", |call| {
+        let second = Time::new(TimeKind::Instant, call.long(0)?, 0).in_zone(zone(&call.args[2])?);
+        with(&convert(second, call.class)?, "NANO_OF_SECOND", call.int(1)?)
+    }),
+    ("LocalDate", "ofYearDay/2", |call| {
+        with(&Time::of_local(TimeKind::LocalDate, civil(0, &call.args[..1])?, Zone::UTC)?.into(), "DAY_OF_YEAR", call.int(1)?)
+    }),
+    ("LocalTime", "ofSecondOfDay/1 ofNanoOfDay/1", |call| {
+        let (count, size) = (call.long(0)?, if call.name == "ofNanoOfDay" { 1 } else { NANOS });
+        if !(0..86_400 * NANOS / size).contains(&count) {
+            throw!(DateTime, "Invalid value for {}: {count}", &call.name["of".len()..]);
+        }
+        Ok(Time::of_nanos(TimeKind::LocalTime, (count * size).into())?.into())
+    }),
     ("LocalDate", "of/3", |call| Ok(Time::of_local(TimeKind::LocalDate, civil(0, call.args)?, Zone::UTC)?.into())),
     ("LocalTime", "of/2 of/3 of/4", |call| Ok(Time::of_local(TimeKind::LocalTime, civil(3, call.args)?, Zone::UTC)?.into())),
     ("LocalDate", "ofEpochDay/1", |call| Ok(Time::new(TimeKind::LocalDate, call.long(0)?.saturating_mul(86_400), 0).into())),
     ("ZoneId ZoneOffset", "of/1", |call| Zone::named(call.text(0)?).map(Value::Zone)),
     ("TimeZone", "getTimeZone/1", |call| Zone::named(call.text(0)?).map(Value::Zone)),
     ("ZoneId", "systemDefault/0", |_| Zone::named("UTC").map(Value::Zone)),
+    ("ZoneOffset", "ofTotalSeconds/1", |call| match call.int(0)? {
+        seconds if seconds % 60 == 0 => Zone::of_seconds(seconds.into()).map(Value::Zone),
+        seconds => throw!(DateTime, "A zone offset must be whole minutes, but is {seconds} seconds"),
+    }),
     ("ZoneOffset", "ofHours/1 ofHoursMinutes/2", |call| {
         Zone::of_seconds(i64::from(call.int(0)?) * 3_600 + i64::from(call.int_or(1, 0)?) * 60).map(Value::Zone)
     }),
@@ -87,6 +111,9 @@ pub(super) fn constant(class: &str, name: &str) -> Option<Value> {
     match (class, name) {
         ("ZoneOffset", "UTC") => Some(Value::Zone(Zone::UTC)),
         ("Instant", "EPOCH") => Some(Time::new(TimeKind::Instant, 0, 0).into()),
+        ("LocalTime", "MIN" | "MIDNIGHT") => Some(Time::new(TimeKind::LocalTime, 0, 0).into()),
+        ("LocalTime", "NOON") => Some(Time::new(TimeKind::LocalTime, 43_200, 0).into()),
+        ("LocalTime", "MAX") => Some(Time::new(TimeKind::LocalTime, 86_399, 999_999_999).into()),
         ("Duration", "ZERO") => Some(Time::new(TimeKind::Duration, 0, 0).into()),
         ("DateTimeFormatter", _) => Object::Formatter(Formatter::named(name)?).value().ok(),
         _ => None,
@@ -117,6 +144,33 @@ pub(super) fn convert(time: Time, class: &str) -> Flow<Value> {
 /// The same local time in a zone.
 fn placed(local: &Value, place: &Value) -> Flow<Time> {
     Time::of_local(TimeKind::Zoned, time(local)?.local()?, zone(place)?)
+}
+
+/// The `LocalDateTime` of a date and a time of day.
+fn joined(date: &Value, of_day: &Value) -> Flow<Value> {
+    let local = time(date)?.local()?.date().to_datetime(time(of_day)?.local()?.time());
+    Ok(Time::of_local(TimeKind::LocalDateTime, local, Zone::UTC)?.into())
+}
+
+/// Applies a `TemporalAdjuster`: a date, a time of day, a day of the week, a month, or one of `TemporalAdjusters`.
+fn adjusted(this: &Value, adjuster: &Value) -> Flow<Value> {
+    let (time, local) = (time(this)?, time(this)?.local()?);
+    let changed = match adjuster {
+        Value::Time(date) if date.kind == TimeKind::LocalDate => date.local()?.date().to_datetime(local.time()),
+        Value::Time(of_day) if of_day.kind == TimeKind::LocalTime => local.date().to_datetime(of_day.local()?.time()),
+        _ => match (enums::parts(adjuster)?, enums::name(adjuster)?) {
+            ((class, day), _) if class.class == DAY_OF_WEEK.class => return with(this, "DAY_OF_WEEK", day as i32 + 1),
+            ((class, month), _) if class.class == MONTH.class => return with(this, "MONTH_OF_YEAR", month as i32 + 1),
+            (_, "firstDayOfMonth") => local.first_of_month(),
+            (_, "lastDayOfMonth") => local.last_of_month(),
+            (_, "firstDayOfNextMonth") => local.last_of_month().tomorrow()?,
+            (_, "firstDayOfYear") => local.first_of_year(),
+            (_, "lastDayOfYear") => local.last_of_year(),
+            (_, "firstDayOfNextYear") => local.last_of_year().tomorrow()?,
+            _ => return Err(adjuster.class_cast_fault("java.time.temporal.TemporalAdjuster")),
+        },
+    };
+    time.with_local(changed).map(Value::Time)
 }
 
 fn narrow<T: TryFrom<i32>>(number: i32) -> Flow<T> {
@@ -157,6 +211,21 @@ pub(super) fn field(this: &Value, name: &str) -> Flow<i64> {
         "MINUTE_OF_DAY" => second_of_day() / 60,
         "SECOND_OF_DAY" | "toSecondOfDay" => second_of_day(),
         "MILLI_OF_DAY" => second_of_day() * 1_000 + nanos / 1_000_000,
+        "MICRO_OF_DAY" => second_of_day() * 1_000_000 + nanos / 1_000,
+        "NANO_OF_DAY" => second_of_day() * NANOS + nanos,
+        "HOUR_OF_AMPM" => (local.hour() % 12).into(),
+        "CLOCK_HOUR_OF_AMPM" => ((local.hour() + 11) % 12 + 1).into(),
+        "CLOCK_HOUR_OF_DAY" => ((local.hour() + 23) % 24 + 1).into(),
+        "AMPM_OF_DAY" => (local.hour() / 12).into(),
+        "ALIGNED_WEEK_OF_MONTH" => ((local.day() + 6) / 7).into(),
+        "PROLEPTIC_MONTH" => i64::from(local.year()) * 12 + i64::from(local.month() - 1),
+        "YEAR_OF_ERA" => local.era_year().0.into(),
+        "ERA" => (local.year() > 0).into(),
+        "OFFSET_SECONDS" => time.offset_zone()?.rules().to_fixed_offset()?.seconds().into(),
+        "DAY_OF_QUARTER" => {
+            let first = jiff::civil::Date::new(local.year(), (local.month() - 1) / 3 * 3 + 1, 1)?;
+            (local.day_of_year() - first.day_of_year() + 1).into()
+        }
         "EPOCH_DAY" => time.to_kind(TimeKind::LocalDate)?.seconds / 86_400,
         "INSTANT_SECONDS" => time.seconds,
         "QUARTER_OF_YEAR" => ((local.month() + 2) / 3).into(),

@@ -26,10 +26,17 @@ pub(super) static UNIT: Enumeration = Enumeration {
 static FIELD: Enumeration = Enumeration {
     class: "java.time.temporal.ChronoField",
     names: "NANO_OF_SECOND MICRO_OF_SECOND MILLI_OF_SECOND MILLI_OF_DAY SECOND_OF_MINUTE SECOND_OF_DAY MINUTE_OF_HOUR MINUTE_OF_DAY \
-        HOUR_OF_DAY DAY_OF_WEEK DAY_OF_MONTH DAY_OF_YEAR EPOCH_DAY ALIGNED_WEEK_OF_YEAR MONTH_OF_YEAR YEAR INSTANT_SECONDS",
+        HOUR_OF_DAY DAY_OF_WEEK DAY_OF_MONTH DAY_OF_YEAR EPOCH_DAY ALIGNED_WEEK_OF_YEAR MONTH_OF_YEAR YEAR INSTANT_SECONDS \
+        NANO_OF_DAY MICRO_OF_DAY HOUR_OF_AMPM CLOCK_HOUR_OF_AMPM CLOCK_HOUR_OF_DAY AMPM_OF_DAY ALIGNED_WEEK_OF_MONTH PROLEPTIC_MONTH \
+        YEAR_OF_ERA ERA OFFSET_SECONDS",
 };
 static ISO_FIELD: Enumeration =
-    Enumeration { class: "java.time.temporal.IsoFields", names: "QUARTER_OF_YEAR WEEK_OF_WEEK_BASED_YEAR WEEK_BASED_YEAR" };
+    Enumeration { class: "java.time.temporal.IsoFields", names: "QUARTER_OF_YEAR WEEK_OF_WEEK_BASED_YEAR WEEK_BASED_YEAR DAY_OF_QUARTER" };
+/// The results of the methods of `TemporalAdjusters` that take no argument, by the names of those.
+static ADJUSTER: Enumeration = Enumeration {
+    class: "java.time.temporal.TemporalAdjusters",
+    names: "firstDayOfMonth lastDayOfMonth firstDayOfNextMonth firstDayOfYear lastDayOfYear firstDayOfNextYear",
+};
 static TEXT_STYLE: Enumeration =
     Enumeration { class: "java.time.format.TextStyle", names: "FULL FULL_STANDALONE SHORT SHORT_STANDALONE NARROW NARROW_STANDALONE" };
 static LOCALE: Enumeration = Enumeration { class: "java.util.Locale", names: "ROOT ENGLISH US UK" };
@@ -38,6 +45,14 @@ pub(super) const MEMBERS: Members = &[
     (CONSTANT, "name/0", |call| Value::new_text(name(call.this)?)),
     (CONSTANT, "ordinal/0", |call| Ok(Value::size(parts(call.this)?.1))),
     (CONSTANT, "getValue/0", |call| Ok(Value::size(parts(call.this)?.1 + 1))),
+    (CONSTANT, "length/1", |call| {
+        let (enumeration, ordinal) = parts(call.this)?;
+        if enumeration.class != MONTH.class {
+            return Err(call.this.class_cast_fault(MONTH.class));
+        }
+        let year = if call.args[0].as_bool() == Some(true) { 2000 } else { 2001 };
+        Ok(Value::Int(jiff::civil::Date::new(year, ordinal as i8 + 1, 1)?.days_in_month().into()))
+    }),
     (CONSTANT, "getDisplayName/2", display_name),
     (CONSTANT, "plus/1 minus/1", |call| {
         let (enumeration, ordinal) = parts(call.this)?;
@@ -57,6 +72,11 @@ pub(super) const STATICS: Statics = &[
         ("Month", number @ 1..=12) => Ok(Value::Constant(&MONTH, number as usize - 1)),
         (class, number) => Err(fault!(DateTime, "Invalid value for {class}: {number}")),
     }),
+    (
+        "TemporalAdjusters",
+        "firstDayOfMonth/0 lastDayOfMonth/0 firstDayOfNextMonth/0 firstDayOfYear/0 lastDayOfYear/0 firstDayOfNextYear/0",
+        |call| Ok(ADJUSTER.names.split(' ').position(|name| name == call.name).map(|ordinal| Value::Constant(&ADJUSTER, ordinal)).into()),
+    ),
     ("Locale", "getDefault/0", |_| Ok(constant("Locale", "US").into())),
 ];
 
@@ -77,7 +97,7 @@ pub(super) fn constant(class: &str, name: &str) -> Option<Value> {
     Some(Value::Constant(enumeration, enumeration.names.split(' ').position(|known| known == name)?))
 }
 
-fn parts(value: &Value) -> Flow<(&'static Enumeration, usize)> {
+pub(super) fn parts(value: &Value) -> Flow<(&'static Enumeration, usize)> {
     if let Value::Constant(enumeration, ordinal) = value {
         Ok((enumeration, *ordinal))
     } else {

@@ -2,6 +2,7 @@
 //!
 //! A row lists signatures as `name/arity`. Methods that share a row are distinguished by [`Call::name`].
 
+mod bits;
 mod collections;
 mod collectors;
 mod date_formats;
@@ -69,6 +70,7 @@ const STATICS: &[Statics] = &[
     collectors::STATICS,
     functions::STATICS,
     numbers::STATICS,
+    bits::STATICS,
     math::STATICS,
     regex::STATICS,
     dates::STATICS,
@@ -171,7 +173,7 @@ pub(super) fn static_method(signature: &str) -> Option<Method> {
 
 /// A static field.
 pub(super) fn constant(class: &str, name: &str) -> Option<Value> {
-    numbers::constant(class, name).or_else(|| enums::constant(class, name)).or_else(|| dates::constant(class, name))
+    [numbers::constant, bits::constant, enums::constant, dates::constant].into_iter().find_map(|constant| constant(class, name))
 }
 
 /// A runner's cache of parsed arguments, which rarely change between documents.

@@ -1,5 +1,6 @@
 //! The boxes of the primitive types, and `BigInteger` up to 128 bits.
 
+use super::bits::in_radix;
 use super::{Call, Members, Statics};
 use crate::script::fault::{Flow, fault, throw};
 use crate::script::value::family::{BIG_INTEGER, BOOLEAN, NUMBER};
@@ -17,7 +18,20 @@ pub(super) const MEMBERS: Members = &[
     (NUMBER, "compareTo/1", |call| {
         Ok(call.this.compare_to(&call.args[0].to_primitive(call.this.primitive().unwrap_or(Primitive::Double), Cast::Implicit)?)?.into())
     }),
-    (BIG_INTEGER, "add/1 subtract/1 multiply/1 divide/1 remainder/1 mod/1", big_arithmetic),
+    (BIG_INTEGER, "add/1 subtract/1 multiply/1 divide/1 remainder/1 mod/1 min/1 max/1 gcd/1 and/1 or/1 xor/1", big_arithmetic),
+    (BIG_INTEGER, "abs/0 negate/0 pow/1 shiftLeft/1 shiftRight/1", |call| {
+        let (number, count) = (exact(call.this.big_integer())?, call.int_or(0, 0)?);
+        let factor = || 2_i128.checked_pow(count.unsigned_abs());
+        big(exact(match call.name {
+            "abs" => number.checked_abs(),
+            "negate" => number.checked_neg(),
+            "pow" => number.checked_pow(u32::try_from(count).map_err(|_| fault!(Arithmetic, "Negative exponent"))?),
+            name if (name == "shiftLeft") == (count >= 0) => factor().and_then(|factor| number.checked_mul(factor)),
+            _ => Some(number >> count.unsigned_abs().min(i128::BITS - 1)),
+        })?)
+    }),
+    (BIG_INTEGER, "signum/0", |call| Ok(Value::Int(exact(call.this.big_integer())?.signum() as i32))),
+    (BIG_INTEGER, "toString/1", |call| Value::new_text(&in_radix(exact(call.this.big_integer())?, call.int(0)?))),
 ];
 
 pub(super) const STATICS: Statics = &[
@@ -31,6 +45,15 @@ pub(super) const STATICS: Statics = &[
         Ok(if (a.compare_to(&b)? >= 0) == (call.name == "max") { a } else { b })
     }),
     ("Boolean", "parseBoolean/1", |call| Ok((!call.args[0].is_null() && call.text(0)?.eq_ignore_ascii_case("true")).into())),
+    ("Boolean", "logicalAnd/2 logicalOr/2 logicalXor/2", |call| {
+        let [a, b] = [typed(call, 0)?, typed(call, 1)?].map(|flag| flag.as_bool() == Some(true));
+        Ok(Value::Bool(match call.name {
+            "logicalAnd" => a && b,
+            "logicalOr" => a || b,
+            _ => a != b,
+        }))
+    }),
+    ("Byte Short Integer Long", "valueOf/2", parse_integer),
     ("Byte", "parseByte/1 parseByte/2", parse_integer),
     ("Short", "parseShort/1 parseShort/2", parse_integer),
     ("Integer", "parseInt/1 parseInt/2", parse_integer),
@@ -41,14 +64,11 @@ pub(super) const STATICS: Statics = &[
     ("Float Double", "isFinite/1", |call| Ok(call.double(0)?.is_finite().into())),
     ("Float Double", "isInfinite/1", |call| Ok(call.double(0)?.is_infinite().into())),
     ("Integer Long", "signum/1", |call| Ok(Value::Int(call.long(0)?.signum() as i32))),
-    ("Integer Long", "bitCount/1", |call| Ok(Value::Int(bits(call)?.count_ones() as i32))),
-    ("Integer Long", "toHexString/1", |call| Value::new_text(&format!("{:x}", bits(call)?))),
-    ("Integer Long", "toOctalString/1", |call| Value::new_text(&format!("{:o}", bits(call)?))),
-    ("Integer Long", "toBinaryString/1", |call| Value::new_text(&format!("{:b}", bits(call)?))),
-    ("Integer Long", "toUnsignedString/1", |call| Value::new_text(&bits(call)?.to_string())),
     ("BigInteger", "valueOf/1", |call| big(call.long(0)?.into())),
-    ("BigInteger", "new/1", |call| {
-        call.text(0).and_then(|text| big(text.parse().map_err(|_| fault!(NumberFormat, "For input string: \"{text}\""))?))
+    ("BigInteger", "new/1 new/2", |call| {
+        let (text, radix) = (call.text(0)?, call.int_or(1, 10)?);
+        let number = (2..=36).contains(&radix).then(|| i128::from_str_radix(text, radix as u32).ok()).flatten();
+        big(number.ok_or_else(|| fault!(NumberFormat, "For input string: \"{text}\""))?)
     }),
 ];
 
@@ -99,17 +119,17 @@ fn typed(call: &Call<'_, '_>, index: usize) -> Flow<Value> {
     call.args[index].to_primitive(primitive(call.class), Cast::Implicit)
 }
 
-fn bits(call: &Call<'_, '_>) -> Flow<u64> {
-    Ok(if call.class == "Long" { call.long(0)? as u64 } else { (call.int(0)? as u32).into() })
-}
-
 fn parse_integer(call: &mut Call<'_, '_>) -> Flow<Value> {
     if call.args[0].is_null() {
         throw!(NumberFormat, "Cannot parse null string");
     }
-    let (text, radix) = (call.text(0)?, call.int_or(1, 10)?);
+    parse_in_radix(call.class, call.text(0)?, call.int_or(1, 10)?)
+}
+
+/// Reads an integer of the type that `class` boxes.
+pub(super) fn parse_in_radix(class: &str, text: &str, radix: i32) -> Flow<Value> {
     let number = (2..=36).contains(&radix).then(|| i64::from_str_radix(text, radix as u32).ok()).flatten();
-    let narrowed = number.and_then(|number| Value::Long(number).to_primitive(primitive(call.class), Cast::Explicit).ok());
+    let narrowed = number.and_then(|number| Value::Long(number).to_primitive(primitive(class), Cast::Explicit).ok());
     narrowed.filter(|narrowed| narrowed.as_i64() == number).ok_or_else(|| match radix {
         10 => fault!(NumberFormat, "For input string: \"{text}\""),
         _ => fault!(NumberFormat, "For input string: \"{text}\" under radix {radix}"),
@@ -142,7 +162,17 @@ fn big_arithmetic(call: &mut Call<'_, '_>) -> Flow<Value> {
         "multiply" => a.checked_mul(b),
         "divide" => a.checked_div(b),
         "remainder" => a.checked_rem(b),
+        "min" => Some(a.min(b)),
+        "max" => Some(a.max(b)),
+        "and" => Some(a & b),
+        "or" => Some(a | b),
+        "xor" => Some(a ^ b),
+        "gcd" => std::iter::successors(Some((a, b)), |(a, b)| (*b != 0).then(|| (*b, a.wrapping_rem(*b)))).last()?.0.checked_abs(),
         _ => a.checked_rem_euclid(b),
     });
-    big(result.ok_or_else(|| fault!(Arithmetic, "BigInteger divide by zero, or a number of more than 128 bits"))?)
+    big(exact(result)?)
+}
+
+fn exact(result: Option<i128>) -> Flow<i128> {
+    result.ok_or_else(|| fault!(Arithmetic, "BigInteger divide by zero, or a number of more than 128 bits"))
 }

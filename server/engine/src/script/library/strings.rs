@@ -89,6 +89,16 @@ pub(super) const STATICS: Statics = &[
     ("Character", "isUpperCase/1", |call| Ok(letter(call)?.is_uppercase().into())),
     ("Character", "isLowerCase/1", |call| Ok(letter(call)?.is_lowercase().into())),
     ("Character", "isWhitespace/1", |call| Ok(letter(call)?.is_whitespace().into())),
+    ("Character", "digit/2", |call| {
+        let radix = u32::try_from(call.int(1)?).ok().filter(|radix| (2..=36).contains(radix));
+        let letter = letter(call)?;
+        Ok(radix.and_then(|radix| letter.to_digit(radix)).map_or(-1, |digit| digit as i32).into())
+    }),
+    ("Character", "forDigit/2", |call| {
+        let (digit, radix) = (call.int(0)?, call.int(1)?);
+        let letter = (2..=36).contains(&radix).then(|| char::from_digit(digit as u32, radix as u32)).flatten();
+        Ok(Value::Char(letter.map_or(0, |letter| letter as u16)))
+    }),
     ("Character", "getNumericValue/1", |call| Ok(letter(call)?.to_digit(36).map_or(-1, |digit| digit as i32).into())),
     ("Character", "toUpperCase/1 toLowerCase/1", |call| {
         let old = letter(call)?;

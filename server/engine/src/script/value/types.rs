@@ -70,6 +70,7 @@ const CLASSES: &[(Families, &str)] = &[
     (SIMPLE_FORMAT, "java.text.SimpleDateFormat java.text.DateFormat"),
     (CONSTANT, "java.time.DayOfWeek java.time.Month java.time.format.TextStyle java.util.Locale"),
     (CONSTANT, "java.time.temporal.ChronoUnit java.time.temporal.ChronoField java.time.temporal.IsoFields"),
+    (CONSTANT, "java.time.temporal.TemporalAdjusters java.time.temporal.TemporalAdjuster"),
     (POINT, "org.opensearch.common.geo.GeoPoint"),
     (RANDOM, "java.util.Random"),
     (0, "java.lang.Math java.lang.System java.util.Arrays java.util.Collections java.util.Objects java.util.UUID"),
