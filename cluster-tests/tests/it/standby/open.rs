@@ -152,3 +152,17 @@ fn keeps_a_deleted_script(planted_bug: &str) -> bool {
 fn a_standby_that_keeps_deleted_definitions_is_found() {
     assert!(!keeps_a_deleted_script("") && keeps_a_deleted_script("StandbyKeepsDeleted"));
 }
+
+#[test]
+fn a_group_without_indices_does_not_give_its_standby_up() {
+    let [east, west] = start(|_| {});
+    connect(&east, &west);
+    allow(&east, &west);
+    west.must(200, "PUT", GROUP, Some(&definition("east")));
+    protected(&east, &west, &[]);
+    west.pause();
+    let script = json!({"script": {"lang": "painless", "source": "1"}});
+    refused(&east, 504, "PUT /_scripts/s?timeout=3s&cluster_manager_timeout=3s", &script, "did not confirm");
+    west.resume();
+    eventually(LIMIT, "the script arrives", || get(&west, "/_scripts/s").0 == 200);
+}

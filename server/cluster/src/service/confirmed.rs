@@ -111,7 +111,7 @@ impl ClusterService {
 }
 
 /// Returns how long a change waits before it is acknowledged without the follower: as long as a write to its indices would, or to the
-/// group's if they are new. `None` if one of them is strict. Pure.
+/// group's if they are new. `None` if one of them is strict, or if the group has none that could say otherwise. Pure.
 fn patience(after: &ClusterState, group: &Group, members: &[(&ClusterState, &IndexMetadata)]) -> Option<Duration> {
     let holds_writes = |(state, index): &(&ClusterState, &IndexMetadata)| {
         let mut parts = state.synchronous.parts_of(&index.uuid);
@@ -120,6 +120,9 @@ fn patience(after: &ClusterState, group: &Group, members: &[(&ClusterState, &Ind
     let mut deciding = members.to_vec();
     if members.iter().all(|member| holds_writes(member).is_none()) {
         deciding = after.members_of(group).into_iter().map(|index| (after, &**index)).collect();
+    }
+    if deciding.is_empty() {
+        return group.awaited_metadata().is_none_or(|part| !part.is_awaited).then_some(Duration::ZERO);
     }
     deciding.retain(|member| holds_writes(member) == Some(true));
     let limits: Option<Vec<Duration>> = deciding.iter().map(|(_, index)| ALONE_AFTER.get(&index.settings)).collect();
