@@ -2,7 +2,7 @@
 //!
 //! tantivy has its own segment writer, which takes any document and keeps the terms of all fields in one table. This one exploits the
 //! structure of our documents, and that few of their terms repeat ([`FieldTerms`]). Doc values and stored fields are left to tantivy. Both
-//! writers produce identical bytes, which a test checks, except that this one counts field lengths as Lucene does.
+//! writers produce identical bytes, which a test checks, except that this one also marks texts without tokens.
 
 use super::field_terms::FieldTerms;
 use crate::shard::index_document::{IndexDocument, IndexValue};
@@ -46,10 +46,7 @@ struct SearchedField {
 /// The position state of a field in the current document.
 #[derive(Default)]
 struct Words {
-    /// The field length. As in Lucene, tokens that share a position count once.
     count: u32,
-    /// The position of the last token.
-    last: Option<u32>,
     /// The position at which the next value begins.
     begin: u32,
     end: u32,
@@ -135,7 +132,7 @@ fn add_word(terms: &mut FieldTerms, doc: DocId, token: &Token, words: &mut Words
     }
     let position = words.begin + token.position as u32;
     words.end = words.end.max(position + token.position_length as u32);
-    words.count += u32::from(words.last.replace(position) != Some(position));
+    words.count += 1;
     terms.add(token.text.as_bytes(), doc, position);
 }
 
@@ -273,8 +270,6 @@ mod tests {
         let text = || prop_oneof!["[ab ]{0,12}", "(the same beginning ){1,2}[a-c]{0,3}", Just("x".repeat(MAX_TOKEN_LEN + 1))];
         let words = prop::collection::vec(("[ab]{1,2}", 0..5_usize, 1..3_usize), 0..4).prop_map(|mut words| {
             words.sort_by_key(|(_, position, _)| *position);
-            // tantivy counts each of the tokens that share a position.
-            words.dedup_by_key(|(_, position, _)| *position);
             let token = |(text, position, position_length)| Token { text, position, position_length, ..Token::default() };
             IndexValue::Words(Box::new(PreTokenizedString { text: String::new(), tokens: words.into_iter().map(token).collect() }))
         });

@@ -97,8 +97,6 @@ impl ShardSchema {
         if self.mapping.leaf(number).is_some_and(|leaf| leaf.options().index_options == IndexOptions::Documents) {
             let mut seen = HashSet::new();
             words.retain(|word| seen.insert(word.text.clone()));
-            // The field has no positions, and its length is the number of terms.
-            words.iter_mut().enumerate().for_each(|(position, word)| word.position = position);
         }
         words
     }
