@@ -25,6 +25,8 @@ pub(super) enum Token<'t> {
     Quoted(&'t str),
     /// Without the slashes.
     Regexp(&'t str),
+    /// `>`, `>=`, `<` or `<=`, and a bound that Lucene would not read as part of the same term.
+    Comparison(&'t str, &'t str),
     /// `[` or `{`, and whether the bound is inclusive.
     RangeStart(bool),
     /// Unquoted text within a range.
@@ -44,7 +46,10 @@ pub(super) fn tokens(text: &str) -> Result<Vec<(Token<'_>, usize)>, usize> {
             at += first.len_utf8();
             continue;
         }
-        let (token, length) = if is_in_range { Some(range_token(&text[at..])) } else { token(&text[at..], first) }.ok_or(at)?;
+        let rest = &text[at..];
+        let is_value = matches!(found.last(), Some((Token::Colon, _)));
+        let next = if is_in_range { Some(range_token(rest)) } else { comparison(rest, is_value).or_else(|| token(rest, first)) };
+        let (token, length) = next.ok_or(at)?;
         is_in_range = matches!(token, Token::RangeStart(_)) || (is_in_range && !matches!(token, Token::RangeEnd(_)));
         found.push((token, at));
         at += length;
@@ -97,6 +102,30 @@ fn token(text: &str, first: char) -> Option<(Token<'_>, usize)> {
             Some((token, length))
         }
     }
+}
+
+/// Reads `>2020-01-01T10:00`, `<2020/01/01`, `>"a b"` and `>= 5`, which Lucene would split into clauses that nobody means. Unless it
+/// directly follows a field's colon (`is_value`), the bound must look like a number or a date.
+fn comparison(text: &str, is_value: bool) -> Option<(Token<'_>, usize)> {
+    let operator = [">=", "<=", ">", "<"].into_iter().find(|operator| text.starts_with(operator))?;
+    let rest = text[operator.len()..].trim_start_matches(is_whitespace);
+    let start = text.len() - rest.len();
+    let is_apart = start > operator.len();
+    let unquoted = rest.trim_start_matches(['"', '-']);
+    let is_number_or_date = unquoted.starts_with(|letter: char| letter.is_ascii_digit()) || unquoted.starts_with("now");
+    if !(if is_apart { is_value && is_number_or_date } else { is_value || is_number_or_date }) {
+        return None;
+    }
+    if rest.starts_with('"') {
+        let (Token::Quoted(bound), length) = token(rest, '"')? else { return None };
+        return Some((Token::Comparison(operator, bound), start + length));
+    }
+    let term = term_length(rest, |_| true).0;
+    let mut length = term;
+    while rest[length..].starts_with([':', '/']) {
+        length += 1 + term_length(&rest[length + 1..], |_| true).0;
+    }
+    (is_apart || length > term).then(|| (Token::Comparison(operator, &rest[..length]), start + length))
 }
 
 fn range_token(text: &str) -> (Token<'_>, usize) {
