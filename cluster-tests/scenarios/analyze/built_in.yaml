@@ -56,3 +56,24 @@ scenarios:
         status: 200
         length: {tokens: 2}
         match: {tokens.0.token: "in new york now", tokens.1.token: "in ny now", tokens.1.position: 0}
+
+  - name: plural_english removes es where it is no part of the word
+    steps:
+      - do: POST /_analyze
+        body: {tokenizer: whitespace, filter: [{type: stemmer, language: plural_english}], text: boxes spies pies shoes tomatoes watches caches bus}
+        status: 200
+        match: {tokens.0.token: box, tokens.1.token: spy, tokens.2.token: pie, tokens.3.token: shoe, tokens.4.token: tomato, tokens.5.token: watch, tokens.6.token: cache, tokens.7.token: bus}
+
+  - name: synonym_analyzer reads the rules, whatever precedes the filter
+    steps:
+      - do: POST /_analyze
+        body: {tokenizer: whitespace, filter: [word_delimiter, {type: synonym, synonyms: ['TV => Telly'], synonym_analyzer: standard}], text: tv}
+        status: 200
+        match: {tokens.0.token: telly}
+
+  - name: a pattern may repeat a class thousands of times
+    steps:
+      - do: POST /_analyze
+        body: {tokenizer: whitespace, char_filter: [{type: pattern_replace, pattern: '([^。、\s]{8000})', replacement: '$1 '}], text: short}
+        status: 200
+        match: {tokens.0.token: short}

@@ -160,7 +160,7 @@ fn explained(stage: &StageTokens, attributes: &[String]) -> Value {
             ("bytes", Some(Value::from(format!("[{}]", bytes.join(" "))))),
             ("keyword", stage.shows_keyword.then(|| found.keyword.into())),
             ("positionLength", Some(found.position_length.into())),
-            ("termFrequency", Some(1.into())),
+            ("termFrequency", Some(found.frequency.into())),
         ];
         for (name, value) in all {
             if let Some(value) = value

@@ -67,3 +67,40 @@ fn a_file_that_cannot_be_used_is_refused_with_the_cause() {
         assert!(refusal.contains(cause), "{path}: {refusal}");
     }
 }
+
+fn tokens(node: &TestNode, filter: &Value, text: &str) -> String {
+    let answer = node.must(200, "POST", "/_analyze", Some(&json!({"tokenizer": "whitespace", "filter": [filter], "text": text})));
+    let shown = |token: &Value| format!("{}:{}", token["position"], token["token"].as_str().unwrap());
+    answer["tokens"].as_array().unwrap().iter().map(shown).collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn hunspell_stems_with_the_dictionary_of_a_locale() {
+    let (node, home) = node_with(&[]);
+    let folder = home.path().join("config/hunspell/en");
+    fs::create_dir_all(&folder).unwrap();
+    fs::write(folder.join("en.aff"), "SFX S Y 1\nSFX S 0 s .\nSFX R Y 1\nSFX R 0 er/S .\n").unwrap();
+    fs::write(folder.join("en.dic"), "1\nlock/RS\n").unwrap();
+    fs::write(folder.join("more.dic"), "2\nlocker/S\nlock/S\n").unwrap();
+    for (filter, expected) in [
+        (json!({"type": "hunspell", "locale": "en"}), "0:locker 0:lock 1:keys 2:lock"),
+        (json!({"type": "hunspell", "lang": "en", "dedup": false}), "0:locker 0:lock 1:keys 2:lock 2:lock"),
+        (json!({"type": "hunspell", "language": "en", "longest_only": true}), "0:locker 1:keys 2:lock"),
+    ] {
+        assert_eq!(tokens(&node, &filter, "Lockers keys locks"), expected, "{filter}");
+    }
+    for locale in ["de", "../hunspell/en"] {
+        node.must(500, "PUT", "/shop", Some(&json!({"settings": {"analysis": {"filter": {"f": {"type": "hunspell", "locale": locale}}}}})));
+    }
+}
+
+#[test]
+fn compounds_are_split_between_syllables() {
+    let patterns = b"<hyphenation-info><classes>a b e i r s t z</classes><patterns>1b 1z</patterns></hyphenation-info>";
+    let (node, _home) = node_with(&[("de.xml", patterns)]);
+    let mut filter =
+        json!({"type": "hyphenation_decompounder", "hyphenation_patterns_path": "de.xml", "word_list": ["arbeit", "beit", "zeit", "eit"]});
+    assert_eq!(tokens(&node, &filter, "arbeitszeit"), "0:arbeitszeit 0:arbeit 0:beit 0:zeit");
+    filter["no_sub_matches"] = true.into();
+    assert_eq!(tokens(&node, &filter, "arbeitszeit"), "0:arbeitszeit 0:arbeit 0:zeit");
+}

@@ -185,12 +185,14 @@ fn tokens(analyzer: &Analyzer, request: &AnalyzeRequest, gap: usize) -> Result<V
                 end_offset: offset + word.end,
                 kind: word.kind,
                 keyword: word.keyword,
+                frequency: word.frequency,
             });
         }
         let (trailing, end) = chain.end();
         next_position += trailing + gap;
         offset += end.max(utf16_length(text).min(end)) + analyzer.offset_gap;
     }
+    tokens.iter().try_for_each(Token::check_frequency)?;
     Ok(tokens)
 }
 

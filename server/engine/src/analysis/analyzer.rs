@@ -40,6 +40,7 @@ impl Analyzer {
                 end_offset: bytes.byte_of(word.end),
                 kind: word.kind,
                 keyword: word.keyword,
+                frequency: word.frequency,
             });
         }
         tokens

@@ -5,7 +5,7 @@ use super::chain::{Chain, Filter, Tokenizer};
 use super::char_filters::{self, CharFilter};
 use super::components::{AnalyzerComponents, NamedFilter};
 use super::filters::{self, Condition, Multiplexer, Part};
-use super::registry::built_in;
+use super::registry::{AnalyzerRegistry, built_in};
 use super::section::{Limits, Section};
 use super::token::Word;
 use super::tokenizers::{self, Made};
@@ -122,19 +122,19 @@ impl<'s> AnalyzerFactory<'s> {
         match part {
             Part::Ready(filter) => Ok(filter),
             Part::Synonyms(settings) => {
+                // Earlier releases ignored the setting, and their indices must open even if this analyzer cannot read the rules.
+                if let Some(reader) = settings.analyzer.as_ref().and_then(|name| AnalyzerRegistry::built_in().analyzer(name))
+                    && let Ok(filter) = settings.build(|text| words_of(reader, text))
+                {
+                    return Ok(filter);
+                }
                 if let Some(bad) = before.filters.iter().find(|filter| filters::is_invalid_before_synonyms(&filter.type_name)) {
                     return Err(Error::illegal_argument(format!("Token filter [{}] cannot be used to parse synonyms", bad.name)));
                 }
                 let mut all: Vec<Filter> = before.own_filter.cloned().into_iter().collect();
                 all.extend(before.filters.iter().map(|filter| filter.filter.clone()));
                 let reader = Analyzer::new(Arc::clone(before.tokenizer), all);
-                settings.build(|text| {
-                    let (mut chain, mut words, mut word) = (Chain::new(&reader, text, false), Vec::new(), Word::default());
-                    while chain.next(&mut word) {
-                        words.push(std::mem::take(&mut word));
-                    }
-                    words
-                })
+                settings.build(|text| words_of(&reader, text))
             }
             Part::Multiplexer { chains, preserve_original } => {
                 if nesting >= NESTING_MAX {
@@ -214,6 +214,7 @@ impl<'s> AnalyzerFactory<'s> {
         let parts = AnalyzerComponents { char_filters, tokenizer: (tokenizer_name.to_owned(), tokenizer, own_filter), filters: named };
         let mut analyzer = assemble(parts);
         analyzer.position_increment_gap = section.count("position_increment_gap", POSITION_INCREMENT_GAP)?;
+        analyzer.offset_gap = section.text("offset_gap").and_then(|gap| gap.parse::<u16>().ok()).map_or(analyzer.offset_gap, usize::from);
         Ok(analyzer)
     }
 
@@ -263,6 +264,14 @@ impl<'s> AnalyzerFactory<'s> {
         }
         Ok(filter)
     }
+}
+
+fn words_of(analyzer: &Analyzer, text: &str) -> Vec<Word> {
+    let (mut chain, mut words, mut word) = (Chain::new(analyzer, text, false), Vec::new(), Word::default());
+    while chain.next(&mut word) {
+        words.push(std::mem::take(&mut word));
+    }
+    words
 }
 
 /// Returns the `keyword` tokenizer as a component.

@@ -5,7 +5,6 @@ use super::chain::Filter;
 use super::factory::{AnalyzerFactory, Bare, POSITION_INCREMENT_GAP, lowercase_normalizer};
 use super::filters::letters::{self, Lowercase};
 use super::filters::search_as_you_type::SearchAsYouTypeShingles;
-use super::filters::words::{Stop, WordSet};
 use super::filters::{self, folding::AsciiFolding};
 use super::languages;
 use super::section::{Limits, Section};
@@ -16,17 +15,13 @@ use super::tokenizers::pattern::Pattern;
 use super::tokenizers::runs::{Keyword, Runs, Sort};
 use super::tokenizers::standard::{Standard, TOKEN_LENGTH_MAX};
 use crate::script::java_regex::JavaRegex;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock};
 use tandem_common::mapping::field_types::split_typed_analyzer;
-use tandem_common::mapping::{ANALYSIS_LANGUAGES, Mapping};
+use tandem_common::mapping::{ANALYSIS_LANGUAGES, ANALYZERS_ADDED, ANALYZERS_BUILT_IN, Mapping};
 use tandem_common::settings::catalogue::{INDEX_ANALYSIS, MAX_NGRAM_DIFF, MAX_SHINGLE_DIFF};
 use tandem_common::{Error, Result, Settings};
 use tantivy::tokenizer::{TextAnalyzer, TokenizerManager};
-
-/// The built-in analyzers other than the language analyzers.
-const ANALYZERS: [&str; 10] =
-    ["chinese", "classic", "fingerprint", "keyword", "pattern", "simple", "snowball", "standard", "stop", "whitespace"];
 
 /// The analyzers, normalizers and similarities of an index.
 #[derive(Clone, Debug)]
@@ -34,6 +29,8 @@ pub struct AnalyzerRegistry {
     analyzers: BTreeMap<String, Arc<Analyzer>>,
     normalizers: BTreeMap<String, Arc<Analyzer>>,
     similarities: Arc<Similarities>,
+    /// The names of the analyzers that read term frequencies.
+    pub(super) with_frequencies: BTreeSet<String>,
     /// The source settings: `index.analysis.*` and the n-gram and shingle limits.
     settings: Arc<Settings>,
 }
@@ -43,7 +40,7 @@ static BUILT_IN: LazyLock<AnalyzerRegistry> = LazyLock::new(|| {
     let settings = Settings::new();
     let section = Section::new(&settings, String::new(), "", Limits::of(&settings));
     let mut analyzers = BTreeMap::new();
-    for name in ANALYZERS.iter().chain(&ANALYSIS_LANGUAGES) {
+    for name in ANALYZERS_BUILT_IN.iter().chain(&ANALYZERS_ADDED).chain(&ANALYSIS_LANGUAGES) {
         if let Some(analyzer) = built_in(name, &section).ok().flatten() {
             analyzers.insert((*name).to_owned(), Arc::new(analyzer));
         }
@@ -52,7 +49,13 @@ static BUILT_IN: LazyLock<AnalyzerRegistry> = LazyLock::new(|| {
     let standard = Analyzer::new(Arc::new(standard), vec![Filter::word(Lowercase::Plain)]);
     analyzers.insert("default".to_owned(), Arc::new(standard));
     let normalizers = BTreeMap::from([("lowercase".to_owned(), Arc::new(lowercase_normalizer()))]);
-    AnalyzerRegistry { analyzers, normalizers, similarities: Arc::default(), settings: Arc::new(settings) }
+    AnalyzerRegistry {
+        analyzers,
+        normalizers,
+        similarities: Arc::default(),
+        with_frequencies: BTreeSet::new(),
+        settings: Arc::new(settings),
+    }
 });
 
 impl Default for AnalyzerRegistry {
@@ -67,7 +70,7 @@ impl Default for AnalyzerRegistry {
 /// # Errors
 /// Bad settings.
 pub(super) fn built_in(type_name: &str, section: &Section<'_>) -> Result<Option<Analyzer>> {
-    let stop = |default: &str| -> Result<Filter> { Ok(Filter::word(Stop(WordSet::new(filters::stop_words(section, default)?, false)))) };
+    let stop = |default: &str| -> Result<Filter> { Ok(filters::analyzer_stop(section, filters::stop_words(section, default)?)) };
     let lowercase = || Filter::word(Lowercase::Plain);
     let letters = || Arc::new(Runs { sort: Sort::Letters, length_max: TOKEN_LENGTH_MAX });
     let standard = || -> Result<Arc<Standard>> {
@@ -116,6 +119,11 @@ pub(super) fn built_in(type_name: &str, section: &Section<'_>) -> Result<Option<
 }
 
 impl AnalyzerRegistry {
+    /// Returns the registry of an index without analysis settings.
+    pub(crate) fn built_in() -> &'static Self {
+        &BUILT_IN
+    }
+
     /// Reads `index.analysis.*` and `index.similarity.*`.
     ///
     /// # Errors
@@ -143,6 +151,9 @@ impl AnalyzerRegistry {
                 ));
             }
             let analyzer = factory.analyzer(&name)?;
+            if analyzer.parts.iter().flat_map(|parts| &parts.filters).any(|filter| filter.type_name == "delimited_term_freq") {
+                registry.with_frequencies.insert(name.clone());
+            }
             registry.analyzers.insert(name, Arc::new(analyzer));
         }
         for name in factory.names("normalizer") {
@@ -185,8 +196,7 @@ impl AnalyzerRegistry {
     /// Registers the analyzers of the mapping's `search_as_you_type` sub-fields.
     pub fn register_search_as_you_type(&self, mapping: &Mapping, tokenizers: &TokenizerManager) {
         for leaf in mapping.leaves().iter().filter(|leaf| leaf.field_type.is_implied()) {
-            let options = leaf.options();
-            for name in [&options.analyzer, &options.search_analyzer] {
+            for name in [leaf.options().analyzer.as_str(), self.search_analyzer(leaf)] {
                 if let Some(analyzer) = self.typed(name) {
                     tokenizers.register(&Self::tokenizer_name(name), TextAnalyzer::builder(IndexTokenizer(Arc::new(analyzer))).build());
                 }

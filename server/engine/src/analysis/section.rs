@@ -71,6 +71,13 @@ impl<'s> Section<'s> {
         Ok(usize::try_from(self.integer(key, default)?).unwrap_or(0))
     }
 
+    /// Parses a setting of one character.
+    pub(super) fn letter(&self, key: &str, default: char) -> Result<char> {
+        let Some(text) = self.text(key) else { return Ok(default) };
+        text.parse()
+            .map_err(|_| Error::illegal_argument(format!("Setting [{key}] must be a single, non-null character. [{text}] was provided.")))
+    }
+
     pub(super) fn flag(&self, key: &str, default: bool) -> Result<bool> {
         self.text(key).map_or(Ok(default), parse_bool)
     }

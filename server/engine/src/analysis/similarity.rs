@@ -24,7 +24,11 @@ impl Default for Similarity {
 
 /// The similarities defined in the index settings, by name.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Similarities(BTreeMap<String, Similarity>);
+pub struct Similarities {
+    by_name: BTreeMap<String, Similarity>,
+    /// The names of those with `discount_overlaps: false`.
+    counting_overlaps: BTreeSet<String>,
+}
 
 impl Similarities {
     /// Reads `index.similarity.*`.
@@ -34,12 +38,21 @@ impl Similarities {
     pub fn new(settings: &Settings) -> Result<Self> {
         let names: BTreeSet<&str> =
             settings.iter().filter_map(|(key, _)| key.strip_prefix(INDEX_SIMILARITY.prefix())?.split('.').next()).collect();
-        let mut found = BTreeMap::new();
+        let mut found = Similarities::default();
         for name in names {
             let prefix = format!("index.similarity.{name}.");
-            found.insert(name.to_owned(), Section { name, settings, prefix: &prefix }.similarity()?);
+            let section = Section { name, settings, prefix: &prefix };
+            found.by_name.insert(name.to_owned(), section.similarity()?);
+            if !section.text("discount_overlaps").map_or(Ok(true), parse_bool)? {
+                found.counting_overlaps.insert(name.to_owned());
+            }
         }
-        Ok(Similarities(found))
+        Ok(found)
+    }
+
+    /// Whether the named similarity, or the index's default for `None`, counts each of the tokens at one position in a field's length.
+    pub(crate) fn counts_overlaps(&self, name: Option<&str>) -> bool {
+        self.counting_overlaps.contains(name.unwrap_or("default"))
     }
 
     /// Returns the named similarity, or the index's default for `None`.
@@ -47,7 +60,7 @@ impl Similarities {
         match name {
             Some("boolean") => Similarity::Boolean,
             Some("BM25") => Similarity::default(),
-            name => self.0.get(name.unwrap_or("default")).copied().unwrap_or_default(),
+            name => self.by_name.get(name.unwrap_or("default")).copied().unwrap_or_default(),
         }
     }
 }
@@ -116,8 +129,6 @@ impl<'s> Section<'s> {
     }
 
     fn bm25(&self, model: fn(f32, f32) -> Model) -> Result<Model> {
-        // `discount_overlaps` is only validated: tokens at the same position never add to the field length.
-        self.text("discount_overlaps").map(parse_bool).transpose()?;
         let (k1, b) = (self.number("k1", 1.2)?, self.number("b", 0.75)?);
         check_size("k1", k1)?;
         if !(0.0..=1.0).contains(&b) {

@@ -75,6 +75,8 @@ pub struct Token {
     pub kind: TokenKind,
     /// Whether stemmers must leave it alone.
     pub keyword: bool,
+    /// How many occurrences it counts as. Only `delimited_term_freq` sets another than 1, which may be invalid.
+    pub frequency: i32,
 }
 
 /// A token as it passes through the filters.
@@ -91,11 +93,13 @@ pub(super) struct Word {
     pub(super) kind: TokenKind,
     /// Stemmers leave it alone.
     pub(super) keyword: bool,
+    /// As in [`Token`].
+    pub(super) frequency: i32,
 }
 
 impl Default for Word {
     fn default() -> Self {
-        Word { text: String::new(), increment: 1, length: 1, start: 0, end: 0, kind: TokenKind::WORD, keyword: false }
+        Word { text: String::new(), increment: 1, length: 1, start: 0, end: 0, kind: TokenKind::WORD, keyword: false, frequency: 1 }
     }
 }
 
@@ -105,7 +109,7 @@ impl Word {
         self.text.clear();
         self.text.push_str(piece);
         (self.start, self.end, self.kind) = (start, end, kind);
-        (self.increment, self.length, self.keyword) = (1, 1, false);
+        (self.increment, self.length, self.keyword, self.frequency) = (1, 1, false, 1);
     }
 
     /// The same token with another text.
@@ -122,6 +126,7 @@ impl Word {
             end: self.end,
             kind: self.kind,
             keyword: self.keyword,
+            frequency: self.frequency,
         }
     }
 }

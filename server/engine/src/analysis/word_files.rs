@@ -61,6 +61,20 @@ pub(super) fn read_lines(key: &str, path: &str) -> Result<Vec<String>> {
     Ok(lines.filter(|line| !line.is_empty()).map(str::to_owned).collect())
 }
 
+/// Returns the bytes of a file that declares its own encoding, or why there are none. Such files have no copies.
+pub(super) fn read_bytes(path: &str) -> Result<Vec<u8>, String> {
+    fs::read(&required_file(path)?).map_err(|error| error.to_string())
+}
+
+/// Returns the names in a folder below the configuration folder, or why there are none.
+pub(super) fn list_folder(path: &str) -> Result<Vec<String>, String> {
+    fs::list(&required_file(path)?).map_err(|error| error.to_string())
+}
+
+fn required_file(path: &str) -> Result<PathBuf, String> {
+    own_file(path).ok_or_else(|| format!("[{path}] is not below the configuration folder"))
+}
+
 fn read(key: &str, path: &str, bytes_max: u64) -> Result<Arc<str>> {
     if let Some(text) = current_copy(path) {
         return Ok(text);
@@ -69,7 +83,7 @@ fn read(key: &str, path: &str, bytes_max: u64) -> Result<Arc<str>> {
         reason: format!("IOException while reading {key}: file not readable"),
         cause: Some(Box::new(Error::illegal_argument(why))),
     };
-    let file = own_file(path).ok_or_else(|| unreadable(format!("[{path}] is not below the configuration folder")))?;
+    let file = required_file(path).map_err(unreadable)?;
     if fs::file_len(&file).is_ok_and(|bytes| bytes > bytes_max) {
         return Err(unreadable(format!("[{path}] has more than [{bytes_max}] bytes")));
     }

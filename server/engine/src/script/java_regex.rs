@@ -9,7 +9,7 @@ use tandem_common::{Error, Result};
 /// The limit on backtracking steps at one offset of a text.
 const BACKTRACK_STEPS_MAX: usize = 100_000;
 /// The largest compiled expression, in bytes.
-const SIZE_BYTES_MAX: usize = 10 << 20;
+const SIZE_BYTES_MAX: usize = 32 << 20;
 
 /// Java's `$` outside multiline mode: the end of the text, or the place before its last line terminator.
 const END_BEFORE_TERMINATOR: &str = r"(?:\z|(?=(?:\r\n|[\r\x{85}\x{2028}\x{2029}])\z)|(?<!\r)(?=\n\z))";

@@ -65,7 +65,7 @@ impl Expander for CjkBigramExpander<'_> {
                 }
                 let text = [before, letter].iter().collect();
                 let (increment, length) = if self.settings.unigrams { (0, 2) } else { (1, 1) };
-                out.push_back(Word { text, increment, length, start: before_start, end, kind: TokenKind::DOUBLE, keyword: false });
+                out.push_back(Word { text, increment, length, start: before_start, end, kind: TokenKind::DOUBLE, ..Word::default() });
                 self.is_paired = true;
             }
             self.pending = Some((letter, start, end));

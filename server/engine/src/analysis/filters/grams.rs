@@ -1,6 +1,6 @@
 //! Token filters that split tokens into n-grams: `ngram`, `edge_ngram`.
 
-use crate::analysis::chain::{Expander, ExpanderFactory, Queue};
+use crate::analysis::chain::{End, Expander, ExpanderFactory, Queue};
 use crate::analysis::token::Word;
 
 /// Emits n-grams of `min` to `max` characters.
@@ -49,5 +49,9 @@ impl Expander for GramsExpander {
         if preserve_original && length > max {
             out.push_back(Word { increment: std::mem::take(&mut self.increment), ..word });
         }
+    }
+
+    fn finish(&mut self, _out: &mut Queue, end: &mut End) {
+        end.trailing += self.increment;
     }
 }

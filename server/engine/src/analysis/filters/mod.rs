@@ -11,6 +11,8 @@ mod conditions;
 mod decompounder;
 pub(super) mod folding;
 mod grams;
+mod hunspell;
+mod hyphenation;
 pub(super) mod letters;
 mod min_hash;
 mod multiplexer;
@@ -24,6 +26,7 @@ mod subwords;
 mod synonym_map;
 mod synonym_rules;
 mod synonyms;
+mod term_frequency;
 mod word_delimiter;
 pub(super) mod words;
 
@@ -111,6 +114,7 @@ pub(super) fn knows_keywords(type_name: &str) -> bool {
     matches!(
         type_name,
         "stemmer"
+            | "hunspell"
             | "snowball"
             | "porter_stem"
             | "kstem"
@@ -208,6 +212,9 @@ pub(super) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Par
         "pattern_capture" => pattern_capture(section)?,
         "concatenate_graph" => Filter::expand(concatenate::ConcatenateGraph::read(section)?),
         "dictionary_decompounder" => Filter::expand(decompounder::Decompounder::read(section)?),
+        "hyphenation_decompounder" => Filter::expand(decompounder::HyphenationDecompounder::read(section)?),
+        "hunspell" => Filter::expand(hunspell::Hunspell::read(section)?),
+        "delimited_term_freq" => Filter::word(term_frequency::DelimitedTermFrequency(section.letter("delimiter", '|')?)),
         "delimited_payload" => {
             Filter::word(payloads::DelimitedPayload(section.text("delimiter").and_then(|text| text.chars().next()).unwrap_or('|')))
         }
@@ -284,6 +291,11 @@ fn script(section: &Section<'_>) -> Result<Compiled> {
         .compile(&contexts::ANALYSIS, &StoredScripts::new())
 }
 
+/// Returns the stop filter of a built-in analyzer.
+pub(super) fn analyzer_stop(section: &Section<'_>, words: Vec<String>) -> Filter {
+    Filter::word(words::Stop(WordSet::new(words, section.text("stopwords_case") == Some("true"))))
+}
+
 /// Reads `stopwords`: words, or the names of predefined language lists.
 pub(super) fn stop_words(section: &Section<'_>, default: &str) -> Result<Vec<String>> {
     // Unlike other lists, an inline list takes precedence over a file.
@@ -332,13 +344,9 @@ fn keyword_marker(section: &Section<'_>) -> Result<Filter> {
 
 /// `separator` and `max_output_size` of `fingerprint`.
 pub(super) fn fingerprint(section: &Section<'_>) -> Result<Filter> {
-    let separator = section.text("separator").unwrap_or(" ");
-    let mut letters = separator.chars();
-    let (Some(letter), None) = (letters.next(), letters.next()) else {
-        return Err(missing(format!("Setting [separator] must be a single, non-null character. [{separator}] was provided.")));
-    };
+    let separator = section.letter("separator", ' ')?;
     let output_max = section.count("max_output_size", 255)?;
-    Ok(Filter::expand(repeats::Fingerprint { separator: letter, output_max }))
+    Ok(Filter::expand(repeats::Fingerprint { separator, output_max }))
 }
 
 fn min_hash(section: &Section<'_>) -> Result<Filter> {

@@ -17,6 +17,8 @@ pub(in crate::analysis) struct SynonymSettings {
     expand: bool,
     lenient: bool,
     graph: bool,
+    /// `synonym_analyzer`: the built-in analyzer for the rules, instead of what precedes the filter.
+    pub(in crate::analysis) analyzer: Option<String>,
 }
 
 impl SynonymSettings {
@@ -34,6 +36,7 @@ impl SynonymSettings {
             expand: section.flag("expand", true)?,
             lenient: section.flag("lenient", false)?,
             graph,
+            analyzer: section.text("synonym_analyzer").map(str::to_owned),
         })
     }
 
@@ -129,7 +132,7 @@ impl FlatExpander<'_> {
 }
 
 fn synonym(text: String, increment: usize, length: usize, start: usize, end: usize) -> Word {
-    Word { text, increment, length, start, end, kind: TokenKind::SYNONYM, keyword: false }
+    Word { text, increment, length, start, end, kind: TokenKind::SYNONYM, ..Word::default() }
 }
 
 impl Expander for FlatExpander<'_> {

@@ -6,7 +6,7 @@ use crate::analysis::analyzer::Analyzer;
 use crate::analysis::chain::Filter;
 use crate::analysis::filters::letters::{CjkWidth, DecimalDigit, Lowercase};
 use crate::analysis::filters::words::{KeywordMarker, StemmerOverride, Stop, WordSet};
-use crate::analysis::filters::{Normalization, letters, stop_words};
+use crate::analysis::filters::{Normalization, analyzer_stop, letters, stop_words};
 use crate::analysis::section::Section;
 use crate::analysis::tokenizers::standard::{Standard, TOKEN_LENGTH_MAX};
 use crate::analysis::tokenizers::thai::Thai;
@@ -28,7 +28,7 @@ pub(in crate::analysis) fn analyzer(language: &str, section: &Section<'_>) -> Re
     } else {
         stop_words(section, list)?
     };
-    let stop = Filter::word(Stop(WordSet::new(words, false)));
+    let stop = analyzer_stop(section, words);
     let excluded = section.words("stem_exclusion")?.filter(|words| !words.is_empty());
     let marker = excluded.map(|words| Filter::word(KeywordMarker::Words(WordSet::new(words, false))));
     let lower = || Filter::word(Lowercase::Plain);
@@ -155,6 +155,6 @@ pub(in crate::analysis) fn snowball_filters(section: &Section<'_>) -> Result<Vec
     };
     let possessive = named("possessive_english").filter(|_| matches!(language, "English" | "Porter" | "Lovins")).map(stemming);
     let lowercase = Filter::word(if language == "Turkish" { Lowercase::Turkish } else { Lowercase::Plain });
-    let stop = Filter::word(Stop(WordSet::new(stop_words(section, list)?, false)));
+    let stop = analyzer_stop(section, stop_words(section, list)?);
     Ok(possessive.into_iter().chain([lowercase, stop]).chain(super::filter("snowball", section)?).collect())
 }

@@ -63,7 +63,7 @@ pub(super) fn brazilian(word: &mut Vec<char>) {
     let from = usize::from(word.first().is_some_and(is_mark));
     let to = word.len() - usize::from(word.last().is_some_and(is_mark));
     let Some(inner) = word.get(from..to).filter(|inner| LENGTHS.contains(&inner.len())) else { return };
-    *word = inner.iter().flat_map(|letter| letter.to_lowercase()).map(without_mark).collect();
+    *word = inner.iter().collect::<String>().to_lowercase().chars().map(without_mark).collect();
     if word.iter().all(|letter| letter.is_alphabetic()) {
         cut_endings(word);
     }

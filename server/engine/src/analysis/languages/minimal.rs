@@ -21,6 +21,24 @@ pub(super) fn english(word: &mut Vec<char>) {
     }
 }
 
+/// English plurals, also those in `es`.
+pub(super) fn plural_english(word: &mut Vec<char>) {
+    const KEEP_E: &str = "shoes canoes oboes cliches avalanches mustaches moustaches quiches headaches heartaches porsches tranches caches";
+    if word.len() < 3 || !ends(word, "s") || ends(word, "us") || ends(word, "ss") {
+        return;
+    }
+    if word.len() > 4 && ends(word, "ies") {
+        set(word, 3, 'y');
+        return cut(word, 2);
+    }
+    let has_es =
+        (word.len() > 3 && ends(word, "oes")) || (word.len() > 4 && ["xes", "shes", "sses", "ches"].iter().any(|end| ends(word, end)));
+    // As in OpenSearch, the shorter of the two only has to be the end of the other, so `aches` keeps its `e` too.
+    let keeps_e = || KEEP_E.split(' ').any(|whole| whole.chars().rev().zip(word.iter().rev()).all(|(a, b)| a == *b));
+    let letters = if has_es && !keeps_e() { 2 } else { 1 };
+    cut(word, letters);
+}
+
 /// French: removes plural and feminine endings, a final `r` or `é`, and one of two equal final letters.
 pub(super) fn french(word: &mut Vec<char>) {
     if word.len() < 6 {

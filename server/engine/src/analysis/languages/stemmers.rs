@@ -68,6 +68,7 @@ pub(super) fn named(name: &str) -> Option<Stemmer> {
         "light_english" | "lightenglish" | "kstem" => Text(kstem::stem),
         "porter2" => return snowball::class("english"),
         "minimal_english" | "minimalenglish" => Letters(minimal::english),
+        "plural_english" | "pluralenglish" => Letters(minimal::plural_english),
         "possessive_english" | "possessiveenglish" => Text(possessive_english),
         "light_finnish" | "lightfinnish" | "light_finish" | "lightfinish" => Letters(nordic::light_finnish),
         "light_french" | "lightfrench" => Letters(light_romance::french),
