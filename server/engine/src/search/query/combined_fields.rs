@@ -54,7 +54,8 @@ impl CombinedFieldsQuery {
                 let type_name = leaf.field_type.name();
                 return Err(Error::illegal_argument(format!("Field [{name}] of type [{type_name}] does not support [{NAME}] queries")));
             }
-            if fields.first().is_some_and(|(first, ..)| first.options().search_analyzer != leaf.options().search_analyzer) {
+            let analysis = &context.shard.analysis;
+            if fields.first().is_some_and(|(first, ..)| analysis.search_analyzer(first) != analysis.search_analyzer(leaf)) {
                 return Err(Error::illegal_argument(format!("All fields in [{NAME}] query must have the same search analyzer")));
             }
             if !(1.0..=f32::MAX).contains(&weight) {
@@ -88,8 +89,8 @@ impl QueryBuilder for CombinedFieldsQuery {
             fields.iter().map(|(leaf, _, weight)| if *weight == 1.0 { leaf.path.to_string() } else { format!("{}^{weight:?}", leaf.path) });
         let names = names.collect::<Vec<_>>().join(" ");
         let mut clauses: Vec<Built> = Vec::new();
-        for stacked in
-            words(context, NAME, &first.options().search_analyzer, &self.text)?.chunk_by(|one, next| one.position == next.position)
+        for stacked in words(context, NAME, context.shard.analysis.search_analyzer(first), &self.text)?
+            .chunk_by(|one, next| one.position == next.position)
         {
             context.count_leaves(stacked.len() * fields.len())?;
             let terms: Vec<(Term, f32)> = fields

@@ -36,7 +36,7 @@ pub(super) fn build_cross_fields(
     for (name, boost) in fields.iter().filter(|(name, _)| is_mapped(context, name)) {
         let analysis = match (&options.analyzer, leaf_of(context, name)) {
             (Some(analyzer), _) => Analysis::Analyzer(analyzer),
-            (_, Some(leaf)) if leaf.field_type.is_text() => Analysis::Analyzer(&leaf.options().search_analyzer),
+            (_, Some(leaf)) if leaf.field_type.is_text() => Analysis::Analyzer(context.shard.analysis.search_analyzer(leaf)),
             (_, leaf) => Analysis::Whole(leaf.and_then(|leaf| leaf.options().normalizer.as_deref())),
         };
         groups.entry(analysis).or_default().push((name, *boost));

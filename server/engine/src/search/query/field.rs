@@ -5,7 +5,7 @@ use super::range::RangeQuery as BetweenQuery;
 use super::similarity::{by_similarity, is_constant};
 use super::text::scored;
 use super::transparent::Between;
-use super::{Built, QueryContext, constant, everything, flag_of, nothing, text_of};
+use super::{Built, QueryContext, boosted, constant, everything, flag_of, nothing, text_of};
 use serde_json::Value;
 use std::ops::Bound;
 use tandem_common::mapping::field_types::{
@@ -59,7 +59,9 @@ impl<'m> FieldTarget<'m> {
 
 /// A query that is being stored must name only mapped fields.
 pub(super) fn unmapped<'m>(context: &QueryContext<'_>, name: &str) -> FieldTarget<'m> {
-    if context.refuses_unmapped {
+    if context.derived_field(name).is_some() {
+        context.failure.record(context.query_shard(format!("Field [{name}] of type [derived] does not support this query"), None));
+    } else if context.refuses_unmapped {
         context.failure.record(context.query_shard(format!("No field mapping can be found for the field with name [{name}]"), None));
     }
     FieldTarget::Unmapped
@@ -157,7 +159,7 @@ pub(super) fn term_query(context: &QueryContext<'_>, name: &str, value: &Value) 
             Some(FieldValue::Long(value)) => one_of_column(Term::from_field_i64(field, value)),
             _ => nothing(),
         },
-        FieldTarget::Leaf(number, leaf) => leaf_query(context, number, leaf, value)?,
+        FieldTarget::Leaf(number, leaf) => boosted(leaf_query(context, number, leaf, value)?, leaf.term_boost()),
     })
 }
 

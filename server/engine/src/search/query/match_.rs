@@ -9,7 +9,8 @@ use super::minimum_should_match::MinimumShouldMatch;
 use super::text::{Word, scored, words};
 use super::token_graph::TokenGraph;
 use super::{
-    Built, Common, Kind, Query, QueryBuilder, QueryContext, everything, flag, nothing, parsing_at, single_field, text, text_of, unsupported,
+    Built, Common, Kind, Query, QueryBuilder, QueryContext, boosted, everything, flag, nothing, parsing_at, single_field, text, text_of,
+    unsupported,
 };
 use serde_json::Value;
 use tandem_common::json::{Node, NodeValue};
@@ -183,8 +184,9 @@ pub(super) fn analyzed(context: &QueryContext<'_>, query: &str, field: &str, tex
         None if splits => split_at_blanks(context, leaf, &text_of(text)),
         analyzer => {
             let (is_phrase, text) = (query.starts_with("match_phrase"), text_of(text));
-            let for_phrases = leaf.options().search_quote_analyzer.as_ref().filter(|_| is_phrase);
-            let analyzer = analyzer.as_ref().or(for_phrases).unwrap_or(&leaf.options().search_analyzer);
+            let analysis = &context.shard.analysis;
+            let own = if is_phrase { analysis.search_quote_analyzer(leaf) } else { analysis.search_analyzer(leaf) };
+            let analyzer = analyzer.as_deref().unwrap_or(own);
             let found = words(context, query, analyzer, &text)?;
             if let Some(graph) = TokenGraph::of(context, analyzer, &text, &found).filter(|graph| graph.is_branched || !is_phrase) {
                 return Ok(Analyzed::Graph(index_field, graph));
@@ -255,7 +257,10 @@ pub(super) fn build_match(context: &QueryContext<'_>, field: &str, text: &Value,
             None => word_query(context, leaf, &term),
         });
     }
-    Ok(options.combine(clauses)?.map(|inner| if inner.is::<EmptyQuery>() { inner } else { scored(context, leaf, &all, inner) }))
+    let boost = if options.fuzzy.fuzziness.is_some() { 1.0 } else { leaf.term_boost() };
+    Ok(options
+        .combine(clauses)?
+        .map(|inner| if inner.is::<EmptyQuery>() { inner } else { boosted(scored(context, leaf, &all, inner), boost) }))
 }
 
 pub(super) fn leaf_of<'c>(context: &QueryContext<'c>, field: &str) -> Option<&'c LeafField> {

@@ -92,7 +92,7 @@ pub(super) fn phrase_of_terms(
     } else {
         return Ok(Box::new(PositionalQuery::of_phrase(context, (leaf, all[0].field()), terms, options.slop)?));
     };
-    Ok(scored(context, leaf, &all, inner))
+    Ok(super::boosted(scored(context, leaf, &all, inner), if positions == 1 { leaf.term_boost() } else { 1.0 }))
 }
 
 /// Returns the subfield of a `search_as_you_type` field with the longest shingles that fit an exact phrase. Those are the rarest.

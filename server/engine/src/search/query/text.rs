@@ -198,7 +198,7 @@ pub(super) fn normalized_pattern(context: &QueryContext<'_>, analyzer: &str, tex
 /// As [`normalized_pattern`], using `analyzer` if given, or else the search analyzer of a text field.
 pub(super) fn normalized_for(context: &QueryContext<'_>, field: &str, analyzer: Option<&str>, text: &str) -> String {
     let leaf = context.shard.schema.mapping().field(field).filter(|(_, leaf)| leaf.field_type.is_text());
-    let analyzer = analyzer.or(leaf.map(|(_, leaf)| leaf.options().search_analyzer.as_str()));
+    let analyzer = analyzer.or(leaf.map(|(_, leaf)| context.shard.analysis.search_analyzer(leaf)));
     analyzer.map_or_else(|| text.to_owned(), |analyzer| normalized_pattern(context, analyzer, text))
 }
 

@@ -69,7 +69,7 @@ impl<'i> Input<'i> {
             return Err(Error::illegal_argument(format!("no mapping found for field [{}]", request.common.field)));
         };
         let is_analyzed = leaf.field_type.is_text() || leaf.field_type == FieldType::Completion;
-        let name = request.common.analyzer.as_ref().or(is_analyzed.then_some(&leaf.options().search_analyzer));
+        let name = request.common.analyzer.as_deref().or(is_analyzed.then(|| shard.analysis.search_analyzer(leaf)));
         let analyzer = name.map(|name| analyzer(shard, name)).transpose()?;
         Ok(Input { shard, request, text, leaf_number, leaf, analyzer })
     }
@@ -80,7 +80,16 @@ impl<'i> Input<'i> {
         }
         let (end_offset, normalizer) = (text.len(), self.leaf.options().normalizer.as_ref());
         let text = normalizer.map_or_else(|| text.to_owned(), |name| self.shard.analysis.normalize(name, text));
-        vec![Token { text, position: 0, position_length: 1, start_offset: 0, end_offset, kind: TokenKind::WORD, keyword: false }]
+        vec![Token {
+            text,
+            position: 0,
+            position_length: 1,
+            start_offset: 0,
+            end_offset,
+            kind: TokenKind::WORD,
+            keyword: false,
+            frequency: 1,
+        }]
     }
 }
 

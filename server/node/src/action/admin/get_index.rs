@@ -44,7 +44,7 @@ fn describe(state: &ClusterState, index: &IndexMetadata) -> IndexDescription {
     IndexDescription {
         index: index.name.clone(),
         aliases: index.aliases_json(),
-        mappings: index.mapping.to_json(),
+        mappings: super::shown_mapping::of(index),
         settings: Settings::clone(&index.settings),
         data_stream: state.data_stream_of(&index.name).map(|(name, _)| name.clone()),
     }

@@ -15,6 +15,7 @@ pub mod reroute;
 pub mod resolve_index;
 pub mod scripts;
 pub mod search_pipelines;
+mod shown_mapping;
 pub mod template_body;
 pub mod templates;
 pub mod voting;

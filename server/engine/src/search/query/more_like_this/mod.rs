@@ -115,7 +115,7 @@ impl MoreLikeThis {
             return Frequencies::new();
         };
         let own = if *leaf.path == *first {
-            leaf.field_type.is_text().then_some(leaf.options().search_analyzer.as_str())
+            leaf.field_type.is_text().then(|| context.shard.analysis.search_analyzer(leaf))
         } else {
             Some("default")
         };

@@ -86,7 +86,7 @@ impl Rule {
         }
         // OpenSearch falls back to the field's analyzer if the named one does not exist.
         let named = self.analyzer.as_deref().filter(|analyzer| words(context, "intervals", analyzer, "").is_ok());
-        let analyzer = named.unwrap_or(&leaf.options().search_analyzer);
+        let analyzer = named.unwrap_or_else(|| context.shard.analysis.search_analyzer(leaf));
         if self.kind == RuleKind::Match {
             return self.analyzed(context, field, analyzer);
         }
