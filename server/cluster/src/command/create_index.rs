@@ -43,6 +43,8 @@ impl CreateIndex {
         }
         let shard =
             |history: &HistoryId| ShardMetadata { primary_term: PrimaryTerm(0), in_sync: BTreeSet::new(), history: history.clone() };
+        // An index that begins with the segments of another has that one's rule for field lengths. Older nodes know only the old rule.
+        let discounts_overlaps = state.feature_level >= 7 && (self.origin == IndexOrigin::Empty || self.mapping.discounts_overlaps());
         let mut index = IndexMetadata {
             name: self.name.clone(),
             uuid: self.uuid.clone(),
@@ -50,7 +52,7 @@ impl CreateIndex {
             state: IndexState::Open,
             settings: Arc::new(self.settings.clone()),
             settings_version: 1,
-            mapping: Arc::new(self.mapping.clone()),
+            mapping: Arc::new(self.mapping.discounting_overlaps(discounts_overlaps)),
             aliases: self.aliases.clone(),
             aliases_version: 1,
             rollover_info: BTreeMap::new(),

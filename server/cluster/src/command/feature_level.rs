@@ -3,10 +3,10 @@
 use super::delay::DelayCommand;
 use super::{Command, CreateIndex, NewTemplate};
 use crate::state::{ClusterState, TemplateParts};
-use tandem_common::mapping::{Mapping, level_3_feature};
+use tandem_common::mapping::{Mapping, level_3_feature, level_7_feature};
 use tandem_common::settings::SettingValue;
 use tandem_common::settings::catalogue::{
-    ALONE_AFTER, DEFAULT_SEARCH_PIPELINE, INDEX_KNN, PERCOLATE_UNMAPPED_AS_TEXT, READ_CONSISTENCY, SYNCHRONOUS_FOLLOWERS,
+    ALONE_AFTER, APPEND_ONLY, DEFAULT_SEARCH_PIPELINE, INDEX_ANALYSIS, INDEX_KNN, PERCOLATE_UNMAPPED_AS_TEXT, READ_CONSISTENCY, SYNCHRONOUS_FOLLOWERS,
 };
 use tandem_common::{Result, Settings, json};
 
@@ -16,8 +16,41 @@ impl Command {
         require_level_3(state, || in_command(self))?;
         level_4_feature(self).map_or(Ok(()), |feature| state.require_feature_level(4, feature))?;
         level_5_feature(self).map_or(Ok(()), |feature| state.require_feature_level(5, feature))?;
-        level_6_feature(self).map_or(Ok(()), |feature| state.require_feature_level(6, feature))
+        level_6_feature(self).map_or(Ok(()), |feature| state.require_feature_level(6, feature))?;
+        let feature = (state.feature_level < 7).then(|| LEVEL_7.in_command(self)).flatten();
+        feature.map_or(Ok(()), |feature| state.require_feature_level(7, &feature))
     }
+}
+
+/// Name what needs a feature level in the JSON of a mapping, and in index settings.
+struct Finders {
+    mapping: fn(&serde_json::Value) -> Option<String>,
+    settings: fn(&Settings) -> Option<String>,
+}
+
+const LEVEL_3: Finders = Finders { mapping: level_3_feature, settings: in_settings };
+const LEVEL_7: Finders = Finders {
+    mapping: level_7_feature,
+    settings: |settings| APPEND_ONLY.get(settings).then(|| "append-only indices".to_owned()).or_else(|| level_7_analysis(settings)),
+};
+
+/// Names the first token filter or stemmer in index settings that needs level 7.
+fn level_7_analysis(settings: &Settings) -> Option<String> {
+    const FILTERS: [&str; 3] = ["delimited_term_freq", "hunspell", "hyphenation_decompounder"];
+    const STEMMERS: [&str; 2] = ["plural_english", "pluralenglish"];
+    settings.iter().find_map(|(key, _)| {
+        let parts: Vec<&str> = key.strip_prefix(INDEX_ANALYSIS.prefix())?.split('.').collect();
+        let (kind, new): (&str, &[&str]) = match parts[..] {
+            ["filter", _, "type" | "filters" | "filter"] => ("token filter", &FILTERS),
+            // The others need settings, so their bare names can only be those of the index's own filters.
+            ["analyzer", _, "filter"] => ("token filter", &FILTERS[..1]),
+            ["filter", _, "language" | "name"] => ("stemmer", &STEMMERS),
+            _ => return None,
+        };
+        let values = settings.list(key)?;
+        let name = values.iter().flat_map(|names| names.split(',')).find(|name| new.contains(&name.trim().to_lowercase().as_str()))?;
+        Some(format!("{kind} [{}]", name.trim()))
+    })
 }
 
 /// Names the feature of level 6 that a command uses.
@@ -96,36 +129,36 @@ fn in_command(command: &Command) -> Option<String> {
     match command {
         Command::PutScript(_) | Command::DeleteScript(_) => Some("stored scripts".to_owned()),
         Command::PutSearchPipeline(_) | Command::DeleteSearchPipelines(_) => Some("search pipelines".to_owned()),
-        Command::CreateIndex(index) => in_index(index),
-        Command::PutMapping(command) => level_3_feature(&json::parse(command.body.as_bytes()).ok()?),
-        Command::ReplaceMapping(command) => in_mapping(&command.mapping),
-        Command::UpdateIndexSettings(command) => in_settings(&command.changes),
-        Command::PutTemplate(command) => match &command.template {
-            NewTemplate::Component(component) => in_template(&component.template),
-            NewTemplate::Composable(composable) => in_template(composable.template.as_ref()?),
-            NewTemplate::Legacy(legacy) => in_settings(&legacy.settings).or_else(|| level_3_feature(&legacy.mappings)),
-        },
-        Command::StartReplication(command) => in_index(&command.index),
-        Command::ResumeReplication(command) => in_mapping(command.deltas.mapping.as_ref()?),
-        Command::FollowFork(command) => in_mapping(command.deltas.mapping.as_ref()?),
-        Command::FollowAgain(command) => in_settings(&command.metadata.changes).or_else(|| in_mapping(&command.mapping)),
-        Command::SyncFollower(command) => in_settings(&command.changes),
-        Command::ChangeOverrides(command) => in_settings(&command.overrides),
-        Command::PutFollowRule(command) => in_settings(&command.rule.settings),
-        _ => None,
+        _ => LEVEL_3.in_command(command),
     }
 }
 
-fn in_index(index: &CreateIndex) -> Option<String> {
-    in_settings(&index.settings).or_else(|| in_mapping(&index.mapping))
-}
-
-fn in_template(parts: &TemplateParts) -> Option<String> {
-    parts.settings.as_ref().and_then(in_settings).or_else(|| level_3_feature(parts.mappings.as_ref()?))
-}
-
-fn in_mapping(mapping: &Mapping) -> Option<String> {
-    level_3_feature(&mapping.to_json())
+impl Finders {
+    fn in_command(&self, command: &Command) -> Option<String> {
+        let (in_json, in_settings) = (self.mapping, self.settings);
+        let in_mapping = |mapping: &Mapping| in_json(&mapping.to_json());
+        let in_index = |index: &CreateIndex| in_settings(&index.settings).or_else(|| in_mapping(&index.mapping));
+        let in_template = |parts: &TemplateParts| parts.settings.as_ref().and_then(in_settings).or_else(|| in_json(parts.mappings.as_ref()?));
+        match command {
+            Command::CreateIndex(index) => in_index(index),
+            Command::PutMapping(command) => in_json(&json::parse(command.body.as_bytes()).ok()?),
+            Command::ReplaceMapping(command) => in_mapping(&command.mapping),
+            Command::UpdateIndexSettings(command) => in_settings(&command.changes),
+            Command::PutTemplate(command) => match &command.template {
+                NewTemplate::Component(component) => in_template(&component.template),
+                NewTemplate::Composable(composable) => in_template(composable.template.as_ref()?),
+                NewTemplate::Legacy(legacy) => in_settings(&legacy.settings).or_else(|| in_json(&legacy.mappings)),
+            },
+            Command::StartReplication(command) => in_index(&command.index),
+            Command::ResumeReplication(command) => in_mapping(command.deltas.mapping.as_ref()?),
+            Command::FollowFork(command) => in_mapping(command.deltas.mapping.as_ref()?),
+            Command::FollowAgain(command) => in_settings(&command.metadata.changes).or_else(|| in_mapping(&command.mapping)),
+            Command::SyncFollower(command) => in_settings(&command.changes),
+            Command::ChangeOverrides(command) => in_settings(&command.overrides),
+            Command::PutFollowRule(command) => in_settings(&command.rule.settings),
+            _ => None,
+        }
+    }
 }
 
 fn in_settings(settings: &Settings) -> Option<String> {
@@ -139,8 +172,9 @@ fn in_settings(settings: &Settings) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::super::tests::{cluster_with, create, facts, joined_as};
-    use super::super::{DeleteScript, PutMapping};
+    use super::super::{DeleteScript, PutMapping, ReplaceMapping};
     use super::*;
+    use crate::state::IndexOrigin;
 
     fn cluster_at(feature_level: u32) -> ClusterState {
         ClusterState { feature_level, ..cluster_with(&[joined_as("n1", 1), Command::CreateIndex(create("a", 1, 0))]) }
@@ -160,6 +194,40 @@ mod tests {
             assert_eq!(command.check_feature_level(&cluster_at(3)), Ok(()));
         }
         assert_eq!(add_field("long").check_feature_level(&cluster_at(1)), Ok(()));
+    }
+
+    #[test]
+    fn new_filters_wait_for_the_last_node() {
+        for (key, value, is_new) in [
+            ("filter.f.type", "hunspell", true),
+            ("filter.f.language", "pluralEnglish", true),
+            ("analyzer.a.filter", "lowercase,delimited_term_freq", true),
+            ("filter.f.stopwords", "hunspell", false),
+        ] {
+            let mut index = create("b", 1, 0);
+            index.settings.set(INDEX_ANALYSIS.key_for(key), value);
+            let command = Command::CreateIndex(index);
+            assert_eq!(command.check_feature_level(&cluster_at(6)).is_err(), is_new, "{key}");
+            assert_eq!(command.check_feature_level(&cluster_at(7)), Ok(()));
+        }
+    }
+
+    #[test]
+    fn an_index_keeps_the_rule_for_field_lengths_that_it_began_with() {
+        let empty = create("b", 1, 0);
+        let origin = IndexOrigin::Leader { alias: "east".into(), index: "b".into(), uuid: empty.uuid.clone() };
+        let of_old = CreateIndex { origin, ..empty.clone() };
+        let of_new = CreateIndex { mapping: empty.mapping.discounting_overlaps(true), ..of_old.clone() };
+        for (level, index, expected) in
+            [(6, &empty, false), (7, &empty, true), (7, &of_old, false), (7, &of_new, true), (6, &of_new, false)]
+        {
+            let mut state = cluster_at(level);
+            Command::CreateIndex(index.clone()).apply(&mut state, &mut facts()).unwrap();
+            let mut mapping = index.mapping.discounting_overlaps(!expected);
+            mapping.version += 1;
+            Command::ReplaceMapping(ReplaceMapping { uuid: index.uuid.clone(), mapping }).apply(&mut state, &mut facts()).unwrap();
+            assert_eq!(state.indices["b"].mapping.discounts_overlaps(), expected, "{level} {:?}", index.origin);
+        }
     }
 
     #[test]

@@ -12,7 +12,7 @@ use tandem_common::settings::catalogue::{AUTO_EXPAND_REPLICAS, INDEX_HIDDEN, NUM
 /// Applies the mapping, unless the follower has a newer one.
 pub(super) fn take_mapping(state: &mut ClusterState, name: &str, leader: &IndexMetadata) {
     if let Some(index) = state.indices.get_mut(name).filter(|index| index.mapping.version < leader.mapping.version) {
-        Arc::make_mut(index).mapping = Arc::clone(&leader.mapping);
+        Arc::make_mut(index).replace_mapping(&leader.mapping);
     }
 }
 

@@ -59,7 +59,7 @@ impl ReplaceMapping {
         };
         // A late response from the leader must not remove newer fields.
         if self.mapping.version > index.mapping.version {
-            Arc::make_mut(index).mapping = Arc::new(self.mapping.clone());
+            Arc::make_mut(index).replace_mapping(&self.mapping);
         }
         Ok(())
     }

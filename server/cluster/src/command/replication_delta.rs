@@ -87,7 +87,7 @@ impl FollowAgain {
         let leader = format!("{}:{}", self.leader_alias, self.leader_index);
         Arc::make_mut(&mut index.settings).set(LEADER_INDEX.key, leader);
         index.settings_version += 1;
-        index.mapping = Arc::new(self.mapping.clone());
+        index.replace_mapping(&self.mapping);
         index.origin =
             IndexOrigin::Leader { alias: self.leader_alias.clone(), index: self.leader_index.clone(), uuid: self.leader_uuid.clone() };
         // Each primary becomes a follower under a new term, which fences operations sequenced under the old term.
@@ -179,7 +179,7 @@ impl WantedDeltas {
             let index = Arc::make_mut(index);
             // The mapping version may go back. Delayed followers of this index tell its old mappings from the new by the settings version.
             index.settings_version += u64::from(state.feature_level >= 6);
-            index.mapping = Arc::new(mapping.clone());
+            index.replace_mapping(mapping);
         }
         Ok(())
     }

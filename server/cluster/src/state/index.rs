@@ -105,6 +105,16 @@ pub struct ShardMetadata {
 }
 
 impl IndexMetadata {
+    /// Replaces the mapping with one from elsewhere. The index keeps its rule for field lengths.
+    pub(crate) fn replace_mapping(&mut self, mapping: &Mapping) {
+        self.mapping = Arc::new(mapping.discounting_overlaps(self.mapping.discounts_overlaps()));
+    }
+
+    /// Whether [`Self::replace_mapping`] would change nothing.
+    pub(crate) fn has_mapping(&self, mapping: &Mapping) -> bool {
+        *self.mapping == *mapping || *self.mapping == mapping.discounting_overlaps(self.mapping.discounts_overlaps())
+    }
+
     /// Returns the number of shards.
     pub fn number_of_shards(&self) -> u32 {
         u32::try_from(self.shards.len()).unwrap_or(u32::MAX)

@@ -5,7 +5,7 @@ use super::field_types::{
 };
 use super::parameter_values::read_parameter;
 use super::rules::MappingRules;
-use super::{Dynamic, Nested, RootOptions, dynamic, timestamp};
+use super::{Dynamic, Nested, RootOptions, dynamic, star_tree, timestamp};
 use crate::error::{Error, Result};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
@@ -121,6 +121,7 @@ impl Definition {
                 "enabled" => definition.root.enabled = Some(named_bool(value, "enabled.enabled")?),
                 "date_detection" => definition.options.date_detection = Some(named_bool(value, "date_detection")?),
                 "numeric_detection" => definition.options.numeric_detection = Some(named_bool(value, "numeric_detection")?),
+                "derived" => definition.options.derived = super::DerivedFields::parse(value)?,
                 "_meta" => definition.options.meta = Some(sorted(value)),
                 "dynamic_date_formats" | "date_formats" => {
                     let formats = word_list(value);
@@ -131,6 +132,7 @@ impl Definition {
                 }
                 "dynamic_templates" => definition.options.dynamic_templates = Some(dynamic::check_templates(value)?),
                 "_source" | "_routing" | "_field_names" => definition.parse_metadata(key, value)?,
+                star_tree::KEY => definition.options.composite = Some(value.clone()),
                 timestamp::KEY => {
                     definition.options.timestamp_field = timestamp::parse(value)?;
                     definition.mentions_timestamp = true;

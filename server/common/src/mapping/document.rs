@@ -438,14 +438,14 @@ impl<'m> Reader<'m> {
 
     fn copy_to(&mut self, target: &str, value: &Json<'_>) -> Result<()> {
         let mapping = self.mapping;
-        match mapping.field(target) {
-            Some((number, leaf)) if self.is_known(leaf.since_version) => {
+        match mapping.field_node(target).and_then(|node| Some((node, mapping.leaf(node.leaf)?))) {
+            Some((node, leaf)) if self.is_known(leaf.since_version) => {
                 // Copy into the root or nested document that owns the target field.
                 let depth = if self.around.is_empty() { 0 } else { mapping.nested_depth(target) };
                 if depth < self.around.len() {
                     self.swap_with_around(depth);
                 }
-                let copied = self.leaf_with_multi_fields(number, leaf, value);
+                let copied = self.leaf_with_multi_fields(node, leaf, value);
                 if depth < self.around.len() {
                     self.swap_with_around(depth);
                 }
@@ -464,9 +464,9 @@ impl<'m> Reader<'m> {
     }
 
     /// Indexes a copied value. The `copy_to` of its target does not apply to it.
-    fn leaf_with_multi_fields(&mut self, number: u32, leaf: &LeafField, value: &Json<'_>) -> Result<()> {
-        self.leaf(number, leaf, value, 0)?;
-        for sub in self.mapping.multi_fields(&leaf.path) {
+    fn leaf_with_multi_fields(&mut self, node: &FieldNode, leaf: &LeafField, value: &Json<'_>) -> Result<()> {
+        self.leaf(node.leaf, leaf, value, 0)?;
+        for sub in node.fields.values() {
             self.field(sub, self.multi_field_value(leaf, sub.leaf, value), 0)?;
         }
         Ok(())

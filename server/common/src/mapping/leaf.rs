@@ -193,13 +193,21 @@ impl LeafField {
         self.parameters.get(name).and_then(Value::as_str)
     }
 
+    /// The factor for the scores of term queries. OpenSearch takes the parameter for other types too, and ignores it.
+    pub fn term_boost(&self) -> f32 {
+        use FieldType::{Boolean, Date, DateNanos, Keyword, Text};
+        let applies = matches!(self.field_type, Text | Keyword | Boolean | Date | DateNanos) || self.field_type.is_range();
+        self.parameters.get("boost").and_then(Value::as_f64).filter(|boost| applies && *boost >= 0.0).map_or(1.0, |boost| boost as f32)
+    }
+
     fn read_options(&self) -> LeafOptions {
         let field_type = self.field_type;
         // The format was validated when the mapping was parsed.
-        let format = |name: &str| self.text(name).and_then(|text| DateFormat::new(text).ok()).map(Arc::new);
+        let locale = self.text("locale").and_then(|text| crate::locale::Locale::parse(text).ok()).unwrap_or_default();
+        let format = |name: &str| Some(Arc::new(DateFormat::new(self.text(name)?).ok()?.in_locale(&locale)));
         let usual = if field_type == FieldType::Completion { "simple" } else { "default" };
         let analyzer = self.text("analyzer").unwrap_or(usual);
-        let date_format = format("format").unwrap_or_default();
+        let date_format = format("format").unwrap_or_else(|| Arc::new(DateFormat::default().in_locale(&locale)));
         let scaling_factor = self.parameters.get("scaling_factor").and_then(Value::as_f64).unwrap_or(1.0);
         let ignore_z = self.flag("ignore_z_value", true);
         let search_analyzer = self.text("search_analyzer").unwrap_or(analyzer).to_owned();

@@ -24,8 +24,11 @@ impl Mapping {
         {
             return Err(Error::illegal_argument("The mapping definition cannot be nested under a type"));
         }
-        let definition = Definition::parse(body, rules).map_err(wrapped)?;
-        let mapping = Mapping::default().merge_definition(definition, rules, true)?;
+        let mut definition = Definition::parse(body, rules).map_err(wrapped)?;
+        let composite = definition.options.composite.take();
+        let mut mapping = Mapping::default().merge_definition(definition, rules, true)?;
+        composite.iter().try_for_each(|composite| mapping.check_star_trees(composite)).map_err(wrapped)?;
+        mapping.options.composite = composite;
         Ok(Mapping { value_defaults: rules.value_defaults, ..mapping })
     }
 
@@ -44,11 +47,16 @@ impl Mapping {
     /// # Errors
     /// As [`Mapping::merge`].
     pub fn merge_or_begin(&self, body: &Value, rules: &MappingRules) -> Result<Mapping> {
-        let is_first = self.to_json().as_object().is_some_and(|mapping| mapping.is_empty());
+        let is_first = self.root.children.is_empty() && self.to_json().as_object().is_some_and(|mapping| mapping.is_empty());
         self.merge_definition(Definition::parse(body, rules)?, rules, is_first)
     }
 
     fn merge_definition(&self, definition: Definition, rules: &MappingRules, is_new: bool) -> Result<Mapping> {
+        if definition.options.composite.is_some() {
+            return Err(Error::illegal_argument(
+                "Composite fields must be specified during index creation, addition of new composite fields during update is not supported",
+            ));
+        }
         let mut merged = self.clone();
         let version = self.version + 1;
         let mut leaves = std::mem::take(&mut merged.leaves);
@@ -63,6 +71,7 @@ impl Mapping {
         }
         merged.check_limits(rules)?;
         merged.check_references()?;
+        merged.check_derived()?;
         if merged != *self {
             merged.version = version;
         }
@@ -131,6 +140,7 @@ impl Mapping {
             own.routing_required = new.routing_required;
         }
         own.field_names_enabled = new.field_names_enabled.or(own.field_names_enabled);
+        own.derived.merge(&new.derived);
         own.meta = new.meta.clone().or(own.meta.take());
         own.dynamic_date_formats = new.dynamic_date_formats.clone().or(own.dynamic_date_formats.take());
         own.date_detection = new.date_detection.or(own.date_detection);

@@ -11,6 +11,7 @@
 mod capabilities;
 pub mod compose;
 mod definition;
+mod derived;
 mod document;
 mod dynamic;
 mod feature_level;
@@ -23,15 +24,17 @@ mod narrow;
 mod parameter_values;
 mod render;
 mod rules;
+mod star_tree;
 mod timestamp;
 
 pub use crate::json::java_double;
 pub use capabilities::FieldCapability;
+pub use derived::{DerivedField, DerivedFields};
 pub use document::DocumentLimits;
-pub use feature_level::level_3_feature;
+pub use feature_level::{level_3_feature, level_7_feature};
 pub use field_types::{FieldType, RangeBounds};
 pub use leaf::{IndexOptions, LeafField, LeafOptions};
-pub use rules::{ANALYSIS_LANGUAGES, ANALYZERS_ADDED, MappingRules};
+pub use rules::{ANALYSIS_LANGUAGES, ANALYZERS_ADDED, ANALYZERS_BUILT_IN, MappingRules};
 pub use timestamp::{TIMESTAMP_FIELD, timestamp_layers};
 
 use serde::{Deserialize, Serialize};
@@ -54,6 +57,10 @@ pub struct Mapping {
     /// Index-level defaults for parsing values.
     #[serde(default)]
     value_defaults: ValueDefaults,
+    /// Whether tokens at one position count once in the length of a field, as in Lucene. Indices from before feature level 7 count each.
+    /// It never changes, or equal documents would score differently, and is kept here because the mapping goes wherever the segments go.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    discounts_overlaps: bool,
 }
 
 /// Defaults for fields that do not set these options, taken from the index settings at creation.
@@ -89,6 +96,10 @@ struct RootOptions {
     numeric_detection: Option<bool>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     timestamp_field: Option<String>,
+    #[serde(default, skip_serializing_if = "DerivedFields::is_empty")]
+    derived: DerivedFields,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    composite: Option<Value>,
 }
 
 /// How unmapped fields are handled.
@@ -260,9 +271,30 @@ pub enum Resolved<'a> {
 }
 
 impl Mapping {
+    /// The fields whose malformed values in `source` were ignored, as `_ignored` lists them.
+    pub fn ignored_in(&self, source: &[u8]) -> Vec<String> {
+        let is_lenient = |leaf: &LeafField| leaf.options().ignore_malformed.unwrap_or(self.value_defaults.ignore_malformed);
+        if !self.leaves.iter().any(is_lenient) {
+            return Vec::new();
+        }
+        let mut ignored = self.parse_document("", source, ParseMode::Stored).unwrap_or_default().ignored;
+        ignored.retain(|path| self.field(path).is_some_and(|(_, leaf)| is_lenient(leaf)));
+        ignored
+    }
+
     /// Every leaf, by its number.
     pub fn leaves(&self) -> &[LeafField] {
         &self.leaves
+    }
+
+    /// Whether tokens at one position count once in the length of a field.
+    pub fn discounts_overlaps(&self) -> bool {
+        self.discounts_overlaps
+    }
+
+    /// Returns a copy for an index that counts field lengths as given.
+    pub fn discounting_overlaps(&self, discounts_overlaps: bool) -> Mapping {
+        Mapping { discounts_overlaps, ..self.clone() }
     }
 
     /// The leaf with this number.
@@ -301,18 +333,20 @@ impl Mapping {
         }
     }
 
-    /// Returns the multi-fields of the field at `path`.
-    fn multi_fields(&self, path: &str) -> impl Iterator<Item = &FieldNode> + use<'_> {
+    /// Returns the node of the field or multi-field at `path`, following an alias.
+    fn field_node(&self, path: &str) -> Option<&FieldNode> {
         let (mut object, mut found) = (&self.root, None::<&FieldNode>);
         for name in path.split('.') {
-            match (found, object.children.get(name)) {
-                (Some(field), _) => found = field.fields.get(name),
-                (None, Some(Node::Object(inner))) => object = inner,
-                (None, Some(Node::Field(field))) => found = Some(field),
-                (None, None) => break,
+            match found {
+                Some(field) => found = Some(field.fields.get(name)?),
+                None => match object.children.get(name)? {
+                    Node::Object(inner) => object = inner,
+                    Node::Field(field) => found = Some(field),
+                },
             }
         }
-        found.into_iter().flat_map(|field| field.fields.values())
+        // An alias never points to another alias.
+        self.leaf(found?.leaf)?.alias_target().map_or(found, |target| self.field_node(target))
     }
 
     /// Returns the non-alias field at `path`.

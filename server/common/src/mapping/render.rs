@@ -1,7 +1,7 @@
 //! Renders a mapping as `GET _mapping` returns it: sorted by name and without defaults.
 
 use super::field_types::{Kind, parameters};
-use super::{FieldNode, Mapping, Node, ObjectNode, timestamp};
+use super::{FieldNode, Mapping, Node, ObjectNode, star_tree, timestamp};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
@@ -43,6 +43,10 @@ impl Mapping {
         }
         if let Some(detection) = options.numeric_detection {
             out.insert("numeric_detection".to_owned(), detection.into());
+        }
+        out.extend(options.composite.clone().map(|composite| (star_tree::KEY.to_owned(), composite)));
+        if !options.derived.is_empty() {
+            out.insert("derived".to_owned(), json!(options.derived));
         }
         if !self.root.children.is_empty() {
             out.insert("properties".to_owned(), self.children_json(&self.root));

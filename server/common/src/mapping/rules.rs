@@ -47,9 +47,8 @@ pub const ANALYSIS_LANGUAGES: [&str; 35] = [
     "turkish",
 ];
 
-/// The other built-in analyzers, plus `default` and `default_search`, which an index may define.
-const ANALYZERS_BUILT_IN: [&str; 9] =
-    ["default", "default_search", "fingerprint", "keyword", "pattern", "simple", "standard", "stop", "whitespace"];
+/// The other analyzers that every release has built in.
+pub const ANALYZERS_BUILT_IN: [&str; 7] = ["fingerprint", "keyword", "pattern", "simple", "standard", "stop", "whitespace"];
 
 /// Built-in analyzers that earlier releases lack.
 pub const ANALYZERS_ADDED: [&str; 3] = ["chinese", "classic", "snowball"];
@@ -127,7 +126,8 @@ impl MappingRules {
 
     pub(super) fn knows_analyzer(&self, name: &str) -> bool {
         let is_built_in = ANALYZERS_BUILT_IN.contains(&name) || (!self.is_for_command && ANALYZERS_ADDED.contains(&name));
-        self.trusts_names || is_built_in || ANALYSIS_LANGUAGES.contains(&name) || self.analyzers.contains(name)
+        let is_default = name == "default" || name == "default_search";
+        self.trusts_names || is_built_in || is_default || ANALYSIS_LANGUAGES.contains(&name) || self.analyzers.contains(name)
     }
 
     pub(super) fn knows_similarity(&self, name: &str) -> bool {

@@ -18,6 +18,16 @@ struct Content {
     values: Vec<(Field, IndexValue)>,
     /// The document as it was sent. Nested objects have none of their own.
     source: Option<(Field, Bytes)>,
+    overlaps: Overlaps,
+}
+
+/// Whether tokens at the position of another add to the length of a field.
+#[derive(Clone, Debug)]
+pub(super) enum Overlaps {
+    Counted,
+    Discounted,
+    /// Only in these fields.
+    CountedIn(Arc<[Field]>),
 }
 
 /// One value of a field.
@@ -31,7 +41,7 @@ pub(super) enum IndexValue {
     Double(f64),
     Bool(bool),
     Ip(Ipv6Addr),
-    /// The tokens of an analyzed text, with their positions.
+    /// The tokens of an analyzed text. In a field with frequencies but no positions, the position length of a token is its frequency.
     Words(Box<PreTokenizedString>),
 }
 
@@ -40,7 +50,20 @@ impl IndexDocument {
     pub(super) fn new(mut values: Vec<(Field, IndexValue)>, source: Option<(Field, Bytes)>) -> Self {
         // tantivy sorts the values too, which is cheap if they are already sorted.
         values.sort_by_key(|(field, _)| *field);
-        IndexDocument(Box::new(Content { values, source }))
+        IndexDocument(Box::new(Content { values, source, overlaps: Overlaps::Counted }))
+    }
+
+    pub(super) fn with_overlaps(mut self, overlaps: Overlaps) -> Self {
+        self.0.overlaps = overlaps;
+        self
+    }
+
+    pub(super) fn counts_overlaps(&self, field: Field) -> bool {
+        match &self.0.overlaps {
+            Overlaps::Counted => true,
+            Overlaps::Discounted => false,
+            Overlaps::CountedIn(fields) => fields.contains(&field),
+        }
     }
 
     pub(super) fn remove(&mut self, field: Field) {

@@ -16,7 +16,8 @@ mod in_memory;
 
 pub(crate) use analyze::count_words;
 
-use super::index_document::{IndexDocument, IndexValue};
+use super::index_document::{IndexDocument, IndexValue, Overlaps};
+use crate::analysis::AnalyzerRegistry;
 use bytes::Bytes;
 use fields::{Appender, has_norms, raw_text};
 use smallvec::SmallVec;
@@ -25,7 +26,7 @@ use std::sync::Arc;
 use tandem_common::mapping::field_types::split_flat_entry;
 use tandem_common::mapping::{FieldType, FieldValue, Mapping, ParsedDocument, PositionedToken, RangeBounds, Suggestion};
 use tandem_common::{PrimaryTerm, SeqNo};
-use tantivy::schema::{FAST, Field, FieldEntry, FieldType as TypeOfField, NumericOptions, STORED, Schema};
+use tantivy::schema::{FAST, Field, FieldEntry, FieldType as TypeOfField, IndexRecordOption, NumericOptions, STORED, Schema};
 use tantivy::tokenizer::{PreTokenizedString, Token};
 
 /// The maximum number of text fields with norms. Each costs a byte per document, whether or not the document has the field.
@@ -46,6 +47,9 @@ pub struct ShardSchema {
     named_leaves: Vec<bool>,
     /// The numbers of the leaves whose values are computed from their tokens: token counts and suggestions.
     analyzed_values: Vec<u32>,
+    /// The numbers of the leaves whose texts give their own term frequencies.
+    with_frequencies: Vec<u32>,
+    overlaps: Overlaps,
     id: Field,
     source: Field,
     seq_no: Field,
@@ -120,8 +124,13 @@ fn is_counted(entry: &FieldEntry) -> bool {
 }
 
 impl ShardSchema {
-    /// The schema for `mapping`, keeping every field of `previous` at its number.
+    /// The schema for `mapping` in an index without analysis settings, keeping every field of `previous` at its number.
     pub fn derive(mapping: Arc<Mapping>, previous: Option<&Schema>) -> ShardSchema {
+        Self::derive_with(mapping, previous, AnalyzerRegistry::built_in())
+    }
+
+    /// As [`Self::derive`], in an index with these analyzers and similarities.
+    pub(crate) fn derive_with(mapping: Arc<Mapping>, previous: Option<&Schema>, analysis: &AnalyzerRegistry) -> ShardSchema {
         let mut fields = Appender::new(previous);
         let column = NumericOptions::default().set_fast();
         let id = fields.text("_id", raw_text().set_stored());
@@ -138,10 +147,12 @@ impl ShardSchema {
         let mut normed = 0;
         let mut second_fields = HashMap::new();
         let mut leaf_fields = Vec::with_capacity(mapping.leaves().len());
-        let mut analyzed_values = Vec::new();
+        let (mut analyzed_values, mut counting_overlaps) = (Vec::new(), Vec::new());
         for (number, leaf) in (0..).zip(mapping.leaves()) {
             normed += usize::from(has_norms(leaf));
-            let field = fields.leaf(leaf, normed <= NORMED_FIELDS_MAX);
+            let field = fields.leaf(leaf, normed <= NORMED_FIELDS_MAX, analysis);
+            counting_overlaps
+                .extend(field.filter(|_| has_norms(leaf) && analysis.similarities().counts_overlaps(leaf.options().similarity.as_deref())));
             leaf_fields.push(field);
             if field.is_some()
                 && let Some(second) = fields.second(leaf)
@@ -155,6 +166,15 @@ impl ShardSchema {
         let schema = fields.builder.build();
         let is_named = |field: &Option<Field>| field.is_none_or(|field| !is_counted(schema.get_field_entry(field)));
         let named_leaves = leaf_fields.iter().map(is_named).collect();
+        let lacks_positions =
+            |field: &Field| schema.get_field_entry(*field).field_type().index_record_option() == Some(IndexRecordOption::WithFreqs);
+        let with_frequencies =
+            (0..).zip(&leaf_fields).filter_map(|(number, field)| field.filter(lacks_positions).map(|_| number)).collect();
+        let overlaps = match (mapping.discounts_overlaps(), counting_overlaps.is_empty()) {
+            (false, _) => Overlaps::Counted,
+            (true, true) => Overlaps::Discounted,
+            (true, false) => Overlaps::CountedIn(counting_overlaps.into()),
+        };
         ShardSchema {
             schema,
             mapping,
@@ -162,6 +182,8 @@ impl ShardSchema {
             named_leaves,
             second_fields,
             analyzed_values,
+            with_frequencies,
+            overlaps,
             id,
             source,
             seq_no,
@@ -260,7 +282,7 @@ impl ShardSchema {
             values.push((fields.path, IndexValue::Shared(nested.path)));
             values.push((fields.root, IndexValue::Text(meta.id.to_owned())));
             self.add_values(&mut values, nested.values);
-            documents.push(IndexDocument::new(values, None));
+            documents.push(IndexDocument::new(values, None).with_overlaps(self.overlaps.clone()));
         }
         let mut values = Vec::with_capacity(parsed.values.len() + SYSTEM_VALUES);
         values.push((self.id, IndexValue::Text(meta.id.to_owned())));
@@ -271,7 +293,7 @@ impl ShardSchema {
         values.extend(parsed.ignored.into_iter().map(|path| (self.ignored, IndexValue::Text(path))));
         values.extend(parsed.doc_count.map(|count| (self.doc_count, IndexValue::Long(count))));
         self.add_values(&mut values, parsed.values);
-        documents.push(IndexDocument::new(values, Some((self.source, meta.source))));
+        documents.push(IndexDocument::new(values, Some((self.source, meta.source))).with_overlaps(self.overlaps.clone()));
         documents
     }
 
@@ -338,12 +360,10 @@ impl ShardSchema {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::analysis::AnalyzerRegistry;
     use serde_json::json;
     use tandem_common::mapping::{MappingRules, ParseMode};
     use tantivy::collector::Count;
     use tantivy::query::TermQuery;
-    use tantivy::schema::IndexRecordOption;
     use tantivy::{Index, IndexWriter, Term};
 
     fn mapping(body: &serde_json::Value) -> Arc<Mapping> {

@@ -193,9 +193,9 @@ impl TakenIndex {
         leader_metadata::take_settings(state, Some(facts), name, leader);
         leader_metadata::take_mapping(state, name, leader);
         // A leader that has begun to follow another cluster has that one's mapping, whose version may be lower, and new settings.
-        if let Some(index) = state.indices.get_mut(name).filter(|index| has_other_settings && index.mapping != leader.mapping) {
+        if let Some(index) = state.indices.get_mut(name).filter(|index| has_other_settings && !index.has_mapping(&leader.mapping)) {
             let index = Arc::make_mut(index);
-            index.mapping = Arc::clone(&leader.mapping);
+            index.replace_mapping(&leader.mapping);
             index.settings_version += 1;
         }
         if matches!(self.step, TakeStep::Resync(_)) {

@@ -58,6 +58,10 @@ impl StartRestore {
 
     fn insert(&self, state: &mut ClusterState, mut index: IndexMetadata, facts: &mut Facts) -> Result<Arc<IndexMetadata>> {
         let mut reason = UnassignedReason::NewIndexRestored;
+        if state.feature_level < 7 {
+            // Older nodes know only the old rule for field lengths.
+            index.mapping = Arc::new(index.mapping.discounting_overlaps(false));
+        }
         if let Some(closed) = state.indices.get(&index.name) {
             self.check_replaceable(state, closed, &index)?;
             self.inherit_from_closed(closed, &mut index);

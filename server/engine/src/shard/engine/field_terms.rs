@@ -9,6 +9,7 @@
 use std::hash::{BuildHasher as _, Hasher as _};
 use tantivy::DocId;
 use tantivy::postings::FieldSerializer;
+use tantivy::schema::IndexRecordOption;
 
 /// The number of terms in a lookup batch.
 const TOGETHER: usize = 64;
@@ -20,6 +21,7 @@ const PIECE_MAX: usize = 16 << 10;
 #[derive(Clone, Copy, Debug, Default)]
 struct Occurrence {
     doc: DocId,
+    /// In a field with frequencies but no positions, how many occurrences it counts as.
     position: u32,
 }
 
@@ -56,8 +58,7 @@ const FREE: Slot = Slot { hash: 0, number: u32::MAX };
 /// The terms of one field.
 #[derive(Debug)]
 pub(super) struct FieldTerms {
-    /// Whether frequencies and positions are recorded.
-    with_positions: bool,
+    record: IndexRecordOption,
     /// The hash table from term bytes to term numbers. Its size is a power of two, and it is at most half full.
     slots: Vec<Slot>,
     terms: Vec<Term>,
@@ -71,9 +72,9 @@ pub(super) struct FieldTerms {
 }
 
 impl FieldTerms {
-    pub(super) fn new(with_positions: bool) -> Self {
+    pub(super) fn new(record: IndexRecordOption) -> Self {
         FieldTerms {
-            with_positions,
+            record,
             slots: Vec::new(),
             terms: Vec::new(),
             texts: Vec::new(),
@@ -96,6 +97,17 @@ impl FieldTerms {
         if self.waiting.len() == TOGETHER {
             self.settle();
         }
+    }
+
+    /// Whether terms are added with [`Self::add_times`].
+    pub(super) fn has_own_frequencies(&self) -> bool {
+        self.record == IndexRecordOption::WithFreqs
+    }
+
+    /// Records at least one occurrence of a term, without positions.
+    pub(super) fn add_times(&mut self, text: &[u8], doc: DocId, frequency: u32) {
+        self.occurrences += u64::from(frequency.saturating_sub(1));
+        self.add(text, doc, frequency);
     }
 
     /// Looks up the buffered terms, inserts the new ones, and records the occurrences.
@@ -146,7 +158,7 @@ impl FieldTerms {
                 && let term = &mut self.terms[slot.number as usize]
                 && text_of(&self.texts, term) == text
             {
-                let counts = term.last_doc != place.doc || self.with_positions;
+                let counts = term.last_doc != place.doc || self.record.has_freq();
                 term.last_doc = place.doc;
                 term.further += u32::from(counts);
                 if counts {
@@ -218,10 +230,12 @@ impl FieldTerms {
             let end = ends.get(*number as usize).copied().unwrap_or(0) as usize;
             let places = &further[end - term.further as usize..end];
             // The serializer needs the document frequency only for scoring.
-            let documents = if self.with_positions { documents_of(term.first, places) } else { 0 };
-            to.new_term(text_of(&self.texts, term), documents, self.with_positions)?;
-            if self.with_positions {
+            let documents = if self.record.has_freq() { documents_of(term.first, places) } else { 0 };
+            to.new_term(text_of(&self.texts, term), documents, self.record.has_freq())?;
+            if self.record.has_positions() {
                 write_places(to, term.first, places, &mut deltas);
+            } else if self.record.has_freq() {
+                write_frequencies(to, term.first, places);
             } else {
                 to.write_doc(term.first.doc, 0, &[]);
                 places.iter().for_each(|place| to.write_doc(place.doc, 0, &[]));
@@ -282,6 +296,19 @@ fn text_of<'a>(texts: &'a [u8], term: &Term) -> &'a [u8] {
 fn documents_of(first: Occurrence, further: &[Occurrence]) -> u32 {
     let before = std::iter::once(&first).chain(further);
     1 + before.zip(further).map(|(before, place)| u32::from(place.doc != before.doc)).sum::<u32>()
+}
+
+/// Writes the postings of a term whose occurrences have frequencies.
+fn write_frequencies(to: &mut FieldSerializer<'_>, first: Occurrence, further: &[Occurrence]) {
+    let (mut doc, mut frequency) = (first.doc, first.position);
+    for place in further {
+        if place.doc != doc {
+            to.write_doc(doc, frequency, &[]);
+            (doc, frequency) = (place.doc, 0);
+        }
+        frequency = frequency.saturating_add(place.position);
+    }
+    to.write_doc(doc, frequency, &[]);
 }
 
 /// Writes the postings of a term, with positions.

@@ -115,7 +115,7 @@ impl Engine {
         payload: &CommitPayload,
     ) -> Result<Engine> {
         let directory = NrtDirectory::open(root)?;
-        let schema = Arc::new(ShardSchema::derive(mapping.clone(), None));
+        let schema = Arc::new(ShardSchema::derive_with(mapping.clone(), None, analysis));
         // Saves one thread per shard. The indexing thread has time to compress.
         let settings = IndexSettings { docstore_compress_dedicated_thread: false, ..IndexSettings::default() };
         Index::create(directory.clone(), schema.tantivy().clone(), settings).map_err(failed)?;
@@ -136,7 +136,7 @@ impl Engine {
         let meta = directory.meta().ok_or_else(|| Error::Corrupt { reason: format!("[{}/meta.json] is missing", root.display()) })?;
         directory.verify()?;
         let payload = CommitPayload::of_meta(&meta)?;
-        let (directory, schema) = Self::extend(directory, mapping)?;
+        let (directory, schema) = Self::extend(directory, mapping, analysis)?;
         let engine = Self::open_at(directory, shard, schema, analysis, &payload)?;
         Ok((engine, payload))
     }
@@ -179,7 +179,7 @@ impl Engine {
     }
 
     /// Adds the fields of `mapping` that the current commit's schema lacks. Returns a new directory handle and the schema.
-    fn extend(directory: NrtDirectory, mapping: &Arc<Mapping>) -> Result<(NrtDirectory, Arc<ShardSchema>)> {
+    fn extend(directory: NrtDirectory, mapping: &Arc<Mapping>, analysis: &AnalyzerRegistry) -> Result<(NrtDirectory, Arc<ShardSchema>)> {
         #[derive(serde::Deserialize)]
         struct Meta {
             schema: Schema,
@@ -188,7 +188,7 @@ impl Engine {
         let present = serde_json::from_slice::<Meta>(&meta)
             .map_err(|error| Error::Corrupt { reason: format!("the schema of the index cannot be read: {error}") })?
             .schema;
-        let schema = Arc::new(ShardSchema::derive(mapping.clone(), Some(&present)));
+        let schema = Arc::new(ShardSchema::derive_with(mapping.clone(), Some(&present), analysis));
         let directory = directory.next_epoch()?;
         if schema.tantivy() != &present {
             let text = serde_json::to_value(schema.tantivy()).map_err(failed)?;
@@ -203,14 +203,14 @@ impl Engine {
             return Ok(());
         }
         self.unrefreshed = true;
-        let schema = Arc::new(ShardSchema::derive(mapping.clone(), Some(self.schema.tantivy())));
+        let schema = Arc::new(ShardSchema::derive_with(mapping.clone(), Some(self.schema.tantivy()), &self.analysis));
         if schema.tantivy() == self.schema.tantivy() {
             self.schema = schema;
             return Ok(());
         }
         self.commit(payload)?;
         self.writer = None;
-        (self.directory, self.schema) = Self::extend(self.directory.clone(), mapping)?;
+        (self.directory, self.schema) = Self::extend(self.directory.clone(), mapping, &self.analysis)?;
         (self.index, self.reader) = open_index(&self.directory, &self.schema, &self.analysis, &self.graph_threshold)?;
         self.unflushed = true;
         Ok(())
@@ -242,7 +242,7 @@ impl Engine {
 
     /// Rejects a mapping in which a field's type differs from its type in the index.
     pub(in crate::shard) fn check_types(&self, mapping: &Arc<Mapping>) -> Result<()> {
-        let fresh = ShardSchema::derive(mapping.clone(), None);
+        let fresh = ShardSchema::derive_with(mapping.clone(), None, &self.analysis);
         for (field, entry) in fresh.tantivy().fields() {
             if field == fresh.seq_no() {
                 // Older indices also have terms for `_seq_no`, which are never queried.

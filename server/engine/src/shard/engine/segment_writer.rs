@@ -2,7 +2,8 @@
 //!
 //! tantivy has its own segment writer, which takes any document and keeps the terms of all fields in one table. This one exploits the
 //! structure of our documents, and that few of their terms repeat ([`FieldTerms`]). Doc values and stored fields are left to tantivy. Both
-//! writers produce identical bytes, which a test checks, except that this one also marks texts without tokens.
+//! writers produce identical bytes, which a test checks, except that this one also marks texts without tokens, can leave overlapping
+//! tokens out of a field's length, and takes term frequencies.
 
 use super::field_terms::FieldTerms;
 use crate::shard::index_document::{IndexDocument, IndexValue};
@@ -47,6 +48,10 @@ struct SearchedField {
 #[derive(Default)]
 struct Words {
     count: u32,
+    /// How many of the tokens are at the position of the one before them.
+    overlaps: u32,
+    /// The position of the last token.
+    last: Option<u32>,
     /// The position at which the next value begins.
     begin: u32,
     end: u32,
@@ -63,19 +68,19 @@ impl SearchedField {
             FieldType::Str(options) => options.get_indexing_options(),
             _ => None,
         };
-        let with_positions = indexing.is_some_and(|options| options.index_option() == IndexRecordOption::WithFreqsAndPositions);
+        let record = indexing.map_or(IndexRecordOption::Basic, |options| options.index_option());
         let analyzer = match indexing.map(|options| options.tokenizer()).filter(|name| *name != WHOLE) {
             Some(name) => Some(segment.index().tokenizers().get(name).ok_or_else(|| {
                 TantivyError::SchemaError(format!("the field [{}] needs the tokenizer [{name}], which is not there", entry.name()))
             })?),
             None => None,
         };
-        let is_text = with_positions && analyzer.is_some();
-        Ok(Some(SearchedField { terms: FieldTerms::new(with_positions), analyzer, has_norms: entry.has_fieldnorms(), is_text }))
+        let is_text = record.has_freq() && analyzer.is_some();
+        Ok(Some(SearchedField { terms: FieldTerms::new(record), analyzer, has_norms: entry.has_fieldnorms(), is_text }))
     }
 
-    /// Indexes all values of a document in this field. Returns the field length.
-    fn add(&mut self, doc: DocId, values: &[(Field, IndexValue)]) -> u32 {
+    /// Indexes all values of a document in this field.
+    fn add(&mut self, doc: DocId, values: &[(Field, IndexValue)]) -> Words {
         let mut words = Words::default();
         for (_, value) in values {
             match value {
@@ -95,7 +100,7 @@ impl SearchedField {
                 }
             }
         }
-        words.count
+        words
     }
 
     fn add_number(&mut self, doc: DocId, number: u64, words: &mut Words) {
@@ -131,6 +136,12 @@ fn add_word(terms: &mut FieldTerms, doc: DocId, token: &Token, words: &mut Words
         return;
     }
     let position = words.begin + token.position as u32;
+    words.overlaps += u32::from(words.last.replace(position) == Some(position));
+    if terms.has_own_frequencies() {
+        let frequency = token.position_length as u32;
+        words.count = words.count.saturating_add(frequency);
+        return terms.add_times(token.text.as_bytes(), doc, frequency);
+    }
     words.end = words.end.max(position + token.position_length as u32);
     words.count += 1;
     terms.add(token.text.as_bytes(), doc, position);
@@ -161,7 +172,8 @@ impl SegmentWriter {
         for (field, values) in document.fields() {
             let doc = self.max_doc;
             let Some(searched) = self.searched(field)? else { continue };
-            let (length, has_norms, is_text) = (searched.add(doc, values), searched.has_norms, searched.is_text);
+            let (words, has_norms, is_text) = (searched.add(doc, values), searched.has_norms, searched.is_text);
+            let length = if words.overlaps == 0 || document.counts_overlaps(field) { words.count } else { words.count - words.overlaps };
             if has_norms {
                 self.norms.record(doc, field, length);
             }

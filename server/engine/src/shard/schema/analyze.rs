@@ -36,14 +36,14 @@ impl ShardSchema {
 
     fn join_texts(&self, values: &mut Vec<(u32, FieldValue)>, tokenizers: &TokenizerManager, analysis: &AnalyzerRegistry) {
         let is_text = |number: u32| self.mapping.leaf(number).is_some_and(|leaf| leaf.field_type.is_text());
-        // Two kinds of field are analyzed here even with one value. A text may be too short for a shingle, which only the analyzer can
-        // tell. In a field without frequencies each term counts once, also towards the field length.
+        // Three kinds of field are analyzed here even with one value. A text may be too short for a shingle, which only the analyzer can
+        // tell. In a field without frequencies each term counts once, also towards the field length. tantivy's tokens have no frequency.
         let is_read_here = |number: u32| {
             let counts_once = |leaf: &LeafField| {
                 leaf.field_type == FieldType::Shingle
                     || (leaf.field_type == FieldType::Text && leaf.options().index_options == IndexOptions::Documents)
             };
-            self.mapping.leaf(number).is_some_and(counts_once)
+            self.mapping.leaf(number).is_some_and(counts_once) || self.with_frequencies.contains(&number)
         };
         // Most documents have one value per text field and need no work.
         let mut seen: SmallVec<[u32; 32]> = SmallVec::new();
@@ -72,7 +72,12 @@ impl ShardSchema {
             let gap = options.position_increment_gap.unwrap_or_else(|| analysis.position_increment_gap(&options.analyzer));
             let (words, next) = joined.entry(*number).or_default();
             let begin = *next;
-            for word in words_of(tokenizers, &options.analyzer, text) {
+            let found = if self.with_frequencies.contains(number) {
+                words_with_frequencies(analysis, &options.analyzer, text)
+            } else {
+                words_of(tokenizers, &options.analyzer, text)
+            };
+            for word in found {
                 let position = begin.saturating_add(word.position).min(POSITION_MAX);
                 *next = position.saturating_add(1);
                 words.push(PositionedToken { position, ..word });
@@ -97,6 +102,10 @@ impl ShardSchema {
         if self.mapping.leaf(number).is_some_and(|leaf| leaf.options().index_options == IndexOptions::Documents) {
             let mut seen = HashSet::new();
             words.retain(|word| seen.insert(word.text.clone()));
+            if self.mapping.discounts_overlaps() {
+                // The field has no positions, and its length is the number of terms.
+                words.iter_mut().enumerate().for_each(|(position, word)| word.position = position);
+            }
         }
         words
     }
@@ -125,6 +134,12 @@ fn words_of(tokenizers: &TokenizerManager, analyzer: &str, text: &str) -> Vec<Po
         words.push(PositionedToken { text: token.text.clone(), position: token.position, length: token.position_length });
     }
     words
+}
+
+/// As [`words_of`], with the frequency of each token as its length.
+fn words_with_frequencies(analysis: &AnalyzerRegistry, analyzer: &str, text: &str) -> Vec<PositionedToken> {
+    let tokens = analysis.analyze(analyzer, text).unwrap_or_default().into_iter();
+    tokens.map(|token| PositionedToken { text: token.text, position: token.position, length: token.frequency.max(1) as usize }).collect()
 }
 
 /// Returns the value of a `token_count` field for a text.

@@ -2,7 +2,7 @@
 
 use super::{entries_name, suggestions_name, upper_name};
 use crate::analysis::AnalyzerRegistry;
-use tandem_common::mapping::{FieldType, LeafField};
+use tandem_common::mapping::{FieldType, IndexOptions, LeafField};
 use tantivy::schema::{
     Field, FieldEntry, IndexRecordOption, IpAddrOptions, NumericOptions, Schema, SchemaBuilder, TextFieldIndexing, TextOptions,
 };
@@ -56,7 +56,7 @@ impl Appender {
         self.field(FieldEntry::new_ip_addr(name.to_owned(), options))
     }
 
-    pub(super) fn leaf(&mut self, leaf: &LeafField, has_room_for_norms: bool) -> Option<Field> {
+    pub(super) fn leaf(&mut self, leaf: &LeafField, has_room_for_norms: bool, analysis: &AnalyzerRegistry) -> Option<Field> {
         let options = leaf.options();
         let numeric = |index: bool, column: bool| {
             let numeric = NumericOptions::default();
@@ -68,10 +68,13 @@ impl Appender {
         }
         Some(match leaf.field_type {
             FieldType::Text | FieldType::MatchOnlyText | FieldType::SearchAsYouType | FieldType::Shingle | FieldType::Prefix => {
+                // With positions, a term is as frequent as it has positions.
+                let has_own_frequencies = options.index_options == IndexOptions::Frequencies && analysis.reads_frequencies(leaf);
+                let record = if has_own_frequencies { IndexRecordOption::WithFreqs } else { IndexRecordOption::WithFreqsAndPositions };
                 let indexing = TextFieldIndexing::default()
                     .set_tokenizer(&AnalyzerRegistry::tokenizer_name(&options.analyzer))
                     .set_fieldnorms(has_norms(leaf) && has_room_for_norms)
-                    .set_index_option(IndexRecordOption::WithFreqsAndPositions);
+                    .set_index_option(record);
                 self.text(&leaf.path, TextOptions::default().set_indexing_options(indexing))
             }
             FieldType::Keyword | FieldType::Wildcard | FieldType::Completion | FieldType::Join => {

@@ -453,6 +453,7 @@ impl IndexShard {
                 let limits = self.inner.settings.load().document_limits;
                 let parsed = mapping.parse_document_within(&operation.id, source, ParseMode::Strict, limits);
                 let parsed = parsed.and_then(|parsed| parsed.check_routing(operation.routing.as_deref()).map(|()| parsed));
+                let parsed = parsed.and_then(|parsed| self.inner.analysis.check_frequencies(&mapping, &parsed).map(|()| parsed));
                 Some(parsed.inspect_err(|_| {
                     self.inner.counters.rejected_documents.fetch_add(1, Ordering::Relaxed);
                 })?)
