@@ -14,6 +14,7 @@ pub mod env;
 pub mod error;
 pub mod ids;
 pub mod json;
+pub mod locale;
 pub mod mapping;
 pub mod pattern;
 pub mod planted;

@@ -1,19 +1,28 @@
 //! Finds the parts of a mapping that nodes of an earlier release cannot read.
 
 use super::FieldType;
+use super::field_types::DateFormat;
+use crate::locale::Locale;
 use serde_json::Value;
 
 /// Names the first field type or parameter in the JSON of a mapping that needs feature level 3.
 pub fn level_3_feature(body: &Value) -> Option<String> {
     use FieldType::{Completion, GeoShape, Join, KnnVector, Percolator, RankFeature, RankFeatures, XyPoint, XyShape};
+    find_in_fields(body, |definition| match definition["type"].as_str().and_then(FieldType::from_name) {
+        Some(new @ (KnnVector | Join | RankFeature | RankFeatures | Percolator | GeoShape | XyShape | XyPoint)) => {
+            Some(format!("field type [{}]", new.name()))
+        }
+        Some(Completion) if definition.get("contexts").is_some() => Some("mapping parameter [contexts]".to_owned()),
+        _ => None,
+    })
+}
+
+/// Visits the definitions of all fields and dynamic templates.
+fn find_in_fields(body: &Value, feature: impl Fn(&Value) -> Option<String>) -> Option<String> {
     let mut pending = vec![body];
     while let Some(definition) = pending.pop() {
-        match definition["type"].as_str().and_then(FieldType::from_name) {
-            Some(new @ (KnnVector | Join | RankFeature | RankFeatures | Percolator | GeoShape | XyShape | XyPoint)) => {
-                return Some(format!("field type [{}]", new.name()));
-            }
-            Some(Completion) if definition.get("contexts").is_some() => return Some("mapping parameter [contexts]".to_owned()),
-            _ => {}
+        if let Some(found) = feature(definition) {
+            return Some(found);
         }
         let templates = definition["dynamic_templates"].as_array().into_iter().flatten();
         let by_name = [&definition["properties"], &definition["fields"]].into_iter().chain(templates);
@@ -23,10 +32,39 @@ pub fn level_3_feature(body: &Value) -> Option<String> {
     None
 }
 
+/// Earlier nodes ignore a locale, and refuse an optional section that is left open.
+fn level_7_date_format(definition: &Value) -> Option<String> {
+    let format = definition["format"].as_str()?;
+    let locale = definition["locale"].as_str().and_then(|text| Locale::parse(text).ok()).unwrap_or_default();
+    if !locale.is_root() && DateFormat::new(format).is_ok_and(|format| format.depends_on_locale()) {
+        return Some("mapping parameter [locale]".to_owned());
+    }
+    let unquoted: String = format.split('\'').step_by(2).collect();
+    (unquoted.matches('[').count() > unquoted.matches(']').count()).then(|| format!("date format [{format}]"))
+}
+
+/// Names the first section in the JSON of a mapping that needs feature level 7.
+pub fn level_7_feature(body: &Value) -> Option<String> {
+    let root = body.get("_doc").unwrap_or(body);
+    let sections = [("derived", "derived fields"), ("composite", "star trees")];
+    let section = sections.into_iter().find(|(key, _)| root.get(key).is_some()).map(|(_, feature)| feature.to_owned());
+    section.or_else(|| find_in_fields(body, level_7_date_format))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use serde_json::json;
+
+    #[test]
+    fn a_locale_is_new_only_where_it_changes_what_is_read() {
+        for (format, locale, is_new) in
+            [("d MMMM yyyy", "de", true), ("yyyy-MM-dd", "de", false), ("d MMM yyyy", "", false), ("yyyy[-MM", "", true)]
+        {
+            let body = json!({"properties": {"a": {"properties": {"d": {"type": "date", "format": format, "locale": locale}}}}});
+            assert_eq!(level_7_feature(&body).is_some(), is_new, "{body}");
+        }
+    }
 
     #[test]
     fn only_field_definitions_are_checked() {

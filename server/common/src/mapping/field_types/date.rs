@@ -6,19 +6,24 @@
 
 use super::civil::{DAY_MILLIS, civil_from_days};
 use super::date_parts::{InvalidDate, Parts};
-use super::date_pattern::{Pattern, Zone};
+use super::date_pattern::Pattern;
+use super::date_printing::Zone;
 use super::moment::{Moment, print_instant};
 use crate::error::{Error, Result};
+use crate::locale::Locale;
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
 
 /// The default format of a date field.
 pub const DATE_FORMAT_DEFAULT: &str = "strict_date_optional_time||epoch_millis";
+
+const LOCALE_MARK: &str = "||'locale:";
 
 /// A parsed format.
 #[derive(Clone, Debug)]
 pub struct DateFormat {
     name: String,
     alternatives: Vec<Alternative>,
+    locale: Locale,
 }
 
 #[derive(Clone, Debug)]
@@ -96,6 +101,7 @@ impl Default for DateFormat {
         DateFormat {
             name: DATE_FORMAT_DEFAULT.to_owned(),
             alternatives: vec![Alternative::OptionalTime { strict: true, nanos: false }, Alternative::EpochMillis],
+            locale: Locale::default(),
         }
     }
 }
@@ -135,7 +141,42 @@ impl DateFormat {
                 },
             });
         }
-        Ok(DateFormat { name: format.to_owned(), alternatives })
+        Ok(DateFormat { name: format.to_owned(), alternatives, locale: Locale::default() })
+    }
+
+    /// The same format with the names and the weeks of a locale.
+    #[must_use]
+    pub fn in_locale(self, locale: &Locale) -> Self {
+        let localized = |alternative| match alternative {
+            Alternative::Pattern(pattern) => Alternative::Pattern(Pattern::in_locale(pattern, locale)),
+            other => other,
+        };
+        DateFormat { name: self.name, alternatives: self.alternatives.into_iter().map(localized).collect(), locale: locale.clone() }
+    }
+
+    /// The format and its locale in one text, for another node. The locale is a last alternative of literal text, which a node that knows
+    /// no locales accepts and never prints.
+    pub fn name_with_locale(&self) -> String {
+        if self.locale.is_root() { self.name.clone() } else { format!("{}{LOCALE_MARK}{}'", self.name, self.locale.tag()) }
+    }
+
+    /// Reads the text of [`DateFormat::name_with_locale`].
+    ///
+    /// # Errors
+    /// The format or the locale is invalid.
+    pub fn with_locale(text: &str) -> Result<Self> {
+        let (format, locale) = text.rsplit_once(LOCALE_MARK).unwrap_or((text, ""));
+        Ok(DateFormat::new(format)?.in_locale(&Locale::parse(locale.trim_end_matches('\''))?))
+    }
+
+    /// The locale of its names and weeks.
+    pub fn locale(&self) -> &Locale {
+        &self.locale
+    }
+
+    /// Whether the locale decides how a text is read.
+    pub fn depends_on_locale(&self) -> bool {
+        self.alternatives.iter().any(|alternative| matches!(alternative, Alternative::Pattern(pattern) if pattern.depends_on_locale()))
     }
 
     /// The format as it was given.
@@ -189,8 +230,10 @@ impl DateFormat {
     /// As [`DateFormat::print_in`], but a pattern prints nanoseconds too.
     pub fn print_moment_in(&self, moment: Moment, zone: &TimeZone) -> String {
         let Some(Alternative::Pattern(pattern)) = self.alternatives.first() else { return self.print_in(moment.millis, zone) };
-        let offset_seconds = i32::try_from(offset_millis(moment.millis, zone) / 1_000).unwrap_or(0);
-        pattern.print(moment.millis, moment.nanos, &Zone { offset_seconds, id: zone.iana_name().filter(|name| *name != "UTC") })
+        let info = zone.to_offset_info(jiff::Timestamp::from_millisecond(moment.millis).unwrap_or(jiff::Timestamp::UNIX_EPOCH));
+        let id = zone.iana_name().filter(|name| *name != "UTC");
+        let abbreviation = id.map(|_| info.abbreviation()).filter(|name| !name.starts_with(['+', '-']));
+        pattern.print(moment.millis, moment.nanos, &Zone { offset_seconds: info.offset().seconds(), id, abbreviation })
     }
 
     /// Formats a [`Moment`] with the first alternative, in UTC.
@@ -222,12 +265,11 @@ impl DateFormat {
     /// As [`DateFormat::print`], in a time zone.
     pub fn print_in(&self, millis: i64, zone: &TimeZone) -> String {
         let offset_seconds = i32::try_from(offset_millis(millis, zone) / 1_000).unwrap_or(0);
-        let zone = Zone { offset_seconds, id: zone.iana_name().filter(|name| *name != "UTC") };
         match self.alternatives.first() {
-            Some(Alternative::Pattern(pattern)) => pattern.print(millis, 0, &zone),
+            Some(Alternative::Pattern(_)) => self.print_moment_in(Moment::of_millis(millis), zone),
             Some(Alternative::OptionalTime { .. }) | None if offset_seconds != 0 => {
                 let local = print_optional_time(millis.saturating_add(i64::from(offset_seconds) * 1_000));
-                format!("{}{}", local.trim_end_matches('Z'), zone.offset(5))
+                format!("{}{}", local.trim_end_matches('Z'), Zone { offset_seconds, ..Zone::UTC }.offset(5))
             }
             _ => self.print(millis),
         }
@@ -372,10 +414,12 @@ impl Scanner<'_> {
         let hours = self.number(2, 2)?;
         let has_minutes = self.take(b':') || self.peek().is_some_and(|byte| byte.is_ascii_digit());
         let minutes = if has_minutes { self.number(2, 2)? } else { 0 };
+        let has_seconds = matches!(self.rest().as_bytes(), [b':', b'0'..=b'5', b'0'..=b'9', ..]) && self.take(b':');
+        let seconds = if has_seconds { self.number(2, 2)? } else { 0 };
         if hours > 18 || minutes > 59 {
             return None;
         }
-        let seconds = i32::try_from(sign * (hours * 3_600 + minutes * 60)).ok()?;
+        let seconds = i32::try_from(sign * (hours * 3_600 + minutes * 60 + seconds)).ok()?;
         Some(TimeZone::fixed(Offset::from_seconds(seconds).ok()?))
     }
 

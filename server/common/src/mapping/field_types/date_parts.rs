@@ -5,35 +5,53 @@
 use super::civil::{DAY_MILLIS, civil_from_days, days_from_civil, days_in_month, weekday};
 use super::date::{Rounding, to_utc};
 use super::moment::Moment;
+use crate::locale::Week;
 use jiff::tz::TimeZone;
 
 /// The fields that a text contains; absent ones are `None`.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Parts {
-    pub(super) year: Option<i64>,
+pub struct Parts {
+    /// The year.
+    pub year: Option<i64>,
     /// Whether the year is a year of era, which has no year 0.
     pub(super) is_of_era: bool,
-    pub(super) month: Option<i64>,
-    pub(super) day: Option<i64>,
-    pub(super) day_of_year: Option<i64>,
+    /// Whether the year lacks its century. Only a lenient parse leaves that to the caller.
+    pub has_short_year: bool,
+    /// The month, from 1.
+    pub month: Option<i64>,
+    /// The day of the month.
+    pub day: Option<i64>,
+    /// The day of the year.
+    pub day_of_year: Option<i64>,
     /// The ISO week-based year, week and weekday. Weeks start on Monday, and week 1 is the first with at least four days in the year.
-    pub(super) iso_week: (Option<i64>, Option<i64>, Option<i64>),
+    pub iso_week: (Option<i64>, Option<i64>, Option<i64>),
     /// The same three fields, as parsed by the pattern letters `Y`, `w` and `e`. A missing week or weekday defaults to 1.
-    pub(super) week: (Option<i64>, Option<i64>, Option<i64>),
+    pub week: (Option<i64>, Option<i64>, Option<i64>),
+    /// How the locale numbers those weeks.
+    pub(super) weeks: Week,
+    /// The weekday that the text names, from 1 for Monday.
+    pub weekday: Option<i64>,
     pub(super) quarter: Option<i64>,
-    pub(super) hour: Option<i64>,
-    pub(super) hour_of_half: Option<i64>,
-    pub(super) afternoon: Option<bool>,
-    pub(super) minute: Option<i64>,
-    pub(super) second: Option<i64>,
-    pub(super) nanos: Option<i64>,
+    /// The hour of the day.
+    pub hour: Option<i64>,
+    /// The hour before or after noon.
+    pub hour_of_half: Option<i64>,
+    /// Whether the text says PM.
+    pub afternoon: Option<bool>,
+    /// The minute.
+    pub minute: Option<i64>,
+    /// The second.
+    pub second: Option<i64>,
+    /// The nanosecond of the second.
+    pub nanos: Option<i64>,
     pub(super) epoch: Option<Moment>,
-    pub(super) zone: Option<TimeZone>,
+    /// The zone or the offset.
+    pub zone: Option<TimeZone>,
 }
 
 /// Why the fields are not a valid date.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum InvalidDate {
+pub enum InvalidDate {
     /// Java detects it while parsing, so another format may still match.
     Early(String),
     /// Java detects it after parsing, when it resolves the date, and tries no other format.
@@ -67,7 +85,10 @@ fn valid_day(year: i64, month: i64, day: i64) -> Result<i64, String> {
 
 impl Parts {
     /// Resolves the fields to an instant. Absent fields take their lowest or highest value, depending on the rounding.
-    pub(super) fn resolve(&self, rounding: Rounding, zone: Option<&TimeZone>) -> Result<Moment, InvalidDate> {
+    ///
+    /// # Errors
+    /// A field is out of its range.
+    pub fn resolve(&self, rounding: Rounding, zone: Option<&TimeZone>) -> Result<Moment, InvalidDate> {
         if let Some(moment) = self.epoch {
             return Ok(moment);
         }
@@ -105,13 +126,13 @@ impl Parts {
         match (self.iso_week, self.week) {
             ((Some(year), week, day), _) => {
                 let week = valid(week.unwrap_or(1), (1, 53), "WeekOfWeekBasedYear (valid values 1 - 52/53)")?;
-                return Ok(first_week(year_of(year)?) + week * 7 - 7 + day_of(day.unwrap_or(1))? - 1);
+                return Ok(Week::ISO.first_of_year(year_of(year)?) + week * 7 - 7 + day_of(day.unwrap_or(1))? - 1);
             }
             // Beside a month, as in `YYYY-MM-dd`, a week-based year can only be meant as the year of the calendar.
             ((None, None, None), (Some(year), week, day)) if week.is_some() || self.month.or(self.day_of_year).is_none() => {
                 // A weekday is ignored without a week.
-                let day = week.and(day);
-                return Ok(first_week(year_of(year)?) + week_of(week.unwrap_or(1))? * 7 - 7 + day_of(day.unwrap_or(1))? - 1);
+                let day = week.and(day.or_else(|| self.weekday.map(|named| (named - self.weeks.first_day).rem_euclid(7) + 1)));
+                return Ok(self.weeks.first_of_year(year_of(year)?) + week_of(week.unwrap_or(1))? * 7 - 7 + day_of(day.unwrap_or(1))? - 1);
             }
             ((None, None, None), _) => {}
             _ => return Err("Unable to obtain a date from a part of a week".to_owned()),
@@ -132,24 +153,28 @@ impl Parts {
     }
 }
 
-/// The first day of the first week of a year. Weeks begin on Monday, and belong to the year that has at least four of their days.
-fn first_week(year: i64) -> i64 {
-    let new_year = days_from_civil(year, 1, 1);
-    // The offset of 1 January within its week.
-    let into = weekday(new_year) - 1;
-    if into <= 3 { new_year - into } else { new_year - into + 7 }
-}
+/// Days are counted from the epoch.
+impl Week {
+    /// The first day of the first week of the year or the month that begins on `start`.
+    fn first_from(self, start: i64) -> i64 {
+        let into = (weekday(start) - self.first_day).rem_euclid(7);
+        if 7 - into >= self.minimal_days { start - into } else { start - into + 7 }
+    }
 
-/// Converts days since the epoch to the ISO week-based year, week and weekday.
-pub(super) fn week_of(days: i64) -> (i64, i64, i64) {
-    let (year, ..) = civil_from_days(days);
-    let year = [year + 1, year].into_iter().find(|year| first_week(*year) <= days).unwrap_or(year - 1);
-    let into = days - first_week(year);
-    (year, into / 7 + 1, into % 7 + 1)
-}
+    fn first_of_year(self, year: i64) -> i64 {
+        self.first_from(days_from_civil(year, 1, 1))
+    }
 
-/// The week of the month, from 1; 0 before the first week that has at least four days of the month.
-pub(super) fn week_of_month(days: i64, day_of_month: i64) -> i64 {
-    let into = weekday(days - day_of_month + 1) - 1;
-    (day_of_month - 1 + into) / 7 + i64::from(into <= 3)
+    /// The week-based year of a day, its week, and its position in the week from 1.
+    pub fn of(self, days: i64) -> (i64, i64, i64) {
+        let (year, ..) = civil_from_days(days);
+        let year = [year + 1, year].into_iter().find(|year| self.first_of_year(*year) <= days).unwrap_or(year - 1);
+        let into = days - self.first_of_year(year);
+        (year, into / 7 + 1, into % 7 + 1)
+    }
+
+    /// The week of a day within the year or the month that begins on `start`; 0 before its first week.
+    pub fn within(self, days: i64, start: i64) -> i64 {
+        (days - self.first_from(start)).div_euclid(7) + 1
+    }
 }

@@ -1,103 +1,43 @@
 //! The subset of Java's date patterns that field formats use: `yyyy-MM-dd HH:mm:ss`, `dd MMM yyyy`, `[.SSS]XXX`.
 
-use super::civil::{DAY_MILLIS, civil_from_days, days_from_civil, weekday};
 use super::date::{LENIENT_YEAR_DIGITS_MAX, Scanner};
-use super::date_parts::{Parts, week_of, week_of_month};
-
-/// The zone that a date is printed in.
-pub(super) struct Zone<'z> {
-    /// The offset from UTC at that instant.
-    pub(super) offset_seconds: i32,
-    /// The zone id, such as `Europe/Paris`; `None` for a fixed offset.
-    pub(super) id: Option<&'z str>,
-}
-
-impl Zone<'_> {
-    pub(super) const UTC: Zone<'static> = Zone { offset_seconds: 0, id: None };
-
-    /// Formats the offset, such as `+01:00`, at the precision of `X`, `XX` or `XXX`.
-    pub(super) fn offset(&self, count: usize) -> String {
-        let (sign, size) = (if self.offset_seconds < 0 { '-' } else { '+' }, self.offset_seconds.unsigned_abs());
-        let (hours, minutes, seconds) = (size / 3_600, size / 60 % 60, size % 60);
-        match count {
-            1 if minutes == 0 => format!("{sign}{hours:02}"),
-            4 if seconds != 0 => format!("{sign}{hours:02}{minutes:02}{seconds:02}"),
-            5 if seconds != 0 => format!("{sign}{hours:02}:{minutes:02}:{seconds:02}"),
-            3 | 5 => format!("{sign}{hours:02}:{minutes:02}"),
-            _ => format!("{sign}{hours:02}{minutes:02}"),
-        }
-    }
-
-    /// `GMT+1` or `GMT+01:00`
-    fn localized(&self, count: usize) -> String {
-        let (hours, minutes) = (self.offset_seconds.unsigned_abs() / 3_600, self.offset_seconds.unsigned_abs() / 60 % 60);
-        let sign = if self.offset_seconds < 0 { '-' } else { '+' };
-        match count {
-            _ if self.offset_seconds == 0 => "GMT".to_owned(),
-            1 if minutes == 0 => format!("GMT{sign}{hours}"),
-            1 => format!("GMT{sign}{hours}:{minutes:02}"),
-            _ => format!("GMT{sign}{hours:02}:{minutes:02}"),
-        }
-    }
-
-    fn name(&self) -> String {
-        match self.id {
-            Some(id) => id.to_owned(),
-            None if self.offset_seconds == 0 => "Z".to_owned(),
-            None => self.offset(3),
-        }
-    }
-}
+use super::date_lenient;
+use super::date_parts::Parts;
+use super::date_zones::{short_offset, zone_name};
+use crate::locale::{Locale, Names, TextStyle};
+use std::borrow::Cow;
 
 /// A parsed pattern.
 #[derive(Clone, Debug)]
-pub(super) struct Pattern {
-    pieces: Vec<Piece>,
+pub struct Pattern {
+    pub(super) pieces: Vec<Piece>,
     strict: bool,
     /// Whether it implements a named format, which parses offsets and years more leniently.
-    has_name: bool,
+    pub(super) has_name: bool,
     /// Whether the pattern has a year of era but no era, as `yyyy` in a custom pattern does.
     is_of_era: bool,
+    ignores_case: bool,
+    pub(super) locale: Locale,
 }
 
 #[derive(Clone, Debug)]
-enum Piece {
+pub(super) enum Piece {
     Literal(String),
     /// A pattern letter and its repeat count.
     Field(u8, usize),
     /// `ppd`: a field after spaces that pad it to this width.
     Padded(usize, u8, usize),
+    /// A fraction of a second with its least and its most digits.
+    Fraction(usize, usize),
     /// `[…]`
     Optional(Vec<Piece>),
 }
 
-/// Java's root locale has only short names, even if the pattern asks for long ones.
-const MONTHS: [&str; 12] = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
-const WEEKDAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
-
-/// The common abbreviations that are no zone ids, by their offset in minutes. `CST` is that of America.
-const ZONE_ABBREVIATIONS: [(i32, &str); 20] = [
-    (-540, "AKST HDT"),
-    (-480, "PST AKDT"),
-    (-420, "PDT"),
-    (-360, "CST MDT"),
-    (-300, "CDT"),
-    (-240, "EDT AST"),
-    (-180, "ADT BRT ART"),
-    (60, "BST WEST WAT"),
-    (120, "CEST SAST CAT"),
-    (180, "EEST MSK EAT"),
-    (300, "PKT"),
-    (420, "ICT WIB"),
-    (480, "HKT SGT AWST"),
-    (540, "JST KST"),
-    (570, "ACST"),
-    (600, "AEST"),
-    (630, "ACDT"),
-    (660, "AEDT"),
-    (720, "NZST"),
-    (780, "NZDT"),
-];
+impl Piece {
+    pub(super) fn is_number(&self) -> bool {
+        matches!(self, Piece::Field(letter, count) if b"yuYdDHkhKmsSnNAwjF".contains(letter) || (b"MLQqec".contains(letter) && *count <= 2))
+    }
+}
 
 /// The letters of Java's patterns.
 const LETTERS: &str = "yuMLdDHkhKmsSnNAaBEecXxZzVOGQqYwWFp";
@@ -105,10 +45,102 @@ const LETTERS: &str = "yuMLdDHkhKmsSnNAaBEecXxZzVOGQqYwWFp";
 /// The letters that only the patterns of named formats use.
 const OWN_LETTERS: &str = "fgRIiW";
 
+/// Nested sections are read by recursion.
+const SECTIONS_MAX: usize = 500;
+/// The most repetitions of a letter, which are the width that its field is printed in.
+const RUN_MAX: usize = 1_000;
+
 impl Pattern {
-    /// Parses a custom pattern. The error is the bare reason.
-    pub(super) fn new(pattern: &str) -> Result<Pattern, String> {
+    /// Parses a pattern of `DateTimeFormatter`.
+    ///
+    /// # Errors
+    /// The bare reason why the pattern is invalid.
+    pub fn new(pattern: &str) -> Result<Pattern, String> {
         Self::read(pattern, true, LETTERS)
+    }
+
+    /// As [`Pattern::new`], for a `DateTimeFormatterBuilder`: `{39` is a fraction of three to nine digits.
+    ///
+    /// # Errors
+    /// The bare reason why the pattern is invalid.
+    pub fn built(pattern: &str) -> Result<Pattern, String> {
+        Self::read(pattern, true, &format!("{LETTERS}{OWN_LETTERS}{{"))
+    }
+
+    /// Parses a pattern of `SimpleDateFormat`, in which `S` counts milliseconds, `u` is the weekday, and brackets are literal.
+    ///
+    /// # Errors
+    /// The bare reason why the pattern is invalid.
+    pub fn simple(pattern: &str) -> Result<Pattern, String> {
+        let (mut letters, mut pieces) = (pattern.chars().peekable(), Vec::new());
+        while let Some(letter) = letters.next() {
+            pieces.push(match letter {
+                '\'' => Piece::Literal(quoted(&mut letters).ok_or("Unterminated quote")?),
+                _ if !letter.is_ascii_alphabetic() => Piece::Literal(letter.to_string()),
+                _ if !"GyMdkHmsSEDFwWahKzZYuXL".contains(letter) => return Err(format!("Illegal pattern character '{letter}'")),
+                _ => match (letter, run_length(&mut letters, letter)) {
+                    ('S', count) => Piece::Field(b'j', count),
+                    ('u', count) => Piece::Field(b'i', count),
+                    ('Z' | 'G', _) => Piece::Field(letter as u8, 1),
+                    ('M' | 'L' | 'E', count) => Piece::Field(letter as u8, count.min(4)),
+                    (_, count) => Piece::Field(letter as u8, count),
+                },
+            });
+        }
+        Ok(Pattern::of(pieces, false))
+    }
+
+    fn of(pieces: Vec<Piece>, strict: bool) -> Pattern {
+        let is_of_era = has_letter(&pieces, b'y') && !has_letter(&pieces, b'G');
+        Pattern { pieces, strict, has_name: false, is_of_era, ignores_case: false, locale: Locale::default() }
+    }
+
+    /// The same pattern with the names and the weeks of a locale. A named format has neither.
+    #[must_use]
+    pub fn in_locale(self, locale: &Locale) -> Pattern {
+        if self.has_name { self } else { Pattern { locale: locale.clone(), ..self } }
+    }
+
+    /// The same pattern, reading names and literals in any case.
+    #[must_use]
+    pub fn ignoring_case(self) -> Pattern {
+        Pattern { ignores_case: true, ..self }
+    }
+
+    /// The letters outside of optional sections, each with its repeat count.
+    pub fn required_fields(&self) -> impl Iterator<Item = (u8, usize)> {
+        self.pieces.iter().filter_map(|piece| match piece {
+            Piece::Field(letter, count) | Piece::Padded(_, letter, count) => Some((*letter, *count)),
+            _ => None,
+        })
+    }
+
+    /// The same pattern without the optional sections that have one of these letters.
+    #[must_use]
+    pub fn without_optional(mut self, letters: &[u8]) -> Pattern {
+        fn prune(pieces: &mut Vec<Piece>, letters: &[u8]) {
+            pieces.retain_mut(|piece| {
+                let Piece::Optional(inner) = piece else { return true };
+                prune(inner, letters);
+                !letters.iter().any(|letter| has_letter(inner, *letter))
+            });
+        }
+        prune(&mut self.pieces, letters);
+        self
+    }
+
+    /// Whether the locale decides how a text is read.
+    pub(super) fn depends_on_locale(&self) -> bool {
+        fn any(pieces: &[Piece]) -> bool {
+            pieces.iter().any(|piece| match piece {
+                Piece::Field(letter, count) | Piece::Padded(_, letter, count) => {
+                    b"EaGYwWec".contains(letter) || (b"ML".contains(letter) && *count >= 3)
+                }
+                Piece::Optional(inner) => any(inner),
+                Piece::Literal(_) | Piece::Fraction(..) => false,
+            })
+        }
+        !self.has_name && any(&self.pieces)
     }
 
     /// Parses the pattern of a named format.
@@ -125,7 +157,14 @@ impl Pattern {
                 '\'' => Piece::Literal(
                     quoted(&mut letters).ok_or_else(|| format!("Pattern ends with an incomplete string literal: {pattern}"))?,
                 ),
+                '{' if known.contains('{') => {
+                    let mut digit = || letters.next().and_then(|digit| digit.to_digit(10)).unwrap_or(0) as usize;
+                    Piece::Fraction(digit(), digit())
+                }
                 '[' => {
+                    if open.len() > SECTIONS_MAX {
+                        return Err(format!("Pattern has more than {SECTIONS_MAX} nested optional sections"));
+                    }
                     open.push(Vec::new());
                     continue;
                 }
@@ -135,8 +174,11 @@ impl Pattern {
                 },
                 letter if letter.is_ascii_alphabetic() && known.contains(letter) => {
                     let count = run_length(&mut letters, letter);
-                    match letters.next_if(|next| letter == 'p' && known.contains(*next)) {
-                        Some(padded) => Piece::Padded(count, padded as u8, run_length(&mut letters, padded)),
+                    if count > RUN_MAX {
+                        return Err(format!("Too many pattern letters: {letter}"));
+                    }
+                    match letters.next_if(|next| letter == 'p' && next.is_ascii_alphabetic() && known.contains(*next)) {
+                        Some(padded) => Piece::Padded(count, padded as u8, run_length(&mut letters, padded).min(RUN_MAX)),
                         None if letter == 'p' => return Err(format!("Pad letter 'p' must be followed by valid pad pattern: {pattern}")),
                         None => Piece::Field(letter as u8, count),
                     }
@@ -148,26 +190,34 @@ impl Pattern {
                 pieces.push(piece);
             }
         }
-        match (open.pop(), open.is_empty()) {
-            (Some(pieces), true) => {
-                let is_of_era = has_letter(&pieces, b'y') && !has_letter(&pieces, b'G');
-                Ok(Pattern { pieces, strict, has_name: false, is_of_era })
-            }
-            _ => Err("Pattern invalid as it contains [ without ]".to_owned()),
-        }
+        // The end of the pattern closes its sections.
+        let pieces = open.into_iter().rev().reduce(|inner, mut outer| {
+            outer.push(Piece::Optional(inner));
+            outer
+        });
+        Ok(Pattern::of(pieces.unwrap_or_default(), strict))
     }
 
-    pub(super) fn parse(&self, text: &str) -> Option<Parts> {
+    /// Returns the fields of a text that matches as a whole.
+    pub fn parse(&self, text: &str) -> Option<Parts> {
         let mut scanner = Scanner { text, at: 0 };
         let mut parts = Parts { is_of_era: self.is_of_era, ..Parts::default() };
-        read(&self.pieces, &mut scanner, &mut parts, (self.strict, self.has_name))?;
+        read(&self.pieces, &mut scanner, &mut parts, self)?;
+        if parts.week.0.is_some() {
+            parts.weeks = self.locale.week();
+        }
         scanner.done().then_some(parts)
     }
 
+    /// Parses the start of a text as `SimpleDateFormat` does. The fields may be out of their ranges.
+    pub fn parse_leniently(&self, text: &str) -> Option<Parts> {
+        date_lenient::parse(&self.pieces, &self.locale, text)
+    }
+
     /// Returns Java's message for the index at which a text stops matching.
-    pub(super) fn refusal(&self, text: &str) -> String {
+    pub fn refusal(&self, text: &str) -> String {
         let mut scanner = Scanner { text, at: 0 };
-        let fits = read(&self.pieces, &mut scanner, &mut Parts::default(), (self.strict, self.has_name)).is_some();
+        let fits = read(&self.pieces, &mut scanner, &mut Parts::default(), self).is_some();
         let digits = text.bytes().take_while(u8::is_ascii_digit).count();
         match self.pieces.first() {
             // A year of more digits than the pattern has needs a sign.
@@ -180,12 +230,15 @@ impl Pattern {
         }
     }
 
-    /// Formats epoch milliseconds and the remaining nanoseconds.
-    pub(super) fn print(&self, millis: i64, nanos: u32, zone: &Zone<'_>) -> String {
-        let mut out = String::new();
-        let local = millis.saturating_add(i64::from(zone.offset_seconds) * 1_000);
-        write(&self.pieces, (local, nanos), (self.has_name, zone), &mut out);
-        out
+    fn is_same_text(&self, a: &str, b: &str) -> bool {
+        a == b || (self.ignores_case && a.to_lowercase() == b.to_lowercase())
+    }
+
+    /// Parses a name, and returns its position from 1. The root locale's names are read in every locale: stored documents may have them.
+    fn name(&self, list: Names, (letter, count): (u8, usize), scanner: &mut Scanner<'_>) -> Option<i64> {
+        let style = TextStyle { letters: count, is_standalone: matches!(letter, b'L' | b'c') };
+        let lists = [self.locale.names(list, style), Locale::default().names(list, TextStyle { letters: 3, ..style })];
+        longest_name(&lists, scanner, |a, b| self.is_same_text(a, b))
     }
 }
 
@@ -197,6 +250,7 @@ fn run_length(letters: &mut std::iter::Peekable<std::str::Chars<'_>>, letter: ch
 fn has_letter(pieces: &[Piece], wanted: u8) -> bool {
     pieces.iter().any(|piece| match piece {
         Piece::Literal(_) => false,
+        Piece::Fraction(..) => wanted == b'S',
         Piece::Field(letter, _) | Piece::Padded(_, letter, _) => *letter == wanted,
         Piece::Optional(inner) => has_letter(inner, wanted),
     })
@@ -221,18 +275,19 @@ fn first_unknown(pattern: &str) -> Option<char> {
     pattern.chars().find(|letter| letter.is_ascii_alphabetic() && !LETTERS.contains(*letter))
 }
 
-fn read(pieces: &[Piece], scanner: &mut Scanner<'_>, parts: &mut Parts, (strict, has_name): (bool, bool)) -> Option<()> {
+fn read(pieces: &[Piece], scanner: &mut Scanner<'_>, parts: &mut Parts, pattern: &Pattern) -> Option<()> {
     for (position, piece) in pieces.iter().enumerate() {
         match piece {
             Piece::Literal(text) => {
-                if !scanner.rest().starts_with(text.as_str()) {
+                if !scanner.rest().get(..text.len()).is_some_and(|start| pattern.is_same_text(start, text)) {
                     return None;
                 }
                 scanner.at += text.len();
             }
+            Piece::Fraction(least, most) => parts.nanos = Some(scanner.fraction((*least).max(1), *most)?),
             Piece::Optional(inner) => {
                 let (at, before) = (scanner.at, parts.clone());
-                if read(inner, scanner, parts, (strict, has_name)).is_none() {
+                if read(inner, scanner, parts, pattern).is_none() {
                     scanner.at = at;
                     *parts = before;
                 }
@@ -241,20 +296,34 @@ fn read(pieces: &[Piece], scanner: &mut Scanner<'_>, parts: &mut Parts, (strict,
                 let end = scanner.at + width;
                 let mut padded = Scanner { text: scanner.text.get(..end)?, at: scanner.at };
                 while padded.take(b' ') {}
-                read_field(*letter, *count, &mut padded, parts, (strict, has_name)).filter(|()| padded.done())?;
+                read_field(*letter, *count, &mut padded, parts, (pattern.strict, pattern)).filter(|()| padded.done())?;
                 scanner.at = end;
             }
             Piece::Field(letter, count) => {
                 // A field that is directly followed by another has exactly the width in the pattern.
                 let adjacent = matches!(pieces.get(position + 1), Some(Piece::Field(..)));
-                read_field(*letter, *count, scanner, parts, (strict || adjacent, has_name))?;
+                // A number of variable width leaves their digits to the numbers that follow it, as in `Hmm`.
+                let mut end = scanner.text.len();
+                let has_sign = b"yuY".contains(letter) && scanner.rest().starts_with(['+', '-']);
+                if (*count == 1 || has_sign) && adjacent && piece.is_number() {
+                    let widths = pieces[position + 1..].iter().map_while(|next| match next {
+                        Piece::Field(_, count @ 2..) if next.is_number() => Some(*count),
+                        _ => None,
+                    });
+                    let digits = scanner.rest().bytes().skip(has_sign.into()).take_while(u8::is_ascii_digit).count();
+                    end = scanner.at + usize::from(has_sign) + digits.saturating_sub(widths.sum());
+                }
+                let mut field = Scanner { text: scanner.text.get(..end)?, at: scanner.at };
+                read_field(*letter, *count, &mut field, parts, (pattern.strict || adjacent, pattern))?;
+                scanner.at = field.at;
             }
         }
     }
     Some(())
 }
 
-fn read_field(letter: u8, count: usize, scanner: &mut Scanner<'_>, parts: &mut Parts, (strict, has_name): (bool, bool)) -> Option<()> {
+fn read_field(letter: u8, count: usize, scanner: &mut Scanner<'_>, parts: &mut Parts, (strict, pattern): (bool, &Pattern)) -> Option<()> {
+    let (has_name, field) = (pattern.has_name, (letter, count));
     let low = if strict { count } else { 1 };
     let two = |scanner: &mut Scanner<'_>| scanner.number(low.min(2), 2);
     match letter {
@@ -264,7 +333,8 @@ fn read_field(letter: u8, count: usize, scanner: &mut Scanner<'_>, parts: &mut P
             let year = match count {
                 2 => 2000 + scanner.number(2, 2)?,
                 // A year of more digits than the pattern has needs a sign.
-                4.. if is_signed && !negative && scanner.take(b'+') => scanner.number(count + 1, 9)?,
+                4.. if !has_name && !negative && scanner.take(b'+') => scanner.number(count + 1, 9)?,
+                4.. if is_signed && negative => scanner.number(count, 9)?,
                 4 if strict => scanner.number(4, 4)?,
                 4 if has_name => scanner.number(1, LENIENT_YEAR_DIGITS_MAX)?,
                 _ if letter == b'R' => scanner.number(4, 9)?,
@@ -289,13 +359,11 @@ fn read_field(letter: u8, count: usize, scanner: &mut Scanner<'_>, parts: &mut P
         }
         b'Q' | b'q' => parts.quarter = Some(two(scanner)?),
         b'G' => {
-            let era = ["BCE", "CE"].into_iter().find(|era| scanner.rest().starts_with(era))?;
-            scanner.at += era.len();
-            if era == "BCE" {
+            if pattern.name(Names::Eras, field, scanner)? == 1 {
                 parts.year = parts.year.map(|year| 1 - year);
             }
         }
-        b'M' | b'L' if count >= 3 => parts.month = Some(name(&MONTHS, scanner)?),
+        b'M' | b'L' if count >= 3 => parts.month = Some(pattern.name(Names::Months, field, scanner)?),
         b'M' | b'L' => parts.month = Some(two(scanner)?),
         b'd' => parts.day = Some(two(scanner)?),
         b'D' => parts.day_of_year = Some(scanner.number(low.min(3), 3)?),
@@ -319,30 +387,19 @@ fn read_field(letter: u8, count: usize, scanner: &mut Scanner<'_>, parts: &mut P
             parts.nanos = Some(nanos % 1_000_000_000);
         }
         b'a' | b'B' => {
-            let half = scanner.rest().get(..2)?;
-            parts.afternoon = Some(match half {
-                "AM" | "am" => false,
-                "PM" | "pm" => true,
-                _ => return None,
-            });
-            scanner.at += 2;
+            let half = pattern.name(Names::HalfDays, field, scanner);
+            parts.afternoon = Some(half.or_else(|| longest_name(&[Cow::Borrowed(&["am", "pm"][..])], scanner, |a, b| a == b))? == 2);
         }
-        b'E' | b'e' | b'c' => parts.week.2 = Some(name(&WEEKDAYS, scanner)?),
+        b'E' | b'e' | b'c' => parts.weekday = Some(pattern.name(Names::Weekdays, field, scanner)?),
         b'W' if has_name => parts.zone = Some(offset(b'X', 3, scanner)?),
+        b'O' if count == 1 => parts.zone = Some(short_offset(scanner).or_else(|| scanner.offset())?),
+        b'Z' if count == 4 && scanner.rest().starts_with("GMT") => parts.zone = Some(scanner.offset()?),
         b'X' | b'x' | b'Z' if !has_name => parts.zone = Some(offset(letter, count, scanner)?),
-        b'z' => parts.zone = Some(zone_abbreviation(scanner).or_else(|| scanner.offset())?),
+        b'z' => parts.zone = Some(zone_name(scanner).or_else(|| scanner.offset())?),
         b'X' | b'x' | b'Z' | b'V' | b'O' => parts.zone = Some(scanner.offset()?),
         _ => return None,
     }
     Some(())
-}
-
-/// Parses one of [`ZONE_ABBREVIATIONS`].
-fn zone_abbreviation(scanner: &mut Scanner<'_>) -> Option<jiff::tz::TimeZone> {
-    let name = scanner.rest().split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '/').next()?;
-    let (minutes, _) = ZONE_ABBREVIATIONS.iter().find(|(_, names)| names.split(' ').any(|known| known == name))?;
-    scanner.at += name.len();
-    jiff::tz::Offset::from_seconds(minutes * 60).ok().map(jiff::tz::TimeZone::fixed)
 }
 
 /// Parses an offset in exactly the form that the pattern requires.
@@ -355,7 +412,8 @@ fn offset(letter: u8, count: usize, scanner: &mut Scanner<'_>) -> Option<jiff::t
         [b'Z'] => takes_z,
         [b'+' | b'-', rest @ ..] => match (letter, count) {
             (b'X' | b'x', 1) => matches!(rest.len(), 2 | 4) && !rest.contains(&b':'),
-            (b'X' | b'x', 3 | 5) | (b'Z', 5) => rest.contains(&b':'),
+            (b'X' | b'x', 3) => rest.len() == 5 && rest.contains(&b':'),
+            (b'X' | b'x' | b'Z', 5) => rest.contains(&b':'),
             _ => rest.len() == 4,
         },
         // A zone name is not accepted as an offset.
@@ -364,99 +422,15 @@ fn offset(letter: u8, count: usize, scanner: &mut Scanner<'_>) -> Option<jiff::t
     is_right.then_some(zone)
 }
 
-/// Parses one of `names`, and returns its 1-based index.
-fn name(names: &[&str], scanner: &mut Scanner<'_>) -> Option<i64> {
-    let position = names.iter().position(|name| scanner.rest().starts_with(name))?;
-    scanner.at += 3;
-    i64::try_from(position + 1).ok()
-}
-
-fn write(pieces: &[Piece], (millis, nanos): (i64, u32), (has_name, zone): (bool, &Zone<'_>), out: &mut String) {
-    use std::fmt::Write as _;
-    let days = millis.div_euclid(DAY_MILLIS);
-    let (year, month, day) = civil_from_days(days);
-    let rest = millis.rem_euclid(DAY_MILLIS);
-    let hour = rest / 3_600_000;
-    for piece in pieces {
-        // Writing to a string cannot fail.
-        let _ = match piece {
-            Piece::Literal(text) => out.write_str(text),
-            Piece::Optional(inner) => {
-                write(inner, (millis, nanos), (has_name, zone), out);
-                Ok(())
-            }
-            Piece::Padded(width, letter, count) => {
-                let mut field = String::new();
-                write(&[Piece::Field(*letter, *count)], (millis, nanos), (has_name, zone), &mut field);
-                write!(out, "{}{field}", " ".repeat(width.saturating_sub(field.len())))
-            }
-            Piece::Field(letter, count) => match letter {
-                // Years of an era count from 1 in both directions.
-                b'y' if year <= 0 && !has_name => write!(out, "{:0count$}", 1 - year),
-                b'y' | b'u' if *count == 2 => write!(out, "{:02}", year.rem_euclid(100)),
-                b'y' | b'u' => write_year(year, *count, out),
-                b'Y' if *count == 2 => write!(out, "{:02}", week_of(days).0.rem_euclid(100)),
-                b'Y' => write_year(week_of(days).0, *count, out),
-                b'R' => write_year(week_of(days).0, 4, out),
-                b'w' => write!(out, "{:0count$}", week_of(days).1),
-                b'I' => write!(out, "{:02}", week_of(days).1),
-                b'i' => write!(out, "{}", weekday(days)),
-                b'e' | b'c' if *count <= 2 => write!(out, "{:0count$}", weekday(days)),
-                b'W' if !has_name => write!(out, "{:0count$}", week_of_month(days, day)),
-                b'F' => write!(out, "{:0count$}", (day + 6) / 7),
-                b'Q' | b'q' if *count >= 3 => write!(out, "Q{}", (month + 2) / 3),
-                b'Q' | b'q' => write!(out, "{:0count$}", (month + 2) / 3),
-                b'G' => out.write_str(if year > 0 { "CE" } else { "BCE" }),
-                b'M' | b'L' if *count == 3 || *count == 4 => write_name(&MONTHS, month, out),
-                b'M' | b'L' if *count >= 5 => write!(out, "{month}"),
-                b'M' | b'L' => write!(out, "{month:0count$}"),
-                b'd' => write!(out, "{day:0count$}"),
-                b'D' => write!(out, "{:0count$}", days - days_from_civil(year, 1, 1) + 1),
-                b'H' => write!(out, "{hour:0count$}"),
-                b'k' => write!(out, "{:0count$}", if hour == 0 { 24 } else { hour }),
-                b'h' => write!(out, "{:0count$}", (hour + 11) % 12 + 1),
-                b'K' => write!(out, "{:0count$}", hour % 12),
-                b'm' => write!(out, "{:0count$}", rest / 60_000 % 60),
-                b's' => write!(out, "{:0count$}", rest / 1_000 % 60),
-                b'S' => out.write_str(format!("{:03}{nanos:06}", rest % 1_000).get(..(*count).min(9)).unwrap_or_default()),
-                b'f' | b'g' if nanos != 0 => write!(out, "{:03}{nanos:06}", rest % 1_000),
-                b'f' | b'g' => write!(out, "{:03}", rest % 1_000),
-                b'n' => write!(out, "{}", rest % 1_000 * 1_000_000 + i64::from(nanos)),
-                b'A' => write!(out, "{rest}"),
-                b'N' => write!(out, "{}", rest * 1_000_000 + i64::from(nanos)),
-                b'a' | b'B' => out.write_str(if hour < 12 { "AM" } else { "PM" }),
-                b'E' | b'e' | b'c' if *count == 5 => {
-                    out.write_str(WEEKDAYS.get(weekday(days) as usize - 1).and_then(|name| name.get(..1)).unwrap_or_default())
-                }
-                b'E' | b'e' | b'c' => write_name(&WEEKDAYS, weekday(days), out),
-                b'Z' if *count <= 3 => out.write_str(&zone.offset(2)),
-                b'Z' if *count == 4 => out.write_str(&zone.localized(4)),
-                b'O' => out.write_str(&zone.localized(*count)),
-                b'x' => out.write_str(&zone.offset(*count)),
-                b'z' | b'V' => out.write_str(&zone.name()),
-                _ if zone.offset_seconds == 0 => out.write_str("Z"),
-                // A named format prints its offset with a colon.
-                _ if has_name => out.write_str(&zone.offset(3)),
-                _ => out.write_str(&zone.offset(*count)),
-            },
-        };
-    }
-}
-
-/// Writes a year with at least `count` digits. It has a sign if it is negative, or above 9999 with a `count` of four or more.
-fn write_year(year: i64, count: usize, out: &mut String) -> std::fmt::Result {
-    use std::fmt::Write as _;
-    let sign = if year < 0 {
-        "-"
-    } else if count >= 4 && year > 9_999 {
-        "+"
-    } else {
-        ""
-    };
-    write!(out, "{sign}{:0count$}", year.abs())
-}
-
-fn write_name(names: &[&str], number: i64, out: &mut String) -> std::fmt::Result {
-    use std::fmt::Write as _;
-    out.write_str(usize::try_from(number - 1).ok().and_then(|position| names.get(position)).copied().unwrap_or_default())
+/// Parses the longest name that any of the lists has, and returns its position from 1.
+pub(super) fn longest_name(
+    lists: &[Cow<'static, [&'static str]>],
+    scanner: &mut Scanner<'_>,
+    is_same: impl Fn(&str, &str) -> bool,
+) -> Option<i64> {
+    let names = lists.iter().flat_map(|names| names.iter().zip(1_i64..));
+    let found = names.filter(|(name, _)| scanner.rest().get(..name.len()).is_some_and(|start| is_same(start, name)));
+    let (name, position) = found.min_by_key(|(name, _)| std::cmp::Reverse(name.len()))?;
+    scanner.at += name.len();
+    Some(position)
 }

@@ -72,7 +72,9 @@ impl<'s> DocValueField<'s> {
         let mut field = DocValueField { name, leaf, date_format: None, decimal_format: None, below };
         match leaf.zip(format) {
             None | Some((_, "use_field_mapping")) => {}
-            Some((leaf, format)) if leaf.field_type.is_date() => field.date_format = Some(DateFormat::new(format)?),
+            Some((leaf, format)) if leaf.field_type.is_date() => {
+                field.date_format = Some(DateFormat::new(format)?.in_locale(leaf.options().date_format.locale()));
+            }
             Some((leaf, format)) if leaf.field_type.is_number() => field.decimal_format = Some(DecimalFormat::new(format)?),
             Some((leaf, _)) => {
                 let (path, type_name) = (&leaf.path, leaf.field_type.name());

@@ -73,7 +73,7 @@ impl Format {
         match format {
             None => Ok(Format::Default),
             Some(format) if leaf.field_type.is_date() || leaf.field_type == FieldType::DateRange => {
-                DateFormat::new(format).map(Format::Date)
+                Ok(Format::Date(DateFormat::new(format)?.in_locale(leaf.options().date_format.locale())))
             }
             Some("geojson") if is_geometry => Ok(Format::Default),
             Some("wkt") if is_geometry => Ok(Format::Wkt),

@@ -1,15 +1,14 @@
 //! `date` and `date_index_name`: parse a date in one of several formats.
 
-mod names;
-
 use super::{Change, because, change, convert, fail};
 use crate::ingest::Document;
 use crate::ingest::config::Config;
 use crate::ingest::template::Template;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use names::Names;
+use std::borrow::Cow;
 use tandem_common::env::clock;
+use tandem_common::locale::Locale;
 use tandem_common::mapping::field_types::{DateFormat, Moment, Rounding, parse_zone};
 use tandem_common::{Error, Result};
 
@@ -22,9 +21,10 @@ pub(super) fn date(config: &mut Config<'_>) -> Result<Change> {
     let name = config.text_or("output_format", "yyyy-MM-dd'T'HH:mm:ss.SSSXXX")?;
     let output = date_format(&name).map_err(|cause| because(format!("invalid output format [{name}]"), cause))?;
     change(move |document| {
-        let (moment, zone, _) = parser.parse(document, &field)?;
-        let is_utc = zone.to_fixed_offset().is_ok_and(|offset| offset.seconds() == 0) || zone.iana_name() == Some("UTC");
-        document.set(&target, if is_utc { output.print_moment(moment) } else { output.print_moment_in(moment, &zone) }.into())
+        let Parsed { moment, zone, zone_in_text, .. } = parser.parse(document, &field)?;
+        // As in OpenSearch, the result is in UTC if `timezone` is, and otherwise in the zone that the text names.
+        let zone = zone_in_text.filter(|_| !is_utc(&zone)).unwrap_or(zone);
+        document.set(&target, if is_utc(&zone) { output.print_moment(moment) } else { output.print_moment_in(moment, &zone) }.into())
     })
 }
 
@@ -34,7 +34,7 @@ pub(super) fn date_index_name(config: &mut Config<'_>) -> Result<Change> {
     let (prefix, rounding) = (Template::new(&config.text_or("index_name_prefix", "")?)?, config.template("date_rounding")?);
     let pattern = Template::new(&config.text_or("index_name_format", "yyyy-MM-dd")?)?;
     change(move |document| {
-        let (moment, zone, zone_id) = parser.parse(document, &field)?;
+        let Parsed { moment, zone, zone_id, .. } = parser.parse(document, &field)?;
         let (prefix, rounding, pattern) = (prefix.render(document)?, rounding.render(document)?, pattern.render(document)?);
         let day = date_format(&pattern)?.print_moment_in(moment, &zone);
         // Date math, which the write path resolves as it does in any index name.
@@ -50,11 +50,30 @@ fn date_format(pattern: &str) -> Result<DateFormat> {
     DateFormat::new(pattern.strip_prefix('8').unwrap_or(pattern))
 }
 
+fn is_utc(zone: &TimeZone) -> bool {
+    zone.to_fixed_offset().is_ok_and(|offset| offset.seconds() == 0) || zone.iana_name() == Some("UTC")
+}
+
+fn localized<'f>(format: &'f DateFormat, locale: &str) -> Result<Cow<'f, DateFormat>> {
+    if locale.is_empty() || !format.depends_on_locale() {
+        return Ok(Cow::Borrowed(format));
+    }
+    Ok(Cow::Owned(format.clone().in_locale(&Locale::parse(locale)?)))
+}
+
 struct Parser {
     /// As in OpenSearch, an invalid format does not fail the definition, only the documents for which it is tried.
     formats: Vec<Result<Format>>,
     zone: Template,
     locale: Template,
+}
+
+struct Parsed {
+    moment: Moment,
+    /// The option `timezone`.
+    zone: TimeZone,
+    zone_id: String,
+    zone_in_text: Option<TimeZone>,
 }
 
 enum Format {
@@ -65,7 +84,8 @@ enum Format {
         format: DateFormat,
         /// For a pattern without a year: the same pattern prefixed with a year, used to supply the current year.
         with_year: Option<DateFormat>,
-        names: Names,
+        /// Whether it reads the id of a zone, rather than only an offset.
+        reads_zone: bool,
     },
 }
 
@@ -75,8 +95,7 @@ impl Parser {
         Ok(Parser { formats: formats.iter().map(|name| Format::new(name)).collect(), zone, locale })
     }
 
-    /// Returns the date of a field, and the time zone with its id.
-    fn parse(&self, document: &Document, path: &str) -> Result<(Moment, TimeZone, String)> {
+    fn parse(&self, document: &Document, path: &str) -> Result<Parsed> {
         let value = document.get(path)?;
         let shown = value.to_text()?;
         let unable = |cause: Error| because(format!("unable to parse date [{shown}]"), cause);
@@ -89,7 +108,13 @@ impl Parser {
         for format in &self.formats {
             let text = if value.is_null() { "" } else { shown.as_str() };
             match format.as_ref().map_err(Error::clone).and_then(|format| format.parse(text, &zone, &locale)) {
-                Ok(moment) if Timestamp::from_millisecond(moment.millis).is_ok() => return Ok((moment, zone, zone_id)),
+                Ok(moment) if Timestamp::from_millisecond(moment.millis).is_ok() => {
+                    let zone_in_text = match format {
+                        Ok(Format::Pattern { format, reads_zone: true, .. }) if zone_id != "UTC" => format.zone_in(text),
+                        _ => None,
+                    };
+                    return Ok(Parsed { moment, zone, zone_id, zone_in_text });
+                }
                 Ok(_) => errors.push(Error::DateTime { reason: "the year is not between -9999 and 9999".to_owned() }),
                 Err(error) => errors.push(error),
             }
@@ -112,7 +137,7 @@ impl Format {
         let letters: String = if is_named { String::new() } else { pattern.split('\'').step_by(2).collect() };
         let lacks_year = !is_named && !letters.contains(['y', 'u', 'Y']) && !letters.contains("||");
         let with_year = lacks_year.then(|| DateFormat::new(&format!("uuuu {}", format.name())).ok()).flatten();
-        Ok(Format::Pattern { format, with_year, names: Names::of(&letters) })
+        Ok(Format::Pattern { format, with_year, reads_zone: (is_named && name != "ISO8601") || letters.contains(['V', 'z']) })
     }
 
     fn parse(&self, text: &str, zone: &TimeZone, locale: &str) -> Result<Moment> {
@@ -120,13 +145,13 @@ impl Format {
             Format::Unix => convert::double(text).filter(|seconds| seconds.is_finite()).map(|seconds| (seconds * 1_000.0) as i64),
             Format::UnixMillis => text.parse().ok(),
             Format::Tai64n => tai64n(text.strip_prefix('@').unwrap_or(text)),
-            Format::Pattern { format, with_year, names } => {
-                let text = names.in_root_locale(text, locale)?;
+            Format::Pattern { format, with_year, .. } => {
+                let format = localized(format, locale)?;
                 let this_year = with_year.as_ref().and_then(|format| {
                     let year = TimeZone::UTC.to_datetime(Timestamp::from_millisecond(clock::wall_millis()).ok()?).year();
-                    format.parse_moment(&format!("{year} {text}"), Rounding::Down, Some(zone)).ok()
+                    localized(format, locale).ok()?.parse_moment(&format!("{year} {text}"), Rounding::Down, Some(zone)).ok()
                 });
-                return this_year.map_or_else(|| format.parse_moment(&text, Rounding::Down, Some(zone)), Ok);
+                return this_year.map_or_else(|| format.parse_moment(text, Rounding::Down, Some(zone)), Ok);
             }
         };
         millis.map(|millis| Moment { millis, nanos: 0 }).ok_or_else(|| Error::NumberFormat { input: text.to_owned() })

@@ -1,0 +1,84 @@
+//! The names of time zones in dates: `EDT`, `Eastern Daylight Time`, `GMT-4`.
+
+use super::date::Scanner;
+use jiff::tz::{Offset, TimeZone};
+
+/// The common abbreviations that are no zone ids, by their offset in minutes. `CST` is that of America.
+const ZONE_ABBREVIATIONS: [(i32, &str); 20] = [
+    (-540, "AKST HDT"),
+    (-480, "PST AKDT"),
+    (-420, "PDT"),
+    (-360, "CST MDT"),
+    (-300, "CDT"),
+    (-240, "EDT AST"),
+    (-180, "ADT BRT ART"),
+    (60, "BST WEST WAT"),
+    (120, "CEST SAST CAT"),
+    (180, "EEST MSK EAT"),
+    (300, "PKT"),
+    (420, "ICT WIB"),
+    (480, "HKT SGT AWST"),
+    (540, "JST KST"),
+    (570, "ACST"),
+    (600, "AEST"),
+    (630, "ACDT"),
+    (660, "AEDT"),
+    (720, "NZST"),
+    (780, "NZDT"),
+];
+
+/// The English names of the most common zones, with their offsets in minutes and their abbreviations.
+const LONG_NAMES: [(i32, &str, &str); 21] = [
+    (-480, "PST", "Pacific Standard Time"),
+    (-420, "PDT", "Pacific Daylight Time"),
+    (-420, "MST", "Mountain Standard Time"),
+    (-360, "MDT", "Mountain Daylight Time"),
+    (-360, "CST", "Central Standard Time"),
+    (-300, "CDT", "Central Daylight Time"),
+    (-300, "EST", "Eastern Standard Time"),
+    (-240, "EDT", "Eastern Daylight Time"),
+    (0, "UTC", "Coordinated Universal Time"),
+    (0, "GMT", "Greenwich Mean Time"),
+    (60, "BST", "British Summer Time"),
+    (60, "CET", "Central European Standard Time"),
+    (120, "CEST", "Central European Summer Time"),
+    (120, "EET", "Eastern European Standard Time"),
+    (180, "EEST", "Eastern European Summer Time"),
+    (330, "IST", "India Standard Time"),
+    (480, "CST", "China Standard Time"),
+    (540, "JST", "Japan Standard Time"),
+    (540, "KST", "Korean Standard Time"),
+    (600, "AEST", "Australian Eastern Standard Time"),
+    (660, "AEDT", "Australian Eastern Daylight Time"),
+];
+
+pub(super) fn long_name(abbreviation: &str, offset_seconds: i32) -> Option<&'static str> {
+    LONG_NAMES.iter().find(|(minutes, short, _)| minutes * 60 == offset_seconds && *short == abbreviation).map(|(.., name)| *name)
+}
+
+/// Parses one of [`LONG_NAMES`] or of [`ZONE_ABBREVIATIONS`].
+pub(super) fn zone_name(scanner: &mut Scanner<'_>) -> Option<TimeZone> {
+    let rest = scanner.rest();
+    let long = LONG_NAMES.iter().find(|(.., name)| rest.starts_with(name)).map(|(minutes, _, name)| (*minutes, name.len()));
+    let (minutes, length) = long.or_else(|| {
+        let word = rest.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '/').next()?;
+        let (minutes, _) = ZONE_ABBREVIATIONS.iter().find(|(_, names)| names.split(' ').any(|known| known == word))?;
+        Some((*minutes, word.len()))
+    })?;
+    scanner.at += length;
+    fixed(minutes.into())
+}
+
+/// Parses `GMT+1` or `GMT+5:30`.
+pub(super) fn short_offset(scanner: &mut Scanner<'_>) -> Option<TimeZone> {
+    let sign = [("GMT+", 1), ("GMT-", -1)].into_iter().find(|(start, _)| scanner.rest().starts_with(start))?.1;
+    let mut ahead = Scanner { text: scanner.text, at: scanner.at + "GMT+".len() };
+    let hours = ahead.number(1, 2).filter(|hours| *hours <= 18 && !ahead.peek().is_some_and(|next| next.is_ascii_digit()))?;
+    let minutes = if ahead.take(b':') { ahead.number(2, 2).filter(|minutes| *minutes < 60)? } else { 0 };
+    scanner.at = ahead.at;
+    fixed(sign * (hours * 60 + minutes))
+}
+
+fn fixed(minutes: i64) -> Option<TimeZone> {
+    Offset::from_seconds(i32::try_from(minutes * 60).ok()?).ok().map(TimeZone::fixed)
+}
