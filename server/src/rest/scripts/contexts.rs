@@ -7,7 +7,7 @@ use http::Method;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use tandem_common::{Action, Result};
-use tandem_engine::script::{contexts, mustache};
+use tandem_engine::script::{EXPRESSION_CONTEXTS, contexts, mustache};
 use tandem_node::action::admin::scripts::TEMPLATE_CONTEXT;
 
 /// Returns the routes of this module.
@@ -38,6 +38,7 @@ async fn list_languages(_app: App, _call: Call) -> Result<Answer> {
     Answer::ok(&json!({
         "types_allowed": ["inline", "stored"],
         "language_contexts": [
+            {"language": "expression", "contexts": EXPRESSION_CONTEXTS},
             {"language": mustache::LANG, "contexts": [TEMPLATE_CONTEXT]},
             {"language": "painless", "contexts": painless},
         ],
