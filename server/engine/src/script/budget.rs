@@ -59,6 +59,11 @@ pub(super) fn bytes(count: usize) -> Flow<()> {
     Ok(())
 }
 
+/// Gives back the charge for the elements of a collection that is dropped.
+pub(super) fn release(count: usize) {
+    BYTES.set(BYTES.get().saturating_sub(count.saturating_mul(size_of::<super::Value>())));
+}
+
 /// Charges for the elements of a collection.
 pub(super) fn values(count: usize) -> Flow<()> {
     bytes(count.saturating_mul(size_of::<super::Value>()))

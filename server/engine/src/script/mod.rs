@@ -12,6 +12,7 @@ mod budget;
 mod cache;
 mod compiler;
 pub mod contexts;
+mod decimal_format;
 mod document;
 mod fault;
 pub(crate) mod java_regex;
@@ -29,6 +30,7 @@ pub mod watchdog;
 
 pub use cache::cache_stats;
 pub use contexts::ScriptContext;
+pub(crate) use decimal_format::DecimalFormat;
 pub use document::{Document, NoDocument};
 pub(crate) use library::TokenView;
 pub use request::{EXPRESSION_CONTEXTS, Script};

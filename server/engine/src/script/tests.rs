@@ -58,6 +58,11 @@ fn a_run_is_limited_in_memory_steps_and_nesting() {
         ("def s = 'a'; for (int i = 0; i < 20; i++) { s += s } while (true) { 'b'.endsWith(s) }", "steps"),
         ("def s = 'a'; for (int i = 0; i < 20; i++) { s += s } while (true) { 'b'.compareTo(s) }", "steps"),
         ("def s = 'a'; for (int i = 0; i < 24; i++) { s += s } while (true) { boolean found = s =~ /a/ }", "steps"),
+        ("BigInteger.TEN.pow(1000000000)", "digits"),
+        ("new BigDecimal('1e999999999').add(BigDecimal.ONE)", "digits"),
+        ("def l = [1]; l.subList(0, 1).add(l)", "self-referencing"),
+        ("def l = [1]; def s = l.subList(0, 1); try { s.add(l) } catch (Exception e) {} s.subList(0, 2).clear()", "concurrent"),
+        ("def m = [:]; def v = m.values(); m.v = v; v.size()", "self-referencing"),
         ("def l = []; while (true) { l = [l] }", "levels deep"),
         ("def l = []; def m = ['l': [l]]; l.add(m)", "self-referencing"),
         ("def l = []; l.add(Optional.of(l))", "self-referencing"),
@@ -66,6 +71,11 @@ fn a_run_is_limited_in_memory_steps_and_nesting() {
         let found = execute(source);
         assert!(found.contains(reason), "{source}: {found}");
     }
+}
+
+#[test]
+fn a_used_stream_does_not_count_against_memory() {
+    assert_eq!(execute("long n = 0; for (int i = 0; i < 15; i++) { n += LongStream.range(0L, 1000000L).sum() } n"), "7499992500000");
 }
 
 #[test]

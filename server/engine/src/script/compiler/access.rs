@@ -65,19 +65,12 @@ impl Compiler<'_> {
         self.node(node, kind, at)
     }
 
-    fn invocation(&mut self, mut receiver: Expression, mut call: Invocation, at: usize) -> Flow<Expression> {
+    fn invocation(&mut self, receiver: Expression, mut call: Invocation, at: usize) -> Flow<Expression> {
         if !call.methods.exists_on(receiver.kind) {
             refuse!(at, "member method [{}, {}] not found", receiver.kind, call.methods.signature);
         }
         if matches!(receiver.node, Node::Params | Node::Constant(Value::Doc)) && call.methods.signature == "get/1" {
             return self.index(receiver, call.arguments.remove(0), at);
-        }
-        if let Node::Invoke(_, inner) = &mut receiver.node
-            && inner.methods.signature == "subList/2"
-            && call.methods.signature == "clear/0"
-        {
-            inner.methods = Overloads::named("subList().clear", 2);
-            return Ok(receiver);
         }
         let kind = if call.is_null_safe { Type::Def } else { call.methods.result_type(receiver.kind) };
         let node = match (field_part(&call.methods), receiver) {

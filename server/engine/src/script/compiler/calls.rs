@@ -21,6 +21,13 @@ impl Compiler<'_> {
             let class = self.class_at(0);
             arguments.push(if self.sees_lambda() {
                 self.nested(Self::lambda)?
+            } else if let Some((Type::Array(_), length)) = self.type_at(0)
+                && (self.peek(length).text, self.peek(length + 1).text) == ("::", "new")
+            {
+                // Only `toArray` takes this, and arrays of references are all alike.
+                let at = self.peek(0).at;
+                self.next += length + 2;
+                self.node(Node::Row(ListKind::Function("new"), Vec::new()), Type::Def, at)?
             } else if self.peek(class.map_or(1, |(_, length)| length)).text == "::" {
                 self.reference(class)?
             } else {
@@ -65,8 +72,8 @@ impl Compiler<'_> {
         let (owner, arity) = (class.simple_name(), arguments.len());
         let mut next = || arguments.remove(0).into();
         match (owner, arity, math::unary(name), math::binary(name)) {
-            ("Math", 1, Some(function), _) => return self.node(Node::Math(function, next()), Type::DOUBLE, at),
-            ("Math", 2, _, Some(function)) => return self.node(Node::Math2(function, next(), next()), Type::DOUBLE, at),
+            ("Math" | "StrictMath", 1, Some(function), _) => return self.node(Node::Math(function, next()), Type::DOUBLE, at),
+            ("Math" | "StrictMath", 2, _, Some(function)) => return self.node(Node::Math2(function, next(), next()), Type::DOUBLE, at),
             _ => {}
         }
         let method = match class {

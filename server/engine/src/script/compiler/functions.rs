@@ -163,7 +163,7 @@ impl<'s> Compiler<'s> {
 
     pub(super) fn sees_lambda(&self) -> bool {
         if !self.sees("(") {
-            return self.peek(1).text == "->";
+            return self.peek(1).text == "->" || self.type_at(0).is_some_and(|(_, length)| self.peek(length + 1).text == "->");
         }
         let is_inside = |token: &Token<'_>| token.kind == TokenKind::Name || matches!(token.text, "," | "." | "[" | "]");
         let inside = (1..).map(|ahead| self.peek(ahead)).take_while(is_inside).count();
@@ -172,7 +172,12 @@ impl<'s> Compiler<'s> {
 
     pub(super) fn lambda(&mut self) -> Flow<Expression> {
         let start = self.peek(0).at;
-        let parameters = if self.sees("(") { self.parameters()? } else { vec![(self.name()?, Type::Def)] };
+        let parameters = if self.sees("(") {
+            self.parameters()?
+        } else {
+            let declared = if self.peek(1).text == "->" { Type::Def } else { self.declared_type()? };
+            vec![(self.name()?, declared)]
+        };
         self.expect("->")?;
         self.outer_frames.push(std::mem::replace(&mut self.frame, Frame::new(Type::Def)));
         let function = self.body(&parameters)?;

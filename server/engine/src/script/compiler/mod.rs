@@ -182,7 +182,7 @@ impl<'s> Compiler<'s> {
     fn class_at(&self, ahead: usize) -> Option<(Type, usize)> {
         let first = Some(self.peek(ahead)).filter(|token| token.kind == TokenKind::Name)?;
         let (mut name, mut found) = (first.text.to_owned(), Type::named(first.text).map(|class| (class, 1)));
-        if matches!(first.text, "java" | "org" | "Map") {
+        if matches!(first.text, "java" | "org" | "Map" | "AbstractMap" | "Base64" | "Normalizer") {
             for dot in (1..12).step_by(2).take_while(|dot| self.peek(ahead + dot).text == ".") {
                 name = format!("{name}.{}", self.peek(ahead + dot + 1).text);
                 found = Type::named(&name).map(|class| (class, dot + 2)).or(found);

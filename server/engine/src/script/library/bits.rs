@@ -1,9 +1,11 @@
 //! Integers as bits: radix forms, unsigned arithmetic and bit operations.
 
-use super::numbers::parse_in_radix;
+use super::numbers::{self, parse_boxed, parse_in_radix};
 use super::{Call, Statics};
 use crate::script::fault::{Flow, fault, throw};
 use crate::script::value::Value;
+use bigdecimal::num_bigint::BigInt;
+use bigdecimal::num_traits::ToPrimitive;
 
 pub(super) const STATICS: Statics = &[
     ("Integer Long", "toString/2", |call| Value::new_text(&in_radix(signed(call, 0)?.into(), call.int(1)?))),
@@ -59,12 +61,8 @@ pub(super) fn constant(class: &str, name: &str) -> Option<Value> {
 }
 
 /// Writes a number. As in Java, a radix outside 2 to 36 stands for 10.
-pub(super) fn in_radix(number: i128, radix: i32) -> String {
-    let radix = if (2..=36).contains(&radix) { radix as u32 } else { 10 };
-    let quotients = std::iter::successors(Some(number.unsigned_abs()), |rest| Some(rest / u128::from(radix)).filter(|rest| *rest > 0));
-    let mut letters: Vec<char> = quotients.filter_map(|rest| char::from_digit((rest % u128::from(radix)) as u32, radix)).collect();
-    letters.extend((number < 0).then_some('-'));
-    letters.into_iter().rev().collect()
+fn in_radix(number: i128, radix: i32) -> String {
+    BigInt::from(number).to_str_radix(numbers::radix(radix).unwrap_or(10))
 }
 
 /// The bits of a box; 0 for any other class.
@@ -100,9 +98,8 @@ fn parse_unsigned(call: &mut Call<'_, '_>) -> Flow<Value> {
     if text.starts_with('-') {
         throw!(NumberFormat, "Illegal leading minus sign on unsigned string {text}.");
     }
-    let number = (2..=36).contains(&radix).then(|| u64::from_str_radix(text, radix as u32).ok()).flatten();
-    let fitting = number.filter(|number| number.leading_zeros() >= unused(call));
-    Ok(of_bits(call, fitting.ok_or_else(|| fault!(NumberFormat, "For input string: \"{text}\""))?))
+    parse_in_radix(text, radix, |number| number.to_u64().filter(|bits| bits.leading_zeros() >= unused(call)))
+        .map(|bits| of_bits(call, bits))
 }
 
 /// Reads a decimal, hexadecimal or octal literal.
@@ -114,5 +111,5 @@ fn decode(call: &mut Call<'_, '_>) -> Flow<Value> {
     if digits.starts_with(['-', '+']) {
         throw!(NumberFormat, "Sign character in wrong position");
     }
-    parse_in_radix(call.class, &format!("{sign}{digits}"), radix)
+    parse_boxed(call.class, &format!("{sign}{digits}"), radix)
 }

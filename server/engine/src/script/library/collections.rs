@@ -1,10 +1,10 @@
 //! Lists, sets, arrays and iterators.
 
-use super::functions::{extreme, sort};
+use super::functions::{compare, extreme, sort};
 use super::{Call, Members, Statics, maps, void};
 use crate::script::budget;
 use crate::script::fault::{Flow, fault, throw};
-use crate::script::value::family::{ANY_LIST, ARRAY, COLLECTION, DOC_VALUES, ITERATOR, MAP, SET};
+use crate::script::value::family::{ANY_LIST, ARRAY, COLLECTION, DOC_VALUES, ITERATOR, MAP, SET, STREAM};
 use crate::script::value::{ListKind, Map, Order, Value};
 
 pub(super) const MEMBERS: Members = &[
@@ -21,13 +21,11 @@ pub(super) const MEMBERS: Members = &[
     (COLLECTION, "removeAll/1", |call| remove_if(call.this, &mut |item| call.args[0].contains(item))),
     (COLLECTION, "retainAll/1", |call| remove_if(call.this, &mut |item| Ok(!call.args[0].contains(item)?))),
     (COLLECTION, "toArray/0 toArray/1", |call| ListKind::Array(None).of(call.this.elements()?)),
-    (COLLECTION, "asList/0 asCollection/0", |call| ListKind::List.of(call.this.elements()?)),
-    (SET, "remove/1", |call| match call.this {
-        Value::Set(set) => Ok(set.remove(&call.args[0])?.is_some().into()),
-        view => remove_if(view, &mut |item| item.equals(&call.args[0])),
-    }),
+    (ANY_LIST, "asList/0", |call| Ok(call.this.clone())),
+    (COLLECTION, "asCollection/0", |call| Ok(call.this.clone())),
+    (COLLECTION, "asList/0", |call| ListKind::List.of(call.this.elements()?)),
+    (SET, "remove/1", |call| remove_item(call.this, &call.args[0])),
     (SET, "first/0 last/0", |call| end(call.name, call.this.elements()?)),
-    (ANY_LIST, "getFirst/0 getLast/0", |call| end(call.name, call.this.elements()?)),
     (ANY_LIST, "get/1", |call| call.this.row()?.get(call.int(0)?)),
     (ANY_LIST, "set/2", |call| call.this.row()?.set(call.int(0)?, call.arg(1))),
     (ANY_LIST, "add/2", |call| void(call.this.row()?.insert(call.int(0)?, vec![call.arg(1)]))),
@@ -40,37 +38,69 @@ pub(super) const MEMBERS: Members = &[
         let items = reversed(call.this)?;
         Ok(call.args[0].position_in(&items)?.map_or(Value::Int(-1), |position| Value::size(items.len() - 1 - position)))
     }),
-    (ANY_LIST, "subList/2", |call| {
-        let positions = range(call)?;
-        let items = call.this.row()?.read()[positions].to_vec();
-        ListKind::List.of(items)
+    (ANY_LIST, "subList/2", |call| match call.this {
+        Value::List(list) => list.sub_list(range(call)?),
+        other => Err(other.class_cast_fault("java.util.List")),
     }),
-    // The compiler fuses the two calls, because `subList` alone returns a copy.
-    (ANY_LIST, "subList().clear/2", |call| {
-        let mut items = call.this.elements()?;
-        items.drain(range(call)?);
-        void(call.this.row()?.replace(items))
-    }),
+    (ANY_LIST, "trimToSize/0", |_| Ok(Value::Null)),
     (ANY_LIST, "clone/0", |call| ListKind::List.of(call.this.elements()?)),
     (ANY_LIST, "sort/1", |call| void(call.this.row()?.replace(sort(call.machine, call.this, &call.args[0])?))),
     (ANY_LIST, "replaceAll/1", |call| void(call.this.row()?.replace(super::iteration::mapped(call)?))),
-    (COLLECTION, "iterator/0", |call| {
+    (COLLECTION | STREAM, "iterator/0", |call| {
+        // An iterator has a view of its own, whose order stays as it is while elements are removed.
         let row = match call.this {
-            Value::Set(set) => maps::view(set, ListKind::Keys)?,
+            Value::Set(set) => set.view(ListKind::Keys)?,
+            Value::List(view) if let Some(map) = view.origin_map() => map.view(view.kind)?,
             list => list.clone(),
         };
-        ListKind::Iterator.of(vec![row, Value::Int(0), false.into()])
+        iterator(row, 0)
     }),
-    (ITERATOR, "hasNext/0 next/0 remove/0", iterate),
+    (ANY_LIST, "listIterator/0 listIterator/1", |call| iterator(call.this.clone(), call.int_or(0, 0)?)),
+    (COLLECTION, "descendingIterator/0", |call| iterator(ListKind::List.of(reversed(call.this)?)?.frozen(), 0)),
+    (ITERATOR, "hasNext/0 next/0 remove/0 hasPrevious/0 previous/0 nextIndex/0 previousIndex/0 set/1 add/1", iterate),
+    (ITERATOR, "forEachRemaining/1", |call| {
+        let (items, position) = (call.this.field(0)?.held_elements()?, call.this.field(1)?.int()?);
+        call.this.set_field(1, Value::size(items.len()))?;
+        void(items.iter().skip(position as usize).try_for_each(|item| call.apply_to(item).map(drop)))
+    }),
 ];
 
 pub(super) const STATICS: Statics = &[
-    ("ArrayList LinkedList", "new/0 new/1", |call| ListKind::List.of(initial(call)?)),
+    ("ArrayList LinkedList ArrayDeque Vector", "new/0 new/1", |call| ListKind::List.of(initial(call)?)),
     ("HashSet LinkedHashSet", "new/0 new/1", |call| Map::set_of(maps::order_of(call.class), initial(call)?)),
     ("TreeSet", "new/0", |_| Map::set_of(Order::Sorted, Vec::new())),
     ("Arrays", "asList/1", |call| ListKind::List.of(initial(call)?)),
     ("Collections", "emptyList/0 singletonList/1", |call| ListKind::List.of(call.args.to_vec())),
     ("Collections", "emptySet/0 singleton/1", |call| Map::set_of(Order::Hash, call.args.to_vec())),
+    ("Collections", "unmodifiableList/1 unmodifiableCollection/1", |call| Ok(ListKind::List.of(initial(call)?)?.frozen())),
+    ("Collections", "unmodifiableSet/1 unmodifiableSortedSet/1 unmodifiableNavigableSet/1", |call| {
+        Ok(Map::set_of(Order::Insertion, initial(call)?)?.frozen())
+    }),
+    ("Collections", "emptyIterator/0", |_| iterator(ListKind::List.of(Vec::new())?, 0)),
+    ("Collections", "indexOfSubList/2 lastIndexOfSubList/2", |call| {
+        let (items, sought, mut found) = (call.args[0].elements()?, call.args[1].elements()?, Value::Int(-1));
+        for start in 0..(items.len() + 1).saturating_sub(sought.len()) {
+            if items[start..].iter().zip(&sought).map(|(a, b)| a.equals(b)).find(|same| !matches!(same, Ok(true))).unwrap_or(Ok(true))? {
+                found = Value::size(start);
+                if call.name == "indexOfSubList" {
+                    break;
+                }
+            }
+        }
+        Ok(found)
+    }),
+    ("Collections", "copy/2", |call| {
+        let (mut items, new) = (list(call)?.elements()?, call.args[1].elements()?);
+        items.get_mut(..new.len()).ok_or_else(|| fault!(IndexOutOfBounds, "Source does not fit in dest"))?.clone_from_slice(&new);
+        void(list(call)?.row()?.replace(items))
+    }),
+    ("Collections", "shuffle/1 shuffle/2", |call| {
+        let (mut items, random) = (list(call)?.elements()?, call.args.get(1).cloned().map_or_else(super::math::random, Ok)?);
+        for count in (2..=items.len()).rev() {
+            items.swap(count - 1, super::math::draw(&random, "nextInt", Some(count as i32))?.int()? as usize);
+        }
+        void(list(call)?.row()?.replace(items))
+    }),
     ("Collections", "addAll/2", |call| add_all(&call.args[0], call.args[1].elements()?)),
     ("Collections", "disjoint/2", |call| Ok((count_contained(&call.args[0], &call.args[1])? == 0).into())),
     ("Collections", "frequency/2", |call| Ok(Value::size(count_contained(&ListKind::List.of(vec![call.arg(1)])?, &call.args[0])?))),
@@ -99,12 +129,12 @@ pub(super) const STATICS: Statics = &[
         }
         list(call)?.row()?.replace(items).map(|()| is_found.into())
     }),
-    ("Collections", "binarySearch/2", |call| {
+    ("Collections", "binarySearch/2 binarySearch/3", |call| {
         let list = list(call)?.row()?;
         let (mut low, mut high) = (0, i32::try_from(list.len()).unwrap_or(i32::MAX) - 1);
         while low <= high {
             let middle = low.midpoint(high);
-            match list.get(middle)?.compare_to(&call.args[1])? {
+            match compare(call.machine, call.args.get(2).unwrap_or(&Value::Null), &list.get(middle)?, &call.args[1])? {
                 0 => return Ok(middle.into()),
                 ..0 => low = middle + 1,
                 _ => high = middle - 1,
@@ -122,6 +152,23 @@ pub(super) const STATICS: Statics = &[
         ListKind::List.of(vec![call.arg(1); count])
     }),
 ];
+
+pub(super) fn constant(class: &str, name: &str) -> Option<Value> {
+    let empty = match (class, name) {
+        ("Collections", "EMPTY_LIST") => Value::list(Vec::new()).ok()?,
+        ("Collections", "EMPTY_MAP") => Value::new_map(),
+        ("Collections", "EMPTY_SET") => Value::Set(Value::new_map().map().ok()?.clone()),
+        _ => return None,
+    };
+    Some(empty.frozen())
+}
+
+pub(super) fn remove_item(set: &Value, item: &Value) -> Flow<Value> {
+    match set {
+        Value::Set(set) => Ok(set.remove(item)?.is_some().into()),
+        view => remove_if(view, &mut |known| known.equals(item)),
+    }
+}
 
 /// The first argument, which is about to be changed.
 fn list<'c>(call: &Call<'c, '_>) -> Flow<&'c Value> {
@@ -142,7 +189,7 @@ fn initial(call: &Call<'_, '_>) -> Flow<Vec<Value>> {
     call.args.first().map_or(Ok(Vec::new()), Value::elements)
 }
 
-fn reversed(collection: &Value) -> Flow<Vec<Value>> {
+pub(super) fn reversed(collection: &Value) -> Flow<Vec<Value>> {
     Ok(collection.elements()?.into_iter().rev().collect())
 }
 
@@ -184,18 +231,30 @@ fn remove_if(collection: &Value, test: &mut dyn FnMut(&Value) -> Flow<bool>) -> 
     Ok((!removed.is_empty()).into())
 }
 
+fn iterator(row: Value, position: i32) -> Flow<Value> {
+    if !(0..=row.length() as i32).contains(&position) {
+        throw!(IndexOutOfBounds, "Index: {position}, Size: {}", row.length());
+    }
+    ListKind::Iterator.of(vec![row, position.into(), Value::Int(-1)])
+}
+
 fn iterate(call: &mut Call<'_, '_>) -> Flow<Value> {
-    let iterator = call.this.row()?;
-    let (collection, position, may_remove) = (iterator.get(0)?, iterator.get(1)?.int()?, iterator.get(2)?.boolean()?);
+    let (collection, position, last) = (call.this.field(0)?, call.this.field(1)?.int()?, call.this.field(2)?.int()?);
     let (row, has_next) = (collection.row()?, (position as usize) < collection.length());
-    let (result, next) = match call.name {
+    let (result, next, last) = match call.name {
         "hasNext" => return Ok(has_next.into()),
-        "next" if has_next => (row.get(position)?, position + 1),
-        "next" => throw!(NoSuchElement, ""),
-        _ if may_remove => (void(maps::remove_from_origin(row, &row.remove(position - 1)?))?, position - 1),
-        _ => throw!(IllegalState, ""),
+        "hasPrevious" => return Ok((position > 0).into()),
+        "nextIndex" => return Ok(position.into()),
+        "previousIndex" => return Ok((position - 1).into()),
+        "next" if has_next => (row.get(position)?, position + 1, position),
+        "previous" if position > 0 => (row.get(position - 1)?, position - 1, position - 1),
+        "next" | "previous" => throw!(NoSuchElement, ""),
+        "add" | "set" if !collection.is(ANY_LIST) => throw!(UnsupportedOperation, ""),
+        "add" => (void(row.insert(position, vec![call.arg(0)]))?, position + 1, -1),
+        _ if last < 0 => throw!(IllegalState, ""),
+        "set" => return void(row.set(last, call.arg(0))),
+        _ => (void(maps::remove_from_origin(row, &row.remove(last)?))?, last, -1),
     };
-    iterator.set(1, next.into())?;
-    iterator.set(2, (next > position).into())?;
-    Ok(result)
+    call.this.set_field(1, next.into())?;
+    call.this.set_field(2, last.into()).map(|()| result)
 }

@@ -3,7 +3,7 @@
 use super::functions::extreme;
 use super::iteration::grouped;
 use super::streams::{average, named_element, optional, sum};
-use super::{Run, Statics, collections, strings};
+use super::{Run, Statics, collections, statistics, strings};
 use crate::script::budget;
 use crate::script::fault::{Flow, throw};
 use crate::script::machine::Machine;
@@ -19,6 +19,7 @@ pub(super) const STATICS: Statics = &[
     ),
     ("Collectors", "groupingBy/1 groupingBy/2 groupingBy/3 partitioningBy/1 partitioningBy/2 mapping/2 collectingAndThen/2", MAKE),
     ("Collectors", "summingInt/1 summingLong/1 summingDouble/1 averagingInt/1 averagingLong/1 averagingDouble/1", MAKE),
+    ("Collectors", "summarizingInt/1 summarizingLong/1 summarizingDouble/1 reducing/1 reducing/2 reducing/3", MAKE),
 ];
 
 pub(super) fn collect(machine: &mut Machine<'_>, collector: &Value, items: Vec<Value>) -> Flow<Value> {
@@ -38,6 +39,14 @@ pub(super) fn collect(machine: &mut Machine<'_>, collector: &Value, items: Vec<V
         "groupingBy" | "partitioningBy" => group(machine, name, &parts, items),
         "mapping" => each(machine, &parts[0], &items).and_then(|results| collect(machine, &parts[1], results)),
         "collectingAndThen" => collect(machine, &parts[0], items).and_then(|result| machine.apply(&parts[1], &[result])),
+        "reducing" => {
+            let items = if let [_, mapper, _] = parts.as_slice() { each(machine, mapper, &items)? } else { items };
+            let mut items = parts.first().filter(|_| parts.len() > 1).cloned().into_iter().chain(items);
+            let result =
+                items.next().map(|first| items.try_fold(first, |a, b| machine.apply(&parts[parts.len() - 1], &[a, b]))).transpose()?;
+            if parts.len() == 1 { optional(None, result) } else { Ok(result.into()) }
+        }
+        _ if name.starts_with("summarizing") => statistics::of(named_element(name), &each(machine, &parts[0], &items)?),
         _ if name.starts_with("summing") => sum(named_element(name), &each(machine, &parts[0], &items)?),
         _ => Ok(average(&each(machine, &parts[0], &items)?)?.unwrap_or(0.0).into()),
     }

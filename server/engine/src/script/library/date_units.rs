@@ -1,10 +1,10 @@
 //! Date arithmetic: `ChronoUnit`, `Duration`, `plus` and `minus`.
 
-use super::dates::{WITH_DATE, WITH_TIME, time};
-use super::enums::UNIT;
-use super::{Call, Members, Statics};
+use super::dates::{WITH_DATE, WITH_TIME, obtain, time};
+use super::enums::{self, UNIT};
+use super::{Call, Members, Statics, periods};
 use crate::script::fault::{Flow, fault, throw};
-use crate::script::value::family::{CONSTANT, DURATION, INSTANT, TEMPORAL};
+use crate::script::value::family::{CONSTANT, DURATION, INSTANT, PERIOD, TEMPORAL, YEAR, YEAR_MONTH};
 use crate::script::value::{NANOS, Time, TimeKind, Value};
 use regex::Regex;
 use std::sync::LazyLock;
@@ -20,47 +20,67 @@ static DURATION_TEXT: LazyLock<Regex> = LazyLock::new(|| {
         .expect("the pattern is a constant")
 });
 
-#[derive(Clone, Copy)]
-enum Unit {
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Unit {
     /// From a day up, these count on the local time line.
     Nanos(i64),
     Months(i64),
 }
+
+pub(super) const SECOND: Unit = Unit::Nanos(NANOS);
+pub(super) const MINUTE: Unit = Unit::Nanos(60 * NANOS);
+pub(super) const HOUR: Unit = Unit::Nanos(3_600 * NANOS);
+pub(super) const DAY: Unit = Unit::Nanos(DAY_NANOS);
+pub(super) const WEEK: Unit = Unit::Nanos(7 * DAY_NANOS);
+pub(super) const MONTHS: Unit = Unit::Months(1);
+pub(super) const YEARS: Unit = Unit::Months(12);
 
 /// In the order of `ChronoUnit`.
 const UNITS: [(&str, Unit); 14] = [
     ("Nanos", Unit::Nanos(1)),
     ("Micros", Unit::Nanos(1_000)),
     ("Millis", Unit::Nanos(1_000_000)),
-    ("Seconds", Unit::Nanos(NANOS)),
-    ("Minutes", Unit::Nanos(60 * NANOS)),
-    ("Hours", Unit::Nanos(3_600 * NANOS)),
+    ("Seconds", SECOND),
+    ("Minutes", MINUTE),
+    ("Hours", HOUR),
     ("HalfDays", Unit::Nanos(DAY_NANOS / 2)),
-    ("Days", Unit::Nanos(DAY_NANOS)),
-    ("Weeks", Unit::Nanos(7 * DAY_NANOS)),
-    ("Months", Unit::Months(1)),
-    ("Years", Unit::Months(12)),
+    ("Days", DAY),
+    ("Weeks", WEEK),
+    ("Months", MONTHS),
+    ("Years", YEARS),
     ("Decades", Unit::Months(120)),
     ("Centuries", Unit::Months(1_200)),
     ("Millennia", Unit::Months(12_000)),
 ];
 
 pub(super) const MEMBERS: Members = &[
-    (WITH_DATE, "plusYears/1 minusYears/1 plusMonths/1 minusMonths/1 plusWeeks/1 minusWeeks/1", shift),
+    (WITH_DATE | YEAR_MONTH | YEAR, "plusYears/1 minusYears/1", shift),
+    (WITH_DATE | YEAR_MONTH, "plusMonths/1 minusMonths/1", shift),
+    (WITH_DATE, "plusWeeks/1 minusWeeks/1", shift),
     (WITH_DATE | DURATION, "plusDays/1 minusDays/1", shift),
     (WITH_TIME | DURATION, "plusHours/1 minusHours/1 plusMinutes/1 minusMinutes/1", shift),
     (WITH_TIME | INSTANT | DURATION, "plusSeconds/1 minusSeconds/1 plusNanos/1 minusNanos/1", shift),
     (INSTANT | DURATION, "plusMillis/1 minusMillis/1", shift),
     (TEMPORAL | DURATION, "plus/2 minus/2", shift),
-    (TEMPORAL | DURATION, "plus/1 minus/1", |call| add(time(call.this)?, sign(call) * nanos(&call.args[0])?, Unit::Nanos(1))),
-    (TEMPORAL, "until/2", |call| between(time(call.this)?, time(&call.args[0])?, unit(&call.args[1])?)),
-    (CONSTANT, "between/2", |call| between(time(&call.args[0])?, time(&call.args[1])?, unit(call.this)?)),
+    (TEMPORAL | DURATION, "plus/1 minus/1", |call| add_amount(call.this, sign(call), &call.args[0])),
+    (DURATION | PERIOD, "addTo/1", |call| add_amount(&call.args[0], 1, call.this)),
+    (DURATION | PERIOD, "subtractFrom/1", |call| add_amount(&call.args[0], -1, call.this)),
+    (CONSTANT, "addTo/2", |call| add(time(&call.args[0])?, call.long(1)?.into(), Unit::of(call.this)?).map(Value::Time)),
+    (CONSTANT, "isDateBased/0", |call| Ok((Unit::of(call.this)?.length() >= DAY.length()).into())),
+    (CONSTANT, "isTimeBased/0", |call| Ok((Unit::of(call.this)?.length() < DAY.length()).into())),
+    (DURATION, "get/1", |call| match Unit::of(&call.args[0])? {
+        SECOND => Ok(time(call.this)?.seconds.into()),
+        Unit::Nanos(1) => Ok(i64::from(time(call.this)?.nanos).into()),
+        other => throw!(UnsupportedTemporalType, "Unsupported unit: {}", other.name()),
+    }),
+    (TEMPORAL, "until/2", |call| between(time(call.this)?, time(&call.args[0])?, Unit::of(&call.args[1])?)),
+    (CONSTANT, "between/2", |call| between(time(&call.args[0])?, time(&call.args[1])?, Unit::of(call.this)?)),
     (WITH_TIME | INSTANT, "truncatedTo/1", |call| {
-        let Unit::Nanos(size @ ..=DAY_NANOS) = unit(&call.args[0])? else {
+        let Unit::Nanos(size @ ..=DAY_NANOS) = Unit::of(&call.args[0])? else {
             throw!(UnsupportedTemporalType, "Unit is too large to be used for truncation");
         };
         let local = local_nanos(time(call.this)?)?;
-        at_local_nanos(time(call.this)?, local - local.rem_euclid(size.into()))
+        at_local_nanos(time(call.this)?, local - local.rem_euclid(size.into())).map(Value::Time)
     }),
     (DURATION, "toDays/0 toHours/0 toMinutes/0 toMillis/0 toNanos/0", |call| between(zero(), time(call.this)?, unit_of(call)?)),
     (DURATION, "getSeconds/0", |call| Ok(time(call.this)?.seconds.into())),
@@ -69,10 +89,7 @@ pub(super) const MEMBERS: Members = &[
         nanos @ 0..1_000_000_000 => Ok(Time { nanos, ..time(call.this)? }.into()),
         nanos => throw!(DateTime, "Invalid value for NanoOfSecond (valid values 0 - 999999999): {nanos}"),
     }),
-    (CONSTANT, "getDuration/0", |call| match unit(call.this)? {
-        Unit::Nanos(size) => duration(size.into()),
-        Unit::Months(months) => duration(i128::from(months) * i128::from(MONTH_NANOS)),
-    }),
+    (CONSTANT, "getDuration/0", |call| duration(Unit::of(call.this)?.length())),
     (DURATION, "isNegative/0", |call| Ok((nanos(call.this)? < 0).into())),
     (DURATION, "isZero/0", |call| Ok((nanos(call.this)? == 0).into())),
     (DURATION, "abs/0", |call| duration(nanos(call.this)?.abs())),
@@ -84,13 +101,17 @@ pub(super) const MEMBERS: Members = &[
 ];
 
 pub(super) const STATICS: Statics = &[
-    ("Duration", "between/2", |call| duration(nanos(&call.args[1])? - nanos(&call.args[0])?)),
+    ("Duration", "between/2", |call| {
+        let start = time(&call.args[0])?;
+        SECOND.check(start.kind)?;
+        duration(obtain(time(&call.args[1])?, start.kind)?.total_nanos() - start.total_nanos())
+    }),
     ("Duration", "ofSeconds/2", |call| duration(i128::from(call.long(0)?) * i128::from(NANOS) + i128::from(call.long(1)?))),
     ("Duration", "parse/1", |call| {
         duration(parse_duration(call.text(0)?).ok_or_else(|| fault!(DateTimeParse, "Text cannot be parsed to a Duration"))?)
     }),
     ("Duration", "of/2 ofDays/1 ofHours/1 ofMinutes/1 ofSeconds/1 ofMillis/1 ofNanos/1", |call| {
-        add(zero(), call.long(0)?.into(), unit_of(call)?)
+        add(zero(), call.long(0)?.into(), unit_of(call)?).map(Value::Time)
     }),
 ];
 
@@ -118,16 +139,44 @@ fn nanos(value: &Value) -> Flow<i128> {
     time(value).map(Time::total_nanos)
 }
 
-fn unit(value: &Value) -> Flow<Unit> {
-    match value {
-        Value::Constant(enumeration, ordinal) if enumeration.class == UNIT.class => Ok(UNITS[*ordinal].1),
-        _ => Err(value.class_cast_fault("java.time.temporal.TemporalUnit")),
+impl Unit {
+    pub(super) fn of(value: &Value) -> Flow<Unit> {
+        match enums::name(value) {
+            Ok("QUARTER_YEARS") => Ok(Unit::Months(3)),
+            _ => UNIT.ordinal(value).map(|ordinal| UNITS[ordinal].1),
+        }
+    }
+
+    pub(super) fn name(self) -> &'static str {
+        UNITS.iter().find(|(_, unit)| *unit == self).map_or("QuarterYears", |(name, _)| name)
+    }
+
+    /// The mean nanoseconds.
+    fn length(self) -> i128 {
+        match self {
+            Unit::Nanos(size) => size.into(),
+            Unit::Months(months) => i128::from(months) * i128::from(MONTH_NANOS),
+        }
+    }
+
+    /// Fails unless a class counts in this unit.
+    pub(super) fn check(self, kind: TimeKind) -> Flow<()> {
+        let fits = match kind {
+            TimeKind::Zoned | TimeKind::LocalDateTime => true,
+            TimeKind::Instant | TimeKind::Duration => self.length() <= DAY.length(),
+            TimeKind::LocalTime => self.length() < DAY.length(),
+            TimeKind::LocalDate => self.length() >= DAY.length(),
+            TimeKind::YearMonth => self.length() >= MONTHS.length(),
+            TimeKind::Year => self.length() >= YEARS.length(),
+            TimeKind::MonthDay | TimeKind::Date => false,
+        };
+        if fits { Ok(()) } else { Err(fault!(UnsupportedTemporalType, "Unsupported unit: {}", self.name())) }
     }
 }
 
 /// The unit in the method's name, or else its second argument.
 fn unit_of(call: &Call<'_, '_>) -> Flow<Unit> {
-    UNITS.iter().find(|(name, _)| call.name.ends_with(name)).map_or_else(|| unit(&call.arg(1)), |(_, unit)| Ok(*unit))
+    UNITS.iter().find(|(name, _)| call.name.ends_with(name)).map_or_else(|| Unit::of(&call.arg(1)), |(_, unit)| Ok(*unit))
 }
 
 fn sign(call: &Call<'_, '_>) -> i128 {
@@ -135,34 +184,59 @@ fn sign(call: &Call<'_, '_>) -> i128 {
 }
 
 fn shift(call: &mut Call<'_, '_>) -> Flow<Value> {
-    add(time(call.this)?, sign(call) * i128::from(call.long(0)?), unit_of(call)?)
+    add(time(call.this)?, sign(call) * i128::from(call.long(0)?), unit_of(call)?).map(Value::Time)
+}
+
+/// Adds a `Period` or a `Duration`.
+fn add_amount(this: &Value, sign: i128, amount: &Value) -> Flow<Value> {
+    let time = time(this)?;
+    if amount.is(PERIOD) {
+        return periods::add_to(time, sign, amount).map(Value::Time);
+    }
+    match nanos(amount)? {
+        _ if !amount.is(DURATION) => Err(amount.class_cast_fault("java.time.temporal.TemporalAmount")),
+        0 => Ok(this.clone()),
+        nanos => SECOND.check(time.kind).and_then(|()| add(time, sign * nanos, Unit::Nanos(1))).map(Value::Time),
+    }
 }
 
 fn local_nanos(time: Time) -> Flow<i128> {
     time.to_kind(TimeKind::LocalDateTime).map(Time::total_nanos)
 }
 
-fn at_local_nanos(time: Time, nanos: i128) -> Flow<Value> {
-    time.with_local(Time::of_nanos(TimeKind::LocalDateTime, nanos)?.local()?).map(Value::Time)
+fn at_local_nanos(time: Time, nanos: i128) -> Flow<Time> {
+    time.with_local(Time::of_nanos(TimeKind::LocalDateTime, nanos)?.local()?)
 }
 
-fn add(time: Time, count: i128, unit: Unit) -> Flow<Value> {
+pub(super) fn add(time: Time, count: i128, unit: Unit) -> Flow<Time> {
+    unit.check(time.kind)?;
     match unit {
-        Unit::Nanos(size @ DAY_NANOS..) if time.kind == TimeKind::Zoned => {
-            at_local_nanos(time, local_nanos(time)? + count * i128::from(size))
+        Unit::Nanos(size) if size < DAY_NANOS || time.kind != TimeKind::Zoned => {
+            time.with_nanos(time.total_nanos() + count * i128::from(size))
         }
-        Unit::Nanos(size) => time.with_nanos(time.total_nanos() + count * i128::from(size)).map(Value::Time),
-        Unit::Months(_) if !Value::Time(time).is(WITH_DATE) => throw!(UnsupportedTemporalType, "Unsupported unit: Months"),
+        _ => shift_local(time, count, unit),
+    }
+}
+
+/// Moves on the local time line.
+pub(super) fn shift_local(time: Time, count: i128, unit: Unit) -> Flow<Time> {
+    match unit {
+        Unit::Nanos(size) => at_local_nanos(time, local_nanos(time)? + count * i128::from(size)),
         Unit::Months(size) => {
             let months = jiff::Span::new().try_months(i64::try_from(count * i128::from(size)).unwrap_or(i64::MAX))?;
-            time.with_local(time.local()?.checked_add(months)?).map(Value::Time)
+            time.with_local(time.local()?.checked_add(months)?)
         }
     }
 }
 
-/// The whole units from `start` to `end`.
 fn between(start: Time, end: Time, unit: Unit) -> Flow<Value> {
-    let end = Time { zone: start.zone, ..end.to_kind(start.kind)? };
+    count_between(start, end, unit).map(Value::Long)
+}
+
+/// The whole units from `start` to `end`.
+pub(super) fn count_between(start: Time, end: Time, unit: Unit) -> Flow<i64> {
+    let end = Time { zone: start.zone, ..obtain(end, start.kind)? };
+    unit.check(start.kind)?;
     let count = match unit {
         Unit::Nanos(size @ DAY_NANOS..) if start.kind == TimeKind::Zoned => (local_nanos(end)? - local_nanos(start)?) / i128::from(size),
         Unit::Nanos(size) => (end.total_nanos() - start.total_nanos()) / i128::from(size),
@@ -173,5 +247,5 @@ fn between(start: Time, end: Time, unit: Unit) -> Flow<Value> {
             (if rest == -months.signum() { months + rest } else { months } / size).into()
         }
     };
-    i64::try_from(count).map(Value::Long).map_err(|_| fault!(Arithmetic, "long overflow"))
+    i64::try_from(count).map_err(|_| fault!(Arithmetic, "long overflow"))
 }

@@ -1,40 +1,38 @@
-//! Creates and converts dates and time zones, and reads their fields.
+//! Creates and converts dates.
 
-use super::enums::{self, DAY_OF_WEEK, MONTH};
-use super::{Call, Formatter, Members, Statics};
+use super::date_fields::{in_bounds, with};
+use super::enums::MONTH;
+use super::{Members, Statics};
 use crate::script::fault::{Flow, fault, throw};
-use crate::script::value::family::{DATE, DURATION, INSTANT, LOCAL_DATE, LOCAL_DATE_TIME, LOCAL_TIME, TEMPORAL, ZONE, ZONED};
-use crate::script::value::{Families, NANOS, Object, Time, TimeKind, Value, Zone};
+use crate::script::value::family::{DATE, INSTANT, LOCAL_DATE, LOCAL_DATE_TIME, LOCAL_TIME, MONTH_DAY, TEMPORAL, YEAR, YEAR_MONTH, ZONED};
+use crate::script::value::{Families, NANOS, Time, TimeKind, Value, Zone};
 use jiff::civil::DateTime;
 use tandem_common::env::clock;
 
 pub(super) const WITH_DATE: Families = ZONED | LOCAL_DATE_TIME | LOCAL_DATE;
 pub(super) const WITH_TIME: Families = ZONED | LOCAL_DATE_TIME | LOCAL_TIME;
-pub(super) const CLASSES: &str = "ZonedDateTime OffsetDateTime Instant LocalDateTime LocalDate LocalTime";
+pub(super) const LOCAL_FIELDS: [&str; 7] =
+    ["YEAR", "MONTH_OF_YEAR", "DAY_OF_MONTH", "HOUR_OF_DAY", "MINUTE_OF_HOUR", "SECOND_OF_MINUTE", "NANO_OF_SECOND"];
+pub(super) const CLASSES: &str = "ZonedDateTime OffsetDateTime Instant LocalDateTime LocalDate LocalTime Year YearMonth MonthDay";
 
 pub(super) const MEMBERS: Members = &[
-    (WITH_DATE, "getYear/0 getMonthValue/0 getDayOfMonth/0 getDayOfYear/0 lengthOfMonth/0 lengthOfYear/0", int_field),
-    (WITH_TIME, "getHour/0 getMinute/0 getSecond/0", int_field),
-    (WITH_TIME | INSTANT | DURATION, "getNano/0", |call| Ok(time(call.this)?.nanos.into())),
-    (WITH_DATE, "getMonth/0", |call| Ok(Value::Constant(&MONTH, field(call.this, "MONTH_OF_YEAR")? as usize - 1))),
-    (WITH_DATE, "getDayOfWeek/0 getDayOfWeekEnum/0", |call| {
-        Ok(Value::Constant(&DAY_OF_WEEK, field(call.this, "DAY_OF_WEEK")? as usize - 1))
-    }),
-    (LOCAL_DATE, "isLeapYear/0", |call| Ok(time(call.this)?.local()?.in_leap_year().into())),
-    (LOCAL_DATE, "toEpochDay/0", |call| Ok(field(call.this, "EPOCH_DAY")?.into())),
-    (LOCAL_TIME, "toSecondOfDay/0", int_field),
-    (LOCAL_TIME, "toNanoOfDay/0", |call| Ok(field(call.this, "NANO_OF_DAY")?.into())),
-    (WITH_DATE, "with/1", |call| adjusted(call.this, &call.args[0])),
     (LOCAL_DATE, "atTime/1", |call| joined(call.this, &call.args[0])),
     (LOCAL_TIME, "atDate/1", |call| joined(&call.args[0], call.this)),
-    (TEMPORAL, "get/1", |call| Ok(Value::Int(field(call.this, enums::name(&call.args[0])?)? as i32))),
-    (TEMPORAL, "getLong/1", |call| Ok(field(call.this, enums::name(&call.args[0])?)?.into())),
-    (WITH_DATE, "withYear/1 withMonth/1 withDayOfMonth/1 withDayOfYear/1", |call| with(call.this, call.name, call.int(0)?)),
-    (WITH_TIME, "withHour/1 withMinute/1 withSecond/1 withNano/1", |call| with(call.this, call.name, call.int(0)?)),
-    (TEMPORAL, "with/2", |call| with(call.this, enums::name(&call.args[0])?, call.int(1)?)),
-    (TEMPORAL | DATE, "isBefore/1 before/1", |call| Ok((call.this.compare_to(&call.args[0])? < 0).into())),
-    (TEMPORAL | DATE, "isAfter/1 after/1", |call| Ok((call.this.compare_to(&call.args[0])? > 0).into())),
-    (WITH_DATE, "isEqual/1", |call| Ok((call.this.compare_to(&call.args[0])? == 0).into())),
+    (TEMPORAL | DATE, "isBefore/1 before/1", |call| Ok(order(call.this, &call.args[0])?.is_lt().into())),
+    (TEMPORAL | DATE, "isAfter/1 after/1", |call| Ok(order(call.this, &call.args[0])?.is_gt().into())),
+    (WITH_DATE, "isEqual/1", |call| Ok(order(call.this, &call.args[0])?.is_eq().into())),
+    (YEAR, "atDay/1", |call| with(time(call.this)?.to_kind(TimeKind::LocalDate)?, "DAY_OF_YEAR", call.long(0)?).map(Value::Time)),
+    (YEAR, "atMonth/1", |call| with(time(call.this)?.to_kind(TimeKind::YearMonth)?, "MONTH_OF_YEAR", call.long(0)?).map(Value::Time)),
+    (YEAR_MONTH, "atDay/1", |call| with(time(call.this)?.to_kind(TimeKind::LocalDate)?, "DAY_OF_MONTH", call.long(0)?).map(Value::Time)),
+    (YEAR_MONTH, "atEndOfMonth/0", |call| local(TimeKind::LocalDate, time(call.this)?.local()?.last_of_month())),
+    (YEAR_MONTH, "isValidDay/1", |call| Ok((1..=i32::from(time(call.this)?.local()?.days_in_month())).contains(&call.int(0)?).into())),
+    (MONTH_DAY, "atYear/1", |call| with(time(call.this)?.to_kind(TimeKind::LocalDate)?, "YEAR", call.long(0)?).map(Value::Time)),
+    (ZONED, "withFixedOffsetZone/0", |call| convert(time(call.this)?, "OffsetDateTime")),
+    (ZONED, "withEarlierOffsetAtOverlap/0", |call| Ok(placed(call.this, &Value::Zone(time(call.this)?.zone))?.into())),
+    (ZONED, "withLaterOffsetAtOverlap/0", |call| {
+        let time = time(call.this)?;
+        Ok(time.with_nanos(time.zone.rules().to_ambiguous_timestamp(time.local()?).later()?.as_nanosecond())?.into())
+    }),
     (INSTANT, "toEpochMilli/0", |call| Ok(time(call.this)?.millis()?.into())),
     (DATE, "getTime/0", |call| Ok(time(call.this)?.millis()?.into())),
     (INSTANT, "getEpochSecond/0", |call| Ok(time(call.this)?.seconds.into())),
@@ -47,7 +45,9 @@ pub(super) const MEMBERS: Members = &[
     (ZONED, "withZoneSameInstant/1 withOffsetSameInstant/1 atZoneSameInstant/1", |call| {
         Ok(time(call.this)?.in_zone(zone(&call.args[0])?).into())
     }),
-    (WITH_DATE, "atZone/1 atOffset/1 atStartOfDay/1 withZoneSameLocal/1", |call| Ok(placed(call.this, &call.args[0])?.into())),
+    (WITH_DATE, "atZone/1 atOffset/1 atStartOfDay/1 withZoneSameLocal/1 withOffsetSameLocal/1 atZoneSimilarLocal/1", |call| {
+        Ok(placed(call.this, &call.args[0])?.into())
+    }),
     (LOCAL_DATE_TIME, "toInstant/1", |call| convert(placed(call.this, &call.args[0])?, "Instant")),
     (LOCAL_DATE_TIME, "toEpochSecond/1", |call| Ok(placed(call.this, &call.args[0])?.seconds.into())),
     (LOCAL_DATE, "atStartOfDay/0 atTime/2 atTime/3 atTime/4", |call| {
@@ -56,8 +56,6 @@ pub(super) const MEMBERS: Members = &[
     }),
     (ZONED, "getZone/0", |call| Ok(Value::Zone(time(call.this)?.zone))),
     (ZONED, "getOffset/0", |call| time(call.this)?.offset_zone().map(Value::Zone)),
-    (ZONE, "getId/0", |call| Ok(call.this.string()?.into())),
-    (ZONE, "getTotalSeconds/0", |call| Ok(zone(call.this)?.rules().to_fixed_offset()?.seconds().into())),
 ];
 
 pub(super) const STATICS: Statics = &[
@@ -75,15 +73,15 @@ pub(super) const STATICS: Statics = &[
     ("ZonedDateTime OffsetDateTime", "of/8", |call| {
         Ok(Time::of_local(TimeKind::Zoned, civil(0, &call.args[..7])?, zone(&call.args[7])?)?.into())
     }),
-    ("LocalDateTime", "of/5 of/6 of/7", |call| Ok(Time::of_local(TimeKind::LocalDateTime, civil(0, call.args)?, Zone::UTC)?.into())),
+    ("LocalDateTime", "of/5 of/6 of/7", |call| local(TimeKind::LocalDateTime, civil(0, call.args)?)),
     ("LocalDateTime", "of/2", |call| joined(&call.args[0], &call.args[1])),
     ("ZonedDateTime OffsetDateTime", "of/3", |call| Ok(placed(&joined(&call.args[0], &call.args[1])?, &call.args[2])?.into())),
     ("LocalDateTime", "ofEpochSecond/3", |call| {
         let second = Time::new(TimeKind::Instant, call.long(0)?, 0).in_zone(zone(&call.args[2])?);
-        with(&convert(second, call.class)?, "NANO_OF_SECOND", call.int(1)?)
+        with(second.to_kind(TimeKind::LocalDateTime)?, "NANO_OF_SECOND", call.long(1)?).map(Value::Time)
     }),
     ("LocalDate", "ofYearDay/2", |call| {
-        with(&Time::of_local(TimeKind::LocalDate, civil(0, &call.args[..1])?, Zone::UTC)?.into(), "DAY_OF_YEAR", call.int(1)?)
+        with(Time::of_local(TimeKind::LocalDate, civil(0, &call.args[..1])?, Zone::UTC)?, "DAY_OF_YEAR", call.long(1)?).map(Value::Time)
     }),
     ("LocalTime", "ofSecondOfDay/1 ofNanoOfDay/1", |call| {
         let (count, size) = (call.long(0)?, if call.name == "ofNanoOfDay" { 1 } else { NANOS });
@@ -92,30 +90,22 @@ pub(super) const STATICS: Statics = &[
         }
         Ok(Time::of_nanos(TimeKind::LocalTime, (count * size).into())?.into())
     }),
-    ("LocalDate", "of/3", |call| Ok(Time::of_local(TimeKind::LocalDate, civil(0, call.args)?, Zone::UTC)?.into())),
-    ("LocalTime", "of/2 of/3 of/4", |call| Ok(Time::of_local(TimeKind::LocalTime, civil(3, call.args)?, Zone::UTC)?.into())),
+    ("LocalDate", "of/3", |call| local(TimeKind::LocalDate, civil(0, call.args)?)),
+    ("LocalTime", "of/2 of/3 of/4", |call| local(TimeKind::LocalTime, civil(3, call.args)?)),
     ("LocalDate", "ofEpochDay/1", |call| Ok(Time::new(TimeKind::LocalDate, call.long(0)?.saturating_mul(86_400), 0).into())),
-    ("ZoneId ZoneOffset", "of/1", |call| Zone::named(call.text(0)?).map(Value::Zone)),
-    ("TimeZone", "getTimeZone/1", |call| Zone::named(call.text(0)?).map(Value::Zone)),
-    ("ZoneId", "systemDefault/0", |_| Zone::named("UTC").map(Value::Zone)),
-    ("ZoneOffset", "ofTotalSeconds/1", |call| match call.int(0)? {
-        seconds if seconds % 60 == 0 => Zone::of_seconds(seconds.into()).map(Value::Zone),
-        seconds => throw!(DateTime, "A zone offset must be whole minutes, but is {seconds} seconds"),
-    }),
-    ("ZoneOffset", "ofHours/1 ofHoursMinutes/2", |call| {
-        Zone::of_seconds(i64::from(call.int(0)?) * 3_600 + i64::from(call.int_or(1, 0)?) * 60).map(Value::Zone)
-    }),
+    ("Year", "of/1", |call| local(TimeKind::Year, civil(0, call.args)?)),
+    ("Year", "isLeap/1", |call| call.long(0).map(|year| Value::Bool(year % 4 == 0 && (year % 100 != 0 || year % 400 == 0)))),
+    ("YearMonth", "of/2", |call| local(TimeKind::YearMonth, civil(0, call.args)?)),
+    ("MonthDay", "of/2", |call| local(TimeKind::MonthDay, civil(0, &[2000.into(), call.arg(0), call.arg(1)])?)),
 ];
 
 pub(super) fn constant(class: &str, name: &str) -> Option<Value> {
     match (class, name) {
-        ("ZoneOffset", "UTC") => Some(Value::Zone(Zone::UTC)),
         ("Instant", "EPOCH") => Some(Time::new(TimeKind::Instant, 0, 0).into()),
         ("LocalTime", "MIN" | "MIDNIGHT") => Some(Time::new(TimeKind::LocalTime, 0, 0).into()),
         ("LocalTime", "NOON") => Some(Time::new(TimeKind::LocalTime, 43_200, 0).into()),
         ("LocalTime", "MAX") => Some(Time::new(TimeKind::LocalTime, 86_399, 999_999_999).into()),
         ("Duration", "ZERO") => Some(Time::new(TimeKind::Duration, 0, 0).into()),
-        ("DateTimeFormatter", _) => Object::Formatter(Formatter::named(name)?).value().ok(),
         _ => None,
     }
 }
@@ -131,14 +121,46 @@ pub(super) fn zone(value: &Value) -> Flow<Zone> {
 /// Converts to one of [`CLASSES`].
 pub(super) fn convert(time: Time, class: &str) -> Flow<Value> {
     let kind = match class {
-        "OffsetDateTime" => return Ok(time.in_zone(time.offset_zone()?).into()),
+        "OffsetDateTime" => return Ok(obtain(time, TimeKind::Zoned)?.in_zone(time.offset_zone()?).into()),
+        "Year" => TimeKind::Year,
+        "YearMonth" => TimeKind::YearMonth,
+        "MonthDay" => TimeKind::MonthDay,
         "Instant" => TimeKind::Instant,
         "LocalDateTime" => TimeKind::LocalDateTime,
         "LocalDate" => TimeKind::LocalDate,
         "LocalTime" => TimeKind::LocalTime,
         _ => TimeKind::Zoned,
     };
-    time.to_kind(kind).map(Value::Time)
+    obtain(time, kind).map(Value::Time)
+}
+
+/// Converts to a class whose fields the value has.
+pub(super) fn obtain(time: Time, kind: TimeKind) -> Flow<Time> {
+    use TimeKind::{Instant, LocalDate, LocalDateTime, LocalTime, MonthDay, Year, YearMonth, Zoned};
+    match (time.kind, kind) {
+        (from, to) if from == to => Ok(time),
+        (Zoned, _)
+        | (LocalDateTime, LocalDate | LocalTime)
+        | (LocalDateTime | LocalDate, Year | YearMonth | MonthDay)
+        | (YearMonth, Year)
+        | (TimeKind::Date, Instant) => time.to_kind(kind),
+        _ => {
+            let class = Value::Time(Time { kind, ..time }).class_name().trim_start_matches("java.time.");
+            throw!(DateTime, "Unable to obtain {class} from TemporalAccessor: {} of type {}", time.text()?, Value::Time(time).class_name())
+        }
+    }
+}
+
+fn local(kind: TimeKind, local: DateTime) -> Flow<Value> {
+    Time::of_local(kind, local, Zone::UTC).map(Value::Time)
+}
+
+/// The order on the time line, which ignores zones.
+fn order(a: &Value, b: &Value) -> Flow<std::cmp::Ordering> {
+    if a.family() != b.family() {
+        return Err(b.class_cast_fault(a.class_name()));
+    }
+    Ok(time(a)?.total_nanos().cmp(&time(b)?.total_nanos()))
 }
 
 /// The same local time in a zone.
@@ -152,108 +174,21 @@ fn joined(date: &Value, of_day: &Value) -> Flow<Value> {
     Ok(Time::of_local(TimeKind::LocalDateTime, local, Zone::UTC)?.into())
 }
 
-/// Applies a `TemporalAdjuster`: a date, a time of day, a day of the week, a month, or one of `TemporalAdjusters`.
-fn adjusted(this: &Value, adjuster: &Value) -> Flow<Value> {
-    let (time, local) = (time(this)?, time(this)?.local()?);
-    let changed = match adjuster {
-        Value::Time(date) if date.kind == TimeKind::LocalDate => date.local()?.date().to_datetime(local.time()),
-        Value::Time(of_day) if of_day.kind == TimeKind::LocalTime => local.date().to_datetime(of_day.local()?.time()),
-        _ => match (enums::parts(adjuster)?, enums::name(adjuster)?) {
-            ((class, day), _) if class.class == DAY_OF_WEEK.class => return with(this, "DAY_OF_WEEK", day as i32 + 1),
-            ((class, month), _) if class.class == MONTH.class => return with(this, "MONTH_OF_YEAR", month as i32 + 1),
-            (_, "firstDayOfMonth") => local.first_of_month(),
-            (_, "lastDayOfMonth") => local.last_of_month(),
-            (_, "firstDayOfNextMonth") => local.last_of_month().tomorrow()?,
-            (_, "firstDayOfYear") => local.first_of_year(),
-            (_, "lastDayOfYear") => local.last_of_year(),
-            (_, "firstDayOfNextYear") => local.last_of_year().tomorrow()?,
-            _ => return Err(adjuster.class_cast_fault("java.time.temporal.TemporalAdjuster")),
-        },
-    };
-    time.with_local(changed).map(Value::Time)
-}
-
-fn narrow<T: TryFrom<i32>>(number: i32) -> Flow<T> {
-    T::try_from(number).map_err(|_| fault!(DateTime, "Invalid value for a field of a date: {number}"))
-}
-
 /// Builds a local time from its fields, year to nanosecond. The first `skipped` fields are not given and take their defaults.
 fn civil(skipped: usize, given: &[Value]) -> Flow<DateTime> {
     let mut fields = [1970, 1, 1, 0, 0, 0, 0];
-    for (field, value) in fields.iter_mut().skip(skipped).zip(given) {
-        *field = value.int()?;
+    for ((field, name), value) in fields.iter_mut().zip(LOCAL_FIELDS).skip(skipped).zip(given) {
+        *field = in_bounds(name, MONTH.ordinal(value).map_or_else(|_| value.long(), |month| Ok(month as i64 + 1))?)?;
     }
-    let [year, month, day, hour, minute, second, nanos] = fields;
-    Ok(DateTime::new(narrow(year)?, narrow(month)?, narrow(day)?, narrow(hour)?, narrow(minute)?, narrow(second)?, nanos)?)
+    let day = std::mem::replace(&mut fields[2], 1);
+    with(Time::of_local(TimeKind::LocalDateTime, rolled_over(fields)?, Zone::UTC)?, "DAY_OF_MONTH", day)?.local()
 }
 
-fn int_field(call: &mut Call<'_, '_>) -> Flow<Value> {
-    Ok(Value::Int(field(call.this, call.name)? as i32))
-}
-
-/// A field, by the name of its constant or of its getter.
-pub(super) fn field(this: &Value, name: &str) -> Flow<i64> {
-    let time = time(this)?;
-    let (local, nanos) = (time.local()?, i64::from(time.nanos));
-    let second_of_day = || i64::from(local.hour()) * 3_600 + i64::from(local.minute()) * 60 + i64::from(local.second());
-    Ok(match name {
-        "YEAR" | "getYear" => local.year().into(),
-        "MONTH_OF_YEAR" | "getMonthValue" => local.month().into(),
-        "DAY_OF_MONTH" | "getDayOfMonth" => local.day().into(),
-        "DAY_OF_YEAR" | "getDayOfYear" => local.day_of_year().into(),
-        "DAY_OF_WEEK" => local.weekday().to_monday_one_offset().into(),
-        "HOUR_OF_DAY" | "getHour" => local.hour().into(),
-        "MINUTE_OF_HOUR" | "getMinute" => local.minute().into(),
-        "SECOND_OF_MINUTE" | "getSecond" => local.second().into(),
-        "MILLI_OF_SECOND" => nanos / 1_000_000,
-        "MICRO_OF_SECOND" => nanos / 1_000,
-        "NANO_OF_SECOND" => nanos,
-        "MINUTE_OF_DAY" => second_of_day() / 60,
-        "SECOND_OF_DAY" | "toSecondOfDay" => second_of_day(),
-        "MILLI_OF_DAY" => second_of_day() * 1_000 + nanos / 1_000_000,
-        "MICRO_OF_DAY" => second_of_day() * 1_000_000 + nanos / 1_000,
-        "NANO_OF_DAY" => second_of_day() * NANOS + nanos,
-        "HOUR_OF_AMPM" => (local.hour() % 12).into(),
-        "CLOCK_HOUR_OF_AMPM" => ((local.hour() + 11) % 12 + 1).into(),
-        "CLOCK_HOUR_OF_DAY" => ((local.hour() + 23) % 24 + 1).into(),
-        "AMPM_OF_DAY" => (local.hour() / 12).into(),
-        "ALIGNED_WEEK_OF_MONTH" => ((local.day() + 6) / 7).into(),
-        "PROLEPTIC_MONTH" => i64::from(local.year()) * 12 + i64::from(local.month() - 1),
-        "YEAR_OF_ERA" => local.era_year().0.into(),
-        "ERA" => (local.year() > 0).into(),
-        "OFFSET_SECONDS" => time.offset_zone()?.rules().to_fixed_offset()?.seconds().into(),
-        "DAY_OF_QUARTER" => {
-            let first = jiff::civil::Date::new(local.year(), (local.month() - 1) / 3 * 3 + 1, 1)?;
-            (local.day_of_year() - first.day_of_year() + 1).into()
-        }
-        "EPOCH_DAY" => time.to_kind(TimeKind::LocalDate)?.seconds / 86_400,
-        "INSTANT_SECONDS" => time.seconds,
-        "QUARTER_OF_YEAR" => ((local.month() + 2) / 3).into(),
-        "ALIGNED_WEEK_OF_YEAR" => ((local.day_of_year() + 6) / 7).into(),
-        "WEEK_OF_WEEK_BASED_YEAR" => local.iso_week_date().week().into(),
-        "WEEK_BASED_YEAR" => local.iso_week_date().year().into(),
-        "lengthOfMonth" => local.days_in_month().into(),
-        "lengthOfYear" => local.days_in_year().into(),
-        _ => throw!(UnsupportedTemporalType, "Unsupported field: {name}"),
-    })
-}
-
-fn with(this: &Value, name: &str, value: i32) -> Flow<Value> {
-    let time = time(this)?;
-    let local = time.local()?;
-    let keeping_day = |first: DateTime| first.with().day(local.day().min(first.days_in_month()));
-    let changed = match name {
-        "YEAR" | "withYear" => keeping_day(local.with().day(1).year(narrow(value)?).build()?),
-        "MONTH_OF_YEAR" | "withMonth" => keeping_day(local.with().day(1).month(narrow(value)?).build()?),
-        "DAY_OF_MONTH" | "withDayOfMonth" => local.with().day(narrow(value)?),
-        "DAY_OF_YEAR" | "withDayOfYear" => local.with().day_of_year(narrow(value)?),
-        "DAY_OF_WEEK" => local.checked_add(jiff::Span::new().try_days(i64::from(value) - field(this, name)?)?)?.with(),
-        "HOUR_OF_DAY" | "withHour" => local.with().hour(narrow(value)?),
-        "MINUTE_OF_HOUR" | "withMinute" => local.with().minute(narrow(value)?),
-        "SECOND_OF_MINUTE" | "withSecond" => local.with().second(narrow(value)?),
-        "MILLI_OF_SECOND" => local.with().subsec_nanosecond(value.saturating_mul(1_000_000)),
-        "NANO_OF_SECOND" | "withNano" => local.with().subsec_nanosecond(value),
-        _ => throw!(UnsupportedTemporalType, "Unsupported field: {name}"),
-    };
-    time.with_local(changed.build()?).map(Value::Time)
+/// The local time of [`LOCAL_FIELDS`] that may be out of their ranges: month 13 is January of the next year.
+pub(super) fn rolled_over(fields: [i64; 7]) -> Flow<DateTime> {
+    let [year, month, day, hour, minute, second, nanos] = fields.map(i128::from);
+    let months = year * 12 + month - 1;
+    let year = i16::try_from(months.div_euclid(12)).map_err(|_| fault!(DateTime, "Invalid value for Year: {year}"))?;
+    let first = Time::of_local(TimeKind::LocalDateTime, DateTime::new(year, months.rem_euclid(12) as i8 + 1, 1, 0, 0, 0, 0)?, Zone::UTC)?;
+    first.with_nanos(first.total_nanos() + ((((day - 1) * 24 + hour) * 60 + minute) * 60 + second) * i128::from(NANOS) + nanos)?.local()
 }

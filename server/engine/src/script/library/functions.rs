@@ -4,10 +4,15 @@ use super::{Members, Statics};
 use crate::script::fault::{Flow, throw};
 use crate::script::machine::Machine;
 use crate::script::value::family::FUNCTION;
-use crate::script::value::{ListKind, Value, sorted};
+use crate::script::value::{Cast, ListKind, Primitive, Value, sorted};
 
 pub(super) const MEMBERS: Members = &[
     (FUNCTION, "get/0 apply/1 apply/2 test/1 test/2 accept/1 accept/2 compare/2", |call| call.machine.apply(call.this, call.args)),
+    (FUNCTION, "applyAsInt/1 applyAsInt/2 applyAsLong/1 applyAsLong/2 applyAsDouble/1 applyAsDouble/2", |call| {
+        let kind = super::streams::named_element(call.name).unwrap_or(Primitive::Double);
+        call.machine.apply(call.this, call.args)?.to_primitive(kind, Cast::Implicit)
+    }),
+    (FUNCTION, "andThen/1 compose/1 and/1 or/1 negate/0", |call| ListKind::Function(call.name).of(vec![call.this.clone(), call.arg(0)])),
     (FUNCTION, "reversed/0", |call| ListKind::Function("reverseOrder").of(vec![call.this.clone()])),
     (FUNCTION, "thenComparing/1", |call| ListKind::Function("thenComparing").of(vec![call.this.clone(), call.arg(0)])),
     (FUNCTION, "thenComparing/2 thenComparingInt/1 thenComparingLong/1 thenComparingDouble/1", |call| {
@@ -22,17 +27,28 @@ pub(super) const STATICS: Statics = &[
     ("Comparator", "naturalOrder/0 reverseOrder/0 nullsFirst/1 nullsLast/1", MAKE),
     ("Collections", "reverseOrder/0 reverseOrder/1", MAKE),
     ("Map.Entry", "comparingByKey/0 comparingByKey/1 comparingByValue/0 comparingByValue/1", MAKE),
-    ("Function", "identity/0", MAKE),
+    ("Function UnaryOperator", "identity/0", MAKE),
+    ("Predicate", "isEqual/1", MAKE),
+    ("BinaryOperator", "maxBy/1 minBy/1", MAKE),
 ];
 
 /// Calls the function that the method `name` created from `parts`.
 pub(in crate::script) fn apply(machine: &mut Machine<'_>, name: &str, parts: &[Value], arguments: &[Value]) -> Flow<Value> {
+    let [first, second] = [0, 1].map(|index| parts.get(index).unwrap_or(&Value::Null));
     let (a, b) = match (name, arguments) {
+        ("andThen", _) => return machine.apply(first, arguments).and_then(|result| machine.apply(second, &[result])),
+        ("compose", _) => return machine.apply(second, arguments).and_then(|result| machine.apply(first, &[result])),
+        ("negate", _) => return Ok((!machine.apply(first, arguments)?.boolean()?).into()),
+        ("and" | "or", _) => {
+            let holds = machine.apply(first, arguments)?.boolean()?;
+            return if holds == (name == "or") { Ok(holds.into()) } else { machine.apply(second, arguments) };
+        }
+        ("isEqual", [value]) => return first.equals(value).map(Value::Bool),
+        ("maxBy" | "minBy", _) => return Ok(extreme(machine, name, arguments.to_vec(), first)?.into()),
         ("identity", [value]) => return Ok(value.clone()),
         (_, [a, b]) => (a, b),
         _ => throw!(IllegalArgument, "[{name}] does not take [{}] arguments", arguments.len()),
     };
-    let [first, second] = [0, 1].map(|index| parts.get(index).unwrap_or(&Value::Null));
     let order = match name {
         "nullsFirst" if a.is_null() || b.is_null() => b.is_null().cmp(&a.is_null()) as i32,
         "nullsLast" if a.is_null() || b.is_null() => a.is_null().cmp(&b.is_null()) as i32,
@@ -54,7 +70,7 @@ pub(in crate::script) fn apply(machine: &mut Machine<'_>, name: &str, parts: &[V
 }
 
 /// A null comparator is the natural order.
-fn compare(machine: &mut Machine<'_>, comparator: &Value, a: &Value, b: &Value) -> Flow<i32> {
+pub(super) fn compare(machine: &mut Machine<'_>, comparator: &Value, a: &Value, b: &Value) -> Flow<i32> {
     if comparator.is_null() { a.compare_to(b) } else { machine.apply(comparator, &[a.clone(), b.clone()])?.int() }
 }
 

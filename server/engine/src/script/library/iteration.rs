@@ -1,6 +1,6 @@
 //! The methods that call a function for each element of a collection or a stream, or each key and value of a map.
 
-use super::{Call, Members, maps, void};
+use super::{Call, Members, void};
 use crate::script::fault::Flow;
 use crate::script::value::family::{COLLECTION, MAP, STREAM};
 use crate::script::value::{ListKind, Map, Order, Value, push};
@@ -55,7 +55,7 @@ pub(super) const MEMBERS: Members = &[
 
 /// The elements, or the entries of a map.
 fn items(this: &Value) -> Flow<Vec<Value>> {
-    if let Value::Map(map) = this { maps::view(map, ListKind::Entries)?.elements() } else { this.held_elements() }
+    if let Value::Map(map) = this { map.view(ListKind::Entries)?.elements() } else { this.held_elements() }
 }
 
 /// Collects `items` into a map if `this` is a map, otherwise into a list.

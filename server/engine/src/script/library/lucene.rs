@@ -1,6 +1,6 @@
 //! The functions of the language `expression`, and the members of its fields, whose names are in lowercase.
 
-use super::{Call, Statics, dates, scores};
+use super::{Call, Statics, date_fields, dates, scores};
 use crate::script::Value;
 use crate::script::fault::{Flow, fault};
 use tandem_common::distance::distance;
@@ -51,5 +51,5 @@ fn numbers(call: &Call<'_, '_>) -> Flow<Vec<f64>> {
 }
 
 fn date(call: &Call<'_, '_>, field: &str) -> Flow<Value> {
-    dates::field(&call.args[0].row()?.get(0)?, field).map(Value::Long)
+    date_fields::field(dates::time(&call.args[0].row()?.get(0)?)?, field).map(Value::Long)
 }

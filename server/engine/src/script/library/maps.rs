@@ -4,16 +4,19 @@ use super::{Call, Members, Statics, collections, void};
 use crate::script::fault::{Flow, throw};
 use crate::script::value::family::{ANY_LIST, DOC, ENTRY, MAP};
 use crate::script::value::{List, ListKind, Map, Order, Value};
-use std::sync::Arc;
 
 pub(super) const MEMBERS: Members =
     &[
         (MAP, "get/1 getOrDefault/2", |call| Ok(current(call)?.unwrap_or_else(|| call.arg(1)))),
         (MAP, "containsKey/1", |call| Ok(current(call)?.is_some().into())),
-        (MAP, "containsValue/1", |call| Ok(view(call.this.map()?, ListKind::Values)?.contains(&call.args[0])?.into())),
+        (MAP, "containsValue/1", |call| Ok(call.this.map()?.view(ListKind::Values)?.contains(&call.args[0])?.into())),
         (MAP, "put/2", put),
         (MAP, "putIfAbsent/2", |call| current(call)?.filter(|value| !value.is_null()).map_or_else(|| put(call), Ok)),
         (MAP, "replace/2", |call| if current(call)?.is_some() { put(call) } else { Ok(Value::Null) }),
+        (MAP, "replace/3", |call| {
+            let is_found = current(call)?.map_or(Ok(false), |old| old.equals(&call.args[1]))?;
+            Ok((is_found && call.this.map()?.put(call.arg(0), call.arg(2))?.is_some()).into())
+        }),
         (MAP, "putAll/1", |call| {
             void(call.args[0].map()?.entries()?.into_iter().try_for_each(|(key, value)| call.this.map()?.put(key, value).map(drop)))
         }),
@@ -23,9 +26,9 @@ pub(super) const MEMBERS: Members =
         }),
         (MAP, "clear/0", |call| void(call.this.map().and_then(|map| map.clear()))),
         (MAP, "clone/0", |call| Map::of(call.this.map()?.order, call.this.map()?.entries()?).map(Value::Map)),
-        (MAP, "keySet/0", |call| view(call.this.map()?, ListKind::Keys)),
-        (MAP, "values/0", |call| view(call.this.map()?, ListKind::Values)),
-        (MAP, "entrySet/0", |call| view(call.this.map()?, ListKind::Entries)),
+        (MAP, "keySet/0", |call| call.this.map()?.view(ListKind::Keys)),
+        (MAP, "values/0", |call| call.this.map()?.view(ListKind::Values)),
+        (MAP, "entrySet/0", |call| call.this.map()?.view(ListKind::Entries)),
         (MAP, "firstKey/0 lastKey/0", |call| collections::end(call.name, call.this.map()?.keys()?)),
         (MAP, "compute/2 computeIfAbsent/2 computeIfPresent/2 merge/3", compute),
         (MAP, "replaceAll/1", |call| {
@@ -37,7 +40,7 @@ pub(super) const MEMBERS: Members =
         (ENTRY, "getValue/0", |call| call.this.row()?.get(1)),
         (ENTRY, "setValue/1", |call| {
             let entry = call.this.row()?;
-            if let Some(map) = entry.origin.upgrade() {
+            if let Some(map) = entry.origin_map() {
                 map.put(entry.get(0)?, call.arg(0))?;
             }
             entry.set(1, call.arg(0))
@@ -47,8 +50,14 @@ pub(super) const MEMBERS: Members =
     ];
 
 pub(super) const STATICS: Statics = &[
-    ("HashMap LinkedHashMap TreeMap", "new/0", |call| Map::of(order_of(call.class), Vec::new()).map(Value::Map)),
-    ("HashMap LinkedHashMap", "new/1", |call| Map::of(order_of(call.class), call.args[0].map()?.entries()?).map(Value::Map)),
+    ("HashMap LinkedHashMap TreeMap Hashtable", "new/0", |call| Map::of(order_of(call.class), Vec::new()).map(Value::Map)),
+    ("HashMap LinkedHashMap Hashtable", "new/1", |call| Map::of(order_of(call.class), call.args[0].map()?.entries()?).map(Value::Map)),
+    ("TreeMap", "new/1", |call| Map::of(order_by(&call.args[0])?, Vec::new()).map(Value::Map)),
+    ("TreeSet", "new/1", |call| Map::set_of(order_by(&call.args[0])?, Vec::new())),
+    ("AbstractMap.SimpleEntry AbstractMap.SimpleImmutableEntry", "new/2", |call| ListKind::Entry.of(call.args.to_vec())),
+    ("Collections", "unmodifiableMap/1 unmodifiableSortedMap/1 unmodifiableNavigableMap/1", |call| {
+        Ok(Value::Map(Map::of(call.args[0].map()?.order, call.args[0].map()?.entries()?)?).frozen())
+    }),
     ("Collections", "emptyMap/0", |_| Map::of(Order::Hash, Vec::new()).map(Value::Map)),
     ("Collections", "singletonMap/2", |call| Map::of(Order::Hash, vec![(call.arg(0), call.arg(1))]).map(Value::Map)),
 ];
@@ -61,6 +70,15 @@ pub(super) fn order_of(class: &str) -> Order {
     }
 }
 
+/// A map orders its keys without running script code, so it takes no lambda.
+fn order_by(comparator: &Value) -> Flow<Order> {
+    match comparator.row()?.kind {
+        ListKind::Function("naturalOrder") => Ok(Order::Sorted),
+        ListKind::Function("reverseOrder") if comparator.length() == 0 => Ok(Order::Descending),
+        _ => throw!(UnsupportedOperation, "A TreeMap or a TreeSet has the natural order or its reverse."),
+    }
+}
+
 /// The value of the key that is the first argument.
 fn current(call: &Call<'_, '_>) -> Flow<Option<Value>> {
     call.this.map()?.get(&call.args[0])
@@ -70,18 +88,9 @@ fn put(call: &mut Call<'_, '_>) -> Flow<Value> {
     Ok(call.this.map()?.put(call.arg(0), call.arg(1))?.into())
 }
 
-pub(super) fn view(map: &Arc<Map>, kind: ListKind) -> Flow<Value> {
-    let items = map.entries()?.into_iter().map(|(key, value)| match kind {
-        ListKind::Keys => Ok(key),
-        ListKind::Values => Ok(value),
-        _ => ListKind::Entry.view(vec![key, value], Arc::downgrade(map)),
-    });
-    kind.view(items.collect::<Flow<_>>()?, Arc::downgrade(map))
-}
-
 /// Propagates the removal of an item from a view to its map.
 pub(super) fn remove_from_origin(view: &List, item: &Value) -> Flow<()> {
-    let Some(map) = view.origin.upgrade() else { return Ok(()) };
+    let Some(map) = view.origin_map() else { return Ok(()) };
     let key = match view.kind {
         ListKind::Keys => Some(item.clone()),
         ListKind::Values => map.entries()?.into_iter().find(|(_, value)| value.is_same(item)).map(|(key, _)| key),

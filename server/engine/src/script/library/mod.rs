@@ -2,31 +2,49 @@
 //!
 //! A row lists signatures as `name/arity`. Methods that share a row are distinguished by [`Call::name`].
 
+mod big_integers;
 mod bits;
+mod calendars;
+mod characters;
 mod collections;
 mod collectors;
+mod date_builder;
+mod date_fields;
 mod date_formats;
+mod date_parsing;
 mod date_units;
 mod dates;
+pub(super) mod decimals;
+mod encodings;
 mod enums;
 pub(super) mod functions;
 mod iteration;
+mod locales;
 pub(super) mod lucene;
 mod maps;
 pub(super) mod math;
 mod moving;
+mod navigation;
+mod number_formats;
 mod numbers;
 mod objects;
+mod periods;
 mod printf;
+mod queues;
 mod regex;
 mod scores;
+mod statistics;
 mod streams;
 mod strings;
+mod text_parts;
 mod tokens;
 pub(super) mod vectors;
+mod zones;
 
 pub(super) use date_formats::Formatter;
 pub(super) use enums::Enumeration;
+pub(super) use math::Random;
+pub(super) use number_formats::NumberFormat;
 pub(super) use regex::{Matcher, Pattern};
 pub(crate) use tokens::TokenView;
 
@@ -58,6 +76,21 @@ const MEMBERS: &[Members] = &[
     date_units::MEMBERS,
     date_formats::MEMBERS,
     enums::MEMBERS,
+    big_integers::MEMBERS,
+    calendars::MEMBERS,
+    characters::MEMBERS,
+    date_builder::MEMBERS,
+    date_fields::MEMBERS,
+    decimals::MEMBERS,
+    encodings::MEMBERS,
+    locales::MEMBERS,
+    navigation::MEMBERS,
+    number_formats::MEMBERS,
+    periods::MEMBERS,
+    queues::MEMBERS,
+    statistics::MEMBERS,
+    text_parts::MEMBERS,
+    zones::MEMBERS,
     scores::MEMBERS,
     tokens::MEMBERS,
     objects::MEMBERS,
@@ -77,6 +110,20 @@ const STATICS: &[Statics] = &[
     date_units::STATICS,
     date_formats::STATICS,
     enums::STATICS,
+    big_integers::STATICS,
+    calendars::STATICS,
+    characters::STATICS,
+    date_builder::STATICS,
+    date_fields::STATICS,
+    decimals::STATICS,
+    encodings::STATICS,
+    locales::STATICS,
+    number_formats::STATICS,
+    periods::STATICS,
+    queues::STATICS,
+    statistics::STATICS,
+    text_parts::STATICS,
+    zones::STATICS,
     scores::STATICS,
     lucene::STATICS,
     moving::STATICS,
@@ -84,8 +131,21 @@ const STATICS: &[Statics] = &[
 ];
 
 /// The methods whose result differs from call to call.
-pub(super) const VOLATILE: &[&str] =
-    &["Math.random/0", "Random.new/0", "UUID.randomUUID/0", "Date.new/0", "System.currentTimeMillis/0", "System.nanoTime/0"];
+pub(super) const VOLATILE: &[&str] = &[
+    "Math.random/0",
+    "Random.new/0",
+    "UUID.randomUUID/0",
+    "Date.new/0",
+    "System.currentTimeMillis/0",
+    "System.nanoTime/0",
+    "Collections.shuffle/1",
+    "Calendar.getInstance/0",
+    "Calendar.getInstance/1",
+    "Calendar.getInstance/2",
+    "GregorianCalendar.new/0",
+    "GregorianCalendar.new/1",
+    "GregorianCalendar.new/2",
+];
 
 /// By `name/arity`, or `Class.name/arity` for static methods.
 static METHODS: LazyLock<HashMap<String, Vec<Method>>> = LazyLock::new(|| {
@@ -112,6 +172,7 @@ pub(super) struct Method {
 
 impl Method {
     pub(super) fn call(&self, machine: &mut Machine<'_>, this: &Value, args: &[Value]) -> Flow<Value> {
+        this.catch_up()?;
         (self.run)(&mut Call { machine, class: self.class, name: self.name, this, args })
     }
 }
@@ -173,7 +234,9 @@ pub(super) fn static_method(signature: &str) -> Option<Method> {
 
 /// A static field.
 pub(super) fn constant(class: &str, name: &str) -> Option<Value> {
-    [numbers::constant, bits::constant, enums::constant, dates::constant].into_iter().find_map(|constant| constant(class, name))
+    let numbers = [numbers::constant, bits::constant, decimals::constant, locales::constant, collections::constant];
+    let dates = [dates::constant, date_fields::constant, date_formats::constant, periods::constant, zones::constant, calendars::constant];
+    enums::constant(class, name).or_else(|| numbers.into_iter().chain(dates).find_map(|constant| constant(class, name)))
 }
 
 /// A runner's cache of parsed arguments, which rarely change between documents.
@@ -181,8 +244,8 @@ pub(super) fn constant(class: &str, name: &str) -> Option<Value> {
 pub(super) struct Memos {
     pub(super) vector: vectors::QueryVector,
     decays: Vec<scores::Decay>,
-    /// The pattern, the locale and the formatter.
-    formats: Vec<(Value, &'static str, Value)>,
+    /// Each formatter with the class that it was made for.
+    formats: Vec<(&'static str, Formatter)>,
 }
 
 /// The maximum length of each list in [`Memos`].

@@ -1,15 +1,16 @@
-//! The boxes of the primitive types, and `BigInteger` up to 128 bits.
+//! The boxes of the primitive types.
 
-use super::bits::in_radix;
 use super::{Call, Members, Statics};
 use crate::script::fault::{Flow, fault, throw};
-use crate::script::value::family::{BIG_INTEGER, BOOLEAN, NUMBER};
-use crate::script::value::{Cast, Object, Operator, Primitive, Value};
+use crate::script::value::family::{ANY_NUMBER, BOOLEAN, NUMBER};
+use crate::script::value::{Cast, Operator, Primitive, Value};
+use bigdecimal::num_bigint::BigInt;
+use bigdecimal::num_traits::{Num, ToPrimitive};
 
 const BOXES: &str = "Boolean Byte Short Character Integer Long Float Double";
 
 pub(super) const MEMBERS: Members = &[
-    (NUMBER | BIG_INTEGER, "byteValue/0 shortValue/0 intValue/0 longValue/0 floatValue/0 doubleValue/0", |call| {
+    (ANY_NUMBER, "byteValue/0 shortValue/0 intValue/0 longValue/0 floatValue/0 doubleValue/0", |call| {
         call.this.to_primitive(primitive(call.name), Cast::Explicit)
     }),
     (BOOLEAN, "booleanValue/0", |call| Ok(call.this.clone())),
@@ -18,20 +19,6 @@ pub(super) const MEMBERS: Members = &[
     (NUMBER, "compareTo/1", |call| {
         Ok(call.this.compare_to(&call.args[0].to_primitive(call.this.primitive().unwrap_or(Primitive::Double), Cast::Implicit)?)?.into())
     }),
-    (BIG_INTEGER, "add/1 subtract/1 multiply/1 divide/1 remainder/1 mod/1 min/1 max/1 gcd/1 and/1 or/1 xor/1", big_arithmetic),
-    (BIG_INTEGER, "abs/0 negate/0 pow/1 shiftLeft/1 shiftRight/1", |call| {
-        let (number, count) = (exact(call.this.big_integer())?, call.int_or(0, 0)?);
-        let factor = || 2_i128.checked_pow(count.unsigned_abs());
-        big(exact(match call.name {
-            "abs" => number.checked_abs(),
-            "negate" => number.checked_neg(),
-            "pow" => number.checked_pow(u32::try_from(count).map_err(|_| fault!(Arithmetic, "Negative exponent"))?),
-            name if (name == "shiftLeft") == (count >= 0) => factor().and_then(|factor| number.checked_mul(factor)),
-            _ => Some(number >> count.unsigned_abs().min(i128::BITS - 1)),
-        })?)
-    }),
-    (BIG_INTEGER, "signum/0", |call| Ok(Value::Int(exact(call.this.big_integer())?.signum() as i32))),
-    (BIG_INTEGER, "toString/1", |call| Value::new_text(&in_radix(exact(call.this.big_integer())?, call.int(0)?))),
 ];
 
 pub(super) const STATICS: Statics = &[
@@ -64,18 +51,12 @@ pub(super) const STATICS: Statics = &[
     ("Float Double", "isFinite/1", |call| Ok(call.double(0)?.is_finite().into())),
     ("Float Double", "isInfinite/1", |call| Ok(call.double(0)?.is_infinite().into())),
     ("Integer Long", "signum/1", |call| Ok(Value::Int(call.long(0)?.signum() as i32))),
-    ("BigInteger", "valueOf/1", |call| big(call.long(0)?.into())),
-    ("BigInteger", "new/1 new/2", |call| {
-        let (text, radix) = (call.text(0)?, call.int_or(1, 10)?);
-        let number = (2..=36).contains(&radix).then(|| i128::from_str_radix(text, radix as u32).ok()).flatten();
-        big(number.ok_or_else(|| fault!(NumberFormat, "For input string: \"{text}\""))?)
-    }),
 ];
 
 pub(super) fn constant(class: &str, name: &str) -> Option<Value> {
     Some(match (class, name) {
-        ("Math", "PI") => std::f64::consts::PI.into(),
-        ("Math", "E") => std::f64::consts::E.into(),
+        ("Math" | "StrictMath", "PI") => std::f64::consts::PI.into(),
+        ("Math" | "StrictMath", "E") => std::f64::consts::E.into(),
         ("Boolean", "TRUE" | "FALSE") => (name == "TRUE").into(),
         ("Byte", "MAX_VALUE") => Value::Byte(i8::MAX),
         ("Byte", "MIN_VALUE") => Value::Byte(i8::MIN),
@@ -87,6 +68,12 @@ pub(super) fn constant(class: &str, name: &str) -> Option<Value> {
         ("Long", "MIN_VALUE") => i64::MIN.into(),
         ("Float", "MAX_VALUE") => f32::MAX.into(),
         ("Float", "MIN_VALUE") => f32::from_bits(1).into(),
+        ("Float", "MIN_NORMAL") => f32::MIN_POSITIVE.into(),
+        ("Double", "MIN_NORMAL") => f64::MIN_POSITIVE.into(),
+        ("Character", "MIN_VALUE") => Value::Char(0),
+        ("Character", "MAX_VALUE") => Value::Char(u16::MAX),
+        ("Character", "MIN_RADIX") => Value::Int(2),
+        ("Character", "MAX_RADIX") => Value::Int(36),
         ("Float", _) => Value::Float(constant("Double", name)?.as_f64()? as f32),
         ("Double", "MAX_VALUE") => f64::MAX.into(),
         ("Double", "MIN_VALUE") => f64::from_bits(1).into(),
@@ -101,7 +88,7 @@ pub(super) fn constant(class: &str, name: &str) -> Option<Value> {
 }
 
 /// The type that a class or a conversion is named after.
-fn primitive(name: &str) -> Primitive {
+pub(super) fn primitive(name: &str) -> Primitive {
     match name {
         "Boolean" => Primitive::Boolean,
         "Character" => Primitive::Char,
@@ -116,23 +103,41 @@ fn primitive(name: &str) -> Primitive {
 
 /// An argument as the type of the class.
 fn typed(call: &Call<'_, '_>, index: usize) -> Flow<Value> {
-    call.args[index].to_primitive(primitive(call.class), Cast::Implicit)
+    let (value, target) = (&call.args[index], primitive(call.class));
+    // An `int` that fits is narrowed, as a constant is.
+    let narrowed = matches!(value, Value::Int(_)).then(|| value.to_primitive(target, Cast::Explicit).ok()).flatten();
+    narrowed.filter(|narrowed| narrowed.as_i64() == value.as_i64()).map_or_else(|| value.to_primitive(target, Cast::Implicit), Ok)
 }
 
 fn parse_integer(call: &mut Call<'_, '_>) -> Flow<Value> {
     if call.args[0].is_null() {
         throw!(NumberFormat, "Cannot parse null string");
     }
-    parse_in_radix(call.class, call.text(0)?, call.int_or(1, 10)?)
+    parse_boxed(call.class, call.text(0)?, call.int_or(1, 10)?)
 }
 
 /// Reads an integer of the type that `class` boxes.
-pub(super) fn parse_in_radix(class: &str, text: &str, radix: i32) -> Flow<Value> {
-    let number = (2..=36).contains(&radix).then(|| i64::from_str_radix(text, radix as u32).ok()).flatten();
-    let narrowed = number.and_then(|number| Value::Long(number).to_primitive(primitive(class), Cast::Explicit).ok());
-    narrowed.filter(|narrowed| narrowed.as_i64() == number).ok_or_else(|| match radix {
+pub(super) fn parse_boxed(class: &str, text: &str, radix: i32) -> Flow<Value> {
+    parse_in_radix(text, radix, |number| {
+        let narrowed = Value::Long(number.to_i64()?).to_primitive(primitive(class), Cast::Explicit).ok();
+        narrowed.filter(|narrowed| narrowed.as_i64() == number.to_i64())
+    })
+}
+
+/// A radix that has digits.
+pub(super) fn radix(radix: i32) -> Option<u32> {
+    (2..=36).contains(&radix).then_some(radix as u32)
+}
+
+/// Reads an integer, which must be one that `narrow` takes.
+pub(super) fn parse_in_radix<T>(text: &str, base: i32, narrow: impl FnOnce(BigInt) -> Option<T>) -> Flow<T> {
+    // The library also reads underscores, and takes quadratic time.
+    let digits = text.strip_prefix(['-', '+']).unwrap_or(text);
+    let is_plain = digits.len() as u64 <= super::big_integers::DIGITS_MAX && digits.bytes().all(|digit| digit.is_ascii_alphanumeric());
+    let number = radix(base).filter(|_| is_plain).and_then(|radix| BigInt::from_str_radix(text, radix).ok());
+    number.and_then(narrow).ok_or_else(|| match base {
         10 => fault!(NumberFormat, "For input string: \"{text}\""),
-        _ => fault!(NumberFormat, "For input string: \"{text}\" under radix {radix}"),
+        _ => fault!(NumberFormat, "For input string: \"{text}\" under radix {base}"),
     })
 }
 
@@ -146,33 +151,4 @@ fn parse_decimal(call: &mut Call<'_, '_>) -> Flow<Value> {
         _ if text.is_empty() => throw!(NumberFormat, "empty String"),
         _ => throw!(NumberFormat, "For input string: \"{text}\""),
     }
-}
-
-fn big(number: i128) -> Flow<Value> {
-    Object::BigInteger(number.to_string()).value()
-}
-
-fn big_arithmetic(call: &mut Call<'_, '_>) -> Flow<Value> {
-    if !call.args[0].is(BIG_INTEGER) {
-        return Err(call.args[0].class_cast_fault("java.math.BigInteger"));
-    }
-    let result = call.this.big_integer().zip(call.args[0].big_integer()).and_then(|(a, b)| match call.name {
-        "add" => a.checked_add(b),
-        "subtract" => a.checked_sub(b),
-        "multiply" => a.checked_mul(b),
-        "divide" => a.checked_div(b),
-        "remainder" => a.checked_rem(b),
-        "min" => Some(a.min(b)),
-        "max" => Some(a.max(b)),
-        "and" => Some(a & b),
-        "or" => Some(a | b),
-        "xor" => Some(a ^ b),
-        "gcd" => std::iter::successors(Some((a, b)), |(a, b)| (*b != 0).then(|| (*b, a.wrapping_rem(*b)))).last()?.0.checked_abs(),
-        _ => a.checked_rem_euclid(b),
-    });
-    big(exact(result)?)
-}
-
-fn exact(result: Option<i128>) -> Flow<i128> {
-    result.ok_or_else(|| fault!(Arithmetic, "BigInteger divide by zero, or a number of more than 128 bits"))
 }

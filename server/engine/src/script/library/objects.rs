@@ -4,8 +4,8 @@ use super::{Call, Members, Statics};
 use crate::script::budget;
 use crate::script::fault::{Exception, Fault, Flow, fault, throw};
 use crate::script::value::family::{ANY, BYTES, COMPARABLE, EXCEPTION};
-use crate::script::value::{Object, Type, Value};
-use tandem_common::env::{clock, rng};
+use crate::script::value::{ListKind, Object, Type, Value};
+use tandem_common::env::clock;
 use tandem_common::script_failure::ExplainedValue;
 use tandem_common::{json, units};
 
@@ -25,6 +25,11 @@ pub(super) const MEMBERS: Members = &[
 pub(super) const STATICS: Statics = &[
     ("Objects", "equals/2", |call| Ok(call.args[0].equals(&call.args[1])?.into())),
     ("Objects", "hashCode/1", |call| Ok(call.args[0].hash_code()?.into())),
+    ("Objects", "hash/1", |call| Ok(ListKind::List.of(call.args[0].elements()?)?.hash_code()?.into())),
+    ("Objects Arrays", "deepEquals/2", |call| Ok(as_lists(&call.args[0])?.equals(&as_lists(&call.args[1])?)?.into())),
+    ("Arrays", "deepHashCode/1", |call| Ok(as_lists(&call.args[0])?.hash_code()?.into())),
+    ("Arrays", "deepToString/1", |call| Ok(as_lists(&call.args[0])?.string()?.into())),
+    ("Objects", "compare/3", |call| if call.args[0].is_same(&call.args[1]) { Ok(0.into()) } else { call.apply(&call.args[..2]) }),
     ("Objects", "isNull/1 nonNull/1", |call| Ok((call.args[0].is_null() == (call.name == "isNull")).into())),
     ("Objects", "toString/1 toString/2", |call| Ok(call.arg(usize::from(call.args[0].is_null())).string()?.into())),
     ("Objects", "requireNonNull/1 requireNonNull/2", |call| match call.arg(0) {
@@ -38,9 +43,14 @@ pub(super) const STATICS: Statics = &[
     }),
     ("System", "currentTimeMillis/0", |_| Ok(clock::wall_millis().into())),
     ("System", "nanoTime/0", |_| Ok(clock::wall_millis().wrapping_mul(1_000_000).into())),
-    ("UUID", "randomUUID/0", |_| {
-        let hex = format!("{:016x}{:016x}", rng::next_u64() & !0xf000 | 0x4000, rng::next_u64() >> 2 | 1 << 63);
-        Value::new_text(&[&hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..]].join("-"))
+    ("System", "arraycopy/5", |call| {
+        let (source, from, target, to, count) = (call.args[0].row()?, call.int(1)?, call.args[2].row()?, call.int(3)?, call.int(4)?);
+        let copied = (0..count).map(|offset| source.get(from.saturating_add(offset))).collect::<Flow<Vec<_>>>()?;
+        budget::steps(copied.len())?;
+        if !call.args[2].is_array() {
+            return Err(call.args[2].class_cast_fault("java.lang.Object[]"));
+        }
+        super::void((0..count).zip(copied).try_for_each(|(offset, item)| target.set(to.saturating_add(offset), item).map(drop)))
     }),
     ("Debug", "explain/1", |call| {
         let mut fault = fault!(Explain, "");
@@ -57,6 +67,11 @@ pub(super) const STATICS: Statics = &[
         Ok(Value::from_node(&json::parse_tree(text.as_bytes())?))
     }),
 ];
+
+/// Turns nested arrays into lists, which compare and print by their contents.
+fn as_lists(value: &Value) -> Flow<Value> {
+    if value.is_array() { ListKind::List.of(value.elements()?.iter().map(as_lists).collect::<Flow<_>>()?) } else { Ok(value.clone()) }
+}
 
 fn bytes(value: &Value) -> &[u8] {
     if let Some(Object::Bytes(bytes)) = value.as_object() { bytes } else { &[] }

@@ -40,6 +40,7 @@ pub(super) const MEMBERS: Members = &[
 pub(super) const STATICS: Statics = &[
     ("operator", "=~/2", |call| Ok(Matcher::new(&call.args[1], &call.args[0])?.find()?.is_some().into())),
     ("operator", "==~/2", |call| Ok(Matcher::new(&call.args[1], &call.args[0])?.matches()?.into())),
+    ("Pattern", "quote/1", |call| Value::new_text(&format!(r"\Q{}\E", call.text(0)?.replace(r"\E", r"\E\\E\Q")))),
     ("Matcher", "quoteReplacement/1", |call| quoted(call.text(0)?)),
 ];
 

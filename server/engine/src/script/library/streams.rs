@@ -5,6 +5,7 @@ use super::iteration::{mapped, partition};
 use super::{Call, Members, Statics, collectors, void};
 use crate::script::budget;
 use crate::script::fault::{Flow, fault, throw};
+use crate::script::machine::thrown;
 use crate::script::value::family::{COLLECTION, OPTIONAL, STREAM};
 use crate::script::value::{Cast, ListKind, Map, Order, Primitive, Value};
 
@@ -15,9 +16,9 @@ pub(super) const MEMBERS: Members = &[
     (STREAM, "map/1", |call| stream(element(call.this), mapped(call)?)),
     (STREAM, "mapToInt/1 mapToLong/1 mapToDouble/1 mapToObj/1", |call| stream(named_element(call.name), mapped(call)?)),
     (STREAM | OPTIONAL, "filter/1", |call| call.this.row()?.kind.of(partition(call)?.0)),
-    (STREAM, "flatMap/1", |call| {
+    (STREAM, "flatMap/1 flatMapToInt/1 flatMapToLong/1 flatMapToDouble/1", |call| {
         let parts = mapped(call)?.iter().filter(|part| !part.is_null()).map(Value::held_elements).collect::<Flow<Vec<_>>>()?;
-        stream(element(call.this), parts.concat())
+        stream(named_element(call.name).or_else(|| element(call.this)), parts.concat())
     }),
     (STREAM, "peek/1", |call| mapped(call).map(|_| call.this.clone())),
     (STREAM, "distinct/0", |call| stream(element(call.this), Map::set_of(Order::Insertion, call.this.elements()?)?.elements()?)),
@@ -33,6 +34,17 @@ pub(super) const MEMBERS: Members = &[
     (STREAM, "findFirst/0 findAny/0", |call| optional(element(call.this), content(call))),
     (STREAM, "toArray/0 toArray/1", |call| ListKind::Array(element(call.this)).of(call.this.elements()?)),
     (STREAM, "collect/1", |call| collectors::collect(call.machine, &call.args[0], call.this.held_elements()?)),
+    // A sequential stream never combines.
+    (STREAM, "collect/3", |call| {
+        let result = call.machine.apply(&call.args[0], &[])?;
+        call.this.held_elements()?.into_iter().try_for_each(|item| call.machine.apply(&call.args[1], &[result.clone(), item]).map(drop))?;
+        Ok(result)
+    }),
+    (STREAM, "reduce/3", |call| {
+        call.this.held_elements()?.into_iter().try_fold(call.arg(0), |result, item| call.machine.apply(&call.args[1], &[result, item]))
+    }),
+    (STREAM, "sequential/0 unordered/0", |call| Ok(call.this.clone())),
+    (OPTIONAL, "orElseThrow/1", |call| content(call).map_or_else(|| Err(thrown(&call.apply(&[])?)), Ok)),
     (STREAM, "reduce/1 reduce/2", |call| {
         let mut items = call.args.iter().rev().skip(1).cloned().chain(call.this.held_elements()?);
         let result = items.next().map(|first| items.try_fold(first, |result, item| call.apply(&[result, item]))).transpose()?;
@@ -42,7 +54,7 @@ pub(super) const MEMBERS: Members = &[
         let found = extreme(call.machine, call.name, call.this.held_elements()?, call.args.first().unwrap_or(&Value::Null))?;
         optional(element(call.this), found)
     }),
-    (STREAM, "sum/0", |call| sum(element(call.this), &call.this.elements()?)),
+    (STREAM, "sum/0", |call| budget::steps(call.this.length() / 8).and_then(|()| sum(element(call.this), &call.this.row()?.read()))),
     (STREAM, "average/0", |call| optional(Some(Primitive::Double), average(&call.this.elements()?)?.map(Value::Double))),
     (OPTIONAL, "isPresent/0", |call| Ok(content(call).is_some().into())),
     (OPTIONAL, "get/0 getAsInt/0 getAsLong/0 getAsDouble/0", |call| content(call).ok_or_else(|| fault!(NoSuchElement, "No value present"))),
@@ -62,17 +74,25 @@ pub(super) const STATICS: Statics = &[
         ("of", Value::Null) => throw!(NullPointer, ""),
         (_, value) => optional(None, Some(value)),
     }),
+    ("OptionalInt OptionalLong OptionalDouble", "empty/0 of/1", |call| {
+        let element = named_element(call.class);
+        optional(element, stream(element, call.args.to_vec())?.elements()?.pop())
+    }),
     ("Stream IntStream LongStream DoubleStream", "empty/0 of/1 concat/2", |call| {
         stream(named_element(call.class), call.args.iter().map(Value::elements).collect::<Flow<Vec<_>>>()?.concat())
     }),
-    ("IntStream", "range/2 rangeClosed/2", |call| {
-        let (start, end) = (i64::from(call.int(0)?), i64::from(call.int(1)?) + i64::from(call.name == "rangeClosed"));
-        budget::values((end - start).max(0) as usize)?;
-        stream(Some(Primitive::Int), (start..end).map(|number| Value::Int(number as i32)).collect())
+    ("IntStream LongStream", "range/2 rangeClosed/2", |call| {
+        let (start, end) = (call.long(0)?, call.long(1)?.saturating_add((call.name == "rangeClosed").into()));
+        // The stream is charged once it is made. This only checks that it will fit.
+        let count = end.saturating_sub(start).max(0) as usize;
+        budget::values(count).map(|()| budget::release(count))?;
+        budget::steps(count / 2)?;
+        let number = |number: i64| if call.class == "IntStream" { Value::Int(number as i32) } else { Value::Long(number) };
+        ListKind::Stream(named_element(call.class)).of((start..end).map(number).collect())
     }),
 ];
 
-fn element(stream: &Value) -> Option<Primitive> {
+pub(super) fn element(stream: &Value) -> Option<Primitive> {
     if let ListKind::Stream(element) | ListKind::Optional(element) = stream.row().ok()?.kind { element } else { None }
 }
 

@@ -1,12 +1,12 @@
-//! `String`, `StringBuilder` and `Character`. Strings are stored as UTF-8, and positions count UTF-16 units.
+//! `String` and `StringBuilder`. Strings are stored as UTF-8, and positions count UTF-16 units.
 
-use super::{Call, Members, Statics, printf};
+use super::{Call, Members, Statics, characters, encodings, locales, printf};
 use crate::script::budget;
 use crate::script::fault::{Flow, fault, throw};
-use crate::script::value::family::{BUILDER, CHARACTER, STRING};
+use crate::script::value::family::{BUILDER, STRING};
 use crate::script::value::{ListKind, Object, Primitive, Value, compare_text, push};
 use base64::Engine as _;
-use base64::prelude::{BASE64_STANDARD, BASE64_STANDARD_NO_PAD};
+use base64::prelude::BASE64_STANDARD;
 use parking_lot::Mutex;
 
 pub(super) const MEMBERS: Members = &[
@@ -22,8 +22,17 @@ pub(super) const MEMBERS: Members = &[
         Ok((from >= 0 && text[byte_at(text, from)..].starts_with(call.text(0)?)).into())
     }),
     (STRING, "endsWith/1", |call| Ok(call.this.text()?.ends_with(call.text(0)?).into())),
-    (STRING, "toLowerCase/0 toLowerCase/1", |call| Value::new_text(&this(call)?.to_lowercase())),
-    (STRING, "toUpperCase/0 toUpperCase/1", |call| Value::new_text(&this(call)?.to_uppercase())),
+    (STRING, "toLowerCase/0 toLowerCase/1 toUpperCase/0 toUpperCase/1", |call| locales::change_case(call, this(call)?)),
+    (STRING, "regionMatches/4 regionMatches/5", |call| {
+        let first = call.args.len() - 4;
+        let (ignores_case, count) = (first == 1 && call.args[0].boolean()?, call.int(first + 3)?.max(0));
+        let region = |text: &str, from: i32| {
+            let region = &text[byte_range(text, from, from.saturating_add(count)).ok()?];
+            Some(if ignores_case { region.to_uppercase().to_lowercase() } else { region.to_owned() })
+        };
+        let (own, other) = (region(this(call)?, call.int(first)?), region(call.text(first + 1)?, call.int(first + 2)?));
+        Ok((own.is_some() && own == other).into())
+    }),
     (STRING, "trim/0", |call| Value::new_text(this(call)?.trim_matches(|letter| letter <= ' '))),
     (STRING, "concat/1", |call| call.text(0).and_then(|_| call.this.joined(&call.args[0]))),
     (STRING, "contentEquals/1", |call| Ok((this(call)? == call.args[0].string()?).into())),
@@ -44,16 +53,18 @@ pub(super) const MEMBERS: Members = &[
     (STRING, "toCharArray/0", |call| units(call, ListKind::Array(Some(Primitive::Char)), Value::Char)),
     (STRING | BUILDER, "chars/0", |call| units(call, ListKind::Stream(Some(Primitive::Int)), |unit| Value::Int(unit.into()))),
     (STRING, "encodeBase64/0", |call| Value::new_text(&BASE64_STANDARD.encode(this(call)?))),
-    (STRING, "decodeBase64/0", |call| {
-        let bytes = BASE64_STANDARD_NO_PAD.decode(this(call)?.trim_end_matches('='));
-        Value::new_text(&String::from_utf8_lossy(&bytes.map_err(|error| fault!(IllegalArgument, "Illegal base64: {error}"))?))
-    }),
+    (STRING, "decodeBase64/0", |call| Value::new_text(&String::from_utf8_lossy(&encodings::decode_base64("getDecoder", this(call)?)?))),
     (STRING, "sha1/0", |call| Value::new_text(&sha1_smol::Sha1::from(this(call)?).digest().to_string())),
     (STRING, "sha256/0", |call| {
         Value::new_text(&hmac_sha256::Hash::hash(this(call)?.as_bytes()).map(|byte| format!("{byte:02x}")).concat())
     }),
-    (BUILDER, "append/1", |call| {
-        let added = call.args[0].string()?;
+    (BUILDER, "append/1 append/3 appendCodePoint/1", |call| {
+        let mut added = call.args[0].string()?;
+        if call.name == "appendCodePoint" {
+            added = characters::letter(&call.args[0])?.to_string();
+        } else if call.args.len() == 3 {
+            added = added[byte_range(&added, call.int(1)?, call.int(2)?)?].to_owned();
+        }
         builder(call.this)?.lock().push_str(&added);
         Ok(call.this.clone())
     }),
@@ -71,39 +82,21 @@ pub(super) const MEMBERS: Members = &[
         super::void(splice(call.this, old.min(new), old, &"\0".repeat(padding)))
     }),
     (BUILDER, "reverse/0", |call| splice(call.this, 0, i32::MAX, &call.this.string()?.chars().rev().collect::<String>())),
-    (CHARACTER, "charValue/0", |call| Ok(call.this.clone())),
 ];
 
 pub(super) const STATICS: Statics = &[
     ("String", "new/0", |_| Value::new_text("")),
     ("String", "valueOf/1", |call| Ok(call.args[0].string()?.into())),
-    ("String", "copyValueOf/1", |call| Ok(join(&call.args[0].elements()?, "")?.into())),
+    ("String", "copyValueOf/1 copyValueOf/3", |call| {
+        let units = call.args[0].elements()?.iter().map(|unit| unit.int().map(|unit| unit as u16)).collect::<Flow<Vec<_>>>()?;
+        let (text, from) = (String::from_utf16_lossy(&units), call.int_or(1, 0)?);
+        Value::new_text(&text[byte_range(&text, from, from.saturating_add(call.int_or(2, units.len() as i32)?))?])
+    }),
     ("String", "join/2", |call| Ok(join(&call.args[1].elements()?, call.text(0)?)?.into())),
-    ("String", "format/2 format/3", |call| printf::format(call.text(call.args.len() - 2)?, &call.args[call.args.len() - 1].elements()?)),
+    ("String", "format/2", |call| printf::format(call.text(0)?, &call.args[1].elements()?, &locales::default())),
+    ("String", "format/3", |call| printf::format(call.text(1)?, &call.args[2].elements()?, &locales::locale(&call.args[0])?)),
     ("StringBuilder StringBuffer", "new/0 new/1", |call| {
         Object::Builder(Mutex::new(call.args.first().map_or(Ok(String::new()), Value::string)?)).value()
-    }),
-    ("Character", "isDigit/1", |call| Ok(letter(call)?.is_numeric().into())),
-    ("Character", "isLetter/1 isAlphabetic/1", |call| Ok(letter(call)?.is_alphabetic().into())),
-    ("Character", "isLetterOrDigit/1", |call| Ok(letter(call)?.is_alphanumeric().into())),
-    ("Character", "isUpperCase/1", |call| Ok(letter(call)?.is_uppercase().into())),
-    ("Character", "isLowerCase/1", |call| Ok(letter(call)?.is_lowercase().into())),
-    ("Character", "isWhitespace/1", |call| Ok(letter(call)?.is_whitespace().into())),
-    ("Character", "digit/2", |call| {
-        let radix = u32::try_from(call.int(1)?).ok().filter(|radix| (2..=36).contains(radix));
-        let letter = letter(call)?;
-        Ok(radix.and_then(|radix| letter.to_digit(radix)).map_or(-1, |digit| digit as i32).into())
-    }),
-    ("Character", "forDigit/2", |call| {
-        let (digit, radix) = (call.int(0)?, call.int(1)?);
-        let letter = (2..=36).contains(&radix).then(|| char::from_digit(digit as u32, radix as u32)).flatten();
-        Ok(Value::Char(letter.map_or(0, |letter| letter as u16)))
-    }),
-    ("Character", "getNumericValue/1", |call| Ok(letter(call)?.to_digit(36).map_or(-1, |digit| digit as i32).into())),
-    ("Character", "toUpperCase/1 toLowerCase/1", |call| {
-        let old = letter(call)?;
-        let new: String = if call.name == "toUpperCase" { old.to_uppercase().collect() } else { old.to_lowercase().collect() };
-        Ok(Value::Char(new.parse().unwrap_or(old) as u16))
     }),
 ];
 
@@ -111,10 +104,6 @@ pub(super) const STATICS: Statics = &[
 fn this<'c>(call: &Call<'c, '_>) -> Flow<&'c str> {
     let text = call.this.text()?;
     budget::steps(text.len() / 4).map(|()| text)
-}
-
-fn letter(call: &Call<'_, '_>) -> Flow<char> {
-    Ok(char::from_u32(call.int(0)? as u32).unwrap_or(char::REPLACEMENT_CHARACTER))
 }
 
 fn builder(value: &Value) -> Flow<&Mutex<String>> {
@@ -148,7 +137,7 @@ pub(super) fn byte_at(text: &str, position: i32) -> usize {
     text.len()
 }
 
-fn byte_range(text: &str, start: i32, end: i32) -> Flow<std::ops::Range<usize>> {
+pub(super) fn byte_range(text: &str, start: i32, end: i32) -> Flow<std::ops::Range<usize>> {
     let length = length(text)?;
     if start < 0 || start > end || end as usize > length {
         throw!(StringIndexOutOfBounds, "Range [{start}, {end}) out of bounds for length {length}");

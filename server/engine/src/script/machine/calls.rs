@@ -8,6 +8,7 @@ use crate::script::library::{Method, functions};
 use crate::script::program::{Expression, Invocation};
 use crate::script::value::{Cast, ListKind, Value};
 use smallvec::SmallVec;
+use std::sync::Arc;
 
 /// The native stack that a run may have used when it makes a call. The threads of a node have four times as much.
 const STACK_BYTES_MAX: usize = 4 << 20;
@@ -21,7 +22,17 @@ impl Machine<'_> {
     pub(super) fn invoke(&mut self, receiver: &Expression, invocation: &Invocation) -> Flow<Value> {
         let receiver = self.evaluate(receiver)?;
         match invocation.methods.on(receiver.family()) {
-            Some(method) => self.call_method(method, &receiver, &invocation.arguments),
+            Some(method) => {
+                let result = self.call_method(method, &receiver, &invocation.arguments);
+                // Java's streams hold no elements, so a stage that is used up does not count against the memory of the run.
+                if let Value::List(stage) = &receiver
+                    && matches!(stage.kind, ListKind::Stream(_))
+                    && Arc::strong_count(stage) == 1
+                {
+                    budget::release(stage.len());
+                }
+                result
+            }
             None if invocation.is_null_safe && receiver.is_null() => Ok(Value::Null),
             None => Err(not_found(&receiver, "method", &invocation.methods.signature)),
         }

@@ -6,6 +6,8 @@ mod fields;
 pub(super) mod formula;
 mod statements;
 
+pub(super) use statements::thrown;
+
 use super::fault::{Flow, fault};
 use super::library::{Memos, lucene};
 use super::program::{Expression, Node, Program, Statement};
@@ -94,7 +96,10 @@ impl<'r> Machine<'r> {
         }
         let result = match &expression.node {
             Node::Constant(value) => return Ok(value.clone()),
-            Node::Local(slot) => return Ok(self.local(*slot).clone()),
+            Node::Local(slot) => {
+                let value = self.local(*slot).clone();
+                value.catch_up().map(|()| value)
+            }
             Node::Variable(index) => return Ok(self.state.variables[*index].clone()),
             Node::Param(site, key) => return Ok(self.param(*site, key).clone()),
             Node::Field(field, part) => self.read_field(field, *part),

@@ -133,6 +133,6 @@ impl Machine<'_> {
     }
 }
 
-fn thrown(value: &Value) -> Box<Fault> {
+pub(in crate::script) fn thrown(value: &Value) -> Box<Fault> {
     if let Some(Object::Exception(fault)) = value.as_object() { fault.clone() } else { value.class_cast_fault("java.lang.Exception") }
 }

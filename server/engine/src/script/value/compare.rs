@@ -14,6 +14,8 @@ impl Value {
             _ if self.is_same(other) => true,
             (Value::Object(_), Value::Object(_)) => match (self.as_object(), other.as_object()) {
                 (Some(Object::BigInteger(a)), Some(Object::BigInteger(b))) => a == b,
+                (Some(Object::BigDecimal(a)), Some(Object::BigDecimal(b))) => a.as_bigint_and_scale() == b.as_bigint_and_scale(),
+                (Some(Object::Locale(a)), Some(Object::Locale(b))) => a == b,
                 (Some(Object::Bytes(a)), Some(Object::Bytes(b))) => a == b,
                 _ => false,
             },
@@ -30,7 +32,12 @@ impl Value {
             self.map()?.entries()?.iter().map(shares).find(differs)
         } else if both(family::SET) {
             self.elements()?.iter().map(|item| other.contains(item)).find(differs)
-        } else if both(family::ANY_LIST) || both(family::ENTRY) || both(family::OPTIONAL) {
+        } else if both(family::ANY_LIST)
+            || both(family::ENTRY)
+            || both(family::OPTIONAL)
+            || both(family::PERIOD)
+            || both(family::MATH_CONTEXT)
+        {
             self.row()?.read().iter().zip(other.row()?.read().iter()).map(|(a, b)| a.equals(b)).find(differs)
         } else {
             return Ok(false);
@@ -96,6 +103,7 @@ impl Value {
                 map.entries()?.iter().try_fold(0, add)?
             }
             _ if self.is(family::SET) => combine(0, 1)?,
+            _ if self.is(family::ENTRY) => self.field(0)?.hash_code()? ^ self.field(1)?.hash_code()?,
             Value::List(_) => combine(1, 31)?,
             _ => self.as_i64().unwrap_or(0) as i32,
         })
@@ -111,9 +119,9 @@ impl Value {
             (Value::Null, _) => return Err(self.class_cast_fault("java.lang.Comparable")),
             _ if self.class_name() != other.class_name() => return Err(other.class_cast_fault(self.class_name())),
             (Value::Byte(_) | Value::Short(_) | Value::Char(_), _) => self.int()? - other.int()?,
-            (Value::Time(a), Value::Time(b)) => a.total_nanos().cmp(&b.total_nanos()) as i32,
+            (Value::Time(a), Value::Time(b)) => a.compare_to(*b)?,
             (Value::Constant(_, a), Value::Constant(_, b)) => *a as i32 - *b as i32,
-            _ => match (self.big_integer().zip(other.big_integer()), self.as_f64().zip(other.as_f64())) {
+            _ => match (self.big_number()?.zip(other.big_number()?), self.as_f64().zip(other.as_f64())) {
                 (Some((a, b)), _) => a.cmp(&b) as i32,
                 (_, Some((a, b))) => compare_doubles(a, b),
                 _ => return Err(self.class_cast_fault("java.lang.Comparable")),

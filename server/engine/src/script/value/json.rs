@@ -72,7 +72,9 @@ impl Value {
             Value::Float(_) | Value::Double(_) | Value::Zone(_) | Value::Constant(..) => self.string()?.into(),
             Value::Point(latitude, longitude) => json!({"lat": latitude, "lon": longitude}),
             Value::Time(time) => time.json_text()?.into(),
+            _ if self.is(family::PERIOD | family::LOCALE) => self.string()?.into(),
             _ => match self.as_object() {
+                Some(Object::BigDecimal(_)) => self.double()?.into(),
                 Some(Object::BigInteger(digits)) => digits.parse().map_or_else(|_| digits.as_str().into(), Json::Number),
                 Some(Object::Bytes(bytes)) => budget::bytes(bytes.len()).map(|()| BASE64_STANDARD.encode(bytes))?.into(),
                 _ => throw!(IllegalArgument, "cannot write xcontent for unknown value of type class {}", self.class_name()),
@@ -94,7 +96,9 @@ impl Value {
                 push(out, "]")
             }
             (_, Some(NodeValue::Number(text))) if of_number(text).is_same(self) => push(out, text),
-            _ if self.is(family::BIG_INTEGER) || (self.is(family::NUMBER) && self.double()?.is_finite()) => self.print(out),
+            _ if self.is(family::BIG_INTEGER | family::BIG_DECIMAL) || (self.is(family::NUMBER) && self.double()?.is_finite()) => {
+                self.print(out)
+            }
             _ => push(out, &self.scalar_json()?.to_string()),
         }
     }

@@ -1,21 +1,25 @@
 //! Sequences of values. Every container other than a map is stored as one, so that the checks in `nesting` cover them all.
 
 use super::nesting::Depth;
-use super::{Cast, Map, Primitive, Value};
+use super::view::Origin;
+use super::{Cast, Class, Primitive, Value};
 use crate::script::budget;
 use crate::script::fault::{Fault, Flow, fault, throw};
-use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
+use parking_lot::{Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
-use std::sync::{Arc, Weak};
 
 /// The Java type that a [`List`] represents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ListKind {
     List,
+    /// A list that pushes and pops at its end.
+    Stack,
+    Record(&'static Class),
     /// `doc['field']`, which is read-only.
     DocValues,
     Array(Option<Primitive>),
-    /// `keySet()`, `values()` and `entrySet()` are copies that propagate removals to their map.
+    /// `keySet()`, `values()` and `entrySet()` of a map.
     Keys,
     Values,
     Entries,
@@ -27,7 +31,7 @@ pub(crate) enum ListKind {
     Stream(Option<Primitive>),
     /// No value or one.
     Optional(Option<Primitive>),
-    /// The collection, the next position, and whether `remove` is allowed.
+    /// The collection, the next position, and the position of the last element or -1.
     Iterator,
     /// A function of the program, with its captured values.
     Lambda(usize),
@@ -42,11 +46,10 @@ pub(crate) enum ListKind {
 impl ListKind {
     /// Makes a value, charged to the budget.
     pub(crate) fn of(self, items: Vec<Value>) -> Flow<Value> {
-        self.view(items, Weak::new())
+        self.with_origin(items, None)
     }
 
-    /// Creates a view whose changes propagate to a map.
-    pub(crate) fn view(self, items: Vec<Value>, origin: Weak<Map>) -> Flow<Value> {
+    pub(super) fn with_origin(self, items: Vec<Value>, origin: Option<Box<Mutex<Origin>>>) -> Flow<Value> {
         budget::values(items.capacity() + 4)?;
         let depth = Depth::new(0);
         items.iter().try_for_each(|item| depth.adopt(item))?;
@@ -58,7 +61,8 @@ impl ListKind {
 #[derive(Debug)]
 pub struct List {
     pub(crate) kind: ListKind,
-    pub(crate) origin: Weak<Map>,
+    /// What a view shows.
+    pub(super) origin: Option<Box<Mutex<Origin>>>,
     pub(super) depth: Depth,
     version: AtomicUsize,
     items: RwLock<Vec<Value>>,
@@ -72,7 +76,7 @@ impl List {
             depth: Depth::new(depth),
             version: AtomicUsize::new(0),
             items: RwLock::new(items),
-            origin: Weak::new(),
+            origin: None,
         }))
     }
 
@@ -111,14 +115,16 @@ impl List {
         self.depth.adopt(&value)?;
         let mut items = self.write()?;
         let position = self.position(index, items.len())?;
-        Ok(std::mem::replace(&mut items[position], value))
+        let old = std::mem::replace(&mut items[position], value);
+        self.finish(items).map(|()| old)
     }
 
     pub(crate) fn push(&self, value: Value) -> Flow<()> {
         budget::values(1)?;
         self.depth.adopt(&value)?;
-        self.write()?.push(value);
-        Ok(())
+        let mut items = self.write()?;
+        items.push(value);
+        self.finish(items)
     }
 
     pub(crate) fn insert(&self, index: i32, values: Vec<Value>) -> Flow<()> {
@@ -130,21 +136,49 @@ impl List {
         };
         budget::steps((items.len() - at) / 4)?;
         items.splice(at..at, values);
-        Ok(())
+        self.finish(items)
     }
 
     pub(crate) fn remove(&self, index: i32) -> Flow<Value> {
         let mut items = self.write()?;
         let position = self.position(index, items.len())?;
         budget::steps((items.len() - position) / 4)?;
-        Ok(items.remove(position))
+        let old = items.remove(position);
+        self.finish(items).map(|()| old)
     }
 
     /// Replaces the elements. There must be no more new elements than old ones.
     pub(crate) fn replace(&self, values: Vec<Value>) -> Flow<()> {
         values.iter().try_for_each(|value| self.depth.adopt(value))?;
-        *self.write()? = values;
+        let mut items = self.write()?;
+        *items = values;
+        self.finish(items)
+    }
+
+    /// Replaces the range that a `subList` shows.
+    pub(super) fn splice(&self, range: std::ops::Range<usize>, values: Vec<Value>) -> Flow<()> {
+        if range.end > self.len() {
+            throw!(ConcurrentModification, "");
+        }
+        budget::steps(self.len() / 4 + values.len())?;
+        budget::values(values.len().saturating_sub(range.len()))?;
+        values.iter().try_for_each(|value| self.depth.adopt(value))?;
+        self.write()?.splice(range, values);
         Ok(())
+    }
+
+    /// Gives a view the present contents of its origin.
+    pub(super) fn refill(&self, values: Vec<Value>) -> Flow<()> {
+        values.iter().try_for_each(|value| self.depth.adopt(value))?;
+        *self.items.write() = values;
+        Ok(())
+    }
+
+    /// Ends a change.
+    #[inline]
+    fn finish(&self, items: RwLockWriteGuard<'_, Vec<Value>>) -> Flow<()> {
+        drop(items);
+        if self.origin.is_some() { self.write_through() } else { Ok(()) }
     }
 
     fn position(&self, index: i32, length: usize) -> Flow<usize> {

@@ -19,6 +19,8 @@ pub(crate) enum Order {
     Insertion,
     /// `TreeMap`.
     Sorted,
+    /// `descendingMap()`.
+    Descending,
 }
 
 /// A key with its `hashCode()`.
@@ -165,6 +167,7 @@ impl Map {
             Order::Insertion => (0..entries.len()).collect(),
             Order::Hash => sorted(entries.len(), &mut |a, b| Ok(bucket(a) > bucket(b)))?,
             Order::Sorted => sorted(entries.len(), &mut |a, b| Ok(entries[a].0.value.compare_to(&entries[b].0.value)? > 0))?,
+            Order::Descending => sorted(entries.len(), &mut |a, b| Ok(entries[a].0.value.compare_to(&entries[b].0.value)? < 0))?,
         };
         Ok(order.into_iter().map(|index| (entries[index].0.value.clone(), entries[index].1.clone())).collect())
     }

@@ -7,9 +7,11 @@ mod list;
 mod map;
 mod nesting;
 mod numbers;
+mod record;
 mod text;
 mod time;
 mod types;
+mod view;
 mod wire;
 
 pub(super) use compare::{compare_text, sorted};
@@ -17,6 +19,7 @@ pub(super) use list::{List, ListKind};
 pub(super) use map::{Key, Map, Order};
 pub(super) use nesting::ReadOnly;
 pub(super) use numbers::{Comparison, Operator, Unary};
+pub(super) use record::Class;
 pub(super) use text::push;
 pub(super) use time::{NANOS, Time, TimeKind, Zone};
 pub(super) use types::{Cast, Families, Primitive, Type, family};
@@ -24,10 +27,12 @@ pub use wire::WireValue;
 
 use super::budget::{self, Budget};
 use super::fault::{Fault, Flow};
-use super::library::{Enumeration, Formatter, Matcher, Pattern};
+use super::library::{Enumeration, Formatter, Matcher, NumberFormat, Pattern, Random};
+use bigdecimal::BigDecimal;
 use parking_lot::Mutex;
 use std::sync::Arc;
 use tandem_common::Result;
+use tandem_common::locale::Locale;
 
 /// The estimated overhead of an allocation.
 const HEADER_BYTES: usize = 32;
@@ -85,13 +90,16 @@ pub enum Value {
 pub enum Object {
     /// The decimal digits of a `BigInteger`.
     BigInteger(String),
+    BigDecimal(BigDecimal),
+    Locale(Locale),
+    NumberFormat(Box<Mutex<NumberFormat>>),
     Bytes(Vec<u8>),
     Builder(Mutex<String>),
     Pattern(Arc<Pattern>),
     Matcher(Mutex<Matcher>),
     Formatter(Formatter),
     SimpleDateFormat(Mutex<Formatter>),
-    Random(Mutex<u64>),
+    Random(Mutex<Random>),
     Exception(Box<Fault>),
 }
 
@@ -290,7 +298,9 @@ impl Object {
             Object::Exception(fault) => fault.reason.len(),
             Object::Formatter(formatter) => formatter.estimated_bytes(),
             Object::SimpleDateFormat(formatter) => formatter.lock().estimated_bytes(),
-            Object::Pattern(_) | Object::Random(_) => 0,
+            Object::BigDecimal(number) => number.as_bigint_and_scale().0.bits() as usize / 8,
+            Object::NumberFormat(_) => size_of::<NumberFormat>(),
+            Object::Pattern(_) | Object::Random(_) | Object::Locale(_) => 0,
         };
         size_of::<Object>() + held
     }

@@ -7,7 +7,7 @@ use super::Value;
 use crate::script::budget;
 use crate::script::fault::{Flow, throw};
 use std::cell::Cell;
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 
 /// The maximum depth of a document, plus a few levels for wrappers.
 const DEPTH_MAX: usize = tandem_common::json::DEPTH_MAX + 24;
@@ -31,13 +31,25 @@ impl Drop for ReadOnly {
     }
 }
 
-/// The depth of a container, and whether it was made under [`ReadOnly`].
+/// The depth of a container, whether it was made under [`ReadOnly`], and whether it is unmodifiable.
 #[derive(Debug)]
-pub(super) struct Depth(AtomicUsize, bool);
+pub(super) struct Depth(AtomicUsize, bool, AtomicBool);
+
+impl Value {
+    /// Makes a container unmodifiable.
+    pub(crate) fn frozen(self) -> Value {
+        match &self {
+            Value::List(list) => list.depth.2.store(true, Relaxed),
+            Value::Map(map) | Value::Set(map) => map.depth.2.store(true, Relaxed),
+            _ => {}
+        }
+        self
+    }
+}
 
 impl Depth {
     pub(super) fn new(depth: usize) -> Depth {
-        Depth(AtomicUsize::new(depth), IS_READ_ONLY.get())
+        Depth(AtomicUsize::new(depth), IS_READ_ONLY.get(), AtomicBool::new(false))
     }
 
     /// Fails if the container may not be changed now.
@@ -45,6 +57,9 @@ impl Depth {
     pub(super) fn check_writable(&self) -> Flow<()> {
         if !self.1 && IS_READ_ONLY.get() {
             throw!(UnsupportedOperation, "Mutating ingest documents in conditionals is not supported");
+        }
+        if self.2.load(Relaxed) {
+            throw!(UnsupportedOperation, "");
         }
         Ok(())
     }

@@ -1,7 +1,8 @@
 //! The operators, with Java's promotion and overflow.
 
-use super::{Cast, Object, Primitive, Type, Value};
+use super::{Cast, Object, Primitive, Type, Value, family};
 use crate::script::fault::{Fault, Flow, fault, throw};
+use crate::script::library::decimals;
 use std::cmp::Ordering;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -208,7 +209,7 @@ impl Value {
         match self {
             Value::Double(number) => Some(*number),
             Value::Float(number) => Some((*number).into()),
-            Value::Object(_) => self.digits()?.parse().ok(),
+            Value::Object(_) => self.big_double(),
             _ => self.as_i64().map(|number| number as f64),
         }
     }
@@ -224,7 +225,7 @@ impl Value {
             Value::Long(number) => number,
             Value::Float(number) => number as i64,
             Value::Double(number) => number as i64,
-            _ => self.big_integer()? as i64,
+            _ => self.low_bits()?,
         })
     }
 
@@ -232,10 +233,30 @@ impl Value {
         if let Object::BigInteger(digits) = self.as_object()? { Some(digits) } else { None }
     }
 
-    /// A `BigInteger` of up to 128 bits.
     #[inline(never)]
-    pub(crate) fn big_integer(&self) -> Option<i128> {
-        self.digits()?.parse().ok()
+    fn big_double(&self) -> Option<f64> {
+        if let Object::BigDecimal(number) = self.as_object()? { decimals::text(number).parse().ok() } else { self.digits()?.parse().ok() }
+    }
+
+    /// The lowest 64 bits of the whole part of a big number.
+    #[inline(never)]
+    fn low_bits(&self) -> Option<i64> {
+        let low_bits = |digits: &str| {
+            let size = digits
+                .bytes()
+                .filter(u8::is_ascii_digit)
+                .fold(0_i64, |bits, digit| bits.wrapping_mul(10).wrapping_add((digit - b'0').into()));
+            if digits.starts_with('-') { size.wrapping_neg() } else { size }
+        };
+        match self.as_object()? {
+            Object::BigDecimal(number) => Some(low_bits(&number.with_scale(0).into_bigint_and_scale().0.to_string())),
+            _ => self.digits().map(low_bits),
+        }
+    }
+
+    /// The value of a `BigInteger` or a `BigDecimal`.
+    pub(super) fn big_number(&self) -> Flow<Option<bigdecimal::BigDecimal>> {
+        self.is(family::BIG_INTEGER | family::BIG_DECIMAL).then(|| decimals::parse(&self.string()?)).transpose()
     }
 
     /// The type that the value has in an operation.

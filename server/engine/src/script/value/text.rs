@@ -3,6 +3,7 @@
 use super::{ListKind, Object, Primitive, Value, family};
 use crate::script::budget::{self, Budget};
 use crate::script::fault::Flow;
+use crate::script::library::decimals;
 use tandem_common::Result;
 use tandem_common::json::java_double;
 
@@ -55,6 +56,7 @@ impl Value {
                 push(out, class)?;
                 if list.len() == 0 { push(out, ".empty") } else { print_all(&list.read(), ["[", "", "]"], out) }
             }
+            _ if let Some(text) = self.record_class().and_then(|class| class.text) => push(out, &text(self)?),
             _ if self.is(family::COLLECTION) => print_all(&self.elements()?, ["[", ", ", "]"], out),
             _ => push(out, &self.scalar_text()?),
         }
@@ -75,6 +77,8 @@ impl Value {
             Value::Constant(enumeration, ordinal) => enumeration.text(*ordinal),
             _ => match self.as_object() {
                 Some(Object::BigInteger(digits)) => digits.clone(),
+                Some(Object::BigDecimal(number)) => budget::steps(number.digits() as usize * 8).map(|()| decimals::text(number))?,
+                Some(Object::Locale(locale)) => locale.to_string(),
                 Some(Object::Builder(text)) => text.lock().clone(),
                 Some(Object::Pattern(pattern)) => pattern.source.clone(),
                 Some(Object::Exception(fault)) if !fault.reason.is_empty() => format!("{}: {}", fault.class.class(), fault.reason),

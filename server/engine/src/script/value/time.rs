@@ -45,6 +45,14 @@ impl Zone {
         usize::try_from(self.0 - OFFSET_MINUTES_MAX - 1).ok().and_then(|position| REGIONS.get(position))
     }
 
+    pub(crate) fn region_id(self) -> Option<&'static str> {
+        self.region().map(|(name, _)| name.as_str())
+    }
+
+    pub(crate) fn region_ids() -> impl Iterator<Item = &'static str> {
+        REGIONS.iter().map(|(name, _)| name.as_str())
+    }
+
     pub(crate) fn rules(self) -> TimeZone {
         match self.region() {
             Some((name, rules)) => rules.get_or_init(|| TimeZone::get(name).unwrap_or(TimeZone::UTC)).clone(),
@@ -78,6 +86,10 @@ pub(crate) enum TimeKind {
     /// `java.util.Date`.
     Date,
     Duration,
+    Year,
+    YearMonth,
+    /// A day of the leap year 2000.
+    MonthDay,
 }
 
 /// A time since 1970, or a duration. All kinds but `Zoned` count as UTC.
@@ -118,6 +130,12 @@ impl Time {
 
     /// A local time in a gap moves forward, and one in an overlap takes the earlier offset.
     pub(crate) fn of_local(kind: TimeKind, local: DateTime, zone: Zone) -> Flow<Time> {
+        let local = match kind {
+            TimeKind::Year => local.first_of_year().start_of_day(),
+            TimeKind::YearMonth => local.first_of_month().start_of_day(),
+            TimeKind::MonthDay => local.with().year(2000).build()?.start_of_day(),
+            _ => local,
+        };
         let offset = match zone.rules().to_ambiguous_timestamp(local).offset() {
             AmbiguousOffset::Unambiguous { offset } => offset,
             AmbiguousOffset::Gap { before, .. } | AmbiguousOffset::Fold { before, .. } => before,
@@ -160,7 +178,7 @@ impl Time {
             .map_err(|_| fault!(Arithmetic, "long overflow"))
     }
 
-    fn offset(self) -> Flow<Offset> {
+    pub(crate) fn offset(self) -> Flow<Offset> {
         let seconds = self.seconds.min(Timestamp::MAX.as_second());
         Ok(if self.zone == Zone::UTC { Offset::UTC } else { self.zone.rules().to_offset(Timestamp::from_second(seconds)?) })
     }
@@ -178,6 +196,23 @@ impl Time {
         })
     }
 
+    /// Java's `compareTo`, which is often the difference of the first field that differs, and tells zones apart.
+    pub(super) fn compare_to(self, other: Time) -> Flow<i32> {
+        let (seconds, nanos) = (self.seconds.cmp(&other.seconds) as i32, self.nanos - other.nanos);
+        let differences = match self.kind {
+            TimeKind::Instant | TimeKind::Duration => vec![seconds, nanos],
+            TimeKind::Date | TimeKind::LocalTime => vec![seconds, nanos.signum()],
+            TimeKind::Zoned if seconds != 0 || self.zone == other.zone => vec![seconds, nanos],
+            _ => {
+                let (a, b) = (self.local()?, other.local()?);
+                let date = [i32::from(a.year() - b.year()), i32::from(a.month() - b.month()), i32::from(a.day() - b.day())];
+                let rest = [a.time().cmp(&b.time()) as i32, super::compare_text(&self.zone.id(), &other.zone.id())];
+                (self.kind == TimeKind::Zoned).then_some(nanos).into_iter().chain(date).chain(rest).collect()
+            }
+        };
+        Ok(differences.into_iter().find(|difference| *difference != 0).unwrap_or(0))
+    }
+
     /// Java's `toString`.
     pub(crate) fn text(self) -> Flow<String> {
         if self.kind == TimeKind::Duration {
@@ -191,6 +226,9 @@ impl Time {
             TimeKind::Zoned => format!("{date}T{short}{}{}", self.offset_zone()?.id(), self.zone.suffix()),
             TimeKind::LocalDateTime => format!("{date}T{short}"),
             TimeKind::LocalDate => date.to_string(),
+            TimeKind::Year => date.year().to_string(),
+            TimeKind::YearMonth => date.strftime("%Y-%m").to_string(),
+            TimeKind::MonthDay => date.strftime("--%m-%d").to_string(),
             TimeKind::LocalTime => short.to_owned(),
             TimeKind::Date => local.strftime("%a %b %d %H:%M:%S UTC %Y").to_string(),
             TimeKind::Instant | TimeKind::Duration => format!("{date}T{full}Z"),
@@ -209,7 +247,7 @@ impl Time {
     /// The form in a response or a `_source`.
     pub(super) fn json_text(self) -> Flow<String> {
         match self.kind {
-            TimeKind::LocalDate | TimeKind::Duration => self.text(),
+            TimeKind::LocalDate | TimeKind::Duration | TimeKind::Year | TimeKind::YearMonth | TimeKind::MonthDay => self.text(),
             TimeKind::LocalTime => Ok(format!("{:.3}", self.local()?.time())),
             _ if self.nanos % 1_000_000 == 0 => Ok(format!("{:.3}{}", self.local()?, self.offset_zone()?.id())),
             _ => Ok(format!("{}{}", self.local()?, self.offset_zone()?.id())),

@@ -22,58 +22,95 @@ pub(crate) mod family {
 
     bits!(1; BOOLEAN CHARACTER NUMBER BIG_INTEGER STRING BUILDER BYTES LIST DOC_VALUES SET VALUES ARRAY MAP ENTRY STREAM OPTIONAL ITERATOR
         FUNCTION COLLECTOR PATTERN MATCHER ZONED INSTANT LOCAL_DATE_TIME LOCAL_DATE LOCAL_TIME DATE DURATION ZONE FORMATTER SIMPLE_FORMAT
-        CONSTANT POINT RANDOM EXCEPTION DOC EXPLANATION TOKEN);
+        CONSTANT POINT RANDOM EXCEPTION DOC EXPLANATION TOKEN BIG_DECIMAL MATH_CONTEXT NUMBER_FORMAT SYMBOLS LOCALE YEAR YEAR_MONTH
+        MONTH_DAY PERIOD WEEK_FIELDS WEEK_FIELD ADJUSTER RANGE FORMAT_BUILDER CALENDAR JOINER TOKENIZER STATISTICS ENCODER DECODER);
 
     pub(crate) const ANY: Families = Families::MAX;
     pub(crate) const ANY_LIST: Families = LIST | DOC_VALUES;
     pub(crate) const COLLECTION: Families = ANY_LIST | SET | VALUES;
-    pub(crate) const TEMPORAL: Families = ZONED | INSTANT | LOCAL_DATE_TIME | LOCAL_DATE | LOCAL_TIME;
-    pub(crate) const COMPARABLE: Families = BOOLEAN | CHARACTER | NUMBER | BIG_INTEGER | STRING | TEMPORAL | DATE | DURATION | CONSTANT;
+    pub(crate) const TEMPORAL: Families = ZONED | INSTANT | LOCAL_DATE_TIME | LOCAL_DATE | LOCAL_TIME | YEAR | YEAR_MONTH | MONTH_DAY;
+    pub(crate) const ANY_NUMBER: Families = NUMBER | BIG_INTEGER | BIG_DECIMAL;
+    pub(crate) const COMPARABLE: Families = BOOLEAN | CHARACTER | ANY_NUMBER | STRING | TEMPORAL | DATE | DURATION | CONSTANT;
 }
 
 /// The classes that a script can name, besides boxes and exceptions. Those without a family have only static members.
 const CLASSES: &[(Families, &str)] = &[
     (ANY, "java.lang.Object"),
     (COMPARABLE, "java.lang.Comparable"),
-    (NUMBER | BIG_INTEGER, "java.lang.Number"),
+    (ANY_NUMBER, "java.lang.Number"),
     (BIG_INTEGER, "java.math.BigInteger"),
-    (STRING, "java.lang.String"),
+    (BIG_DECIMAL, "java.math.BigDecimal"),
+    (MATH_CONTEXT, "java.math.MathContext"),
+    (STRING, "java.lang.String java.util.UUID"),
     (STRING | BUILDER, "java.lang.CharSequence"),
-    (BUILDER, "java.lang.StringBuilder java.lang.StringBuffer"),
+    (BUILDER, "java.lang.StringBuilder java.lang.StringBuffer java.lang.Appendable"),
     (BYTES, "org.apache.lucene.util.BytesRef"),
-    (LIST, "java.util.ArrayList java.util.LinkedList"),
-    (ANY_LIST, "java.util.List"),
+    (
+        LIST,
+        "java.util.ArrayList java.util.LinkedList java.util.ArrayDeque java.util.Deque java.util.Queue java.util.Stack java.util.Vector",
+    ),
+    (ANY_LIST, "java.util.List java.util.AbstractList"),
     (DOC_VALUES, "org.opensearch.index.fielddata.ScriptDocValues"),
     (SET, "java.util.HashSet java.util.Set java.util.LinkedHashSet java.util.TreeSet java.util.SortedSet"),
-    (COLLECTION, "java.util.Collection java.lang.Iterable"),
+    (SET, "java.util.NavigableSet java.util.AbstractSet"),
+    (COLLECTION, "java.util.Collection java.lang.Iterable java.util.AbstractCollection"),
     (MAP, "java.util.HashMap java.util.LinkedHashMap java.util.TreeMap java.util.SortedMap"),
+    (MAP, "java.util.NavigableMap java.util.AbstractMap java.util.Hashtable"),
     (MAP | DOC, "java.util.Map"),
-    (ENTRY, "java.util.Map.Entry"),
+    (ENTRY, "java.util.Map.Entry java.util.AbstractMap.SimpleEntry java.util.AbstractMap.SimpleImmutableEntry"),
     (STREAM, "java.util.stream.Stream java.util.stream.IntStream java.util.stream.LongStream java.util.stream.DoubleStream"),
     (OPTIONAL, "java.util.Optional java.util.OptionalInt java.util.OptionalLong java.util.OptionalDouble"),
-    (ITERATOR, "java.util.Iterator"),
+    (ITERATOR, "java.util.Iterator java.util.ListIterator"),
     (FUNCTION, "java.util.function.Function java.util.function.BiFunction java.util.function.Predicate java.util.Comparator"),
     (FUNCTION, "java.util.function.Supplier java.util.function.Consumer java.util.function.BiConsumer"),
+    (FUNCTION, "java.util.function.BiPredicate java.util.function.UnaryOperator java.util.function.BinaryOperator"),
+    (FUNCTION, "java.util.function.ToIntFunction java.util.function.ToLongFunction java.util.function.ToDoubleFunction"),
+    (FUNCTION, "java.util.function.IntFunction java.util.function.IntPredicate java.util.function.IntConsumer"),
+    (FUNCTION, "java.util.function.IntUnaryOperator java.util.function.IntBinaryOperator java.util.function.LongFunction"),
+    (FUNCTION, "java.util.function.LongPredicate java.util.function.LongUnaryOperator java.util.function.LongBinaryOperator"),
+    (FUNCTION, "java.util.function.DoubleFunction java.util.function.DoublePredicate java.util.function.DoubleUnaryOperator"),
+    (FUNCTION, "java.util.function.DoubleBinaryOperator"),
     (COLLECTOR, "java.util.stream.Collector"),
     (PATTERN, "java.util.regex.Pattern"),
     (MATCHER, "java.util.regex.Matcher"),
-    (ZONED, "java.time.ZonedDateTime java.time.OffsetDateTime"),
+    (ZONED, "java.time.ZonedDateTime java.time.OffsetDateTime java.time.chrono.ChronoZonedDateTime"),
     (INSTANT, "java.time.Instant"),
     (LOCAL_DATE_TIME, "java.time.LocalDateTime"),
-    (LOCAL_DATE, "java.time.LocalDate"),
+    (LOCAL_DATE, "java.time.LocalDate java.time.chrono.ChronoLocalDate"),
     (LOCAL_TIME, "java.time.LocalTime"),
     (TEMPORAL, "java.time.temporal.Temporal java.time.temporal.TemporalAccessor"),
     (DATE, "java.util.Date"),
     (DURATION, "java.time.Duration"),
-    (ZONE, "java.time.ZoneId java.time.ZoneOffset java.util.TimeZone"),
+    (ZONE, "java.time.ZoneId java.time.ZoneOffset java.util.TimeZone java.time.zone.ZoneRules"),
     (FORMATTER, "java.time.format.DateTimeFormatter"),
     (SIMPLE_FORMAT, "java.text.SimpleDateFormat java.text.DateFormat"),
-    (CONSTANT, "java.time.DayOfWeek java.time.Month java.time.format.TextStyle java.util.Locale"),
+    (CONSTANT, "java.time.DayOfWeek java.time.Month java.time.format.TextStyle java.time.format.ResolverStyle"),
+    (CONSTANT, "java.time.format.SignStyle java.math.RoundingMode java.text.Normalizer.Form"),
     (CONSTANT, "java.time.temporal.ChronoUnit java.time.temporal.ChronoField java.time.temporal.IsoFields"),
-    (CONSTANT, "java.time.temporal.TemporalAdjusters java.time.temporal.TemporalAdjuster"),
+    (CONSTANT | WEEK_FIELD, "java.time.temporal.TemporalField java.time.temporal.TemporalUnit java.lang.Enum"),
+    (CONSTANT | ADJUSTER | TEMPORAL, "java.time.temporal.TemporalAdjuster"),
+    (YEAR, "java.time.Year"),
+    (YEAR_MONTH, "java.time.YearMonth"),
+    (MONTH_DAY, "java.time.MonthDay"),
+    (PERIOD, "java.time.Period"),
+    (PERIOD | DURATION, "java.time.temporal.TemporalAmount"),
+    (WEEK_FIELDS, "java.time.temporal.WeekFields"),
+    (RANGE, "java.time.temporal.ValueRange"),
+    (FORMAT_BUILDER, "java.time.format.DateTimeFormatterBuilder"),
+    (CALENDAR, "java.util.GregorianCalendar java.util.Calendar"),
+    (LOCALE, "java.util.Locale"),
+    (NUMBER_FORMAT, "java.text.DecimalFormat java.text.NumberFormat"),
+    (NUMBER_FORMAT | SIMPLE_FORMAT, "java.text.Format"),
+    (SYMBOLS, "java.text.DecimalFormatSymbols"),
+    (JOINER, "java.util.StringJoiner"),
+    (TOKENIZER, "java.util.StringTokenizer"),
+    (STATISTICS, "java.util.IntSummaryStatistics java.util.LongSummaryStatistics java.util.DoubleSummaryStatistics"),
+    (ENCODER, "java.util.Base64.Encoder"),
+    (DECODER, "java.util.Base64.Decoder"),
     (POINT, "org.opensearch.common.geo.GeoPoint"),
     (RANDOM, "java.util.Random"),
-    (0, "java.lang.Math java.lang.System java.util.Arrays java.util.Collections java.util.Objects java.util.UUID"),
+    (0, "java.lang.Math java.lang.System java.util.Arrays java.util.Collections java.util.Objects java.lang.StrictMath"),
+    (0, "java.util.Base64 java.text.Normalizer java.time.temporal.TemporalAdjusters"),
     (0, "java.util.stream.Collectors org.opensearch.painless.api.Debug org.opensearch.ingest.common.Processors"),
     (0, "org.opensearch.search.aggregations.pipeline.MovingFunctions"),
 ];
@@ -133,7 +170,7 @@ impl Type {
     pub(crate) const BOOLEAN: Type = Type::Primitive(Primitive::Boolean);
     pub(crate) const INT: Type = Type::Primitive(Primitive::Int);
     pub(crate) const DOUBLE: Type = Type::Primitive(Primitive::Double);
-    pub(crate) const NUMBER: Type = Type::Class("java.lang.Number", NUMBER | BIG_INTEGER);
+    pub(crate) const NUMBER: Type = Type::Class("java.lang.Number", ANY_NUMBER);
     pub(crate) const STRING: Type = Type::Class("java.lang.String", STRING);
     pub(crate) const CHAR_SEQUENCE: Type = Type::Class("java.lang.CharSequence", STRING | BUILDER);
     pub(crate) const TOKEN: Type = Type::Class("org.opensearch.analysis.common.AnalysisPredicateScript.Token", TOKEN);
@@ -253,6 +290,7 @@ impl Value {
             (_, _, Some(Object::Exception(fault))) => fault.class.class(),
             (Value::Null, ..) => "null",
             (Value::Constant(enumeration, _), ..) => enumeration.class,
+            _ if let Some(class) = self.record_class() => class.name,
             (Value::Map(map), ..) if map.order == Order::Insertion => "java.util.LinkedHashMap",
             _ => {
                 let classes = CLASSES.iter().find(|(families, _)| *families == self.family());
@@ -292,6 +330,7 @@ impl Value {
             return Ok(Value::Char(unit));
         }
         let source = self.primitive().or_else(|| self.is(BIG_INTEGER).then_some(Primitive::Long));
+        let source = source.or_else(|| (self.is(BIG_DECIMAL) && cast == Cast::Explicit).then_some(Primitive::Long));
         if !source.is_some_and(|source| source.casts_to(target, cast)) {
             return Err(self.cannot_cast(Type::Primitive(target), cast));
         }
@@ -345,12 +384,16 @@ fn time_family(kind: TimeKind) -> Families {
         TimeKind::LocalTime => LOCAL_TIME,
         TimeKind::Date => DATE,
         TimeKind::Duration => DURATION,
+        TimeKind::Year => YEAR,
+        TimeKind::YearMonth => YEAR_MONTH,
+        TimeKind::MonthDay => MONTH_DAY,
     }
 }
 
 fn list_family(kind: ListKind) -> Families {
     match kind {
-        ListKind::List => LIST,
+        ListKind::List | ListKind::Stack => LIST,
+        ListKind::Record(class) => class.family,
         ListKind::DocValues => DOC_VALUES,
         ListKind::Array(_) => ARRAY,
         ListKind::Keys | ListKind::Entries => SET,
@@ -368,6 +411,9 @@ fn list_family(kind: ListKind) -> Families {
 fn object_family(object: &Object) -> Families {
     match object {
         Object::BigInteger(_) => BIG_INTEGER,
+        Object::BigDecimal(_) => BIG_DECIMAL,
+        Object::Locale(_) => LOCALE,
+        Object::NumberFormat(_) => NUMBER_FORMAT,
         Object::Bytes(_) => BYTES,
         Object::Builder(_) => BUILDER,
         Object::Pattern(_) => PATTERN,

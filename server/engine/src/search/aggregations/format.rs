@@ -1,7 +1,7 @@
 //! The formats of keys and values, which the shards derive from the mapping.
 
-use super::decimal_format::DecimalFormat;
 use super::partial::Key;
+use crate::script::DecimalFormat;
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -82,7 +82,7 @@ impl Format {
             Format::Decimal { pattern, .. } => DecimalFormat::new(pattern).map_or(Printer::Raw, Printer::Decimal),
             Format::Date { format, zone } => {
                 let zone = zone.as_deref().and_then(|zone| parse_zone(zone).ok());
-                DateFormat::new(format).map_or(Printer::Raw, |format| Printer::Date(format, zone.unwrap_or(TimeZone::UTC)))
+                DateFormat::with_locale(format).map_or(Printer::Raw, |format| Printer::Date(format, zone.unwrap_or(TimeZone::UTC)))
             }
         }
     }

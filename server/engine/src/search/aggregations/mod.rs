@@ -13,7 +13,6 @@ mod cells;
 mod clusters;
 mod collector;
 mod combinations;
-mod decimal_format;
 mod duplicate_text;
 mod filter;
 mod format;
@@ -44,7 +43,7 @@ pub use tree::Aggregations;
 pub use wire::{from_wire, to_wire};
 
 pub(super) use collector::Aggregating;
-pub(super) use decimal_format::DecimalFormat;
+pub(super) use crate::script::DecimalFormat;
 pub(super) use hashes::{mix64, murmur3_32};
 
 #[cfg(test)]

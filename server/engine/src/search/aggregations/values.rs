@@ -275,14 +275,14 @@ impl ValuesParams {
         match (&mut field.format, &self.format) {
             (Format::Date { format, zone }, wanted) => {
                 if let Some(wanted) = wanted {
-                    field.date_format = DateFormat::new(wanted)?;
-                    wanted.clone_into(format);
+                    field.date_format = DateFormat::new(wanted)?.in_locale(field.date_format.locale());
+                    *format = field.date_format.name_with_locale();
                 }
                 zone.clone_from(&self.zone);
             }
             (_, None) => {}
             (Format::Long | Format::Unsigned | Format::Double, Some(pattern)) => {
-                super::decimal_format::DecimalFormat::new(pattern)?;
+                super::DecimalFormat::new(pattern)?;
                 let is_whole = matches!(field.kind, ValuesKind::Long | ValuesKind::Unsigned);
                 field.format = Format::Decimal { pattern: pattern.clone(), is_whole };
             }
@@ -293,7 +293,7 @@ impl ValuesParams {
 }
 
 fn date_format_of(format: &DateFormat) -> Format {
-    Format::Date { format: format.name().to_owned(), zone: None }
+    Format::Date { format: format.name_with_locale(), zone: None }
 }
 
 fn of_leaf(name: &str, leaf: &LeafField, context: &QueryContext<'_>) -> Result<ValuesField> {

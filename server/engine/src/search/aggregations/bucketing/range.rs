@@ -1,9 +1,9 @@
 //! `range` and `date_range`: a bucket for each range. Ranges may overlap.
 
+use crate::script::DecimalFormat;
 use crate::search::aggregations::answer::{Body, BucketList, Row};
 use crate::search::aggregations::buckets::BucketTable;
 use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
-use crate::search::aggregations::decimal_format::DecimalFormat;
 use crate::search::aggregations::format::{Format, Printer, number};
 use crate::search::aggregations::params::Params;
 use crate::search::aggregations::partial::{Bucket, Buckets, Key, Partial};

@@ -2,9 +2,9 @@
 
 use super::parents::add;
 use super::{GapPolicy, Pipeline, format, lacking, simple};
+use crate::script::DecimalFormat;
 use crate::script::{NoDocument, Runner, Script, contexts};
 use crate::search::aggregations::answer::{BucketList, Row};
-use crate::search::aggregations::decimal_format::DecimalFormat;
 use crate::search::aggregations::params::{Params, text_of};
 use crate::search::aggregations::tree::{Entry, Reducing, Tree};
 use crate::search::query::parsing_at;

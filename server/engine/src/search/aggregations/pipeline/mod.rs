@@ -15,7 +15,7 @@ pub(super) use parents::{CumulativeSum, Derivative, SerialDifference};
 pub(super) use siblings::BucketMetrics;
 
 use super::answer::{AggregationResult, Body, BucketList, Found, Metric, Row};
-use super::decimal_format::DecimalFormat;
+use crate::script::DecimalFormat;
 use super::params::{Params, text_of};
 use super::tree::{Entry, PipelineEntry, Reducing, Tree};
 use crate::search::query::parsing_at;

@@ -1,9 +1,9 @@
 //! `moving_avg`: a moving average over the buckets of a histogram, by one of several models, with predictions.
 
 use super::{GapPolicy, Pipeline, format, lacking, not_in_histogram, simple};
+use crate::script::DecimalFormat;
 use crate::script::smoothing::Model;
 use crate::search::aggregations::answer::{AggregationResult, Body, BucketList, Row};
-use crate::search::aggregations::decimal_format::DecimalFormat;
 use crate::search::aggregations::format::number;
 use crate::search::aggregations::params::{Params, long_of, text_of};
 use crate::search::aggregations::partial::Key;

@@ -2,9 +2,9 @@
 
 use super::parents::add;
 use super::{GapPolicy, Pipeline, format, lacking, not_in_histogram, simple};
+use crate::script::DecimalFormat;
 use crate::script::{NoDocument, Script, Value, contexts};
 use crate::search::aggregations::answer::BucketList;
-use crate::search::aggregations::decimal_format::DecimalFormat;
 use crate::search::aggregations::params::Params;
 use crate::search::aggregations::tree::{Entry, Reducing, Tree};
 use tandem_common::Result;

@@ -1,9 +1,9 @@
 //! `cumulative_sum`, `derivative` and `serial_diff`: parent pipeline aggregations, computed from each bucket and its predecessors.
 
 use super::{GapPolicy, Pipeline, buckets_path, format, lacking, not_in_histogram, simple};
+use crate::script::DecimalFormat;
 use crate::search::aggregations::answer::{AggregationResult, Body, BucketList, Metric, Row};
 use crate::search::aggregations::bucketing::calendar_interval;
-use crate::search::aggregations::decimal_format::DecimalFormat;
 use crate::search::aggregations::format::number;
 use crate::search::aggregations::params::Params;
 use crate::search::aggregations::tree::{Entry, Reducing, Tree};

@@ -2,8 +2,8 @@
 //! metrics over all buckets of a sibling aggregation.
 
 use super::{GapPolicy, Pipeline, buckets_path, first_name, format, into_buckets, lacking, simple};
+use crate::script::DecimalFormat;
 use crate::search::aggregations::answer::{AggregationResult, Body, Metric};
-use crate::search::aggregations::decimal_format::DecimalFormat;
 use crate::search::aggregations::format::{Printer, number};
 use crate::search::aggregations::metrics::{Moments, extended, stats};
 use crate::search::aggregations::params::Params;

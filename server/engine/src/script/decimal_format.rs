@@ -2,21 +2,25 @@
 
 use tandem_common::{Error, Result};
 
+const NUMBER_BYTES_MAX: usize = 1_000;
+
 /// A parsed pattern.
 #[derive(Clone, Debug, PartialEq)]
-pub(in crate::search) struct DecimalFormat {
+pub(crate) struct DecimalFormat {
     positive: (String, String),
     /// The prefix and suffix of negative numbers, if the pattern has them.
     negative: Option<(String, String)>,
     /// The multiplier: 100 for percent, 1,000 for per mille.
-    factor: f64,
-    integers: (usize, usize),
-    fractions: (usize, usize),
+    pub(super) factor: f64,
+    pub(super) integers: (usize, usize),
+    pub(super) fractions: (usize, usize),
     /// The grouping size.
-    group: Option<usize>,
+    pub(super) group: Option<usize>,
     /// The minimum number of exponent digits.
     exponent: Option<usize>,
     shows_point: bool,
+    /// The decimal separator and the grouping separator.
+    pub(super) separators: (char, char),
 }
 
 fn malformed(pattern: &str) -> Error {
@@ -28,7 +32,7 @@ impl DecimalFormat {
     ///
     /// # Errors
     /// The pattern is malformed.
-    pub(in crate::search) fn new(pattern: &str) -> Result<Self> {
+    pub(crate) fn new(pattern: &str) -> Result<Self> {
         let (positive, negative) = split_unquoted(pattern);
         let (prefix, number, suffix, factor) = affixes(&positive);
         let mut format = Self::of_digits(&number).ok_or_else(|| malformed(pattern))?;
@@ -64,8 +68,11 @@ impl DecimalFormat {
         if digits.trim_start_matches('#').contains('#') || fraction.trim_start_matches('0').contains('0') {
             return None;
         }
-        let required = digits.matches('0').count();
-        let required_fraction = fraction.matches('0').count();
+        let (mut required, mut required_fraction) = (digits.matches('0').count(), fraction.matches('0').count());
+        // Java reads `#.##` as `0.##`, and `.##` as `.0#`.
+        if required + required_fraction == 0 && mantissa.contains('.') {
+            (required, required_fraction) = if digits.is_empty() { (0, 1) } else { (1, 0) };
+        }
         Some(DecimalFormat {
             positive: Default::default(),
             negative: None,
@@ -75,6 +82,7 @@ impl DecimalFormat {
             group,
             exponent,
             shows_point: mantissa.ends_with('.'),
+            separators: ('.', ','),
         })
     }
 
@@ -82,7 +90,7 @@ impl DecimalFormat {
     ///
     /// # Errors
     /// The text is not a number in this format.
-    pub(super) fn read(&self, text: &str) -> Result<f64> {
+    pub(crate) fn read(&self, text: &str) -> Result<f64> {
         let inner = text.strip_prefix(self.positive.0.as_str()).unwrap_or(text);
         let inner = inner.strip_suffix(self.positive.1.as_str()).unwrap_or(inner).replace(',', "");
         let number: f64 = inner.parse().map_err(|_| Error::NumberFormat { input: text.to_owned() })?;
@@ -90,7 +98,7 @@ impl DecimalFormat {
     }
 
     /// Prints a number; halves are rounded to the even neighbour.
-    pub(in crate::search) fn print(&self, value: f64) -> String {
+    pub(crate) fn print(&self, value: f64) -> String {
         if value.is_nan() {
             return "NaN".to_owned();
         }
@@ -100,6 +108,42 @@ impl DecimalFormat {
             (false, Some(exponent)) => self.scientific(size, exponent),
             (false, None) => self.plain(size),
         };
+        self.with_affixes(value, &digits)
+    }
+
+    pub(super) fn is_scientific(&self) -> bool {
+        self.exponent.is_some()
+    }
+
+    /// The number at the start of a text, without its affixes and in the separators of Rust.
+    pub(super) fn leading_number(&self, text: &str) -> Option<String> {
+        let negative = self.negative.clone().unwrap_or_else(|| (format!("-{}", self.positive.0), self.positive.1.clone()));
+        [("", &self.positive), ("-", &negative)].into_iter().find_map(|(sign, (prefix, suffix))| {
+            let (mut digits, mut rest) = (String::new(), text.strip_prefix(prefix.as_str())?);
+            while let Some(letter) = rest.chars().next() {
+                let after = &rest[letter.len_utf8()..];
+                let (is_whole, goes_on) =
+                    (!digits.contains(['.', 'E']), after.trim_start_matches('-').starts_with(|next: char| next.is_ascii_digit()));
+                match letter {
+                    '0'..='9' => digits.push(letter),
+                    _ if letter == self.separators.0 && is_whole => digits.push('.'),
+                    _ if letter == self.separators.1 && is_whole && self.group.is_some() => {}
+                    'E' if goes_on && !digits.contains('E') => digits.push(letter),
+                    '-' if digits.ends_with('E') => digits.push(letter),
+                    _ => break,
+                }
+                rest = after;
+                if digits.len() > NUMBER_BYTES_MAX {
+                    return None;
+                }
+            }
+            (rest.starts_with(suffix.as_str()) && digits.contains(|letter: char| letter.is_ascii_digit()))
+                .then(|| format!("{sign}{digits}"))
+        })
+    }
+
+    /// Puts the prefix and the suffix for the sign of `value` around its digits.
+    pub(super) fn with_affixes(&self, value: f64, digits: &str) -> String {
         let (prefix, suffix) = match (value.is_sign_negative(), &self.negative) {
             (true, Some(around)) => around.clone(),
             (true, None) => (format!("-{}", self.positive.0), self.positive.1.clone()),
@@ -109,8 +153,12 @@ impl DecimalFormat {
     }
 
     fn plain(&self, size: f64) -> String {
-        let text = format!("{size:.*}", self.fractions.1);
-        let (whole, fraction) = text.split_once('.').unwrap_or((&text, ""));
+        self.laid_out(&format!("{size:.*}", self.fractions.1))
+    }
+
+    /// Pads, trims and groups the digits of a number that is rounded to the most fraction digits.
+    pub(super) fn laid_out(&self, text: &str) -> String {
+        let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
         let whole = whole.trim_start_matches('0');
         let whole = format!("{whole:0>width$}", width = self.integers.0);
         let mut fraction = fraction;
@@ -118,12 +166,12 @@ impl DecimalFormat {
             fraction = fraction.get(..fraction.len() - 1).unwrap_or_default();
         }
         let whole = match self.group {
-            Some(size) => grouped(&whole, size),
+            Some(size) => grouped(&whole, size, self.separators.1),
             None => whole,
         };
         // A number always has a digit.
         let whole = if whole.is_empty() && fraction.is_empty() { "0".to_owned() } else { whole };
-        if fraction.is_empty() && !self.shows_point { whole } else { format!("{whole}.{fraction}") }
+        if fraction.is_empty() && !self.shows_point { whole } else { format!("{whole}{}{fraction}", self.separators.0) }
     }
 
     fn scientific(&self, size: f64, exponent_digits: usize) -> String {
@@ -141,11 +189,11 @@ impl DecimalFormat {
     }
 }
 
-fn grouped(whole: &str, size: usize) -> String {
+fn grouped(whole: &str, size: usize, separator: char) -> String {
     let mut out = String::with_capacity(whole.len() * 4 / 3 + 1);
     for (at, digit) in whole.chars().enumerate() {
         if at > 0 && (whole.len() - at).is_multiple_of(size) {
-            out.push(',');
+            out.push(separator);
         }
         out.push(digit);
     }
@@ -214,7 +262,8 @@ mod tests {
             ("$#,##0.00;(0)", -1_500.5, "(1,500.50)"),
             ("0%", 0.256, "26%"),
             ("#", 0.0, "0"),
-            ("#.##", 0.5, ".5"),
+            ("#.##", 0.5, "0.5"),
+            ("#.00", 0.5, ".50"),
             ("0000", 42.0, "0042"),
             ("Value is 0.0", 8.0, "Value is 8.0"),
             ("0.##E0", 12_345.0, "1.23E4"),
