@@ -8,11 +8,6 @@ use serde_json::Value;
 pub(super) const KEY: &str = "composite";
 
 impl Mapping {
-    /// Whether the mapping defines a star tree.
-    pub fn has_star_tree(&self) -> bool {
-        self.options.composite.is_some()
-    }
-
     /// Checks that each entry is a star tree over fields that are mapped.
     pub(super) fn check_star_trees(&self, composite: &Value) -> Result<()> {
         let refuse = |reason: String| Err(Error::illegal_argument(reason));

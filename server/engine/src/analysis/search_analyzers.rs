@@ -8,7 +8,7 @@ use tandem_common::mapping::field_types::{shingle_analyzer, split_typed_analyzer
 /// The analyzer that an index may define for the searches of all its text fields.
 pub const DEFAULT_SEARCH: &str = "default_search";
 /// The same for phrases.
-pub const DEFAULT_SEARCH_QUOTED: &str = "default_search_quoted";
+const DEFAULT_SEARCH_QUOTED: &str = "default_search_quoted";
 
 /// What [`DEFAULT_SEARCH`] is called in the sub-fields of `search_as_you_type`, by shingle size.
 static WITH_SHINGLES: LazyLock<[String; 5]> = LazyLock::new(|| std::array::from_fn(|size| shingle_analyzer(DEFAULT_SEARCH, size)));
