@@ -102,6 +102,7 @@ impl ClusterService {
         check_cluster(&configured, "node")?;
         let peers = Peers::new(&config.cluster_name).with_tls(tls.clone());
         let raft = RaftNode::open(&config.node.id, &config.folder, peers.clone()).await?;
+        peers.follow(raft.state().clone());
         let (queue, waiting) = mpsc::channel(QUEUE_MAX);
         let service = Self {
             raft,

@@ -6,16 +6,18 @@
 
 use super::channels::{Identity, connect_when_called, request_of, unary};
 use super::history_calls::HistoryCalls;
+use crate::state::ClusterState;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::Result;
 use tandem_common::tls::{Dialer, Tls};
+use tandem_common::{Result, SessionId};
 use tandem_proto::cluster as wire;
 use tandem_proto::cluster::cluster_client::ClusterClient;
 use tandem_proto::shard as shard_wire;
 use tandem_proto::shard::shard_client::ShardClient;
+use tokio::sync::watch;
 use tonic::transport::Channel;
 
 /// What a connection carries.
@@ -53,7 +55,9 @@ struct Inner {
     identity: Identity,
     dialer: Dialer,
     addresses: BTreeMap<u64, String>,
-    channels: BTreeMap<(String, Purpose), Channel>,
+    /// Each with the processes that the cluster state had at its address when it was created.
+    channels: BTreeMap<(String, Purpose), (Channel, Vec<SessionId>)>,
+    state: Option<watch::Receiver<Arc<ClusterState>>>,
 }
 
 type Outcome<A> = std::result::Result<tonic::Response<A>, tonic::Status>;
@@ -100,15 +104,24 @@ impl Peers {
         self.inner.lock().addresses.values().cloned().collect()
     }
 
+    /// Tells from where to learn that a node has restarted.
+    pub(crate) fn follow(&self, state: watch::Receiver<Arc<ClusterState>>) {
+        self.inner.lock().state = Some(state);
+    }
+
+    /// A channel fails one more call after its peer was gone, because it keeps the last error or a dead connection. So a new process of a
+    /// member gets a new channel for documents. The other channels are called until they answer, and must not break off at a join.
     fn channel(&self, address: &str, purpose: Purpose) -> Result<(Channel, Identity)> {
         let mut inner = self.inner.lock();
-        let identity = inner.identity.clone();
-        let key = (address.to_owned(), purpose);
-        if let Some(channel) = inner.channels.get(&key) {
+        let state = inner.state.as_ref().filter(|_| purpose == Purpose::Documents).map(|state| Arc::clone(&state.borrow()));
+        let members = state.iter().flat_map(|state| state.nodes.values()).filter(|node| node.transport_address == address);
+        let sessions: Vec<SessionId> = members.map(|node| node.session).collect();
+        let (key, identity) = ((address.to_owned(), purpose), inner.identity.clone());
+        if let Some((channel, _)) = inner.channels.get(&key).filter(|(_, known)| *known == sessions) {
             return Ok((channel.clone(), identity));
         }
         let channel = connect_when_called(address, inner.dialer.clone())?;
-        inner.channels.insert(key, channel.clone());
+        inner.channels.insert(key, (channel.clone(), sessions));
         Ok((channel, identity))
     }
 

@@ -65,16 +65,7 @@ pub fn local(services: &Services) -> NodeCertificates {
 pub async fn list(services: &Services, context: &Context, nodes: &[NodeId]) -> Result<Vec<Result<NodeCertificates>>> {
     services.cluster.state().require_feature_level(4, "asking other nodes for their certificates")?;
     let question = || NodeQuestion::Certificate(Box::new(CertificateQuestion::List));
-    let mut asked = Vec::new();
-    for node in nodes {
-        asked.push(async move {
-            match ask(services, context, node, question(), FIGURES_LIMIT).await {
-                // The first call after a node's restart may still meet the connection to its old process.
-                Err(Error::ConnectTransport { .. }) => ask(services, context, node, question(), FIGURES_LIMIT).await,
-                outcome => outcome,
-            }
-        });
-    }
+    let asked: Vec<_> = nodes.iter().map(|node| ask(services, context, node, question(), FIGURES_LIMIT)).collect();
     let read = |outcome: Result<NodeAnswer>| match outcome? {
         NodeAnswer::Certificate(answer) => {
             let CertificateAnswer::List(certificates) = *answer;
