@@ -30,7 +30,7 @@ x-node: &node
     interval: 5s
     timeout: 10s
     retries: 15
-  stop_grace_period: 10s
+  stop_grace_period: 30s
   restart: unless-stopped
 
 x-leader: &leader-node

@@ -6,7 +6,7 @@ source scripts/lib.sh
 
 name=tandem-check-$$
 remove() { docker rm --force "$name" > /dev/null 2>&1 || true; }
-finish() { remove; docker volume rm --force "$name-old" "$name-new" "$name-confined" "$name-secured" > /dev/null; }
+finish() { remove; docker volume rm --force "$name-old" "$name-new" "$name-confined" "$name-secured" "$name-swapped" > /dev/null; }
 trap finish EXIT
 
 # start ARGUMENT...: replaces the container with one of these arguments of `docker run`.
@@ -56,4 +56,13 @@ write 201
 
 publish confined --cap-drop ALL
 write 201
+docker cp "$name:/etc/ssl/certs/ca-certificates.crt" - | grep -c 'BEGIN CERTIFICATE' > /dev/null || die "the image has no CA bundle"
+
+# A service that was written for OpenSearch's image keeps its data on its volume, and is reached at its published port.
+for status in 201 200; do
+  start -p 127.0.0.1::9200 -v "$name-swapped:/usr/share/opensearch/data" --user 1000:1000 -e discovery.type=single-node \
+    -e DISABLE_SECURITY_PLUGIN=true tandem:latest --insecure
+  url=http://$(docker port "$name" 9200)
+  write "$status"
+done
 echo "container: every way to run it works"

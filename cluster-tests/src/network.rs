@@ -77,6 +77,17 @@ impl Network {
         Placement::Namespace { name: self.namespace(node), address: self.address(node) }
     }
 
+    /// Gives a node the address that ends in `number` instead of its present one, and returns it. Cuts know only the first addresses.
+    ///
+    /// # Errors
+    /// The address cannot be changed.
+    pub fn readdress(&self, node: usize, number: usize) -> io::Result<String> {
+        let (namespace, address) = (self.namespace(node), format!("{}.{number}", self.prefix));
+        ip(&["-n", &namespace, "-4", "addr", "flush", "dev", "eth0"])?;
+        ip(&["-n", &namespace, "addr", "add", &format!("{address}/24"), "dev", "eth0"])?;
+        Ok(address)
+    }
+
     /// Cuts traffic from `from` to `to`, but not the reverse. With a `port`, cuts only packets with that source or destination port.
     ///
     /// # Errors

@@ -273,7 +273,11 @@ impl TestNode {
         self.signal("CONT");
     }
 
-    fn signal(&self, name: &str) {
+    /// Sends a signal, such as `HUP`.
+    ///
+    /// # Panics
+    /// When the node is not running.
+    pub fn signal(&self, name: &str) {
         let id = self.process_id().expect("the node runs");
         let sent = Command::new("sh").arg("-c").arg(format!("kill -{name} {id}")).status().expect("a shell runs");
         assert!(sent.success(), "a signal can be sent");

@@ -100,3 +100,62 @@ pub fn restart_under_load(cluster: &mut TestCluster, rounds: usize) {
     let found = cluster.any().must(200, "GET", "/r/_count", None);
     assert_eq!(found["count"], total, "every document is there, once");
 }
+
+/// Creates the index `r`, and calls `restart` for each node in turn while clients use those of `urls` that say they are ready. A client
+/// sends each request once.
+///
+/// # Panics
+/// When a request fails, or a document is lost.
+pub fn restart_behind_balancer(urls: &[String], mut restart: impl FnMut(usize)) {
+    let clients: Vec<Client> = urls.iter().map(|url| Client::new(url).unwrap()).collect();
+    let must = |method: &str, target: &str, body: Option<&Value>| match clients[0].json(method, target, body) {
+        Ok((200, answer)) => answer,
+        other => panic!("{method} {target}: {other:?}"),
+    };
+    must("PUT", "/r", Some(&json!({"settings": {"number_of_shards": 3, "number_of_replicas": 1}})));
+    must("GET", "/_cluster/health?wait_for_status=green", None);
+    let (stop, done) = (AtomicBool::new(false), AtomicUsize::new(0));
+    let (written, failed) = std::thread::scope(|scope| {
+        let load = scope.spawn(|| work_where_ready(urls, &stop, &done));
+        let restarted = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
+            for node in 0..urls.len() {
+                let before = done.load(Ordering::Relaxed);
+                eventually(Duration::from_secs(30), "requests are answered", || done.load(Ordering::Relaxed) > before + REQUESTS_BETWEEN);
+                restart(node);
+                eventually(Duration::from_secs(60), "the node is back and the cluster green", || {
+                    let health = format!("/_cluster/health?wait_for_status=green&wait_for_nodes={}&timeout=1s", urls.len());
+                    clients[node].json("GET", &health, None).is_ok_and(|(status, _)| status == 200)
+                });
+            }
+        }));
+        stop.store(true, Ordering::Relaxed);
+        restarted.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+        load.join().unwrap()
+    });
+    assert!(failed.is_empty(), "{} requests failed: {}", failed.len(), failed[0]);
+    must("POST", "/r/_refresh", None);
+    assert_eq!(must("GET", "/r/_count", None)["count"], written, "every document is there, once");
+}
+
+/// Probes each node in turn, and writes to and searches one that is ready. Returns the number of written documents, and the failures.
+fn work_where_ready(urls: &[String], stop: &AtomicBool, done: &AtomicUsize) -> (usize, Vec<String>) {
+    let clients: Vec<Client> = urls.iter().map(|url| Client::new(url).unwrap()).collect();
+    let (mut written, mut failed) = (0, Vec::new());
+    for (client, url) in clients.iter().zip(urls).cycle().take_while(|_| !stop.load(Ordering::Relaxed)) {
+        if !client.json("GET", "/_health/ready", None).is_ok_and(|(status, _)| status == 200) {
+            continue;
+        }
+        let (document, source) = (format!("/r/_doc/{written}"), json!({"v": written}));
+        written += 1;
+        for (method, target, body) in
+            [("PUT", document.as_str(), Some(&source)), ("GET", document.as_str(), None), ("GET", "/r/_search", None)]
+        {
+            match client.json(method, target, body) {
+                Ok((200 | 201, answer)) if method == "PUT" || answer["_shards"]["failed"].as_u64().unwrap_or(0) == 0 => {}
+                other => failed.push(format!("{method} {url}{target}: {other:?}")),
+            }
+            done.fetch_add(1, Ordering::Relaxed);
+        }
+    }
+    (written, failed)
+}

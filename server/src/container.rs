@@ -5,7 +5,7 @@ use std::path::Path;
 use tandem_common::config::Config;
 use tandem_common::env::fs;
 use tandem_common::env::user::{self, User};
-use tandem_common::settings::catalogue::{HTTP_HOST, NETWORK_HOST, RUN_AS};
+use tandem_common::settings::catalogue::{HTTP_BIND_HOST, HTTP_HOST, NETWORK_BIND_HOST, NETWORK_HOST, RUN_AS};
 use tandem_common::{Error, Result, blocking};
 
 /// Docker and Podman put one of these into each container.
@@ -38,7 +38,8 @@ pub(crate) async fn leave_root(config: &Config) -> Result<()> {
 /// Logs how to publish the REST port, if it is bound to a container's loopback only because no host was configured.
 pub(crate) fn explain_loopback(config: &Config, http: SocketAddr) {
     let settings = config.settings();
-    let is_chosen = [NETWORK_HOST.key, HTTP_HOST.key].iter().any(|key| settings.get(key).is_some());
+    let is_chosen =
+        [NETWORK_HOST.key, NETWORK_BIND_HOST.key, HTTP_HOST.key, HTTP_BIND_HOST.key].iter().any(|key| settings.get(key).is_some());
     if !is_chosen && MARKERS.iter().any(|marker| fs::exists(Path::new(marker))) {
         let port = http.port();
         tracing::warn!(

@@ -4,7 +4,8 @@ use crate::cli::{Arguments, complain, say};
 use crate::{Server, logging};
 use clap::Parser as _;
 use sd_notify::NotifyState;
-use std::process::ExitCode;
+use std::os::unix::process::CommandExt as _;
+use std::process::{Command, ExitCode};
 use std::time::Duration;
 use tandem_common::env::{machine, memory};
 use tandem_common::{Error, Result, blocking};
@@ -56,6 +57,7 @@ async fn run(arguments: &Arguments) -> Result<()> {
     // Install the handlers before anything is opened, so that a signal during startup is not lost.
     let watched = |kind| signal(kind).map_err(Error::from);
     let (mut terminate, mut interrupt) = (watched(SignalKind::terminate())?, watched(SignalKind::interrupt())?);
+    let mut hangup = watched(SignalKind::hangup())?;
     let server = tokio::select! {
         started = Server::start(config) => started?,
         _ = terminate.recv() => return Ok(()),
@@ -64,16 +66,42 @@ async fn run(arguments: &Arguments) -> Result<()> {
     logging::follow(server.node().services());
     say(server.banner().as_bytes());
     notify(NotifyState::Ready);
+    let ignore_hangups = async {
+        while hangup.recv().await.is_some() {
+            tracing::info!("SIGHUP changes nothing: certificates are reloaded by themselves, and other settings at a restart");
+        }
+        std::future::pending::<&str>().await
+    };
     let name = tokio::select! {
         _ = terminate.recv() => "SIGTERM",
         _ = interrupt.recv() => "SIGINT",
+        never = ignore_hangups => never,
         error = server.failed() => return Err(error),
+        address = server.moved() => {
+            tracing::warn!(%address, "this machine has another address now, so the node starts again");
+            server.stop().await;
+            return Err(start_again());
+        }
     };
     tracing::info!(signal = name, "stopping");
     notify(NotifyState::Stopping);
+    // A second signal ends the wait for clients.
+    tokio::select! {
+        () = server.drain() => {}
+        _ = terminate.recv() => {}
+        _ = interrupt.recv() => {}
+    }
     server.stop().await;
     tracing::info!("stopped");
     Ok(())
+}
+
+/// Replaces this process with a new run of the same command. To the cluster, a process has one address for as long as it lives.
+fn start_again() -> Error {
+    match std::env::current_exe() {
+        Ok(program) => Command::new(program).args(std::env::args_os().skip(1)).exec().into(),
+        Err(error) => error.into(),
+    }
 }
 
 /// Notifies systemd, if it started this process.

@@ -1,15 +1,14 @@
 //! Decides whether a node is open or secured, and obtains the certificates of a secured node.
 
+use crate::addresses::PortAddresses;
 use futures::stream::{FuturesUnordered, StreamExt as _};
-use std::net::SocketAddr;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::transport::{enrolment, with_port};
 use tandem_common::config::Config;
-use tandem_common::env::{clock, fs};
-use tandem_common::settings::catalogue::{DUAL_MODE, HTTP_TLS, PUBLISH_HOST, SECURITY_DISABLED, SSL_ONLY};
-use tandem_common::tls::{Authority, Folder, JoinToken, Options, Tls};
+use tandem_common::env::{clock, net};
+use tandem_common::settings::catalogue::{DUAL_MODE, HTTP_TLS, SECURITY_DISABLED, SSL_ONLY};
+use tandem_common::tls::{Authority, Folder, JoinToken, Options, Port, Tls};
 use tandem_common::{Error, Result, blocking};
 
 /// How long a node with a join token waits for the node that issued the token.
@@ -50,12 +49,12 @@ fn decide(facts: Facts) -> Decision {
     }
 }
 
-/// Returns the configuration to open the node with. For a secured node it includes TLS and requires sign-in. `bound` and `published` hold
-/// the REST and the transport address, in this order.
+/// Returns the configuration to open the node with. For a secured node it includes TLS and requires sign-in.
 ///
 /// # Errors
 /// The node would be open beyond loopback without `--insecure`; its certificates are missing or invalid.
-pub(crate) async fn prepare(mut config: Config, bound: [SocketAddr; 2], published: [SocketAddr; 2]) -> Result<Config> {
+pub(crate) async fn prepare(mut config: Config, http: &PortAddresses, transport: &PortAddresses) -> Result<Config> {
+    let bound = [http.bound, transport.bound];
     let folder = Folder::of(&config.data_path());
     let exposed = bound.iter().find(|address| !address.ip().is_loopback());
     let facts = Facts {
@@ -86,10 +85,10 @@ pub(crate) async fn prepare(mut config: Config, bound: [SocketAddr; 2], publishe
         let reason = format!("passwords would reach [{}] without TLS. Set [{HTTP_TLS}] to true, or start with --insecure", bound[0]);
         return Err(Error::IllegalState { reason });
     }
-    options.hosts.extend(own_hosts(&config, bound.iter().chain(&published)));
+    options.hosts.extend(own_hosts(&config, [http, transport]));
     options.hosts.sort();
     options.hosts.dedup();
-    let authority = if options.needs_authority() { Some(authority(&config, &folder).await?) } else { None };
+    let authority = if options.needs_authority() { Some(authority(&config, &folder, &transport.published).await?) } else { None };
     let is_alone = config.is_single_node();
     let tls = blocking::run(move || {
         // This comes first, so that a start that fails on its certificates leaves the directory unchanged.
@@ -137,20 +136,21 @@ fn stay_open(config: &Config, folder: &Folder, facts: Facts) -> Result<()> {
 }
 
 /// The names and addresses under which a client may call this node.
-fn own_hosts<'a>(config: &Config, addresses: impl Iterator<Item = &'a SocketAddr>) -> Vec<String> {
-    let machine = fs::read(Path::new("/proc/sys/kernel/hostname")).unwrap_or_default();
-    let mut hosts = ["localhost", "127.0.0.1", "::1", String::from_utf8_lossy(&machine).trim()].map(str::to_owned).to_vec();
-    hosts.extend([config.http_host(), config.transport_host(), PUBLISH_HOST.get(config)]);
+fn own_hosts(config: &Config, addresses: [&PortAddresses; 2]) -> Vec<String> {
+    let mut hosts = ["localhost", "127.0.0.1", "::1"].map(str::to_owned).to_vec();
+    hosts.extend(net::host_name());
+    hosts
+        .extend([Port::Http, Port::Transport].into_iter().flat_map(|port| [config.bind_hosts(port), config.publish_hosts(port)]).flatten());
     // In Compose and Kubernetes a node is usually called by its name.
     hosts.extend(config.node_name());
-    hosts.extend(addresses.map(|address| address.ip().to_string()));
+    hosts.extend(addresses.iter().flat_map(|port| &port.ips).map(|ip| ip.to_string()));
     let is_host = |host: &str| host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-:".contains(&byte));
-    hosts.retain(|host| is_host(host) && !["", "0.0.0.0", "::"].contains(&host.as_str()));
+    hosts.retain(|host| is_host(host) && !["", "0", "0.0.0.0", "::"].contains(&host.as_str()));
     hosts
 }
 
 /// Reads, fetches or creates the certificate authority of the cluster.
-async fn authority(config: &Config, folder: &Folder) -> Result<Authority> {
+async fn authority(config: &Config, folder: &Folder, address: &str) -> Result<Authority> {
     let reader = folder.clone();
     let stored = blocking::run(move || reader.authority()).await?;
     let token = config.join_token.as_ref();
@@ -162,15 +162,18 @@ async fn authority(config: &Config, folder: &Folder) -> Result<Authority> {
         return enrol(config, token).await;
     }
     let advice = "Run `tandem certs token` on a secured node of its cluster, and start this one with --join-token";
-    let begins = config.initial_cluster_manager_nodes().into_iter().min();
+    let (initial_nodes, name) = (config.initial_cluster_manager_nodes(), config.node_name().unwrap_or_default());
+    let begins = tandem_cluster::is_first_initial_node(&initial_nodes, &name, address).await;
     let reason = match (folder.is_used(), folder.is_secured()) {
         (true, true) => format!("this node is secured, but [{}] is missing. {advice}", folder.authority_file().display()),
         _ if config.is_single_node() => return Authority::generate(),
         (true, false) => {
             format!("this node has no certificates. {advice}; on the first node run `tandem certs init --used secure` instead")
         }
-        (false, _) if begins.is_some() && begins == config.node_name() => return Authority::generate(),
-        (false, _) => format!("this node has no certificates. {advice}; or, to join an open cluster, start it with --insecure"),
+        (false, _) if begins => return Authority::generate(),
+        (false, _) => format!(
+            "this node has no certificates. {advice}; or, to join an open cluster, start it with --insecure. For Compose, see docs/containers.md"
+        ),
     };
     Err(Error::IllegalState { reason })
 }

@@ -1,29 +1,33 @@
 //! Starts and stops a node with its REST and gRPC listeners.
 
-use crate::addresses::{listen, published};
+use crate::addresses::{self, PortAddresses};
 use crate::rest::{self, App, Dispatcher};
 use crate::{container, grpc, security};
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::config::Config;
 use tandem_common::env::clock;
-use tandem_common::tls::Folder;
+use tandem_common::settings::catalogue::{SHUTDOWN_DELAY, SHUTDOWN_GRACE_PERIOD};
+use tandem_common::tls::{Folder, Port};
 use tandem_common::{Error, Result, Tasks};
 use tandem_node::{Addresses, Node};
 
-/// How long requests in flight may take to finish when the server stops.
+/// How long the requests of clients may take to finish once the server no longer waits for them.
+const CUT_LIMIT: Duration = Duration::from_millis(200);
+/// How long the calls of other nodes may take to finish when the server stops.
 const DRAIN_LIMIT: Duration = Duration::from_secs(2);
-/// The timeout of the whole shutdown. A supervisor that stops a process kills it soon afterwards.
+/// The timeout of closing the transport port and the shards. A supervisor that stops a process kills it soon afterwards.
 const STOP_LIMIT: Duration = Duration::from_millis(4_800);
 
 /// A [`Node`] with its listeners.
 pub struct Server {
     node: Node,
-    doors: Tasks,
+    rest_tasks: Tasks,
+    transport_tasks: Tasks,
     config: Config,
     http: SocketAddr,
-    transport: SocketAddr,
+    transport: PortAddresses,
 }
 
 impl Server {
@@ -32,22 +36,21 @@ impl Server {
     /// # Errors
     /// A port or the data directory is in use; an address needs `--insecure`; a certificate cannot be used; the data is corrupt.
     pub async fn start(config: Config) -> Result<Server> {
-        let http = listen(&config.http_host(), config.http_ports()?).await?;
-        let transport = listen(&config.transport_host(), config.transport_ports()?).await?;
-        let (http_bound, transport_bound) = (http.local_addr()?, transport.local_addr()?);
-        let addresses = Addresses { http: published(http_bound, &config).await?, transport: published(transport_bound, &config).await? };
-        container::explain_loopback(&config, http_bound);
+        let (http_listener, http) = Box::pin(addresses::open(&config, Port::Http)).await?;
+        let (transport_listener, transport) = Box::pin(addresses::open(&config, Port::Transport)).await?;
+        container::explain_loopback(&config, http.bound);
         // Drop root only after binding, because the ports may be privileged.
         container::leave_root(&config).await?;
-        let config = Box::pin(security::prepare(config, [http_bound, transport_bound], [addresses.http, addresses.transport])).await?;
+        let config = Box::pin(security::prepare(config, &http, &transport)).await?;
+        let addresses = Addresses { http: http.published, transport: transport.published.clone() };
         let node = Node::open(config.clone(), addresses).await?;
-        let doors = Tasks::new();
+        let (rest_tasks, transport_tasks) = (Tasks::new(), Tasks::new());
         if let Some(tls) = &config.tls {
-            doors.spawn("certificates", Arc::clone(tls).maintain());
+            transport_tasks.spawn("certificates", Arc::clone(tls).maintain());
         }
-        let (services, stopping) = (node.services().clone(), doors.cancellation());
-        doors.spawn_graceful("grpc listener", async move {
-            if let Err(error) = grpc::serve(transport, services, stopping).await {
+        let (services, stopping) = (node.services().clone(), transport_tasks.cancellation());
+        transport_tasks.spawn_graceful("grpc listener", async move {
+            if let Err(error) = grpc::serve(transport_listener, services, stopping).await {
                 tracing::error!(%error, "the transport server has stopped");
             }
         });
@@ -57,9 +60,9 @@ impl Server {
             content_bytes_max: config.http_content_bytes_max(),
             head_bytes_max: config.http_header_bytes_max(),
         };
-        let counts = Arc::clone(&app.services.connections);
-        rest::serve(http, Dispatcher::new(app), config.tls.clone(), counts, &doors);
-        Ok(Server { node, doors, config, http: http_bound, transport: transport_bound })
+        let (counts, drain) = (Arc::clone(&app.services.connections), Arc::clone(&app.services.drain));
+        rest::serve(http_listener, Dispatcher::new(app), config.tls.clone(), counts, drain, &rest_tasks);
+        Ok(Server { node, rest_tasks, transport_tasks, config, http: http.bound, transport })
     }
 
     /// Returns the address of the REST listener.
@@ -69,7 +72,7 @@ impl Server {
 
     /// Returns the address of the gRPC listener, which serves other nodes and clusters.
     pub fn transport_address(&self) -> SocketAddr {
-        self.transport
+        self.transport.bound
     }
 
     /// Returns the node that this server runs.
@@ -80,6 +83,11 @@ impl Server {
     /// Resolves when this node can no longer be part of a cluster.
     pub async fn failed(&self) -> Error {
         self.node.services().cluster.failed().await
+    }
+
+    /// Resolves when the machine has another address instead of the one that the node has published, and returns the new one.
+    pub(crate) async fn moved(&self) -> IpAddr {
+        Box::pin(addresses::moved(&self.config, &self.transport)).await
     }
 
     /// Returns the human-readable startup banner.
@@ -93,12 +101,14 @@ impl Server {
             ),
             None => String::new(),
         };
+        let (bound, published) = (self.transport.bound.to_string(), &self.transport.published);
+        let transport = if bound == *published { bound } else { format!("{bound}, published as {published}") };
         format!(
             "Tandem {} (answers as OpenSearch {})\n  REST     {scheme}://{}\n  gRPC     {}\n  cluster  {}\n  node     {} ({})\n{authority}  data     {}\nTo stop it press Ctrl-C or send SIGTERM; requests in flight are finished first.\n",
             env!("CARGO_PKG_VERSION"),
             rest::VERSION,
             self.http,
-            self.transport,
+            transport,
             self.config.cluster_name(),
             self.node.node_name(),
             self.node.node_id(),
@@ -106,10 +116,23 @@ impl Server {
         )
     }
 
-    /// Stops accepting connections, finishes requests in flight, then flushes and closes the node.
+    /// Turns not ready, gives up the role of cluster manager, finishes the requests of clients, and closes the REST port. Ends with the
+    /// grace period at the latest.
+    pub(crate) async fn drain(&self) {
+        let services = self.node.services();
+        let [delay, grace_period] = [SHUTDOWN_DELAY, SHUTDOWN_GRACE_PERIOD].map(|setting| setting.get(&self.config).unwrap_or_default());
+        let end = clock::now() + grace_period;
+        services.drain.turn_not_ready();
+        clock::timeout(grace_period, futures::future::join(services.cluster.prepare_to_leave(), services.drain.finished(delay))).await;
+        self.rest_tasks.stop(end.saturating_duration_since(clock::now())).await;
+    }
+
+    /// Hands the primaries over, then flushes and closes the node. Requests of clients that are still in flight get little time.
     pub async fn stop(self) {
+        self.rest_tasks.stop(CUT_LIMIT).await;
+        self.node.leave().await;
         let orderly = async {
-            self.doors.stop(DRAIN_LIMIT).await;
+            self.transport_tasks.stop(DRAIN_LIMIT).await;
             self.node.stop().await;
         };
         if clock::timeout(STOP_LIMIT, orderly).await.is_none() {

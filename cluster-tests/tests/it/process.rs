@@ -1,5 +1,8 @@
 //! Startup and shutdown of a node's process.
 
+mod addresses;
+mod configuration;
+mod shutdown;
 mod word_files;
 
 use crate::NODE;

@@ -17,7 +17,7 @@ pub mod state;
 pub mod transport;
 
 pub use command::Command;
-pub use coordination::discovery::is_another_cluster;
+pub use coordination::discovery::{is_another_cluster, is_first_initial_node};
 pub use coordination::lead;
 pub use service::{ClusterConfig, ClusterService, DiscoveryConfig};
 pub use state::{ClusterState, IndexMetadata};

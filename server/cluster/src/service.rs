@@ -20,6 +20,7 @@ use pending::PendingChanges;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
@@ -71,6 +72,8 @@ pub struct ClusterService {
     pending: Arc<PendingChanges>,
     /// Held during Raft membership changes, so that a joining node is not mistaken for a non-member.
     pub(crate) membership_turn: Arc<tokio::sync::Mutex<()>>,
+    /// Set when the node leaves its cluster on purpose, and so must not rejoin.
+    pub(crate) is_leaving: Arc<AtomicBool>,
 }
 
 /// The Raft term and the voting configuration.
@@ -117,6 +120,7 @@ impl ClusterService {
             contacts: Arc::new(Contacts::new()),
             configured: Arc::new(configured),
             membership_turn: Arc::default(),
+            is_leaving: Arc::default(),
         };
         service.peers.set_cluster_uuid(&service.state().cluster_uuid);
         tasks.spawn("cluster-state-changes", run_batches(service.clone(), waiting, tasks.clone()));
@@ -205,6 +209,11 @@ impl ClusterService {
     /// Whether a cluster manager is known.
     pub fn manager_known(&self) -> bool {
         self.raft.leader().is_some_and(|leader| !leader.is_me || self.is_manager())
+    }
+
+    /// Whether a cluster manager is known, or has renewed this node's lease so recently that only an election can lie in between.
+    pub fn has_manager_or_lease(&self) -> bool {
+        self.manager_known() || self.lease.is_fresh()
     }
 
     /// Returns the cluster manager, if one is known.

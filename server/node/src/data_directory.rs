@@ -6,6 +6,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tandem_cluster::state::{ClusterState, FEATURE_LEVEL};
+use tandem_common::config::data_folder;
 use tandem_common::env::fs::{self, File};
 use tandem_common::{Error, NodeId, Result, blocking};
 use tokio::sync::watch;
@@ -28,6 +29,7 @@ pub(crate) fn prepare(data: &Path) -> Result<(File, NodeId)> {
             reason: format!("[{folder}] holds indices but not the metadata that belongs to them; it is not used, so that nothing is lost"),
         });
     }
+    data_folder::mark_if_new(data, FEATURE_LEVEL)?;
     let id = match found {
         Some(bytes) => NodeId(String::from_utf8_lossy(&bytes).trim().to_owned()),
         None => {

@@ -18,7 +18,6 @@ use action::ServiceParts;
 use action::memory::RequestMemory;
 use ccr::CcrServices;
 use indices::IndicesService;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::state::{DiscoveryNode, FEATURE_LEVEL};
@@ -37,12 +36,12 @@ const JOIN_WAIT: Duration = Duration::from_secs(30);
 const STOP_LIMIT: Duration = Duration::from_secs(4);
 
 /// The published addresses of a node's listeners.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct Addresses {
-    /// REST.
-    pub http: SocketAddr,
-    /// gRPC.
-    pub transport: SocketAddr,
+    /// `host:port` of REST.
+    pub http: String,
+    /// `host:port` of gRPC.
+    pub transport: String,
 }
 
 /// A node without its REST and gRPC listeners.
@@ -69,8 +68,8 @@ impl Node {
             name: config.node_name().unwrap_or_else(|| id.as_str().chars().take(7).collect()),
             id,
             session: SessionId::random(),
-            transport_address: addresses.transport.to_string(),
-            http_address: addresses.http.to_string(),
+            transport_address: addresses.transport,
+            http_address: addresses.http,
             roles: config.node_roles(),
             attributes: config.node_attributes(),
             feature_level: FEATURE_LEVEL,
@@ -112,6 +111,7 @@ impl Node {
             machine: Arc::default(),
             requests: Arc::default(),
             connections: Arc::default(),
+            drain: Arc::default(),
             response_times: Arc::default(),
             light_searches: Arc::default(),
             authenticator,
@@ -183,7 +183,14 @@ impl Node {
         &self.services.cluster.local_node().name
     }
 
-    /// Flushes and closes every shard, leaves the cluster, and stops every task.
+    /// Leaves the cluster, which hands this node's primaries to their replicas. The shards stay open until [`Self::stop`].
+    #[tandem_common::boxed]
+    pub async fn leave(&self) {
+        self.services.indices.stop_reconciling();
+        self.services.cluster.leave().await;
+    }
+
+    /// Flushes and closes every shard, and stops every task.
     #[tandem_common::boxed]
     pub async fn stop(&self) {
         self.services.indices.close_all().await;

@@ -95,6 +95,7 @@ fn own_authority(config: &Config) -> Result<(Folder, Authority)> {
 
 fn init(config: &Config, paths: &[PathBuf], used: Used, output: Output) -> Result<()> {
     let paths = if paths.is_empty() { vec![config.data_path()] } else { paths.to_vec() };
+    paths.iter().try_for_each(|path| tandem_common::config::data_folder::refuse_foreign(path))?;
     paths.iter().try_for_each(|path| fs::create_folders(path))?;
     let folders: Vec<Folder> = paths.iter().map(|path| Folder::of(path)).collect();
     // If any directory is in use, a new one belongs to a new node of that open cluster.

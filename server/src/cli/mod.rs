@@ -72,7 +72,7 @@ pub struct Arguments {
 
 #[derive(Debug, Args)]
 struct NodeArguments {
-    /// The configuration file; default: opensearch.yml in the working directory, if it exists
+    /// The configuration file; default: opensearch.yml in $OPENSEARCH_PATH_CONF or in the working directory
     #[arg(long, value_name = "FILE", global = true, help_heading = NODE_HEADING)]
     config: Option<PathBuf>,
     /// Sets one setting; may be given many times
@@ -142,6 +142,7 @@ impl Arguments {
             file: self.node.config.clone().or_else(|| variable("TANDEM_CONFIG").map(PathBuf::from)),
             overrides: self.node.set.clone(),
             insecure: self.node.insecure || variable("TANDEM_INSECURE").is_some_and(|value| value == "true" || value == "1"),
+            starts_node: self.command_verb().is_none(),
             ..environment()
         })?;
         if let Some(token) = &self.node.join_token {

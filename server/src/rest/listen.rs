@@ -18,6 +18,7 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_common::env::net::{TcpListener, TcpStream};
 use tandem_common::tls::{PeerCertificate, Stream, Tls};
 use tandem_node::action::ConnectionCounts;
+use tandem_node::action::drain::Drain;
 use tandem_node::audit;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::Semaphore;
@@ -36,8 +37,14 @@ const READ_BYTES_MIN: usize = 64 << 10;
 const STREAMS_MAX: u32 = 200;
 
 /// Dispatches requests from `listener` to `door` and counts connections, until `tasks` is stopped. Requests in flight then finish.
-pub fn serve(listener: TcpListener, door: Dispatcher, tls: Option<Arc<Tls>>, counts: Arc<ConnectionCounts>, tasks: &Tasks) {
-    let head_bytes_max = door.head_bytes_max();
+pub fn serve(
+    listener: TcpListener,
+    door: Dispatcher,
+    tls: Option<Arc<Tls>>,
+    counts: Arc<ConnectionCounts>,
+    drain: Arc<Drain>,
+    tasks: &Tasks,
+) {
     let spawner = tasks.clone();
     tasks.spawn_graceful("rest listener", async move {
         let stopping = spawner.cancellation();
@@ -51,11 +58,11 @@ pub fn serve(listener: TcpListener, door: Dispatcher, tls: Option<Arc<Tls>>, cou
                 return;
             };
             let (door, stopping, tls) = (door.clone(), stopping.clone(), tls.clone());
-            let requests = spawner.clone();
+            let (requests, drain) = (spawner.clone(), Arc::clone(&drain));
             let counted = Counted::new(&counts);
             spawner.spawn_graceful("rest connection", async move {
                 if let Some(Some(client)) = stopping.run_until_cancelled(Client::accept(socket, from, tls)).await {
-                    serve_connection(client, door, head_bytes_max, requests, stopping.cancelled()).await;
+                    serve_connection(client, door, drain, requests, stopping.cancelled()).await;
                 }
                 drop((permit, counted));
             });
@@ -86,7 +93,8 @@ impl Client {
     }
 }
 
-async fn serve_connection(client: Client, door: Dispatcher, head_bytes_max: usize, tasks: Tasks, stopping: impl Future<Output = ()>) {
+async fn serve_connection(client: Client, door: Dispatcher, drain: Arc<Drain>, tasks: Tasks, stopping: impl Future<Output = ()>) {
+    let head_bytes_max = door.head_bytes_max();
     let Client { stream, address, certificate } = client;
     let activity = Arc::new(Mutex::new(Activity::new()));
     let socket = Socket { watched: Watched { stream, activity: activity.clone() }, repair: TargetRepair::default() };
@@ -96,10 +104,11 @@ async fn serve_connection(client: Client, door: Dispatcher, head_bytes_max: usiz
             request.extensions_mut().insert(certificate.clone());
         }
         let (door, activity) = (door.clone(), activity.clone());
+        let in_flight = (!request.uri().path().starts_with("/_health/")).then(|| drain.begin_request());
         async move {
             let running = Running::start(activity);
             let response = door.handle(request).await;
-            drop(running);
+            drop((running, in_flight));
             Ok::<_, std::convert::Infallible>(response)
         }
     });

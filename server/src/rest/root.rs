@@ -58,9 +58,16 @@ async fn live(_app: App, _call: Call) -> Result<Answer> {
     Answer::ok(&json!({"status": "ok"}))
 }
 
-/// A node is ready once it has joined the cluster and knows the cluster manager. Before that it cannot serve requests.
+/// A node is ready once it has joined the cluster and knows the cluster manager. Before that it cannot serve requests. It is
+/// not ready again from when it is told to stop.
 async fn ready(app: App, _call: Call) -> Result<Answer> {
     let cluster = &app.services.cluster;
-    let (status, word) = if cluster.is_member() && cluster.manager_known() { (200, "ok") } else { (503, "no cluster manager") };
+    let (status, word) = if app.services.drain.probe() {
+        (503, "stopping")
+    } else if cluster.is_member() && cluster.has_manager_or_lease() {
+        (200, "ok")
+    } else {
+        (503, "no cluster manager")
+    };
     Answer::json(status, &json!({"status": word}))
 }

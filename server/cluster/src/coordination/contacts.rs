@@ -19,12 +19,20 @@ pub(crate) struct Contacts {
     started: Instant,
     /// `None` once the process has joined.
     outcomes: watch::Sender<Option<Outcomes>>,
-    warned: Mutex<Option<Instant>>,
+    /// When the last warning was logged, and what was awaited then.
+    warned: Mutex<Option<(Instant, Option<String>)>>,
+    /// What is missing for a new cluster to form.
+    awaited: Mutex<Option<String>>,
 }
 
 impl Contacts {
     pub(crate) fn new() -> Self {
-        Self { started: clock::now(), outcomes: watch::Sender::new(Some(Outcomes::new())), warned: Mutex::default() }
+        Self {
+            started: clock::now(),
+            outcomes: watch::Sender::new(Some(Outcomes::new())),
+            warned: Mutex::default(),
+            awaited: Mutex::default(),
+        }
     }
 
     pub(super) fn note(&self, address: String, failure: Option<&Error>) {
@@ -33,6 +41,10 @@ impl Contacts {
                 outcomes.insert(address, failure.map(Error::to_string));
             }
         });
+    }
+
+    pub(super) fn note_awaited(&self, awaited: Option<String>) {
+        *self.awaited.lock() = awaited;
     }
 
     pub(super) fn joined(&self) {
@@ -54,16 +66,20 @@ impl Contacts {
     pub(crate) fn not_discovered(&self) -> Error {
         let outcomes = self.outcomes.borrow();
         let hosts = outcomes.iter().flatten().map(|(address, failure)| failure.clone().unwrap_or_else(|| format!("[{address}] answers")));
-        let reason: Vec<String> = std::iter::once("this node has not joined a cluster yet".to_owned()).chain(hosts).collect();
+        let reason: Vec<String> =
+            std::iter::once("this node has not joined a cluster yet".to_owned()).chain(self.awaited.lock().clone()).chain(hosts).collect();
         Error::ClusterManagerNotDiscovered { reason: reason.join("; ") }
     }
 
-    /// Logs [`Self::not_discovered`]: immediately if no host responds, and then periodically.
+    /// Logs [`Self::not_discovered`]: immediately if no host responds or something else is awaited, and then periodically.
     pub(super) fn warn(&self) {
         let (now, mut warned) = (clock::now(), self.warned.lock());
-        let is_news = warned.is_none() && is_isolated(&self.outcomes.borrow());
-        if !self.has_joined() && (is_news || now >= warned.unwrap_or(self.started) + WARN_INTERVAL) {
-            *warned = Some(now);
+        let awaited = self.awaited.lock().clone();
+        let has_changed =
+            now >= self.started + START_GRACE && awaited.is_some() && warned.as_ref().is_none_or(|(_, told)| *told != awaited);
+        let is_news = has_changed || (warned.is_none() && is_isolated(&self.outcomes.borrow()));
+        if !self.has_joined() && (is_news || now >= warned.as_ref().map_or(self.started, |(at, _)| *at) + WARN_INTERVAL) {
+            *warned = Some((now, awaited));
             tracing::warn!(reason = %self.not_discovered(), "cluster manager not discovered yet");
         }
     }

@@ -1,14 +1,17 @@
 //! Discovery: probes seed hosts and known members, bootstraps a cluster if this node is the one to do so, and joins.
 
-use super::formation::{Found, bootstrap_voters};
+use super::formation::{Found, InitialNode, bootstrap_voters};
 use super::rollback_check;
 use crate::service::{ClusterService, read_node};
 use crate::state::{ClusterState, DiscoveryNode};
 use crate::transport::with_port;
-use futures::stream::{FuturesUnordered, Stream, StreamExt as _};
+use futures::FutureExt as _;
+use futures::stream::{BoxStream, FuturesUnordered, StreamExt as _};
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
-use tandem_common::env::clock;
+use tandem_common::env::{clock, net};
 use tandem_common::json::to_bytes;
 use tandem_common::{Backoff, Error, Result, Tasks};
 use tandem_proto::cluster as wire;
@@ -31,7 +34,7 @@ const ELECTED_WAIT: Duration = Duration::from_millis(50);
 pub struct DiscoveryConfig {
     /// Hosts to ask (`discovery.seed_hosts`).
     pub seed_hosts: Vec<String>,
-    /// The names of the nodes that bootstrap a new cluster (`cluster.initial_cluster_manager_nodes`).
+    /// The names, hosts or addresses of the nodes that bootstrap a new cluster (`cluster.initial_cluster_manager_nodes`).
     pub initial_nodes: Vec<String>,
     /// Bootstrap a single-node cluster at once (`discovery.type: single-node`, or nothing configured).
     pub alone: bool,
@@ -54,7 +57,7 @@ pub(crate) fn start(service: &ClusterService, config: DiscoveryConfig, tasks: &T
                 backoff.reset();
                 let mut states = service.watch();
                 // A node that was removed by mistake rejoins.
-                if states.wait_for(|state| !is_member(state, &service.node)).await.is_err() {
+                if states.wait_for(|state| !is_member(state, &service.node)).await.is_err() || service.is_leaving.load(Ordering::Relaxed) {
                     return;
                 }
                 tracing::warn!("this node is no longer a member of the cluster; rejoining");
@@ -143,12 +146,18 @@ async fn run_round(service: &ClusterService, config: &DiscoveryConfig, was_membe
     }
     let answers: Vec<_> = probe_all(service, config).collect().await;
     let found: Vec<Found> = answers.iter().map(|(found, _)| found.clone()).collect();
-    if !config.alone
-        && let Some(voters) = bootstrap_voters(&me, &config.initial_nodes, &found)
-    {
-        tracing::info!(voters = voters.len(), "bootstrapping a new cluster");
-        service.raft.begin_cluster(voters).await?;
+    let is_new = !config.alone && !me.initialized && !found.iter().any(|node| node.initialized);
+    let mut awaited = None;
+    if is_new {
+        match bootstrap_voters(&me, &initial_nodes(config, &me, &found).await, &found) {
+            Ok(voters) => {
+                tracing::info!(voters = voters.len(), "bootstrapping a new cluster");
+                service.raft.begin_cluster(voters).await?;
+            }
+            Err(reason) => awaited = Some(reason),
+        }
     }
+    service.contacts.note_awaited(awaited);
     let mine = service.state().cluster_uuid.clone();
     let (theirs, ours): (Vec<_>, Vec<_>) =
         answers.iter().map(|(_, answer)| answer).partition(|answer| is_another_cluster(&mine, &answer.cluster_uuid));
@@ -184,18 +193,60 @@ async fn run_round(service: &ClusterService, config: &DiscoveryConfig, was_membe
     Err(last)
 }
 
-/// Probes all seed hosts and known peers concurrently, and yields the responses as they arrive.
-pub(super) fn probe_all(service: &ClusterService, config: &DiscoveryConfig) -> impl Stream<Item = (Found, wire::DiscoverResponse)> {
-    let mut addresses: BTreeSet<String> = config.seed_hosts.iter().map(|host| with_port(host)).collect();
-    addresses.extend(service.peers.addresses());
-    addresses.extend(service.raft.members().1.into_values());
-    addresses.remove(&service.node.transport_address);
-    let asked = addresses.into_iter().map(|address| async move {
+/// Returns the entries of `cluster.initial_cluster_manager_nodes`. They are looked up as hosts only if names do not explain every node.
+async fn initial_nodes(config: &DiscoveryConfig, me: &Found, found: &[Found]) -> Vec<InitialNode> {
+    let nodes = || found.iter().chain([me]).filter(|node| node.manager_eligible);
+    let has_unnamed = nodes().any(|node| !config.initial_nodes.contains(&node.name));
+    let mut entries = Vec::new();
+    for entry in &config.initial_nodes {
+        let is_host = has_unnamed && nodes().all(|node| node.name != *entry);
+        entries.push(async move { InitialNode::new(entry, if is_host { look_up(&with_port(entry)).await } else { Vec::new() }) });
+    }
+    futures::future::join_all(entries).await
+}
+
+/// Whether the node with this name and transport address is the one of `initial_nodes` that bootstraps the cluster.
+#[tandem_common::boxed]
+pub async fn is_first_initial_node(initial_nodes: &[String], name: &str, address: &str) -> bool {
+    let Some(first) = initial_nodes.iter().min() else { return false };
+    if initial_nodes.iter().any(|entry| entry == name) {
+        return first == name;
+    }
+    InitialNode::new(first, look_up(&with_port(first)).await).has_address(address)
+}
+
+/// Returns the present addresses of `host:port`; none if it has none yet.
+async fn look_up(host: &str) -> Vec<SocketAddr> {
+    clock::timeout(ASK_LIMIT, net::resolve_all(host)).await.and_then(|found| found.ok()).unwrap_or_default()
+}
+
+/// Returns a seed itself, or each of its addresses if it stands for several nodes, as a headless service of Kubernetes does.
+async fn expand(seed: String) -> Vec<String> {
+    let mut found =
+        if seed.parse::<SocketAddr>().is_ok() || tandem_common::env::simulation::is_active() { Vec::new() } else { look_up(&seed).await };
+    found.sort_unstable();
+    found.dedup();
+    let of_one_family =
+        found.iter().filter(|address| address.is_ipv4()).count().max(found.iter().filter(|address| address.is_ipv6()).count());
+    if of_one_family > 1 { found.iter().map(SocketAddr::to_string).collect() } else { vec![seed] }
+}
+
+/// Probes all seed hosts and known peers concurrently, and yields the responses as they arrive. Names are resolved anew each time.
+pub(super) fn probe_all<'a>(service: &'a ClusterService, config: &DiscoveryConfig) -> BoxStream<'a, (Found, wire::DiscoverResponse)> {
+    let mut hosts: BTreeSet<String> = config.seed_hosts.iter().map(|host| with_port(host)).collect();
+    hosts.extend(service.peers.addresses());
+    hosts.extend(service.raft.members().1.into_values());
+    hosts.remove(&service.node.transport_address);
+    let probe = move |address: String| async move {
         let answer = ask(service, &address).await.transpose()?;
         service.contacts.note(address, answer.as_ref().err());
         answer.ok()
-    });
-    asked.collect::<FuturesUnordered<_>>().filter_map(std::future::ready)
+    };
+    let asked = FuturesUnordered::new();
+    for host in hosts {
+        asked.push(async move { futures::future::join_all(expand(host).await.into_iter().map(probe)).await }.boxed());
+    }
+    asked.map(futures::stream::iter).flatten().filter_map(std::future::ready).boxed()
 }
 
 /// Probes one address. Returns `None` if it is another address of this node.

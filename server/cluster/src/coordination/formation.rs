@@ -1,6 +1,9 @@
 //! Decides whether this node bootstraps a new cluster. Pure.
 
-use std::collections::BTreeMap;
+use crate::transport::with_port;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use tandem_common::settings::catalogue::INITIAL_CLUSTER_MANAGER_NODES;
 
 /// A node that responded to discovery.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -15,19 +18,67 @@ pub(crate) struct Found {
     pub(crate) member: bool,
 }
 
-/// Returns the voters with which this node should bootstrap a cluster now, or `None` if it should not.
-///
-/// Only the node whose name sorts first among the configured names ever bootstraps, because two nodes that did so at the same time would
-/// form two clusters. It waits until it has found a majority of the named nodes, and none of them may know of a cluster. This keeps a node
-/// that has lost its disk from bootstrapping a second cluster.
-pub(crate) fn bootstrap_voters(me: &Found, initial: &[String], found: &[Found]) -> Option<BTreeMap<u64, String>> {
-    if me.initialized || initial.iter().min() != Some(&me.name) || found.iter().any(|node| node.initialized) {
-        return None;
+/// An entry of `cluster.initial_cluster_manager_nodes`: a node name, or a host or an address with or without a port.
+#[derive(Clone, Debug)]
+pub(crate) struct InitialNode {
+    entry: String,
+    /// What the entry resolves to as a host.
+    addresses: Vec<SocketAddr>,
+}
+
+impl InitialNode {
+    pub(crate) fn new(entry: &str, addresses: Vec<SocketAddr>) -> Self {
+        Self { entry: entry.to_owned(), addresses }
     }
-    let named = |node: &&Found| initial.contains(&node.name) && node.manager_eligible && node.raft_id != me.raft_id;
-    let mut voters: BTreeMap<u64, String> = found.iter().filter(named).map(|node| (node.raft_id, node.address.clone())).collect();
-    voters.insert(me.raft_id, me.address.clone());
-    (voters.len() * 2 > initial.len()).then_some(voters)
+
+    /// Whether the entry means the transport address `address`. Without a port it means any.
+    pub(crate) fn has_address(&self, address: &str) -> bool {
+        let has_port = with_port(&self.entry) == self.entry;
+        match address.parse::<SocketAddr>() {
+            Ok(address) => self.addresses.iter().any(|own| own.ip() == address.ip() && (!has_port || own.port() == address.port())),
+            Err(_) => self.entry == address || address.rsplit_once(':').is_some_and(|(host, _)| host == self.entry),
+        }
+    }
+}
+
+/// Returns the voters with which this node should bootstrap a cluster now.
+///
+/// Only the node whose entry sorts first ever bootstraps, because two nodes that did so at the same time would form two clusters. It waits
+/// until it has found a majority of the entries, and none of the nodes may know of a cluster. This keeps a node that has lost its disk
+/// from bootstrapping a second cluster.
+///
+/// # Errors
+/// What the node waits for.
+pub(crate) fn bootstrap_voters(me: &Found, initial: &[InitialNode], found: &[Found]) -> Result<BTreeMap<u64, String>, String> {
+    let setting = INITIAL_CLUSTER_MANAGER_NODES.key;
+    let nodes: BTreeMap<u64, &Found> = found.iter().chain([me]).map(|node| (node.raft_id, node)).collect();
+    if nodes.values().any(|node| node.initialized) {
+        return Err("a cluster exists already".to_owned());
+    }
+    let entries: BTreeSet<&str> = initial.iter().map(|one| one.entry.as_str()).collect();
+    let Some(first) = entries.first() else { return Err(format!("[{setting}] is empty, so this node waits for an existing cluster")) };
+    let mut meant: BTreeMap<&str, &Found> = BTreeMap::new();
+    for one in initial {
+        let is_meant = |node: &&Found| node.name == one.entry || (!entries.contains(node.name.as_str()) && one.has_address(&node.address));
+        let may_vote = |node: &&Found| node.manager_eligible || (node.raft_id == me.raft_id && node.name == one.entry);
+        match nodes.values().copied().filter(may_vote).filter(is_meant).collect::<Vec<_>>()[..] {
+            [] => {}
+            [node] => _ = meant.insert(&one.entry, node),
+            _ => return Err(format!("[{}] in [{setting}] fits several nodes; give each its own name, or add the ports", one.entry)),
+        }
+    }
+    let voters: BTreeMap<u64, String> = meant.values().map(|node| (node.raft_id, node.address.clone())).collect();
+    if meant.get(first).is_some_and(|node| node.raft_id == me.raft_id) && voters.len() * 2 > entries.len() {
+        return Ok(voters);
+    }
+    let missing: Vec<&str> = entries.iter().copied().filter(|entry| !meant.contains_key(entry)).collect();
+    let role = |node: &Found| if node.manager_eligible { "" } else { " without the role cluster_manager" };
+    let seen: Vec<String> = nodes.values().map(|node| format!("{} at {}{}", node.name, node.address, role(node))).collect();
+    Err(format!(
+        "a new cluster needs [{first}] and a majority of [{setting}]; no node has the name or address [{}]; the nodes so far are [{}]",
+        missing.join(", "),
+        seen.join(", ")
+    ))
 }
 
 #[cfg(test)]
@@ -35,26 +86,38 @@ mod tests {
     use super::*;
 
     fn node(name: &str, raft_id: u64, initialized: bool) -> Found {
-        Found { name: name.into(), raft_id, address: format!("{name}:9300"), initialized, manager_eligible: true, member: false }
+        Found { name: name.into(), raft_id, address: format!("10.0.0.{raft_id}:9301"), initialized, manager_eligible: true, member: false }
+    }
+
+    fn entries<const N: usize>(entries: [&str; N]) -> [InitialNode; N] {
+        entries.map(|entry| InitialNode::new(entry, with_port(entry).parse::<SocketAddr>().into_iter().collect()))
     }
 
     #[test]
     fn the_first_named_node_bootstraps_once_it_has_found_a_majority() {
-        let initial: Vec<String> = ["b", "a", "c"].map(str::to_owned).into();
+        let initial = entries(["b", "a", "c"]);
         let (a, b, c) = (node("a", 1, false), node("b", 2, false), node("c", 3, false));
-        assert_eq!(bootstrap_voters(&a, &initial, &[]), None, "one of three is not enough");
+        assert!(bootstrap_voters(&a, &initial, &[]).unwrap_err().contains("name or address [b, c]"), "one of three is not enough");
         let voters = bootstrap_voters(&a, &initial, &[a.clone(), b.clone()]).unwrap();
         assert_eq!(voters.keys().copied().collect::<Vec<_>>(), [1, 2]);
         assert_eq!(bootstrap_voters(&a, &initial, &[b.clone(), c.clone()]).unwrap().len(), 3);
-        assert_eq!(bootstrap_voters(&b, &initial, &[a.clone(), c]), None, "only the first begins");
-        assert_eq!(bootstrap_voters(&a, &initial, &[node("x", 9, false)]), None, "strangers do not count");
+        assert!(bootstrap_voters(&b, &initial, &[a.clone(), c]).is_err(), "only the first begins");
+        assert!(bootstrap_voters(&a, &initial, &[node("x", 9, false)]).is_err(), "strangers do not count");
+    }
+
+    #[test]
+    fn an_entry_may_be_an_address_that_fits_one_node() {
+        let (a, others) = (node("a", 1, false), [node("b", 2, false)]);
+        assert_eq!(bootstrap_voters(&a, &entries(["10.0.0.1", "10.0.0.2:9301", "c"]), &others).unwrap().len(), 2);
+        assert!(bootstrap_voters(&a, &entries(["10.0.0.1", "10.0.0.2:9300", "c"]), &others).is_err(), "another port");
+        let twin = Found { address: "10.0.0.1:9302".into(), ..node("b", 2, false) };
+        assert!(bootstrap_voters(&a, &entries(["10.0.0.1"]), &[twin]).unwrap_err().contains("several nodes"));
     }
 
     #[test]
     fn no_node_bootstraps_if_a_cluster_already_exists() {
-        let initial: Vec<String> = ["a", "b", "c"].map(str::to_owned).into();
-        let a = node("a", 1, false);
-        assert_eq!(bootstrap_voters(&a, &initial, &[node("b", 2, true), node("c", 3, false)]), None);
-        assert_eq!(bootstrap_voters(&node("a", 1, true), &initial, &[node("b", 2, false)]), None);
+        let initial = entries(["a", "b", "c"]);
+        assert!(bootstrap_voters(&node("a", 1, false), &initial, &[node("b", 2, true), node("c", 3, false)]).is_err());
+        assert!(bootstrap_voters(&node("a", 1, true), &initial, &[node("b", 2, false)]).is_err());
     }
 }

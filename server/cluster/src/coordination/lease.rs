@@ -10,6 +10,7 @@ use super::discovery::JOIN_LIMIT;
 use super::fault_detection;
 use crate::service::ClusterService;
 use crate::state::NODE_LEASE;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Action, Context, Error, NodeId, Result, Tasks};
@@ -19,6 +20,8 @@ use tokio::sync::watch;
 /// How often the lease is renewed. A failed renewal is retried sooner.
 const RENEW_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_INTERVAL: Duration = Duration::from_millis(30);
+/// The time from one renewal to the next if the cluster manager changes in between.
+const FRESH_FOR: Duration = Duration::from_secs(4);
 /// How long one renewal may take.
 const RENEW_LIMIT: Duration = Duration::from_secs(2);
 /// The timeout for probing a node that requests a lease but is not a member.
@@ -42,6 +45,11 @@ impl Lease {
     /// Whether the lease is valid.
     pub(crate) fn runs(&self) -> bool {
         self.until.borrow().is_some_and(|until| clock::now() < until)
+    }
+
+    /// Whether the lease was renewed within the time that an election takes.
+    pub(crate) fn is_fresh(&self) -> bool {
+        self.until.borrow().is_some_and(|until| clock::now() + NODE_LEASE < until + FRESH_FOR)
     }
 
     /// Waits up to `limit` for a valid lease. Returns whether there is one.
@@ -82,7 +90,8 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
 
 /// Rejoins the cluster. A removed non-voter receives no more log entries, so its own cluster state may never show the removal.
 async fn join_again(service: &ClusterService) -> Result<()> {
-    let address = service.manager_address()?.ok_or_else(crate::raft::not_discovered)?;
+    let address = service.manager_address()?.filter(|_| !service.is_leaving.load(Ordering::Relaxed));
+    let address = address.ok_or_else(crate::raft::not_discovered)?;
     tracing::warn!("the cluster manager has removed this node; rejoining");
     service.peers.join(&address, service.join_request()?, JOIN_LIMIT).await.map(drop)
 }

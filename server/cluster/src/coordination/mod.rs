@@ -8,6 +8,7 @@
 //! - *How it is tested*: decisions by tables, the rest with several processes.
 
 pub(crate) mod contacts;
+mod departure;
 pub(crate) mod discovery;
 pub(crate) mod duties;
 pub(crate) mod fault_detection;

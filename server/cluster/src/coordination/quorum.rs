@@ -31,10 +31,19 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
 
 /// Whether a quorum answers a probe.
 async fn is_reachable(service: &ClusterService) -> bool {
-    let (configurations, (voters, _)) = (service.raft.voting_configurations(), service.raft.members());
-    let mut heard = BTreeSet::from([service.node.id.raft_id()]);
+    answers(service, BTreeSet::from([service.node.id.raft_id()])).await
+}
+
+/// Whether the other voters that answer a probe are a quorum without this node.
+pub(super) async fn remains_without_this_node(service: &ClusterService) -> bool {
+    answers(service, BTreeSet::new()).await
+}
+
+async fn answers(service: &ClusterService, mut heard: BTreeSet<u64>) -> bool {
+    let (configurations, (mut others, _)) = (service.raft.voting_configurations(), service.raft.members());
+    others.remove(&service.node.id.raft_id());
     let probe = |id| async move { fault_detection::ask(service, &service.address_of(id)?, PROBE_LIMIT).await };
-    let mut probes: FuturesUnordered<_> = voters.difference(&heard).copied().map(probe).collect();
+    let mut probes: FuturesUnordered<_> = others.into_iter().map(probe).collect();
     while !configurations.iter().all(|voters| is_majority(&heard, voters)) {
         let Some(answer) = probes.next().await else { return false };
         heard.extend(answer.map(|node| node.id.raft_id()));

@@ -221,6 +221,12 @@ impl RaftNode {
         self.part.mute(term);
     }
 
+    /// Stops leading and standing for election for good, so that the other voters elect one of them.
+    pub(crate) fn resign(&self) {
+        self.raft.runtime_config().elect(false);
+        self.part.resign();
+    }
+
     /// The raft leader, if one is known.
     pub(crate) fn leader(&self) -> Option<Leader> {
         let id = self.raft.metrics().borrow().current_leader?;
@@ -283,7 +289,7 @@ impl RaftNode {
 
     /// Stands for election now, unless this node still lacks entries that it acknowledged.
     pub(crate) async fn elect(&self) {
-        if self.part.owes() {
+        if self.part.owes() || self.part.has_resigned() {
             return;
         }
         if let Err(error) = self.raft.trigger().elect().await {

@@ -9,6 +9,7 @@ use openraft::LogId;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::fmt::{self, Display};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tandem_common::Result;
 use tandem_common::env::clock;
@@ -44,11 +45,13 @@ pub(super) struct Participation {
     owed: Mutex<Option<LogPosition>>,
     /// The term in which this node leads without a quorum and therefore sends nothing.
     muted: Mutex<Option<u64>>,
+    /// Set when the node is about to stop. It still votes and takes entries, but neither leads nor stands for election.
+    resigned: AtomicBool,
 }
 
 impl Participation {
     pub(super) fn silent() -> Self {
-        Self { takes: watch::channel(false).0, owed: Mutex::new(None), muted: Mutex::new(None) }
+        Self { takes: watch::channel(false).0, owed: Mutex::new(None), muted: Mutex::new(None), resigned: AtomicBool::new(false) }
     }
 
     pub(super) fn take(&self, owed: Option<LogPosition>) {
@@ -75,7 +78,15 @@ impl Participation {
     }
 
     pub(super) fn is_muted(&self, term: u64) -> bool {
-        *self.muted.lock() == Some(term)
+        *self.muted.lock() == Some(term) || self.has_resigned()
+    }
+
+    pub(super) fn resign(&self) {
+        self.resigned.store(true, Ordering::Relaxed);
+    }
+
+    pub(super) fn has_resigned(&self) -> bool {
+        self.resigned.load(Ordering::Relaxed)
     }
 
     pub(super) fn owes(&self) -> bool {

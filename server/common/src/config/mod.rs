@@ -3,20 +3,29 @@
 //! - *What it is*: the settings of one process, each with its origin.
 //! - *Types to know*: [`Config`], [`ConfigSources`], [`PortRange`].
 //! - **Invariants**: values are validated against the settings catalogue; nothing changes after the start.
-//! - *How it fails*: [`Error::Settings`] with the nearest known key, or the line of the file.
-//! - *How it is tested*: unit tests.
+//! - *How it fails*: [`Error::Settings`], which lists everything that must change, each with its origin.
+//! - *How it is tested*: unit tests, and `tandem config` in the process tests.
 
+mod checks;
+pub mod data_folder;
+mod image;
+mod lines;
+mod load;
+mod placeholders;
+mod variables;
 mod yaml;
 
-use crate::env::fs;
 use crate::error::{Error, Result};
 use crate::settings::catalogue::{
-    ACCEPT_OLD_METADATA, CLUSTER_NAME, DATA_PATH, DISCOVERY_TYPE, HTTP_HOST, HTTP_PORT, INITIAL_CLUSTER_MANAGER_NODES,
-    INITIAL_MASTER_NODES, MAX_CONTENT_LENGTH, MAX_HEADER_SIZE, NETWORK_HOST, NODE_ATTRIBUTES, NODE_NAME, NODE_ROLES, SECURITY_DISABLED,
-    SEED_HOSTS, TRANSPORT_HOST, TRANSPORT_PORT, of_configuration,
+    ACCEPT_OLD_METADATA, CLUSTER_NAME, DATA_PATH, DISCOVERY_TYPE, HTTP_BIND_HOST, HTTP_HOST, HTTP_PORT, HTTP_PUBLISH_HOST,
+    HTTP_PUBLISH_PORT, INITIAL_CLUSTER_MANAGER_NODES, INITIAL_MASTER_NODES, MAX_CONTENT_LENGTH, MAX_HEADER_SIZE, NETWORK_BIND_HOST,
+    NETWORK_HOST, NETWORK_PUBLISH_HOST, NODE_ATTRIBUTES, NODE_DATA, NODE_INGEST, NODE_MASTER, NODE_NAME, NODE_REMOTE_CLIENT, NODE_ROLES,
+    PUBLISH_HOST, SECURITY_DISABLED, SEED_HOSTS, TRANSPORT_BIND_HOST, TRANSPORT_HOST, TRANSPORT_PORT, TRANSPORT_PUBLISH_PORT, is_foreign,
+    of_configuration,
 };
-use crate::settings::{self, Definition, Effect, Setting, SettingScope, SettingSource, SettingValue, Settings};
-use crate::tls::{JoinToken, Tls};
+use crate::settings::{Definition, Effect, Setting, SettingScope, SettingSource, SettingValue, Settings};
+use crate::tls::{JoinToken, Port, Tls};
+use load::Loader;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -25,7 +34,7 @@ use std::sync::Arc;
 /// Where settings come from.
 #[derive(Clone, Debug, Default)]
 pub struct ConfigSources {
-    /// The configuration file. Defaults to `opensearch.yml` in the working directory, if that exists.
+    /// The configuration file. Defaults to `opensearch.yml` in `$OPENSEARCH_PATH_CONF`, the working directory or OpenSearch's image.
     pub file: Option<PathBuf>,
     /// The environment variables.
     pub environment: Vec<(String, String)>,
@@ -33,6 +42,8 @@ pub struct ConfigSources {
     pub overrides: Vec<String>,
     /// Whether to listen beyond loopback without TLS and authentication.
     pub insecure: bool,
+    /// Whether a node is about to start, so that the files and folders that the settings name are checked too.
+    pub starts_node: bool,
 }
 
 /// Where one value comes from.
@@ -74,6 +85,10 @@ pub struct Config {
     entries: BTreeMap<String, (SettingValue, Origin)>,
     /// The file that was read.
     file: Option<PathBuf>,
+    /// The configuration folder, if it was named rather than a file.
+    folder: Option<PathBuf>,
+    /// Whether the data folder was created before feature level 7. Such a node keeps the defaults that it had.
+    pub is_upgraded: bool,
     /// Whether the node may listen beyond loopback without TLS and authentication.
     pub insecure: bool,
     /// Warnings about settings and variables that have no effect.
@@ -86,36 +101,17 @@ pub struct Config {
     pub tls: Option<Arc<Tls>>,
 }
 
-/// `TANDEM_*` variables that are not settings.
-const NOT_SETTINGS: [&str; 7] =
-    ["TANDEM_LOG", "TANDEM_CONFIG", "TANDEM_INSECURE", "TANDEM_URL", "TANDEM_CACERT", "TANDEM_USER", "TANDEM_PASSWORD"];
+/// The settings that `node.roles` has replaced, each with its role.
+const LEGACY_ROLES: [(Setting<bool>, &str); 4] =
+    [(NODE_MASTER, "cluster_manager"), (NODE_DATA, "data"), (NODE_INGEST, "ingest"), (NODE_REMOTE_CLIENT, "remote_cluster_client")];
 
 impl Config {
     /// Reads every source.
     ///
     /// # Errors
-    /// [`Error::Settings`] for a malformed file, an unknown key or an invalid value.
+    /// [`Error::Settings`] for a malformed file, or with all unknown keys and invalid values.
     pub fn load(sources: &ConfigSources) -> Result<Config> {
-        let mut config = Config { insecure: sources.insecure, ..Config::default() };
-        let fallback = Path::new("opensearch.yml");
-        match &sources.file {
-            Some(path) => config.read_file(path)?,
-            None if fs::exists(fallback) => config.read_file(fallback)?,
-            None => {}
-        }
-        let mut environment = sources.environment.clone();
-        environment.sort();
-        for (name, value) in environment {
-            config.read_variable(&name, &value)?;
-        }
-        for text in &sources.overrides {
-            let (key, value) =
-                text.split_once('=').ok_or_else(|| Error::Settings { reason: format!("-E takes key=value, not [{text}]") })?;
-            config.set(key.trim(), yaml::read_value(value.trim(), 0).unwrap_or(SettingValue::One(value.into())), Origin::CommandLine)?;
-        }
-        config.http_ports()?;
-        config.transport_ports()?;
-        Ok(config)
+        Loader::new(sources).load()
     }
 
     /// Records that users must sign in.
@@ -134,59 +130,8 @@ impl Config {
     /// # Errors
     /// As [`Config::load`].
     pub fn of<K: AsRef<str>, V: Into<String>>(values: impl IntoIterator<Item = (K, V)>) -> Result<Config> {
-        let mut config = Config::default();
-        for (key, value) in values {
-            config.set(key.as_ref(), SettingValue::One(value.into()), Origin::CommandLine)?;
-        }
-        Ok(config)
-    }
-
-    fn read_file(&mut self, path: &Path) -> Result<()> {
-        self.file = Some(path.to_owned());
-        let bytes = fs::read(path)?;
-        let text = std::str::from_utf8(&bytes).map_err(|_| Error::Settings { reason: format!("[{}] is not UTF-8", path.display()) })?;
-        for (key, value, line) in yaml::parse(text)? {
-            self.set(&key, value, Origin::File(path.to_owned(), line))?;
-        }
-        Ok(())
-    }
-
-    fn read_variable(&mut self, name: &str, value: &str) -> Result<()> {
-        let one = || SettingValue::One(value.to_owned());
-        if name.contains("_INITIAL_ADMIN_PASSWORD") || (name, value) == ("DISABLE_SECURITY_PLUGIN", "false") {
-            self.security_variables.extend((!value.is_empty()).then(|| name.to_owned()));
-        } else if (name, value) == ("DISABLE_SECURITY_PLUGIN", "true") {
-            self.set(SECURITY_DISABLED.key, one(), Origin::Environment(name.to_owned()))?;
-        } else if name == "TANDEM_JOIN_TOKEN" {
-            self.join_token = (!value.is_empty()).then(|| JoinToken::parse(value)).transpose()?;
-        } else if let Some(rest) = name.strip_prefix("TANDEM_") {
-            if NOT_SETTINGS.contains(&name) {
-                return Ok(());
-            }
-            match key_of_variable(rest) {
-                Some(key) => self.set(&key, one(), Origin::Environment(name.to_owned()))?,
-                // Not an error: Kubernetes injects such variables for a service named `tandem`.
-                None => self.warnings.push(format!("the variable {name} is not a setting and was ignored")),
-            }
-        } else if is_meant_as_setting(name) {
-            self.set(name, one(), Origin::Environment(name.to_owned()))?;
-        }
-        Ok(())
-    }
-
-    fn set(&mut self, key: &str, value: SettingValue, origin: Origin) -> Result<()> {
-        match checked(key, &value, &origin) {
-            Ok(setting) => self.warnings.extend(setting.warning(&value)),
-            // Earlier releases accepted anything under `search.`, and their configurations must keep working.
-            Err(error) if key.starts_with("search.") => {
-                self.warnings.push(format!("ignored: {error}"));
-                return Ok(());
-            }
-            Err(error) => return Err(error),
-        }
-        let key = if key == INITIAL_MASTER_NODES.key { INITIAL_CLUSTER_MANAGER_NODES.key } else { key };
-        self.entries.insert(key.to_owned(), (value, origin));
-        Ok(())
+        let given = values.into_iter().map(|(key, value)| (key.as_ref().to_owned(), SettingValue::One(value.into()), Origin::CommandLine));
+        Loader::new(&ConfigSources::default()).only(given.collect())
     }
 
     /// Every setting that was set, without the defaults.
@@ -209,14 +154,15 @@ impl Config {
         CLUSTER_NAME.get(self)
     }
 
-    /// `node.name`, if it was set.
+    /// `node.name`, or else the host name. A node of an earlier release, or an embedded one, may have neither.
     pub fn node_name(&self) -> Option<String> {
         Some(NODE_NAME.get(self)).filter(|name| !name.is_empty())
     }
 
     /// `node.roles`.
     pub fn node_roles(&self) -> Vec<String> {
-        NODE_ROLES.get(self)
+        let of_legacy = || LEGACY_ROLES.iter().filter(|(setting, _)| setting.get(self)).map(|(_, role)| (*role).to_owned()).collect();
+        NODE_ROLES.explicit(self).unwrap_or_else(of_legacy)
     }
 
     /// The labels under `node.attr.`, without that prefix.
@@ -225,9 +171,9 @@ impl Config {
         names.map(|name| (name.to_owned(), NODE_ATTRIBUTES.explicit_for(name, self).unwrap_or_default())).collect()
     }
 
-    /// Returns the directory of the configuration file, or `./config` if there is no file.
+    /// Returns the directory of the configuration file, or `./config` if there is none.
     pub fn folder(&self) -> PathBuf {
-        Path::new(".").join(self.file.as_deref().and_then(Path::parent).unwrap_or(Path::new("config")))
+        Path::new(".").join(self.folder.as_deref().or_else(|| self.file.as_deref()?.parent()).unwrap_or(Path::new("config")))
     }
 
     /// `path.data`.
@@ -235,24 +181,38 @@ impl Config {
         PathBuf::from(DATA_PATH.get(self))
     }
 
-    /// The host name or address of the REST listener.
-    pub fn http_host(&self) -> String {
-        self.host(&HTTP_HOST)
+    /// The names, addresses and special values such as `_site_` that a port is bound to.
+    pub fn bind_hosts(&self, port: Port) -> Vec<String> {
+        let settings = match port {
+            Port::Http => [HTTP_BIND_HOST, HTTP_HOST, NETWORK_BIND_HOST, NETWORK_HOST],
+            Port::Transport => [TRANSPORT_BIND_HOST, TRANSPORT_HOST, NETWORK_BIND_HOST, NETWORK_HOST],
+        };
+        let given = settings.iter().map(|setting| self.hosts(setting)).find(|hosts| !hosts.is_empty());
+        given.unwrap_or_else(|| vec![NETWORK_HOST.default.to_owned()])
     }
 
-    /// The host name or address of the transport listener.
-    pub fn transport_host(&self) -> String {
-        self.host(&TRANSPORT_HOST)
+    /// The hosts among which the address that others are told is chosen. Empty if that follows from the bound addresses.
+    pub fn publish_hosts(&self, port: Port) -> Vec<String> {
+        let (own, published): (_, &[Setting<String>]) = match port {
+            Port::Http => (self.hosts(&HTTP_HOST), &[HTTP_PUBLISH_HOST, PUBLISH_HOST]),
+            Port::Transport => (self.hosts(&TRANSPORT_HOST), &[PUBLISH_HOST]),
+        };
+        let general = if own.is_empty() { self.hosts(&NETWORK_HOST) } else { Vec::new() };
+        let is_specific = |hosts: &Vec<String>| hosts.iter().any(|host| !["0", "0.0.0.0", "::"].contains(&host.as_str()));
+        let given =
+            published.iter().map(|setting| self.hosts(setting)).chain([own, self.hosts(&NETWORK_PUBLISH_HOST), general]).find(is_specific);
+        given.filter(|hosts| *hosts != self.bind_hosts(port)).unwrap_or_default()
     }
 
-    fn host(&self, setting: &Setting<String>) -> String {
-        let own = setting.get(self);
-        let host = if own.is_empty() { NETWORK_HOST.get(self) } else { own };
-        match host.as_str() {
-            "_local_" | "localhost" => "127.0.0.1".to_owned(),
-            "_site_" | "_global_" | "_all_" => "0.0.0.0".to_owned(),
-            _ => host,
-        }
+    /// The port that others are told, if it is not the bound one.
+    pub fn publish_port(&self, port: Port) -> Option<u16> {
+        let setting = if port == Port::Http { HTTP_PUBLISH_PORT } else { TRANSPORT_PUBLISH_PORT };
+        u16::try_from(setting.get(self)).ok().filter(|port| *port > 0)
+    }
+
+    fn hosts(&self, setting: &Setting<String>) -> Vec<String> {
+        let text = setting.explicit(self).unwrap_or_default();
+        text.split(',').map(|host| host.trim().trim_matches(['[', ']']).to_owned()).filter(|host| !host.is_empty()).collect()
     }
 
     /// `http.port`.
@@ -332,50 +292,17 @@ impl SettingSource for Config {
     }
 }
 
-fn checked(key: &str, value: &SettingValue, origin: &Origin) -> Result<&'static Definition> {
-    let Some(setting) = of_configuration().find(|setting| setting.matches(key)) else {
-        let hint = match settings::nearest(of_configuration().map(|known| known.key), key) {
-            Some(known) => format!(" did you mean [{known}]?"),
-            None => " see `tandem config` for all settings".to_owned(),
-        };
-        return Err(Error::Settings { reason: format!("unknown setting [{key}] ({origin}){hint}") });
-    };
-    setting.check(key, value).map_err(|error| Error::Settings { reason: format!("{error} ({key}, {origin})") })?;
-    Ok(setting)
-}
-
-/// Returns the settings to list with their defaults: all node settings, and the cluster settings that take effect.
+/// Returns the settings to list with their defaults: the node settings but for OpenSearch's tuning, and the cluster settings
+/// that take effect.
 fn listed() -> impl Iterator<Item = &'static Definition> {
-    of_configuration().filter(|setting| setting.scope == SettingScope::Node || setting.effect == Effect::Obeyed)
-}
-
-/// Whether an environment variable looks like a setting: `cluster.nmae` does, `java.home` does not.
-fn is_meant_as_setting(name: &str) -> bool {
-    let root = name.split_once('.').map(|(root, _)| root);
-    listed().any(|setting| setting.key.split('.').next() == root) || of_configuration().any(|setting| setting.matches(name))
-}
-
-/// Maps a variable name such as `CLUSTER_REMOTE_LEADER_SEEDS` to a setting key. An underscore may stand for a dot, so the known key with
-/// the longest literal match wins.
-fn key_of_variable(name: &str) -> Option<String> {
-    let name = name.to_lowercase();
-    let flat = |key: &str| key.replace(['.', '-'], "_");
-    if let Some(setting) = of_configuration().find(|setting| flat(setting.key) == name) {
-        return Some(setting.key.to_owned());
-    }
-    of_configuration()
-        .filter_map(|setting| {
-            let (before, after) = setting.key.split_once('*')?;
-            let middle = name.strip_prefix(&flat(before))?.strip_suffix(&flat(after))?;
-            (!middle.is_empty()).then(|| (before.len() + after.len(), setting.key.replace('*', middle)))
-        })
-        .max_by_key(|(explained, _)| *explained)
-        .map(|(_, key)| key)
+    of_configuration().filter(|setting| (setting.scope == SettingScope::Node && !is_foreign(setting)) || setting.effect == Effect::Obeyed)
 }
 
 #[cfg(test)]
 mod tests {
+    use super::variables::key_of_variable;
     use super::*;
+    use crate::env::fs;
 
     fn sources(environment: &[(&str, &str)], overrides: &[&str]) -> ConfigSources {
         ConfigSources {

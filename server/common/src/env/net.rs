@@ -3,7 +3,7 @@
 use super::{clock, simulation};
 use std::fmt;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll};
@@ -17,7 +17,8 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 pub struct TcpListener(Listening);
 
 enum Listening {
-    Real(tokio::net::TcpListener),
+    /// One socket for each address; never empty.
+    Real(Vec<tokio::net::TcpListener>),
     Simulated(Box<dyn simulation::Listener>),
 }
 
@@ -78,7 +79,7 @@ pub fn transport_figures() -> TransportStats {
 pub async fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     let listening = match simulation::world() {
         Some(world) => world.listen(address).await.map(Listening::Simulated),
-        None => tokio::net::TcpListener::bind(address).await.map(Listening::Real),
+        None => tokio::net::TcpListener::bind(address).await.map(|socket| Listening::Real(vec![socket])),
     };
     listening.map(TcpListener).map_err(|error| io::Error::new(error.kind(), format!("cannot listen on {address}: {error}")))
 }
@@ -117,6 +118,44 @@ pub async fn resolve_all(address: &str) -> io::Result<Vec<SocketAddr>> {
     Ok(tokio::net::lookup_host(address).await?.collect())
 }
 
+/// The name of this machine, if it has one. A simulated host has none.
+pub fn host_name() -> Option<String> {
+    nix::unistd::gethostname().ok()?.into_string().ok().filter(|name| !name.is_empty() && !simulation::is_active())
+}
+
+/// An address of one of this machine's network interfaces.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Interface {
+    /// The name of the interface.
+    pub name: String,
+    /// The address.
+    pub ip: IpAddr,
+    /// Whether the interface is up and has a link.
+    pub is_running: bool,
+    /// Whether a default route leads through it.
+    pub is_default: bool,
+}
+
+/// Returns the addresses of all interfaces; none in a simulation, or if the process may not ask.
+pub fn interfaces() -> Vec<Interface> {
+    if simulation::is_active() {
+        return Vec::new();
+    }
+    let routes = std::fs::read_to_string("/proc/net/route").unwrap_or_default();
+    // The columns are the interface, the destination, five others, and the mask.
+    let default = routes.lines().find_map(|line| match line.split_whitespace().collect::<Vec<_>>()[..] {
+        [name, "00000000", _, _, _, _, _, "00000000", ..] => Some(name),
+        _ => None,
+    });
+    let of = |found: nix::ifaddrs::InterfaceAddress| {
+        let address = found.address?;
+        let ip = address.as_sockaddr_in().map(|v4| IpAddr::V4(v4.ip())).or_else(|| Some(IpAddr::V6(address.as_sockaddr_in6()?.ip())))?;
+        let is_running = found.flags.contains(nix::net::if_::InterfaceFlags::IFF_RUNNING);
+        Some(Interface { ip, is_running, is_default: default == Some(found.interface_name.as_str()), name: found.interface_name })
+    };
+    nix::ifaddrs::getifaddrs().into_iter().flatten().filter_map(of).collect()
+}
+
 impl fmt::Debug for TcpListener {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("TcpListener").field(&self.local_addr().ok()).finish()
@@ -141,8 +180,11 @@ impl TcpListener {
     /// Accepts the next connection, and returns it with the peer's address. Cancel-safe.
     pub async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
         match &self.0 {
-            Listening::Real(listener) => {
-                let (stream, from) = listener.accept().await?;
+            Listening::Real(sockets) => {
+                let first_ready = |context: &mut Context<'_>| {
+                    sockets.iter().map(|socket| socket.poll_accept(context)).find(Poll::is_ready).unwrap_or(Poll::Pending)
+                };
+                let (stream, from) = std::future::poll_fn(first_ready).await?;
                 Ok((TcpStream::of(Connected::Real(stream)), from))
             }
             Listening::Simulated(listener) => {
@@ -152,10 +194,19 @@ impl TcpListener {
         }
     }
 
-    /// The local address.
+    /// Also accepts the connections of `other`. A simulated host has only one address.
+    #[must_use]
+    pub fn and(mut self, other: TcpListener) -> Self {
+        if let (Listening::Real(sockets), Listening::Real(more)) = (&mut self.0, other.0) {
+            sockets.extend(more);
+        }
+        self
+    }
+
+    /// The local address; the first, if there are several.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         match &self.0 {
-            Listening::Real(listener) => listener.local_addr(),
+            Listening::Real(sockets) => sockets[0].local_addr(),
             Listening::Simulated(listener) => listener.local_addr(),
         }
     }

@@ -142,6 +142,14 @@ impl Definition {
         Some(format!("setting [{}] has no effect. {reason}", self.key))
     }
 
+    /// Returns the warning for this value in a node's configuration. No client reads it, so every setting without effect gets one.
+    pub(crate) fn warning_at_start(&self, key: &str, value: &SettingValue) -> Option<String> {
+        match self.effect {
+            Effect::Warned | Effect::NoEffect => (!self.is_default(value)).then(|| format!("setting [{key}] has no effect. {}", self.doc)),
+            Effect::Obeyed | Effect::Refused => self.warning(value),
+        }
+    }
+
     fn is_default(&self, value: &SettingValue) -> bool {
         match value {
             SettingValue::One(text) => text.eq_ignore_ascii_case(self.default),

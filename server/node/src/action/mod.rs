@@ -11,6 +11,7 @@ pub mod access;
 pub mod admin;
 pub mod ask;
 pub mod certificates;
+pub mod drain;
 pub mod ingest;
 pub mod memory;
 pub mod monitor;
@@ -91,6 +92,8 @@ pub struct ServiceParts {
     pub requests: Arc<monitor::request_stats::RequestCounter>,
     /// The connection counts of the REST listener.
     pub connections: Arc<ConnectionCounts>,
+    /// The requests that a shutdown waits for.
+    pub drain: Arc<drain::Drain>,
     /// Checks credentials.
     pub authenticator: Arc<crate::authentication::Authenticator>,
     /// Evaluates roles.

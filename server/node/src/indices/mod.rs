@@ -375,10 +375,15 @@ impl IndicesService {
         .await
     }
 
+    /// Leaves the open shards as they are, whatever the cluster state says from now on.
+    pub(crate) fn stop_reconciling(&self) {
+        self.closing.store(true, Ordering::SeqCst);
+    }
+
     /// Flushes and closes every shard.
     #[tandem_common::boxed]
     pub async fn close_all(&self) {
-        self.closing.store(true, Ordering::SeqCst);
+        self.stop_reconciling();
         let slots = std::mem::take(&mut *self.slots.lock());
         let shards: Vec<Arc<IndexShard>> = slots
             .into_values()

@@ -43,6 +43,7 @@ macro_rules! not_obeyed {
 mod access;
 mod allocation;
 mod cluster;
+mod foreign;
 mod forwarding;
 mod index;
 mod ingest;
@@ -111,6 +112,7 @@ pub fn all() -> impl Iterator<Item = &'static Definition> {
         lifecycle::LISTS,
         logging::LISTS,
         &[refused::ALL, warned::ALL, no_effect::ALL],
+        foreign::LISTS,
     ];
     SUBJECTS.iter().copied().flatten().copied().flatten()
 }
@@ -124,6 +126,11 @@ pub fn of_index() -> impl Iterator<Item = &'static Definition> {
 pub fn of_configuration() -> impl Iterator<Item = &'static Definition> {
     let only_in_state = [CLUSTER_READ_ONLY.key, CLUSTER_READ_ONLY_ALLOW_DELETE.key, USER_METADATA.key];
     all().filter(move |setting| !setting.scope.is_index() && !only_in_state.contains(&setting.key))
+}
+
+/// Whether a setting is one of those that only let a node start with the configuration of an OpenSearch node.
+pub(crate) fn is_foreign(setting: &Definition) -> bool {
+    foreign::LISTS.iter().copied().flatten().any(|foreign| foreign.key == setting.key)
 }
 
 /// The definition of a key.

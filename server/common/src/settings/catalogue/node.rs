@@ -1,26 +1,48 @@
 //! Settings that a node reads at its start, from its file, the environment and the command line.
 
 use super::int;
-use crate::settings::SettingKind::{Bool, Bytes, List, Memory, OneOf, Text, Time};
+use crate::settings::SettingKind::{Bool, Bytes, Int, List, Memory, OneOf, Text, Time, TimeWithin};
 use std::time::Duration;
 
 settings! {
     ALL in Node;
     /// A node joins only a cluster of this name.
     CLUSTER_NAME: String = "cluster.name", "tandem", Text;
-    /// The name of the node. Default: the host name, or else the start of the node id.
+    /// The name of the node. Default: the host name; on a data folder from before feature level 7, the start of the node id.
     NODE_NAME: String = "node.name", "", Text;
     /// The roles of the node.
     NODE_ROLES: Vec<String> = "node.roles", "cluster_manager,data,ingest,remote_cluster_client", List;
+    /// With false the node lacks the role cluster_manager. Not together with node.roles.
+    NODE_MASTER: bool = "node.master", "true", Bool;
+    /// With false the node lacks the role data. Not together with node.roles.
+    NODE_DATA: bool = "node.data", "true", Bool;
+    /// With false the node lacks the role ingest. Not together with node.roles.
+    NODE_INGEST: bool = "node.ingest", "true", Bool;
+    /// With false the node lacks the role remote_cluster_client. Not together with node.roles.
+    NODE_REMOTE_CLIENT: bool = "node.remote_cluster_client", "true", Bool;
+    /// The longest that a stopping node takes new requests after it has turned not ready, for load balancers to notice.
+    SHUTDOWN_DELAY: Option<Duration> = "node.shutdown.delay", "5s", TimeWithin("0ms", "1h");
+    /// How long after SIGTERM requests in flight are cut.
+    SHUTDOWN_GRACE_PERIOD: Option<Duration> = "node.shutdown.grace_period", "20s", TimeWithin("0ms", "1h");
     /// UID:GID. A node started as root gives path.data to this user and runs as that user.
     RUN_AS: String = "node.run_as", "", Text;
     /// An attribute of the node, for allocation filters and awareness.
     NODE_ATTRIBUTES: String = "node.attr.*", "", Text;
     /// The data directory.
     DATA_PATH: String = "path.data", "./data", Text;
-    /// The bind address of both ports; beyond loopback a new node is secured, unless it has --insecure.
+    /// The addresses, names or special values such as `_site_` of both ports; beyond loopback a new node is secured, unless it has --insecure.
     NETWORK_HOST: String = "network.host", "127.0.0.1", Text;
-    /// The bind address of the REST port, if other than network.host.
+    /// The bind addresses of both ports, if other than network.host.
+    NETWORK_BIND_HOST: String = "network.bind_host", "", Text;
+    /// The address that other nodes and clients are told. Default: one of the bound addresses.
+    NETWORK_PUBLISH_HOST: String = "network.publish_host", "", Text;
+    /// The bind addresses of the REST port, if other than http.host.
+    HTTP_BIND_HOST: String = "http.bind_host", "", Text;
+    /// The address that clients are told.
+    HTTP_PUBLISH_HOST: String = "http.publish_host", "", Text;
+    /// The port that clients are told; -1 for the bound one.
+    HTTP_PUBLISH_PORT: i64 = "http.publish_port", "-1", Int { min: -1, max: 65535 };
+    /// The addresses of the REST port, if other than network.host.
     HTTP_HOST: String = "http.host", "", Text;
     /// The REST port: a number, a range such as 9200-9300 (the first free port), or 0 for any.
     HTTP_PORT: String = "http.port", "9200", Text;
@@ -42,7 +64,13 @@ settings! {
     CORS_MAX_AGE: i64 = "http.cors.max-age", "1728000", int(-1);
     /// The control endpoint of `tandem demo`, which sets this. The console then has buttons that add documents and stop clusters.
     CONSOLE_DEMO_URL: String = "console.demo_url", "", Text;
-    /// The bind address of the transport port, if other than network.host.
+    /// The bind addresses of the transport port, if other than transport.host.
+    TRANSPORT_BIND_HOST: String = "transport.bind_host", "", Text;
+    /// The port that other nodes connect to; -1 for the bound one.
+    TRANSPORT_PUBLISH_PORT: i64 = "transport.publish_port", "-1", Int { min: -1, max: 65535 };
+    /// The old name of transport.port.
+    OLD_TRANSPORT_PORT: String = "transport.tcp.port", "", Text;
+    /// The addresses of the transport port, if other than network.host.
     TRANSPORT_HOST: String = "transport.host", "", Text;
     /// The port for other nodes and clusters: a number, a range (the first free port), or 0 for any.
     TRANSPORT_PORT: String = "transport.port", "9300", Text;
@@ -52,9 +80,11 @@ settings! {
     DISCOVERY_TYPE: String = "discovery.type", "", OneOf(&["", "single-node", "multi-node", "zen"]);
     /// The nodes to contact to find the cluster, as host or host:port.
     SEED_HOSTS: Vec<String> = "discovery.seed_hosts", "", List;
+    /// The old name of discovery.seed_hosts.
+    OLD_SEED_HOSTS: Vec<String> = "discovery.zen.ping.unicast.hosts", "", List;
     /// Lets a node join although its Raft log lacks entries that it once acknowledged.
     ACCEPT_OLD_METADATA: bool = "discovery.accept_old_metadata", "false", Bool;
-    /// The names of the nodes that bootstrap a new cluster.
+    /// The nodes that bootstrap a new cluster, by node name, host name or address.
     INITIAL_CLUSTER_MANAGER_NODES: Vec<String> = "cluster.initial_cluster_manager_nodes", "", List;
     /// The old name of cluster.initial_cluster_manager_nodes.
     INITIAL_MASTER_NODES: Vec<String> = "cluster.initial_master_nodes", "", List;

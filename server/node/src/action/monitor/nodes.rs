@@ -139,7 +139,19 @@ pub fn main(services: &Services) -> ClusterDescription {
 
 /// Returns the settings without those whose names indicate a secret.
 pub fn without_secrets(settings: &tandem_common::Settings) -> tandem_common::Settings {
-    const SECRETS: [&str; 8] = ["password", "passphrase", "secret", "salt", "session_token", "access_key", "signing_key", "encryption_key"];
+    const SECRETS: [&str; 11] = [
+        "masterkey",
+        "webhook",
+        "pemkey_content",
+        "password",
+        "passphrase",
+        "secret",
+        "salt",
+        "session_token",
+        "access_key",
+        "signing_key",
+        "encryption_key",
+    ];
     let is_secret = |key: &str| !key.starts_with("node.attr.") && SECRETS.iter().any(|secret| key.contains(secret));
     settings.iter().filter(|(key, _)| !is_secret(key)).map(|(key, value)| (key.to_owned(), value.clone())).collect()
 }
