@@ -2,6 +2,7 @@
 
 mod addresses;
 mod configuration;
+mod metrics;
 mod shutdown;
 mod word_files;
 

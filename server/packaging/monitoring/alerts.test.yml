@@ -24,3 +24,20 @@ tests:
         eval_time: 12m
         exp_samples:
           - {labels: '{alertname="TandemGroupNotReady"}', value: 1}
+  - name: a red cluster, a full disk and a failed snapshot raise one alert each
+    interval: 1m
+    input_series:
+      - {series: 'tandem_cluster_health{job="tandem-west",instance="a",status="red"}', values: 0 1x10}
+      - {series: 'tandem_cluster_health{job="tandem-west",instance="b",status="red"}', values: 0 1x10}
+      - {series: 'tandem_node_disk_available_bytes{job="tandem-west",node="a"}', values: 50 10x10}
+      - {series: 'tandem_node_disk_size_bytes{job="tandem-west",node="a"}', values: 100x11}
+      - {series: 'tandem_snapshot_last_success_timestamp_seconds{job="tandem-west",repository="r"}', values: 1x11}
+      - {series: 'tandem_snapshot_last_failure_timestamp_seconds{job="tandem-west",repository="r"}', values: 0 60x10}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 0m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="TandemClusterRed"}', value: 1}
+          - {labels: '{alertname="TandemDiskFilling"}', value: 1}
+          - {labels: '{alertname="TandemSnapshotFailed"}', value: 1}

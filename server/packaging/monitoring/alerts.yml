@@ -10,6 +10,83 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} does not answer."
           action: Run `tandem doctor` against another node.
+      - alert: TandemNoClusterManager
+        expr: max by (job) (tandem_cluster_has_manager) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has no cluster manager, and refuses writes."
+          action: "Start a majority of the nodes that may vote."
+      - alert: TandemClusterRed
+        expr: max by (job) (tandem_cluster_health{status="red"}) == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} lacks a primary shard."
+          action: "`GET /_cluster/allocation/explain` says why."
+      - alert: TandemClusterYellow
+        expr: max by (job) (tandem_cluster_health{status="yellow"}) == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} lacks a replica."
+          action: "`GET /_cluster/allocation/explain` says why."
+      - alert: TandemDiskFilling
+        expr: min by (job, node) (tandem_node_disk_available_bytes / tandem_node_disk_size_bytes) < 0.15
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.node }} of {{ $labels.job }} has {{ $value | humanizePercentage }} left."
+          action: "Add space or delete indices before the flood stage blocks writes."
+      - alert: TandemOpenFiles
+        expr: max by (job, node) (tandem_node_open_files / (tandem_node_open_files_limit > 0)) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} of {{ $labels.job }} is near its limit on open files."
+          action: "Raise the hard limit of the process."
+      - alert: TandemBreakerTripping
+        expr: max by (job, node, breaker) (increase(tandem_node_breaker_tripped_total[5m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The breaker {{ $labels.breaker }} of {{ $labels.node }} of {{ $labels.job }} refuses requests."
+          action: "Send smaller or fewer requests, or give the node more memory."
+      - alert: TandemWritesFailing
+        expr: max by (job, node) (increase(tandem_node_writes_total{status="5xx"}[5m])) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Writes through {{ $labels.node }} of {{ $labels.job }} fail."
+          action: "Run `tandem doctor`."
+      - alert: TandemSearchesSlow
+        expr: max by (job, node) (rate(tandem_node_search_seconds_total[5m]) / rate(tandem_node_search_requests_total[5m])) > 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Searches through {{ $labels.node }} of {{ $labels.job }} take {{ $value | humanizeDuration }} on average."
+          action: "The slow log names them. Set the threshold to what your users expect."
+      - alert: TandemSnapshotFailed
+        expr: max by (job, repository) (tandem_snapshot_last_failure_timestamp_seconds > tandem_snapshot_last_success_timestamp_seconds)
+        labels: {severity: warning}
+        annotations:
+          summary: "The last snapshot of {{ $labels.job }} in {{ $labels.repository }} is not complete."
+          action: "`GET /_snapshot/{{ $labels.repository }}/_all` has the reason."
+      - alert: TandemSnapshotOld
+        # Leave out the repositories that get no daily snapshot.
+        expr: time() - max by (job, repository) (tandem_snapshot_last_success_timestamp_seconds) > 26 * 3600
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.repository }} of {{ $labels.job }} has no complete snapshot of the last day."
+          action: "Check what takes the snapshots."
+      - alert: TandemRepositoryUnreadable
+        expr: max by (job, repository) (tandem_snapshot_repository_readable) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} cannot list {{ $labels.repository }}."
+          action: "`POST /_snapshot/{{ $labels.repository }}/_verify` has the error."
       - alert: TandemReplicationStopped
         expr: max by (job, index, state) (tandem_replication_follower_index_state{state=~"paused|failed"}) == 1
         for: 1m

@@ -17,6 +17,7 @@ mod call;
 mod cat;
 mod certificates;
 mod cluster;
+mod cluster_metrics;
 mod cluster_state;
 mod cluster_stats;
 mod console;

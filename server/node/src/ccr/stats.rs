@@ -303,6 +303,12 @@ pub async fn follower_stats(services: &CcrServices, context: &Context) -> Follow
     stats
 }
 
+/// Returns the statistics of every follower index that has an active primary, whoever asks.
+#[tandem_common::boxed]
+pub(super) async fn follower_figures(services: &CcrServices, context: &Context) -> BTreeMap<String, FollowerFigures> {
+    by_index(everywhere(services, context).await.into_iter().flat_map(|node| node.followers))
+}
+
 /// Derives the state of each follower index, and separates the statistics of syncing indices from the rest. Pure.
 fn derive_states(state: &ClusterState, figures: BTreeMap<String, FollowerFigures>) -> FollowerStats {
     let stands = |(name, entry): (&String, &Arc<ReplicationEntry>)| {

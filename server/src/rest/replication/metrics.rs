@@ -59,15 +59,16 @@ pub(in crate::rest) fn is_metrics_path(app: &App, context: &Context, index: &str
 pub(in crate::rest) async fn metrics(app: App, call: Call) -> Result<Answer> {
     let (services, context) = (&app.services, &call.context);
     access::require_cluster(services, context, &[ACTION.0])?;
-    let (leaders, followers, rules, kept, remotes, ready) = tokio::join!(
+    let (leaders, followers, rules, kept, remotes, ready, general) = tokio::join!(
         stats::leader_stats(services, context),
         stats::follower_stats(services, context),
         stats::rule_stats(services, context),
         followers::all(services, context),
         remote_info::execute(services, context),
-        readiness::of_cluster(services, context, readiness::LAG_MAX)
+        readiness::of_cluster_as_last_heard(services, context),
+        crate::rest::cluster_metrics::render(services, context)
     );
-    let mut text = Text::default();
+    let mut text = Text(general?);
     text.followers(&followers);
     text.reachable(&followers, &remotes?);
     text.leaders(&leaders);

@@ -112,12 +112,12 @@ pub(super) async fn catch_up(services: &CcrServices, context: &Context, operatio
         Scope::Group(definition) => {
             let group = state.followed_group(&definition.group.name)?;
             readiness::refuse_halted(group)?;
-            readiness::Members::of_group(services, &state, group, &listed).await
+            readiness::Members::of_group(services, &state, group, &listed, readiness::Source::Leader).await
         }
         Scope::Indices(_) => {
             let names = operation.scope.names();
             names.iter().try_for_each(|name| readiness::refuse_halted_index(name, api::entry_of(&state, name)?))?;
-            readiness::Members::of_followers(services, &state, &names).await
+            readiness::Members::of_followers(services, &state, &names, readiness::Source::Leader).await
         }
     };
     if let Some((index, why)) = members.not_followed.first_key_value() {

@@ -1,6 +1,7 @@
 //! Compares the followers in this cluster with the indices of their leader.
 
 use crate::ccr::operations::ACTION;
+use crate::ccr::stats::FollowerFigures;
 use crate::ccr::status::{self, Lag, ShardStatus};
 use crate::ccr::{CcrServices, roles};
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,8 +16,17 @@ use tandem_proto::history::{WatchIndicesRequest, WatchedIndex};
 
 /// The timeout for listing the leader's indices for an operation.
 const LIST_LIMIT: Duration = Duration::from_secs(10);
-/// How many followers are asked at once. Each batch waits a second for a silent leader, and a scrape waits for all of them.
+/// How many followers are asked at once. Each batch waits a second for a silent leader.
 const AT_ONCE: usize = 1_024;
+
+/// Where the progress of followers comes from.
+#[derive(Clone, Copy)]
+pub(in crate::ccr) enum Source<'a> {
+    /// Each shard asks its leader.
+    Leader,
+    /// What the shards have last heard from their leaders, by index.
+    LastHeard(&'a BTreeMap<String, FollowerFigures>),
+}
 
 /// How some indices follow.
 #[derive(Debug, Default)]
@@ -30,13 +40,19 @@ pub(in crate::ccr) struct Members {
 impl Members {
     /// Checks the members of a group, and the indices in `listed` that should be members.
     #[tandem_common::boxed]
-    pub(in crate::ccr) async fn of_group(services: &CcrServices, state: &ClusterState, group: &Group, listed: &[WatchedIndex]) -> Members {
+    pub(in crate::ccr) async fn of_group(
+        services: &CcrServices,
+        state: &ClusterState,
+        group: &Group,
+        listed: &[WatchedIndex],
+        source: Source<'_>,
+    ) -> Members {
         let followers = state.followers_of(group);
         let there: BTreeSet<&str> = listed.iter().map(|index| index.uuid.as_str()).collect();
         // A delayed group keeps the followers of deleted indices on purpose.
         let is_kept = |entry: &ReplicationEntry| group.may_hold_back() && !listed.is_empty() && !there.contains(entry.leader_uuid.as_str());
         let names: Vec<String> = followers.iter().filter(|(_, entry)| !is_kept(entry)).map(|(name, _)| (*name).clone()).collect();
-        let mut members = Self::of_followers(services, state, &names).await;
+        let mut members = Self::of_followers(services, state, &names, source).await;
         let followed: BTreeSet<&str> = followers.iter().map(|(_, entry)| entry.leader_uuid.as_str()).collect();
         for index in listed.iter().filter(|index| is_covered(group, index) && index.leader_cluster != state.cluster_uuid) {
             if !followed.contains(index.uuid.as_str()) {
@@ -51,7 +67,15 @@ impl Members {
 
     /// Checks these followers.
     #[tandem_common::boxed]
-    pub(in crate::ccr) async fn of_followers(services: &CcrServices, state: &ClusterState, names: &[String]) -> Members {
+    pub(in crate::ccr) async fn of_followers(
+        services: &CcrServices,
+        state: &ClusterState,
+        names: &[String],
+        source: Source<'_>,
+    ) -> Members {
+        if let Source::LastHeard(figures) = source {
+            return Self::last_heard(state, names, figures);
+        }
         let (mut members, context) = (Members::default(), Context::background(ACTION));
         for some in names.chunks(AT_ONCE) {
             let statuses = futures::future::join_all(some.iter().map(|name| status::progress(services, &context, name))).await;
@@ -60,6 +84,31 @@ impl Members {
                 members.lags.extend(details.lag.map(|lag| (name.clone(), lag)));
                 members.not_followed.extend(obstacle(state, name, &details.shards).map(|why| (name.clone(), why)));
             }
+        }
+        members
+    }
+
+    fn last_heard(state: &ClusterState, names: &[String], figures: &BTreeMap<String, FollowerFigures>) -> Members {
+        let mut members = Members::default();
+        for name in names {
+            let (entry, known) = (state.replications.get(name), figures.get(name).copied().unwrap_or_default());
+            let is_whole = state.indices.get(name).is_some_and(|index| index.shards.len() as u64 == known.shards);
+            let obstacle = match entry.map(|entry| (entry, halted(entry))) {
+                None => Some("has no follower".to_owned()),
+                Some((_, Some(why))) => Some(why),
+                Some((entry, None)) => {
+                    let operations = known.leader_checkpoint - known.follower_checkpoint;
+                    members.lags.push((name.clone(), Lag { operations, bytes: known.bytes_behind, seconds: known.seconds_behind }));
+                    let is_copied = !is_whole || entry.deltas.values().any(|delta| delta.wanted().is_some());
+                    let why = if is_copied {
+                        "is being copied, or has a primary shard that is not active"
+                    } else {
+                        "does not reach its leader index"
+                    };
+                    (is_copied || known.unheard > 0).then(|| why.to_owned())
+                }
+            };
+            members.not_followed.extend(obstacle.map(|why| (name.clone(), why)));
         }
         members
     }

@@ -7,12 +7,12 @@ mod members;
 
 pub use digests::Differences;
 pub(in crate::ccr) use digests::Digests;
-pub(in crate::ccr) use members::{Members, list_leader, refuse_halted, refuse_halted_index, unfollowed};
+pub(in crate::ccr) use members::{Members, Source, list_leader, refuse_halted, refuse_halted_index, unfollowed};
 
 use super::definitions::Lacks;
 use super::operations::{Call, call};
 use super::status::Lag;
-use super::{CcrServices, groups, lead, roles, standby, synchronous};
+use super::{CcrServices, groups, lead, roles, standby, stats, synchronous};
 use crate::action::access;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -110,12 +110,24 @@ pub async fn of_group(services: &CcrServices, context: &Context, name: &str, lag
     let (state, (group, _)) = (services.cluster.state(), groups::get(services, context, name)?);
     state.followed_group(name)?;
     let survey = survey(services, context, &group.rule.leader_alias, group.rule.roles.as_ref()).await;
-    Ok(check_group(services, context, &group, &survey, lag_max).await)
+    Ok(check_group(services, context, &group, &survey, lag_max, Source::Leader).await)
 }
 
 /// Returns the readiness for each cluster that this one follows, as far as the caller may see its indices.
 #[tandem_common::boxed]
 pub async fn of_cluster(services: &CcrServices, context: &Context, lag_max: Duration) -> Vec<LeaderReadiness> {
+    check_leaders(services, context, lag_max, Source::Leader).await
+}
+
+/// As [`of_cluster`], with the progress that the shards have last heard of. The calls to a leader then do not grow with its shards.
+#[tandem_common::boxed]
+pub async fn of_cluster_as_last_heard(services: &CcrServices, context: &Context) -> Vec<LeaderReadiness> {
+    let figures = stats::follower_figures(services, context).await;
+    check_leaders(services, context, LAG_MAX, Source::LastHeard(&figures)).await
+}
+
+#[tandem_common::boxed]
+async fn check_leaders(services: &CcrServices, context: &Context, lag_max: Duration, source: Source<'_>) -> Vec<LeaderReadiness> {
     let state = services.cluster.state();
     // A rule's roles come last, so that they are preferred: they reach further than those of one index.
     let of_entries = state.replications.values().map(|entry| (&entry.leader_alias, entry.roles.as_ref()));
@@ -124,7 +136,7 @@ pub async fn of_cluster(services: &CcrServices, context: &Context, lag_max: Dura
         of_entries.chain(rules.map(|rule| (&rule.leader_alias, rule.roles.as_ref()))).collect();
     let mut asked = Vec::new();
     for (alias, use_roles) in leaders {
-        asked.push(check_leader(services, context, alias, use_roles, lag_max));
+        asked.push(check_leader(services, context, alias, use_roles, lag_max, source));
     }
     futures::future::join_all(asked).await
 }
@@ -156,6 +168,7 @@ async fn check_leader(
     alias: &str,
     use_roles: Option<&UseRoles>,
     lag_max: Duration,
+    source: Source<'_>,
 ) -> LeaderReadiness {
     let (survey, state) = (survey(services, context, alias, use_roles).await, services.cluster.state());
     let followed: Vec<&Arc<Group>> =
@@ -166,7 +179,7 @@ async fn check_leader(
     let expected = entries().map(|(_, entry)| entry.leader_cluster.as_str()).chain(followed.iter().map(|group| group.peer.uuid.as_str()));
     let survey = survey.and_then(|survey| expect_cluster(alias, &survey, expected.collect()).map(|()| survey));
     let is_shown = roles::shown(services, context);
-    let mut findings = Findings::of(alias, &survey, Members::of_followers(services, &state, &singles).await, lag_max, &is_shown);
+    let mut findings = Findings::of(alias, &survey, Members::of_followers(services, &state, &singles, source).await, lag_max, &is_shown);
     let has_follower: BTreeSet<&str> = entries().map(|(_, entry)| entry.leader_uuid.as_str()).collect();
     let is_bare = |index: &&WatchedIndex| {
         members::holds_data(index)
@@ -183,7 +196,7 @@ async fn check_leader(
     findings.add_definitions(&survey, &|_, _| true);
     let (mut groups, mut asked) = (Vec::new(), Vec::new());
     for group in &followed {
-        asked.push(check_group(services, context, group, &survey, lag_max));
+        asked.push(check_group(services, context, group, &survey, lag_max, source));
     }
     for (group, checked) in followed.iter().zip(futures::future::join_all(asked).await) {
         if is_shown(&group.local_pattern()) {
@@ -210,6 +223,7 @@ async fn check_group(
     group: &Group,
     survey: &Result<Survey>,
     lag_max: Duration,
+    source: Source<'_>,
 ) -> GroupReadiness {
     let (state, alias) = (services.cluster.state(), &group.rule.leader_alias);
     let other =
@@ -217,7 +231,7 @@ async fn check_group(
     let survey = other.as_ref().unwrap_or(survey);
     let listed = survey.as_ref().map(|survey| survey.indices.as_slice()).unwrap_or_default();
     let (members, part, takeover) = tokio::join!(
-        Members::of_group(services, &state, group, listed),
+        Members::of_group(services, &state, group, listed, source),
         synchronous::group_status(services, context, group),
         lead::takeover(services, context, &group.name)
     );

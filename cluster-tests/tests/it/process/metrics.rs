@@ -1,0 +1,37 @@
+//! The Prometheus series of health, nodes and snapshots.
+
+use crate::NODE;
+use serde_json::json;
+use tandem_cluster_tests::client::Request;
+use tandem_cluster_tests::process::{TestNode, crate_path};
+
+#[test]
+fn a_scrape_has_every_series_of_the_dashboard_and_the_alerts() {
+    let backups = tempfile::tempdir().unwrap();
+    let node = TestNode::start_secured(NODE, "m", &[&format!("path.repo={}", backups.path().display())]);
+    node.must(201, "PUT", "/a/_doc/1?refresh", Some(&json!({})));
+    node.must(200, "GET", "/a/_search", None);
+    node.must(200, "PUT", "/_snapshot/b", Some(&json!({"type": "fs", "settings": {"location": backups.path()}})));
+    node.must(200, "PUT", "/_snapshot/b/s?wait_for_completion=true", None);
+    let scrape = Request { method: "GET".into(), target: "/_prometheus/metrics".into(), headers: Vec::new(), body: None, chunked: false };
+    let text = node.client().send(&scrape).unwrap().text().to_string();
+    for line in [
+        r#"tandem_cluster_health{status="yellow"} 1"#,
+        r#"tandem_cluster_shards{state="unassigned"} 1"#,
+        "tandem_cluster_nodes 1",
+        r#"tandem_node_documents{node="m-1"} 1"#,
+        r#"tandem_node_indexing_operations_total{node="m-1"} 1"#,
+        r#"tandem_node_search_requests_total{node="m-1"} 1"#,
+        r#"tandem_node_breaker_tripped_total{node="m-1",breaker="request"} 0"#,
+        r#"tandem_snapshots{repository="b",state="success"} 1"#,
+        r#"tandem_snapshot_last_failure_timestamp_seconds{repository="b"} 0"#,
+    ] {
+        assert!(text.lines().any(|found| found == line), "{line}\n{text}");
+    }
+    for file in ["alerts.yml", "dashboard.json"] {
+        let used = std::fs::read_to_string(crate_path("../server/packaging/monitoring").join(file)).unwrap();
+        for series in used.split(|letter: char| !letter.is_ascii_lowercase() && letter != '_').filter(|word| word.starts_with("tandem_")) {
+            assert!(text.contains(&format!("# TYPE {series} ")), "{file} names {series}");
+        }
+    }
+}
