@@ -30,7 +30,7 @@ isolated() {
 check_deb() {
   local version
   for version in 0.0.1 0.0.2; do STATIC_TANDEM=$binary scripts/package.sh "$version"; done
-  debootstrap --variant=minbase stable "$scratch/debian" > "$scratch/debootstrap.log"
+  debootstrap --variant=minbase --include=ca-certificates stable "$scratch/debian" > "$scratch/debootstrap.log"
   mv dist/tandem[-_]0.0.[12][-_]* "$scratch/debian/root"
   isolated use_deb
 }
@@ -98,8 +98,8 @@ use_statefulset() {
   export OPENSEARCH_INITIAL_ADMIN_PASSWORD=blue-Tulip-47-river
   for number in 0 1 2; do
     # The three share one network here, so each binds to its own address.
-    mapfile -t arguments < <(sed -n "s|\$(POD)|tandem-$number|; s|=/tls/|=$scratch/|; s|0\.0\.0\.0|192.0.2.1$number|; s|^ *- -E|-E|p" \
-      "$packaging/statefulset.yaml")
+    mapfile -t arguments < <(sed -n -e "s|\$(POD)|tandem-$number|; s|\$(POD_IP)|0.0.0.0|; s|=/tls/|=$scratch/|" \
+      -e "s|0\.0\.0\.0|192.0.2.1$number|; s|^ *- -E|-E|p" "$packaging/statefulset.yaml")
     "$binary" "${arguments[@]}" -E "path.data=data-$number" > "$number.log" 2>&1 &
     await_node $! "$number.log"
   done

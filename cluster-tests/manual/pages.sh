@@ -49,8 +49,11 @@ stop_nodes() {
 
 case $PAGE in
   README.md | docs/quickstart.md)
-    # Skipped: scripts/package-check.sh tests the installation, and scripts/check.sh is the caller of this script.
+    # Skipped: scripts/package-check.sh tests the installation, scripts/compose-check.sh the containers, and scripts/check.sh is the
+    # caller of this script.
     cargo() { :; }
+    docker() { :; }
+    values[scripts/image.sh]=:
     values[scripts/check.sh]=:
     ;;
   docs/configuration.md)

@@ -68,7 +68,9 @@ spec:
           args:
             - -Enode.name=$(POD)
             - -Enetwork.host=0.0.0.0
-            - -Etransport.publish_host=$(POD).tandem-nodes
+            - -Enetwork.publish_host=$(POD_IP)
+            - -Enode.shutdown.delay=15s
+            - -Enode.shutdown.grace_period=100s
             - -Ediscovery.seed_hosts=tandem-0.tandem-nodes,tandem-1.tandem-nodes,tandem-2.tandem-nodes
             - -Ecluster.initial_cluster_manager_nodes=tandem-0,tandem-1,tandem-2
             - -Eplugins.security.ssl.transport.pemcert_filepath=/tls/tls.crt
@@ -81,6 +83,9 @@ spec:
             - name: POD
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            - name: POD_IP
+              valueFrom:
+                fieldRef: {fieldPath: status.podIP}
             - name: OPENSEARCH_INITIAL_ADMIN_PASSWORD
               valueFrom:
                 secretKeyRef: {name: tandem-admin, key: password}
