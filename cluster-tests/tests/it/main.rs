@@ -23,6 +23,7 @@ mod ingest;
 mod joining;
 mod lead;
 mod lifecycle;
+mod long_polls;
 mod members;
 mod metadata;
 mod missing_copies;

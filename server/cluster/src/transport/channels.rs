@@ -124,13 +124,24 @@ async fn dial(dialer: Dialer, uri: Uri) -> std::io::Result<TokioIo<Stream>> {
     dialer.connect(&address).await.map(TokioIo::new)
 }
 
-/// Connects to a remote cluster. With a ping schedule, the connection is also pinged while idle, so that firewalls do not drop it. The
-/// schedule never makes pings less frequent than the default.
+/// With a ping schedule, the connection is also pinged while idle, so that firewalls do not drop it. The schedule never makes pings less
+/// frequent than the default.
+fn remote_endpoint(address: &str, ping_schedule: Option<Duration>) -> Result<Endpoint> {
+    let endpoint = endpoint(address)?.keep_alive_timeout(REMOTE_KEEP_ALIVE_TIMEOUT);
+    Ok(match ping_schedule {
+        Some(time) => endpoint.http2_keep_alive_interval(time.min(KEEP_ALIVE_INTERVAL)).keep_alive_while_idle(true),
+        None => endpoint,
+    })
+}
+
+/// Creates a further, lazy connection to a remote cluster.
+pub(super) fn connect_remote_when_called(address: &str, ping_schedule: Option<Duration>, dialer: Dialer) -> Result<Channel> {
+    Ok(remote_endpoint(address, ping_schedule)?.connect_with_connector_lazy(tower::service_fn(move |uri| dial(dialer.clone(), uri))))
+}
+
+/// Connects to a remote cluster.
 pub(super) async fn connect(address: &str, ping_schedule: Option<Duration>, dialer: Dialer) -> Result<Channel> {
-    let mut endpoint = endpoint(address)?.keep_alive_timeout(REMOTE_KEEP_ALIVE_TIMEOUT);
-    if let Some(time) = ping_schedule {
-        endpoint = endpoint.http2_keep_alive_interval(time.min(KEEP_ALIVE_INTERVAL)).keep_alive_while_idle(true);
-    }
+    let endpoint = remote_endpoint(address, ping_schedule)?;
     match clock::timeout(CONNECT_TIMEOUT, endpoint.connect_with_connector(tower::service_fn(move |uri| dial(dialer.clone(), uri)))).await {
         Some(Ok(channel)) => Ok(channel),
         Some(Err(error)) => Err(failed(address, &source_of(&error))),

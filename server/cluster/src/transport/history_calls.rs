@@ -1,10 +1,12 @@
 //! The client of one node's `History` service. The node may be in this cluster or in a remote one.
 
 use super::channels::{Client as _, Identity, request_of, unary};
+use super::lanes::Lanes;
 use super::status;
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 use tandem_common::env::clock;
@@ -26,6 +28,8 @@ pub struct HistoryCalls {
     encoding: Option<CompressionEncoding>,
     /// Which of the connections to a remote cluster it uses, counted from 1; 0 for any other connection.
     pub(super) connection: u64,
+    /// The connections for long calls to a remote cluster.
+    pub(super) lanes: Option<Arc<Lanes>>,
 }
 
 type Client = HistoryClient<Channel>;
@@ -59,7 +63,24 @@ impl HistoryCalls {
     pub const UNIMPLEMENTED: &'static str = "unsupported_operation_exception";
 
     pub(super) fn new(address: String, channel: Channel, identity: Identity) -> Self {
-        Self { address, channel, identity, encoding: None, connection: 0 }
+        Self { address, channel, identity, encoding: None, connection: 0, lanes: None }
+    }
+
+    /// Returns the connection for a call that stays open, which must keep the `Arc` until it ends.
+    fn lane(&self) -> Result<Arc<Channel>> {
+        self.lanes.as_ref().map_or_else(|| Ok(Arc::new(self.channel.clone())), |lanes| lanes.take())
+    }
+
+    /// Like [`Self::call`], for a request that the node answers only when there is news.
+    async fn long_poll<Q, A>(
+        &self,
+        limit: Duration,
+        message: Q,
+        rpc: impl AsyncFnOnce(Client, tonic::Request<Q>) -> std::result::Result<tonic::Response<A>, tonic::Status>,
+    ) -> Result<A> {
+        let lane = self.lane()?;
+        let calls = Self { channel: Channel::clone(&lane), ..self.clone() };
+        calls.call(limit, message, rpc).await
     }
 
     /// Returns a client that asks for responses in this encoding, from nodes that support it.
@@ -106,7 +127,7 @@ impl HistoryCalls {
     /// Reads operations from a sequence number on.
     #[tandem_common::boxed]
     pub async fn read_operations(&self, request: wire::ReadOperationsRequest, limit: Duration) -> Result<wire::ReadOperationsResponse> {
-        self.call(limit, request, async |mut client: Client, request| client.read_operations(request).await).await
+        self.long_poll(limit, request, async |mut client: Client, request| client.read_operations(request).await).await
     }
 
     /// Opens a stream of operations. It lasts until either side ends it; `limit` applies only to the opening.
@@ -119,7 +140,8 @@ impl HistoryCalls {
         requests: BoxStream<'static, wire::FollowRequest>,
         limit: Duration,
     ) -> Result<BoxStream<'static, Result<wire::ReadOperationsResponse>>> {
-        let mut client = Client::over(self.channel.clone());
+        let lane = self.lane()?;
+        let mut client = Client::over(Channel::clone(&lane));
         if let Some(encoding) = self.encoding {
             client = client.accept_compressed(encoding);
         }
@@ -127,7 +149,11 @@ impl HistoryCalls {
         let request = request_of(Requests(requests), &self.identity, None);
         match clock::timeout(limit, client.follow_operations(request)).await {
             Some(Ok(response)) => {
-                Ok(response.into_inner().map(move |item| item.map_err(|error| status::to_error(&error, &address))).boxed())
+                let convert = move |item: std::result::Result<_, tonic::Status>| {
+                    let _held = &lane;
+                    item.map_err(|error| status::to_error(&error, &address))
+                };
+                Ok(response.into_inner().map(convert).boxed())
             }
             Some(Err(error)) => Err(status::to_error(&typed(error), &address)),
             None => Err(Error::Timeout { reason: format!("[{address}] did not answer in time") }),

@@ -10,6 +10,7 @@
 mod channels;
 pub mod enrolment;
 mod history_calls;
+mod lanes;
 mod peers;
 mod region_calls;
 mod remote_cluster;

@@ -3,6 +3,7 @@
 
 use super::channels::{Identity, connect};
 use super::history_calls::HistoryCalls;
+use super::lanes::Lanes;
 use super::remote_probe::{self, OtherService};
 use super::remote_settings::{PREFIX, RemoteMode, RemoteSettings};
 use crate::state::ClusterState;
@@ -413,7 +414,9 @@ impl RemoteCluster {
                     let mut contact = self.contact.lock();
                     contact.is_connected = true;
                     contact.connects += 1;
+                    let lanes = Lanes::new(channel.clone(), address.clone(), self.settings.ping_schedule, self.dialer.clone());
                     let mut calls = self.calls_over(address.clone(), channel);
+                    calls.lanes = Some(Arc::new(lanes));
                     calls.connection = contact.connects;
                     return Ok(connection.calls.insert(calls).clone());
                 }
