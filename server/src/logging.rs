@@ -14,7 +14,7 @@ use tracing_subscriber::{EnvFilter, Layer as _, Registry, reload};
 
 /// The default for `TANDEM_LOG`. openraft is off because it logs an error ten times a second for every unreachable voter. The relevant
 /// events are logged elsewhere.
-const DEFAULT_FILTER: &str = "info,openraft=off,h2=warn,hyper=warn,tantivy=warn";
+const DEFAULT_FILTER: &str = "info,openraft=off,h2=warn,hyper=warn,object_store=warn,tantivy=warn";
 
 /// The slow logs are not filtered here, because their own settings control what they write.
 const UNFILTERED: &str = "slowlog=trace";

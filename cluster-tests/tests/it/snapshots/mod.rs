@@ -1,8 +1,11 @@
 //! Snapshots and restores with real processes. With `S3_TEST_ENDPOINT`, which `scripts/snapshots-s3.sh` sets, they go to an S3 server.
 
 mod api;
+mod bucket;
+mod cloud;
 mod faults;
 mod followers;
+mod policies;
 mod shared;
 
 use serde_json::{Value, json};

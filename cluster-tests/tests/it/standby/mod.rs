@@ -3,6 +3,7 @@
 mod files;
 mod open;
 mod secured;
+mod snapshots;
 
 use crate::NODE;
 use serde_json::{Value, json};

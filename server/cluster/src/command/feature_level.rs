@@ -17,6 +17,9 @@ impl Command {
         level_4_feature(self).map_or(Ok(()), |feature| state.require_feature_level(4, feature))?;
         level_5_feature(self).map_or(Ok(()), |feature| state.require_feature_level(5, feature))?;
         level_6_feature(self).map_or(Ok(()), |feature| state.require_feature_level(6, feature))?;
+        if let Command::Snapshot(command) = self {
+            command.level_7_feature().map_or(Ok(()), |feature| state.require_feature_level(7, &feature))?;
+        }
         let feature = (state.feature_level < 7).then(|| LEVEL_7.in_command(self)).flatten();
         feature.map_or(Ok(()), |feature| state.require_feature_level(7, &feature))
     }

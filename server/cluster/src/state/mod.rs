@@ -20,6 +20,7 @@ mod replication;
 pub mod retired;
 mod routing;
 pub mod security;
+pub mod snapshot_policies;
 pub mod snapshots;
 pub mod standby;
 pub mod streams;

@@ -1,5 +1,6 @@
 //! Snapshot repositories, and the snapshots, restores and deletions in progress. Finished snapshots are only in their repository.
 
+use super::snapshot_policies::{Execution, SnapshotPolicy, Workflow};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -25,12 +26,18 @@ pub struct Snapshots {
     pub failed: VecDeque<Arc<FailedSnapshot>>,
     /// How the latest operations ended, oldest first, for the requests that wait for them.
     pub outcomes: VecDeque<Outcome>,
+    /// The policies of snapshot management, by name.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub policies: BTreeMap<String, Arc<SnapshotPolicy>>,
+    /// The latest execution of each workflow, by the name of its policy.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub executions: BTreeMap<String, BTreeMap<Workflow, Execution>>,
 }
 
 /// A registered repository. Its settings hold no credentials.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct RepositoryMetadata {
-    /// `fs`, `s3` or `url`.
+    /// `fs`, `s3`, `gcs`, `azure` or `url`.
     pub kind: String,
     /// Its settings, as they were given.
     pub settings: Settings,
@@ -223,6 +230,19 @@ impl Snapshots {
         self.repositories.get(name).ok_or_else(|| Error::named("repository_missing_exception", 404, format!("[{name}] missing")))
     }
 
+    /// Looks up a policy of snapshot management.
+    ///
+    /// # Errors
+    /// There is none of this name.
+    pub fn policy(&self, name: &str) -> Result<&Arc<SnapshotPolicy>> {
+        self.policies.get(name).ok_or_else(|| Error::named("status_exception", 404, "Snapshot management policy not found"))
+    }
+
+    /// Returns the latest execution of a policy's workflow.
+    pub fn execution(&self, policy: &str, workflow: Workflow) -> Option<&Execution> {
+        self.executions.get(policy)?.get(&workflow)
+    }
+
     /// Returns the snapshots in progress in a repository.
     pub fn running_in<'a>(&'a self, repository: &'a str) -> impl Iterator<Item = &'a Arc<RunningSnapshot>> {
         self.running.values().filter(move |snapshot| snapshot.repository == repository)
@@ -231,6 +251,13 @@ impl Snapshots {
     /// Returns how an operation ended; `None` while it runs, or once it is forgotten.
     pub fn outcome(&self, id: &str) -> Option<&Outcome> {
         self.outcomes.iter().rev().find(|outcome| outcome.id == id)
+    }
+}
+
+impl RepositoryMetadata {
+    /// Names the type of the repository if it needs feature level 7.
+    pub fn level_7_feature(&self) -> Option<String> {
+        ["gcs", "azure"].contains(&self.kind.as_str()).then(|| format!("repository type [{}]", self.kind))
     }
 }
 

@@ -162,13 +162,18 @@ impl Repository {
         Ok(key)
     }
 
-    /// Checks that this node sees the probe and can write next to it.
+    /// Checks that this node sees the probe, and can write, list and remove next to it.
     pub(crate) async fn check_probe(&self, key: &str) -> Result<()> {
         if self.get(key).await?.is_none_or(|found| found != key.as_bytes()) {
             return Err(self.failure("a file that another node wrote is not visible here; the store must be shared by all nodes"));
         }
         let own = self.write_probe().await?;
-        self.remove(&own).await
+        let listed = self.list(PROBES).await;
+        self.remove(&own).await?;
+        if listed?.iter().all(|(key, _)| *key != own) {
+            return Err(self.failure("the store does not list a file that was just written"));
+        }
+        Ok(())
     }
 
     /// Reads a record; `None` if there is no such object.

@@ -10,6 +10,7 @@
 //! tandem/data/<uuid>/index-<n>             IndexRecord
 //! tandem/data/<uuid>/shard-<id>            ShardRecord
 //! tandem/data/<uuid>/file-<id>             the bytes of one file of a shard
+//! tandem/damaged/<uuid>.<name>             empty: that object of data/ is damaged and must not be reused
 //! tandem/probes/<millis>-<id>              a verification in progress
 //! ```
 //!
@@ -33,6 +34,7 @@ const FORMAT: u32 = 1;
 
 pub(super) const CATALOG: &str = "tandem/catalog/";
 pub(super) const CATALOG_LIST: &str = "tandem/catalog.list";
+pub(super) const DAMAGED: &str = "tandem/damaged/";
 pub(super) const DATA: &str = "tandem/data/";
 pub(super) const PROBES: &str = "tandem/probes/";
 
@@ -145,6 +147,11 @@ pub(crate) fn keys_key(uuid: &str) -> String {
 /// Returns the key of the global state of a snapshot.
 pub(crate) fn global_key(uuid: &str) -> String {
     data_key(uuid, "global")
+}
+
+/// Returns the key of the mark that says that an object is damaged.
+pub(super) fn damage_key(key: &str) -> String {
+    format!("{DAMAGED}{}", key.trim_start_matches(DATA).replace('/', "."))
 }
 
 /// Returns the UUID of the snapshot whose folder contains an object.

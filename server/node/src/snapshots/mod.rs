@@ -8,6 +8,7 @@
 //! - *How it is tested*: the catalog and the sweep on a temporary folder, the rest with real clusters in `cluster-tests`.
 
 mod catalog;
+pub(crate) mod integrity;
 pub mod layout;
 mod options;
 mod store;

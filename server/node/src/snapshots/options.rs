@@ -18,10 +18,14 @@ pub(super) struct Options {
 impl Options {
     pub(super) fn parse(metadata: &RepositoryMetadata) -> Result<Self> {
         let settings = &metadata.settings;
-        if let Some((key, _)) = settings.iter().find(|(key, _)| SECRETS.iter().any(|secret| key.ends_with(secret))) {
+        let is_new_type = metadata.level_7_feature().is_some();
+        let is_secret =
+            |key: &str| SECRETS.iter().any(|secret| key.ends_with(secret)) || (is_new_type && ["key", "sas_token"].contains(&key));
+        if let Some((key, _)) = settings.iter().find(|(key, _)| is_secret(key)) {
+            let kind = if is_new_type { metadata.kind.as_str() } else { "s3" };
             return Err(Error::illegal_argument(format!(
                 "setting [{key}] is a credential and cannot be stored in the cluster state; give it to each node through its environment or \
-                 [s3.client.<name>.credentials_file]"
+                 [{kind}.client.<name>.credentials_file]"
             )));
         }
         let rate = |key: &str, default: &str| -> Result<u64> {

@@ -30,12 +30,18 @@ impl Repository {
     /// Sweeps, and returns what it removed from the folders of snapshots.
     pub(crate) async fn sweep(&self) -> Result<FileCount> {
         self.bury_abandoned().await?;
+        let mut marks = self.damage_marks().await?;
         let mut garbage = self.list(DATA).await?;
+        // A mark outlives its object by one sweep, so that it is never gone while the object can be reused.
+        if !marks.is_empty() {
+            marks = &marks - &garbage.iter().map(|(key, _)| layout::damage_key(key)).collect();
+        }
         let Needed { catalog, keys } = self.needed().await?;
         garbage.retain(|(key, _)| !keys.contains(key) && layout::owner_of(key).is_some_and(|uuid| !catalog.running.contains(uuid)));
         let probes = self.list(PROBES).await?;
         let mut leftovers = overridden(&catalog, clock::wall_millis());
         leftovers.extend(probes.iter().map(|(key, _)| key.as_str()).filter(|key| is_old_probe(key, clock::wall_millis())));
+        leftovers.extend(marks.iter().map(String::as_str));
         // Remove them in order, so that a tombstone is never removed before the manifest that it overrides.
         for key in leftovers {
             self.remove(key).await?;

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use parking_lot::Mutex;
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 use tandem_cluster::state::snapshots::{FileCount, ShardOutcome, ShardSnapshotStats};
@@ -19,9 +20,9 @@ use tandem_common::{Error, Result, blocking};
 use tandem_engine::shard::{CommitFile, CommitLease};
 
 /// How many files of one shard are copied at once.
-const FILES_IN_FLIGHT: usize = 3;
+pub(super) const FILES_IN_FLIGHT: usize = 3;
 /// The size of each read from a repository, in bytes.
-const READ_BYTES: u64 = 8 << 20;
+pub(super) const READ_BYTES: u64 = 8 << 20;
 
 /// The statistics of a running copy into a repository.
 pub(crate) type Progress = Mutex<ShardSnapshotStats>;
@@ -63,7 +64,8 @@ impl Repository {
         base: Option<&ShardRecord>,
         progress: &Progress,
     ) -> Result<ShardOutcome> {
-        let lookups: Vec<_> = commit.files.iter().map(|file| self.reusable(base, file)).collect();
+        let marks = if base.is_some() { self.damage_marks().await? } else { BTreeSet::new() };
+        let lookups: Vec<_> = commit.files.iter().map(|file| self.reusable(base, &marks, file)).collect();
         let reused: Vec<Option<String>> = stream::iter(lookups).buffered(REQUESTS_MAX).try_collect().await?;
         let (mut files, mut new) = (Vec::new(), Vec::new());
         for (CommitFile { name, length, crc32 }, known) in commit.files.iter().cloned().zip(reused) {
@@ -88,14 +90,14 @@ impl Repository {
         Ok(ShardOutcome::Done { list, op_term: commit.op_term, stats })
     }
 
-    /// Returns the key under which `base` has this file. A missing or truncated object is not reused, so a new snapshot uploads the file
-    /// again.
-    async fn reusable(&self, base: Option<&ShardRecord>, file: &CommitFile) -> Result<Option<String>> {
+    /// Returns the key under which `base` has this file. An object that is missing, truncated or marked as damaged is not reused, so a new
+    /// snapshot uploads the file again.
+    async fn reusable(&self, base: Option<&ShardRecord>, marks: &BTreeSet<String>, file: &CommitFile) -> Result<Option<String>> {
         let same = |stored: &&StoredFile| stored.name == file.name && stored.length == file.length && stored.crc32 == file.crc32;
         let Some(stored) = base.and_then(|base| base.files.iter().find(same)) else { return Ok(None) };
         layout::check_key(&stored.key)?;
         let length = self.store.length(&stored.key).await.map_err(|error| self.failure(error))?;
-        Ok((length == Some(file.length)).then(|| stored.key.clone()))
+        Ok((length == Some(file.length) && !marks.contains(&layout::damage_key(&stored.key))).then(|| stored.key.clone()))
     }
 
     async fn store_file(&self, commit: &Arc<CommitLease>, file: &StoredFile, progress: &Progress) -> Result<()> {

@@ -23,7 +23,7 @@ enum Verb {
         /// Its name
         #[arg(value_parser = parse_name)]
         name: String,
-        /// A folder within path.repo, s3://BUCKET/PATH, or an http, https or file URL to read from
+        /// A folder within path.repo, s3://BUCKET/PATH, gs://BUCKET/PATH, azure://CONTAINER/PATH, or an http, https or file URL to read from
         location: String,
         /// A further setting, such as readonly=true; may be given many times
         #[arg(long = "setting", value_name = "KEY=VALUE", value_parser = parse_setting)]
@@ -76,9 +76,10 @@ impl Repositories {
 /// The body that registers the repository at `location`.
 fn definition(location: &str, further: &[(String, String)]) -> Value {
     let (kind, own) = match location.split_once("://") {
-        Some(("s3", rest)) => {
+        Some((scheme @ ("s3" | "gs" | "azure"), rest)) => {
             let (bucket, path) = rest.split_once('/').unwrap_or((rest, ""));
-            ("s3", vec![("bucket", bucket), ("base_path", path.trim_end_matches('/'))])
+            let key = if scheme == "azure" { "container" } else { "bucket" };
+            (if scheme == "gs" { "gcs" } else { scheme }, vec![(key, bucket), ("base_path", path.trim_end_matches('/'))])
         }
         Some(_) => ("url", vec![("url", location)]),
         None => ("fs", vec![("location", location)]),
@@ -94,6 +95,8 @@ fn page(repositories: &Value) -> Page {
         let (kind, setting) = (text(&repository["type"]), |key: &str| text(&repository["settings"][key]).to_owned());
         let location = match kind {
             "s3" => format!("s3://{}/{}", setting("bucket"), setting("base_path")),
+            "gcs" => format!("gs://{}/{}", setting("bucket"), setting("base_path")),
+            "azure" => format!("azure://{}/{}", setting("container"), setting("base_path")),
             "url" => setting("url"),
             _ => setting("location"),
         };

@@ -3,10 +3,10 @@
 use crate::rest::Call;
 use tandem_common::{Error, Result, pattern};
 
-pub(super) const PARAMS: &[&str] = &["from", "size", "sortField", "sortOrder", "queryString"];
+pub(in crate::rest) const PARAMS: &[&str] = &["from", "size", "sortField", "sortOrder", "queryString"];
 
 /// The list parameters of a request.
-pub(super) struct Listing {
+pub(in crate::rest) struct Listing {
     from: usize,
     size: usize,
     is_descending: bool,
@@ -16,7 +16,7 @@ pub(super) struct Listing {
 }
 
 impl Listing {
-    pub(super) fn of(call: &Call) -> Result<Self> {
+    pub(in crate::rest) fn of(call: &Call) -> Result<Self> {
         let count = |name, default| {
             let given = call.params.int(name)?.unwrap_or(default);
             usize::try_from(given).map_err(|_| Error::illegal_argument(format!("[{name}] parameter cannot be negative, found [{given}]")))
@@ -35,12 +35,12 @@ impl Listing {
         Ok(Self { from: count("from", 0)?, size: count("size", 20)?, is_descending, sort_field, patterns })
     }
 
-    pub(super) fn matches(&self, name: &str) -> bool {
+    pub(in crate::rest) fn matches(&self, name: &str) -> bool {
         self.patterns.iter().all(|wanted| pattern::matches(wanted, name))
     }
 
     /// Sorts by the requested field, which defaults to the first of `fields`, and returns the requested page.
-    pub(super) fn page<T>(&self, mut items: Vec<T>, fields: &[SortField<T>]) -> Result<Vec<T>> {
+    pub(in crate::rest) fn page<T>(&self, mut items: Vec<T>, fields: &[SortField<T>]) -> Result<Vec<T>> {
         let wanted = self.sort_field.as_deref();
         let (_, key) = fields
             .iter()
@@ -55,4 +55,4 @@ impl Listing {
 }
 
 /// A value of `sortField`, and the sort key that it means.
-pub(super) type SortField<T> = (&'static str, fn(&T) -> String);
+pub(in crate::rest) type SortField<T> = (&'static str, fn(&T) -> String);

@@ -1,7 +1,7 @@
 //! `_plugins/_ism`: lifecycle policies and the indices that they manage.
 
 mod explain;
-mod listing;
+pub(super) mod listing;
 mod managed;
 mod policies;
 

@@ -150,7 +150,7 @@ bodies:
 # The routes that can answer each status. 401 is added on a node with security, and 404 to routes that take `allow_no_indices`.
 statuses:
   "200": ["*"]
-  "201": ["P* /{index}/_doc*", "P* /{index}/_create/*", "POST /{index}/_update/*", "PUT */_ism/policies*", "PUT /_saved_objects/*", "P* */_security/api/*"]
+  "201": ["P* /{index}/_doc*", "P* /{index}/_create/*", "POST /{index}/_update/*", "PUT */_ism/policies*", "POST */_sm/policies/{name}", "PUT /_saved_objects/*", "P* */_security/api/*"]
   "400": ["*"]
   "403": ["*"]
   "404": ["*{*", "P* *", "DELETE *", "*/_search*", "*/_analyze", "*/_render/*", "*/_scripts/*", "*/explain", "*/_ingest/pipeline", "*/_cat/snapshots", "*/pit_segments*", "*/_replication/*"]

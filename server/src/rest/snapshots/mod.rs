@@ -2,6 +2,7 @@
 
 mod body;
 mod cat;
+mod policies;
 mod render;
 
 pub(super) use render::{in_progress_json, repositories_json};
@@ -16,7 +17,7 @@ use serde_json::{Map, Value, json};
 use tandem_common::{Action, Result};
 use tandem_node::action::snapshots::repositories::{self, Verification};
 use tandem_node::action::snapshots::status::StatusRequest;
-use tandem_node::action::snapshots::{create, delete, get, restore, status};
+use tandem_node::action::snapshots::{create, delete, get, restore, status, verify};
 
 const PUT_OR_POST: &[Method] = &[Method::PUT, Method::POST];
 const WAIT: &[&str] = &["wait_for_completion"];
@@ -68,6 +69,13 @@ pub(super) fn routes() -> Vec<Route> {
             &[CLUSTER_MANAGER, WAIT],
             restore_snapshot,
         ),
+        Route::new(
+            &[Method::POST],
+            "/_snapshot/{repository}/{snapshot}/_verify",
+            Action("cluster:admin/snapshot/verify"),
+            &[],
+            verify_snapshot,
+        ),
     ];
     for path in [
         "/_snapshot/_status",
@@ -79,6 +87,7 @@ pub(super) fn routes() -> Vec<Route> {
         routes.push(Route::new(&[Method::GET], path, watch, &[CLUSTER_MANAGER, LENIENT], snapshot_status));
     }
     routes.extend(cat::routes());
+    routes.extend(policies::routes());
     routes
 }
 
@@ -143,6 +152,18 @@ async fn restore_snapshot(app: App, call: Call) -> Result<Answer> {
     };
     let shards = json!({"total": info.shards, "failed": info.failed_shards, "successful": info.shards.saturating_sub(info.failed_shards)});
     Answer::ok(&json!({"snapshot": {"snapshot": call.value("snapshot"), "indices": info.indices, "shards": shards}}))
+}
+
+async fn verify_snapshot(app: App, call: Call) -> Result<Answer> {
+    let found = verify::execute(&app.services, &call.context, call.value("repository"), call.value("snapshot")).await?;
+    let damage = |one: &verify::Damage| json!({"index": one.index, "shard": one.shard, "object": one.key, "reason": one.reason});
+    Answer::ok(&json!({
+        "snapshot": call.value("snapshot"),
+        "intact": found.damaged.is_empty(),
+        "file_count": found.checked.files,
+        "size_in_bytes": found.checked.bytes,
+        "damaged": found.damaged.iter().map(damage).collect::<Vec<Value>>(),
+    }))
 }
 
 async fn snapshot_status(app: App, call: Call) -> Result<Answer> {

@@ -4,11 +4,13 @@
 //! cluster manager cannot remove a snapshot that was reported as successful.
 
 mod global_state;
+mod policies;
 mod restore;
 #[cfg(test)]
 mod tests;
 
 pub use global_state::GlobalState;
+pub use policies::PolicyCommand;
 pub use restore::{StartRestore, restore_failures};
 
 use super::Facts;
@@ -58,6 +60,8 @@ pub enum SnapshotCommand {
     StartRestore(StartRestore),
     /// Ends the restore with this id, unless one of its shards is still recovering.
     EndRestore(String),
+    /// Changes the policy of snapshot management with this name.
+    Policy(String, PolicyCommand),
 }
 
 impl SnapshotCommand {
@@ -71,6 +75,16 @@ impl SnapshotCommand {
             Self::Succeed(_) | Self::Discard(_) => "remove snapshot metadata".to_owned(),
             Self::StartDeletion(..) | Self::EndDeletion(..) => "delete snapshot".to_owned(),
             Self::StartRestore(_) | Self::EndRestore(_) => "restore_snapshot".to_owned(),
+            Self::Policy(name, _) => format!("snapshot_management [{name}]"),
+        }
+    }
+
+    /// Names the feature of level 7 that the command uses.
+    pub(super) fn level_7_feature(&self) -> Option<String> {
+        match self {
+            Self::PutRepository(_, metadata) => metadata.level_7_feature(),
+            Self::Policy(..) => Some("snapshot management".to_owned()),
+            _ => None,
         }
     }
 
@@ -97,6 +111,7 @@ impl SnapshotCommand {
                 snapshots.deletions.remove(id).ok_or_else(|| not_running(id))?;
                 note(&mut snapshots, Outcome { id: id.clone(), error: error.clone(), failed_shards: 0 });
             }
+            Self::Policy(name, command) => command.apply(&mut snapshots, name, state.version)?,
             Self::StartRestore(restore) => return restore.apply(state, facts),
             Self::EndRestore(id) => {
                 let failed_shards = snapshots.restores.remove(id).and_then(|restore| restore_failures(state, &restore));

@@ -3,7 +3,7 @@
 
 use crate::command::lifecycle::LifecycleCommand;
 use crate::command::security::SecurityCommand;
-use crate::command::snapshots::SnapshotCommand;
+use crate::command::snapshots::{PolicyCommand, SnapshotCommand};
 use crate::command::{Command, UpdateClusterSettings};
 use crate::state::ClusterState;
 use crate::state::groups::Group;
@@ -28,6 +28,7 @@ impl Command {
             Command::Lifecycle(command) => in_lifecycle(state, group, command),
             Command::Snapshot(command) => match &**command {
                 SnapshotCommand::PutRepository(..) | SnapshotCommand::DeleteRepositories(_) => named("repositories"),
+                SnapshotCommand::Policy(name, PolicyCommand::Put(..) | PolicyCommand::Delete) => Some(format!("snapshot policy [{name}]")),
                 SnapshotCommand::StartRestore(restore) if restore.global_state.is_some() => named("the global state"),
                 _ => None,
             },

@@ -64,6 +64,11 @@ fn apply(state: &mut ClusterState, kind: Kind, change: &Change) -> Result<()> {
         // An operation has begun since the changes were planned.
         Kind::Repository if state.snapshots.is_in_use(name) => {}
         Kind::Repository => set(&mut Arc::make_mut(&mut state.snapshots).repositories, change)?,
+        Kind::SnapshotPolicy => {
+            let snapshots = Arc::make_mut(&mut state.snapshots);
+            set(&mut snapshots.policies, change)?;
+            snapshots.executions.remove(name);
+        }
         Kind::Setting => match read(change)? {
             Some(value) => state.persistent.insert(name, value),
             None => drop(state.persistent.remove(name)),

@@ -95,6 +95,9 @@ impl Definitions {
         all.add(Kind::Member, state.indices.values().filter_map(|index| Member::of(state, group, index)));
         all.add(Kind::WorkloadGroup, &state.workload_groups);
         all.add(Kind::Repository, &state.snapshots.repositories);
+        if state.feature_level >= 7 {
+            all.add(Kind::SnapshotPolicy, &state.snapshots.policies);
+        }
         all.add(Kind::Setting, state.persistent.iter().filter(|(key, _)| is_carried_setting(key)));
         all.set_files(state.analysis_files.copies.clone());
         all
@@ -112,6 +115,8 @@ impl Definitions {
             || differing_keys(&one.search_pipelines, &other.search_pipelines).next().is_some()
             || differing_keys(&one.workload_groups, &other.workload_groups).next().is_some()
             || differing_keys(&one.snapshots.repositories, &other.snapshots.repositories).next().is_some()
+            || differing_keys(&one.snapshots.policies, &other.snapshots.policies).next().is_some()
+            || (one.feature_level >= 7) != (other.feature_level >= 7)
             || one.awaited_pipelines != other.awaited_pipelines
             || one.persistent != other.persistent
     }

@@ -61,6 +61,8 @@ kinds! {
     WorkloadGroup = "workload_group",
     /// A snapshot repository.
     Repository = "repository",
+    /// A policy of snapshot management. Clusters below feature level 7 do not have this kind.
+    SnapshotPolicy = "snapshot_policy",
     /// A persistent cluster setting.
     Setting = "setting",
     /// An analysis file, by the path that settings give.

@@ -54,10 +54,7 @@ pub struct CreateSnapshotRequest {
 pub async fn execute(services: &Services, context: &Context, request: CreateSnapshotRequest) -> Result<Option<SnapshotInfo>> {
     let CreateSnapshotRequest { repository: name, snapshot, indices, include_global_state, partial, metadata, wait_for_completion } =
         request;
-    let size = metadata.as_ref().map_or(0, |metadata| metadata.to_string().len());
-    if size > METADATA_BYTES_MAX {
-        return Err(Error::invalid_request(format!("metadata must be smaller than {METADATA_BYTES_MAX} bytes, but was [{size}]")));
-    }
+    check_metadata(metadata.as_ref())?;
     let state = services.cluster.read_index(context).await?;
     let (repository, earlier) = prepare(services, &state, &name, &snapshot).await?;
     let header =
@@ -126,9 +123,17 @@ pub async fn clone(services: &Services, context: &Context, name: &str, source: &
     finished(services, context, &repository, name, &header).await.map(drop)
 }
 
-/// Checks that a snapshot of this name can be added, and returns the repository with its finished snapshots.
-async fn prepare(services: &Services, state: &ClusterState, name: &str, snapshot: &str) -> Result<(Arc<Repository>, Vec<Arc<Manifest>>)> {
-    let fault = if snapshot.contains(char::is_whitespace) {
+pub(super) fn check_metadata(metadata: Option<&Value>) -> Result<()> {
+    let size = metadata.map_or(0, |metadata| metadata.to_string().len());
+    if size > METADATA_BYTES_MAX {
+        return Err(Error::invalid_request(format!("metadata must be smaller than {METADATA_BYTES_MAX} bytes, but was [{size}]")));
+    }
+    Ok(())
+}
+
+/// Returns why the name of a snapshot is invalid, if it is.
+pub(super) fn snapshot_name_fault(snapshot: &str) -> Option<&'static str> {
+    if snapshot.contains(char::is_whitespace) {
         Some("must not contain whitespace")
     } else if snapshot.contains(',') {
         Some("must not contain ','")
@@ -138,8 +143,12 @@ async fn prepare(services: &Services, state: &ClusterState, name: &str, snapshot
         Some("must be lowercase")
     } else {
         name_fault(snapshot)
-    };
-    if let Some(detail) = fault {
+    }
+}
+
+/// Checks that a snapshot of this name can be added, and returns the repository with its finished snapshots.
+async fn prepare(services: &Services, state: &ClusterState, name: &str, snapshot: &str) -> Result<(Arc<Repository>, Vec<Arc<Manifest>>)> {
+    if let Some(detail) = snapshot_name_fault(snapshot) {
         return Err(invalid_name(name, snapshot, detail));
     }
     let repository = services.repositories.get(state, name).await?;

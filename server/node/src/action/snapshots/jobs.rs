@@ -2,12 +2,13 @@
 //!
 //! A job is idempotent, and ends by committing a command that removes it from the cluster state. A job that fails is restarted.
 
-use super::{copy_shard, finish, submit};
+use super::{copy_shard, finish, policies, submit};
 use crate::action::Services;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_cluster::ClusterState;
 use tandem_cluster::command::snapshots::{SnapshotCommand, restore_failures};
+use tandem_cluster::state::snapshot_policies::Workflow;
 use tandem_common::env::clock;
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Action, AllocationId, Context, Result};
@@ -40,6 +41,8 @@ enum Job {
     Delete(String),
     /// Ends the restore with this id.
     EndRestore(String),
+    /// Runs a workflow of the policy with this name and sequence number when it is due.
+    Policy(String, u64, Workflow),
 }
 
 /// Starts the loop, once the node has joined its cluster.
@@ -79,6 +82,7 @@ fn wanted(services: &Services, state: &ClusterState) -> BTreeSet<Job> {
         jobs.extend(ready.map(|(id, _)| Job::Delete(id.clone())));
         let ended = all.restores.iter().filter(|(_, restore)| restore_failures(state, restore).is_some());
         jobs.extend(ended.map(|(id, _)| Job::EndRestore(id.clone())));
+        jobs.extend(policies::active(state).into_iter().map(|(name, seq_no, workflow)| Job::Policy(name, seq_no, workflow)));
     }
     jobs
 }
@@ -119,6 +123,7 @@ async fn attempt(services: &Services, job: &Job) -> Result<()> {
         Job::Discard(uuid) => Box::pin(finish::discard(services, uuid)).await,
         Job::Delete(id) => Box::pin(finish::delete(services, id)).await,
         Job::EndRestore(id) => commit(services, SnapshotCommand::EndRestore(id.clone())).await,
+        Job::Policy(name, _, workflow) => Box::pin(policies::run(services, name, *workflow)).await,
     }
 }
 

@@ -9,10 +9,12 @@ pub mod delete;
 mod finish;
 pub mod get;
 mod jobs;
+pub mod policies;
 pub mod repositories;
 pub mod restore;
 mod restore_plan;
 pub mod status;
+pub mod verify;
 
 pub use create::start_for_index;
 pub use get::{SnapshotState, state_of};

@@ -41,6 +41,7 @@ pub async fn put(
 ) -> Result<Acknowledged> {
     let state = services.cluster.state();
     state.require_feature_level(4, "snapshots")?;
+    metadata.level_7_feature().map_or(Ok(()), |feature| state.require_feature_level(7, &feature))?;
     resolve::refuse_read_only(&state)?;
     state.refuse_on_standby("repositories")?;
     if let Some(detail) = name_fault(name) {

@@ -1,11 +1,10 @@
-//! The object stores of repositories: a shared folder, an S3 bucket, or a web server that serves one of these.
+//! The object stores of repositories: a shared folder, a bucket, or a web server that serves one of these.
 //!
 //! A store must be strongly consistent: a finished write or removal is visible to every later read and listing, from any node.
 
+mod cloud;
 mod folder;
 mod http;
-mod s3;
-mod s3_client;
 mod url;
 
 use bytes::Bytes;
@@ -14,7 +13,7 @@ use tandem_cluster::state::snapshots::RepositoryMetadata;
 use tandem_common::{Error, Result, Settings};
 
 /// The types of repositories.
-pub(super) const KINDS: [&str; 3] = ["fs", "s3", "url"];
+pub(super) const KINDS: [&str; 5] = ["azure", "fs", "gcs", "s3", "url"];
 
 /// The largest record or listing that is read into memory.
 const RECORD_BYTES_MAX: u64 = 512 << 20;
@@ -66,7 +65,7 @@ pub(super) trait Source: Send + Sync {
 pub(super) fn open(metadata: &RepositoryMetadata, node: &Settings) -> Result<Box<dyn Store>> {
     let settings = &metadata.settings;
     match metadata.kind.as_str() {
-        "s3" => Ok(Box::new(s3::S3::open(settings, node)?)),
+        kind @ ("azure" | "gcs" | "s3") => Ok(Box::new(cloud::Cloud::open(kind, settings, node)?)),
         "url" => url::open(required(settings, "url")?, node),
         _ => Ok(Box::new(folder::Folder::open(required(settings, "location")?.as_ref(), node)?)),
     }

@@ -6,7 +6,7 @@ use super::http::{self, Request};
 use crate::snapshots::layout::{self, CATALOG_LIST};
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use reqwest::{Client, Method, Url};
+use reqwest::{Client, Url};
 use tandem_common::settings::catalogue::{REPOSITORY_PATHS, REPOSITORY_URLS};
 use tandem_common::{Error, Result, Settings, pattern};
 
@@ -41,7 +41,7 @@ pub(super) fn open(text: &str, node: &Settings) -> Result<Box<dyn Store>> {
     if !REPOSITORY_URLS.get(node).iter().any(|allowed| allows(allowed, &root)) {
         return Err(outside());
     }
-    Ok(Box::new(Web { client: http::client(None)?, root }))
+    Ok(Box::new(Web { client: http::client()?, root }))
 }
 
 /// Matches scheme, authority and path separately, so that a wildcard in the host cannot match part of the path, or the reverse. A pattern
@@ -63,17 +63,17 @@ impl Web {
     fn request<'a>(&self, key: &'a str) -> Request<'a> {
         let mut url = self.root.clone();
         url.set_path(&format!("{}{key}", self.root.path()));
-        Request::new(Method::GET, url, key)
+        Request { url, key, range: None }
     }
 }
 
 impl Store for Web {
     fn get<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<Bytes>>> {
-        Box::pin(async move { Ok(self.request(key).find(&self.client).await?.map(|response| response.body)) })
+        Box::pin(async move { self.request(key).find(&self.client).await })
     }
 
     fn read<'a>(&'a self, key: &'a str, offset: u64, length: u64) -> BoxFuture<'a, Result<Bytes>> {
-        Box::pin(async move { Ok(Request { range: Some((offset, length)), ..self.request(key) }.succeed(&self.client).await?.body) })
+        Box::pin(async move { Request { range: Some((offset, length)), ..self.request(key) }.succeed(&self.client).await })
     }
 
     /// A web server cannot list objects, so this reads the list that the writers maintain. It has only the manifests.
