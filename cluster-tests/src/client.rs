@@ -16,7 +16,7 @@ use crate::history::RunClock;
 use base64::Engine as _;
 use flate2::read::GzDecoder;
 use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use rustls::pki_types::{CertificateDer, ServerName};
 use serde_json::Value;
 use tandem_common::tls::Issued;
 
@@ -208,9 +208,8 @@ pub fn tls_config(trusted: &str, own: Option<&Issued>) -> io::Result<rustls::Cli
     let builder = rustls::ClientConfig::builder_with_provider(tandem_common::tls::provider());
     let builder = builder.with_safe_default_protocol_versions().map_err(io::Error::other)?.with_root_certificates(roots);
     let Some(own) = own else { return Ok(builder.with_no_client_auth()) };
-    let chain = CertificateDer::pem_slice_iter(own.certificate.as_bytes()).flatten().collect();
-    let key = PrivateKeyDer::from_pem_slice(own.key.as_bytes()).map_err(io::Error::other)?;
-    builder.with_client_auth_cert(chain, key).map_err(io::Error::other)
+    let certified = tandem_common::tls::certified(own).map_err(io::Error::other)?;
+    Ok(builder.with_client_cert_resolver(Arc::new(rustls::sign::SingleCertAndKey::from(certified))))
 }
 
 impl Request {

@@ -59,5 +59,10 @@ fn certificate_files_identify_nodes_and_are_reloaded_on_change() {
     write(folder, &authority, "a", "127.0.0.1", 100);
     eventually(LIMIT, "the new certificate is in use", || health()["tls"]["expires_in_days"] == 99);
     assert_eq!(health()["tls"]["warnings"], json!([]));
+    // An issuer whose clock is ahead. Certificates are backdated by a day.
+    let early = authority.issue_node("a", &["127.0.0.1".to_owned()], wall_millis() + 86_403_000, DAY * 200).unwrap();
+    std::fs::write(folder.join("a.key"), early.key).unwrap();
+    std::fs::write(folder.join("a.pem"), early.certificate).unwrap();
+    eventually(LIMIT, "a certificate is taken once it is valid", || health()["tls"]["expires_in_days"].as_u64() >= Some(200));
     client.must(201, "PUT", "/i/_doc/1?wait_for_active_shards=1", Some(&json!({})));
 }

@@ -3,6 +3,7 @@
 pub(crate) mod calls;
 mod files;
 mod first_start;
+mod openssl;
 mod pairing;
 mod switch_on;
 

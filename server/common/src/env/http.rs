@@ -1,8 +1,10 @@
-//! The HTTP client for servers that are not nodes: S3, `url` repositories, reindex from remote, OpenID providers.
+//! The HTTP client for servers that are not nodes: object stores, `url` repositories, reindex from remote, OpenID providers.
 
+use crate::tls::Trust;
 use crate::{Error, Result};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
+use std::sync::Arc;
 use std::time::Duration;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -23,16 +25,15 @@ pub fn client(trusted_pem: Option<&[u8]>) -> Result<reqwest::ClientBuilder> {
 /// # Errors
 /// `trusted_pem` holds no certificate.
 pub fn tls_config(trusted_pem: Option<&[u8]>) -> Result<rustls::ClientConfig> {
-    let mut roots = rustls::RootCertStore::empty();
-    match trusted_pem {
-        Some(pem) => roots.add_parsable_certificates(CertificateDer::pem_slice_iter(pem).flatten()),
-        None => roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs),
-    };
-    if trusted_pem.is_some() && roots.is_empty() {
+    let trust = Trust::of(match trusted_pem {
+        Some(pem) => CertificateDer::pem_slice_iter(pem).flatten().collect(),
+        None => rustls_native_certs::load_native_certs().certs,
+    });
+    if trusted_pem.is_some() && trust.is_empty() {
         return Err(Error::illegal_argument("the trusted certificate authorities hold no PEM certificate"));
     }
     let versions = rustls::ClientConfig::builder_with_provider(crate::tls::provider())
         .with_safe_default_protocol_versions()
         .map_err(|error| Error::internal(error.to_string()))?;
-    Ok(versions.with_root_certificates(roots).with_no_client_auth())
+    Ok(versions.dangerous().with_custom_certificate_verifier(Arc::new(trust)).with_no_client_auth())
 }

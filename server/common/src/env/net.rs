@@ -156,6 +156,14 @@ pub fn interfaces() -> Vec<Interface> {
     nix::ifaddrs::getifaddrs().into_iter().flatten().filter_map(of).collect()
 }
 
+/// Returns the host name that the resolver has for an address.
+pub async fn reverse_lookup(address: IpAddr) -> Option<String> {
+    if simulation::world().is_some() {
+        return None;
+    }
+    tokio::task::spawn_blocking(move || dns_lookup::lookup_addr(&address).ok()).await.ok().flatten()
+}
+
 impl fmt::Debug for TcpListener {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("TcpListener").field(&self.local_addr().ok()).finish()

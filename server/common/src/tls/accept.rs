@@ -1,6 +1,6 @@
 //! The server's side of a handshake.
 
-use super::chain::Side;
+use super::trust::Side;
 use super::{Chain, PeerCertificate, Stream, Tls};
 use crate::env::clock;
 use crate::env::net::TcpStream;

@@ -61,13 +61,40 @@ impl Description {
         self.alternative_names.iter().filter(move |(found, _)| *found == kind).map(|(_, name)| name.as_str())
     }
 
+    /// The DNS names that identify a certificate without a subject. `localhost` is in many certificates, so it counts only if it is alone.
+    fn identifying_hosts(&self) -> Vec<String> {
+        // Any other character could pass for a further part of a subject.
+        let is_host = |name: &&str| name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.*".contains(&byte));
+        let all: Vec<String> = self.names_of(DNS_NAME).filter(is_host).map(str::to_ascii_lowercase).collect();
+        let own: Vec<String> = all.iter().filter(|name| name.split('.').next() != Some("localhost")).cloned().collect();
+        if own.is_empty() { all } else { own }
+    }
+
+    /// The subjects that `nodes_dn` is compared with: the certificate's own or, if that is empty, `CN=<name>` for each DNS name.
+    pub(super) fn subjects(&self) -> Vec<String> {
+        if self.subject_dn.is_empty() {
+            return self.identifying_hosts().iter().map(|host| format!("CN={host}")).collect();
+        }
+        vec![self.subject_dn.clone()]
+    }
+
+    /// Whether one of its subjects matches one of the patterns.
+    pub(super) fn is_among(&self, patterns: &[String]) -> bool {
+        super::names::matches(patterns, &self.subject_dn) || self.subjects().iter().any(|subject| super::names::matches(patterns, subject))
+    }
+
+    /// What messages call the certificate.
+    pub(super) fn name(&self) -> String {
+        self.subjects().into_iter().next().unwrap_or_default()
+    }
+
     /// Checks that the certificate is valid at that time.
     pub(super) fn check_time(&self, millis: i64) -> std::result::Result<(), String> {
         if (self.not_before_millis..=self.not_after_millis).contains(&millis) {
             return Ok(());
         }
         let [from, to] = [self.not_before_millis, self.not_after_millis].map(crate::units::iso_time);
-        Err(format!("the certificate [{}] is valid only from {from} to {to}", self.subject_dn))
+        Err(format!("the certificate [{}] is valid only from {from} to {to}", self.name()))
     }
 }
 

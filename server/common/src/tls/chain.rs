@@ -1,16 +1,13 @@
 //! The certificate chain that a peer has presented, and its verification.
 
-use super::{Description, PROVIDER};
+use super::trust::{self, Side};
+use super::{Description, PROVIDER, Trust, advice, version1};
 use crate::env::clock;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::verify_server_cert_signed_by_trust_anchor;
-use rustls::crypto::{verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
-use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, RootCertStore, SignatureScheme};
+use rustls::{DigitallySignedStruct, DistinguishedName, SignatureScheme};
 use serde::{Deserialize, Serialize};
-use std::sync::Arc;
 use std::time::Duration;
 
 /// How the nodes of another cluster are recognized.
@@ -21,13 +18,6 @@ pub struct RemoteCertificates {
     pub trusted_cas: String,
     /// The patterns of their subjects.
     pub nodes_dn: Vec<String>,
-}
-
-/// The side of the connection that presented a certificate.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Side {
-    Client,
-    Server,
 }
 
 /// The certificate chain of a peer that has proved that it holds the leaf certificate's key. Nothing else is verified yet.
@@ -59,42 +49,15 @@ impl Chain {
     /// Checks that one of `authorities` has issued the certificate for this use, and that it is valid.
     pub(super) fn check_issuer(&self, authorities: &[CertificateDer<'static>]) -> Result<(), String> {
         self.check_time()?;
-        let Description { subject_dn, issuer_dn, .. } = &self.leaf;
-        self.verify(authorities).map_err(|error| match error {
-            rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer) => {
-                format!("the certificate [{subject_dn}] is issued by [{issuer_dn}], which is not trusted")
-            }
-            other => format!("the certificate [{subject_dn}] is refused: {other}"),
-        })
-    }
-
-    fn verify(&self, authorities: &[CertificateDer<'static>]) -> Result<(), rustls::Error> {
-        let (leaf, others) = self.certificates.split_first().ok_or(rustls::Error::NoCertificatesPresented)?;
-        let roots = roots(authorities);
+        let (leaf, others) = self.certificates.split_first().ok_or("there is no certificate")?;
         let time = UnixTime::since_unix_epoch(Duration::from_millis(self.shown_millis.unsigned_abs()));
-        match self.side {
-            Side::Server => {
-                let algorithms = PROVIDER.signature_verification_algorithms.all;
-                verify_server_cert_signed_by_trust_anchor(&ParsedCertificate::try_from(leaf)?, &roots, others, time, algorithms)
-            }
-            Side::Client => {
-                let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), Arc::clone(&PROVIDER)).build();
-                verifier.map_err(|_| CertificateError::UnknownIssuer)?.verify_client_cert(leaf, others, time).map(drop)
-            }
-        }
+        Trust::of(authorities.to_vec()).verify(leaf, others, self.side, time).map_err(|error| advice::refused(leaf, &error))
     }
 
     /// Whether the certificate is valid for this host name or address.
     pub(super) fn names(&self, host: &ServerName<'_>) -> bool {
-        let parsed = self.certificates.first().and_then(|leaf| ParsedCertificate::try_from(leaf).ok());
-        parsed.is_some_and(|parsed| rustls::client::verify_server_name(&parsed, host).is_ok())
+        self.certificates.first().is_some_and(|leaf| trust::names(leaf, host))
     }
-}
-
-pub(super) fn roots(authorities: &[CertificateDer<'static>]) -> RootCertStore {
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(authorities.iter().cloned());
-    roots
 }
 
 /// Lets a handshake of the transport port succeed with any certificate whose key the peer holds.
@@ -119,11 +82,11 @@ impl ServerCertVerifier for DeferredVerifier {
     }
 
     fn verify_tls12_signature(&self, message: &[u8], leaf: &CertificateDer<'_>, signature: &DigitallySignedStruct) -> Signed {
-        verify_tls12_signature(message, leaf, signature, &PROVIDER.signature_verification_algorithms)
+        version1::verify_tls12_signature(message, leaf, signature)
     }
 
     fn verify_tls13_signature(&self, message: &[u8], leaf: &CertificateDer<'_>, signature: &DigitallySignedStruct) -> Signed {
-        verify_tls13_signature(message, leaf, signature, &PROVIDER.signature_verification_algorithms)
+        version1::verify_tls13_signature(message, leaf, signature)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
@@ -151,11 +114,11 @@ impl ClientCertVerifier for DeferredVerifier {
     }
 
     fn verify_tls12_signature(&self, message: &[u8], leaf: &CertificateDer<'_>, signature: &DigitallySignedStruct) -> Signed {
-        verify_tls12_signature(message, leaf, signature, &PROVIDER.signature_verification_algorithms)
+        version1::verify_tls12_signature(message, leaf, signature)
     }
 
     fn verify_tls13_signature(&self, message: &[u8], leaf: &CertificateDer<'_>, signature: &DigitallySignedStruct) -> Signed {
-        verify_tls13_signature(message, leaf, signature, &PROVIDER.signature_verification_algorithms)
+        version1::verify_tls13_signature(message, leaf, signature)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {

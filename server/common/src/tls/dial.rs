@@ -2,10 +2,12 @@
 
 use super::authority::NODE_NAMES;
 use super::certificate::DNS_NAME;
-use super::chain::{DeferredVerifier, Side};
+use super::chain::DeferredVerifier;
 use super::port::certified;
-use super::{Chain, Issued, PROVIDER, RemoteCertificates, Stream, Tls, names, read_certificates, sha256};
+use super::trust::Side;
+use super::{Chain, Issued, PROVIDER, RemoteCertificates, Stream, Tls, advice, names, read_certificates, sha256};
 use crate::env::{http, net};
+use futures::StreamExt as _;
 use rustls::ClientConfig;
 use rustls::client::Resumption;
 use rustls::pki_types::{CertificateDer, ServerName};
@@ -15,7 +17,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use tokio_rustls::{TlsConnector, TlsStream};
 
-/// The maximum number of host names in a certificate that are resolved.
+/// How many host names of a certificate are resolved at once.
 const LOOKUPS_MAX: usize = 8;
 
 /// The certificates that a node accepts from a remote cluster.
@@ -87,6 +89,10 @@ impl Dialer {
             Dialer::Remote(tls, trust) if tls.is_dual_mode() && !trust.is_pinned() => {
                 Ok(Stream::tolerated(open(address).await?, &tls.dual_mode))
             }
+            Dialer::Node(tls) if !is_open_node => {
+                tls.log_refusal(address, &failure);
+                Err(io::Error::other(failure))
+            }
             _ => Err(io::Error::other(failure)),
         }
     }
@@ -146,16 +152,44 @@ async fn check_host(tls: &Tls, chain: &Chain, host: &ServerName<'static>) -> Res
     if !tls.options.verifies_hostname || chain.names(host) {
         return Ok(());
     }
-    if let (true, ServerName::IpAddress(address)) = (tls.options.resolves_hostname, host) {
-        let lookups: Vec<String> = chain.leaf.names_of(DNS_NAME).take(LOOKUPS_MAX).map(|name| format!("{name}:0")).collect();
-        for lookup in &lookups {
-            if net::resolve_all(lookup).await.unwrap_or_default().iter().any(|found| found.ip() == IpAddr::from(*address)) {
-                return Ok(());
-            }
-        }
+    if let (true, ServerName::IpAddress(address)) = (tls.options.resolves_hostname, host)
+        && names_address(tls, chain, IpAddr::from(*address)).await
+    {
+        return Ok(());
     }
-    let hosts: Vec<&str> = chain.leaf.alternative_names.iter().map(|(_, name)| name.as_str()).collect();
-    Err(format!("the certificate [{}] is for [{}], not for [{}]", chain.subject_dn(), hosts.join(", "), host.to_str()))
+    Err(advice::other_host(&chain.leaf, host))
+}
+
+async fn names_address(tls: &Tls, chain: &Chain, address: IpAddr) -> bool {
+    let (wildcards, names): (Vec<String>, Vec<String>) =
+        chain.leaf.names_of(DNS_NAME).map(str::to_owned).partition(|name| name.contains('*'));
+    if any_resolves_to(names, address).await {
+        return true;
+    }
+    if wildcards.is_empty() {
+        return false;
+    }
+    // A wildcard cannot be resolved, so look for a name that it covers. The owner of an address chooses its reverse name, so that one must
+    // resolve back to the address like any other.
+    let covered = |mut names: Vec<String>| {
+        names.retain(|name| name_of(name).is_ok_and(|name| chain.names(&name)));
+        names
+    };
+    let seeds = covered(tls.options.seed_hosts.iter().map(|seed| host_of(seed).to_owned()).collect());
+    if any_resolves_to(seeds, address).await {
+        return true;
+    }
+    let reverse = net::reverse_lookup(address).await;
+    any_resolves_to(covered(reverse.into_iter().collect()), address).await
+}
+
+async fn any_resolves_to(names: Vec<String>, address: IpAddr) -> bool {
+    let lookups: Vec<_> = names.into_iter().map(|name| resolves_to(name, address)).collect();
+    futures::stream::iter(lookups).buffer_unordered(LOOKUPS_MAX).any(std::future::ready).await
+}
+
+async fn resolves_to(name: String, address: IpAddr) -> bool {
+    net::resolve_all(&format!("{name}:0")).await.unwrap_or_default().iter().any(|found| found.ip() == address)
 }
 
 fn transport_config(own: Option<&Arc<Tls>>) -> io::Result<ClientConfig> {

@@ -8,6 +8,7 @@
 //! - *How it is tested*: unit tests, and `cluster-tests/tests/it/tls`.
 
 mod accept;
+mod advice;
 mod authority;
 mod certificate;
 mod chain;
@@ -19,6 +20,8 @@ mod port;
 mod secrets;
 mod service;
 mod stream;
+mod trust;
+mod version1;
 
 pub use crate::env::user::write_secret;
 pub use accept::Caller;
@@ -28,9 +31,11 @@ pub use chain::{Chain, RemoteCertificates};
 pub use dial::{Dialer, RemoteTrust, connect_https};
 pub use folder::{Folder, PASSWORD_FILE};
 pub use options::{Options, Port};
+pub use port::certified;
 pub use secrets::{JoinToken, PairingKey};
 pub use service::Tls;
 pub use stream::Stream;
+pub(crate) use trust::Trust;
 
 use rustls::crypto::CryptoProvider;
 use std::sync::{Arc, LazyLock};

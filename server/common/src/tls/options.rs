@@ -5,8 +5,8 @@ use super::names;
 use crate::settings::Setting;
 use crate::settings::catalogue::{
     ALLOW_DEMO_CERTIFICATES, DUAL_MODE, GENERATED_HOSTS, GENERATED_LIFETIME, HOT_RELOAD, HTTP_CERTIFICATE, HTTP_CLIENT_AUTH, HTTP_KEY,
-    HTTP_PROTOCOLS, HTTP_TLS, HTTP_TRUSTED, NODE_OID, NODES_DN, OLD_RESOLVE_HOSTNAME, OLD_VERIFY_HOSTNAME, RESOLVE_HOSTNAME, SSL_ONLY,
-    TRANSPORT_CERTIFICATE, TRANSPORT_KEY, TRANSPORT_PROTOCOLS, TRANSPORT_TRUSTED, VERIFY_HOSTNAME,
+    HTTP_PROTOCOLS, HTTP_TLS, HTTP_TRUSTED, NODE_OID, NODES_DN, OLD_RESOLVE_HOSTNAME, OLD_VERIFY_HOSTNAME, RESOLVE_HOSTNAME, SEED_HOSTS,
+    SSL_ONLY, TRANSPORT_CERTIFICATE, TRANSPORT_KEY, TRANSPORT_PROTOCOLS, TRANSPORT_TRUSTED, VERIFY_HOSTNAME,
 };
 use crate::{Config, Error, Result};
 use rustls::SupportedProtocolVersion;
@@ -69,6 +69,8 @@ pub struct Options {
     pub(super) node_oid: String,
     pub(super) verifies_hostname: bool,
     pub(super) resolves_hostname: bool,
+    /// Names that a wildcard certificate of a node may stand for.
+    pub(super) seed_hosts: Vec<String>,
     pub(super) watches_files: bool,
     pub(super) allows_demo: bool,
     pub(super) dual_mode: Option<bool>,
@@ -127,6 +129,7 @@ impl Options {
             node_oid: NODE_OID.get(config),
             verifies_hostname: VERIFY_HOSTNAME.explicit(config).unwrap_or_else(|| OLD_VERIFY_HOSTNAME.get(config)),
             resolves_hostname: RESOLVE_HOSTNAME.explicit(config).unwrap_or_else(|| OLD_RESOLVE_HOSTNAME.get(config)),
+            seed_hosts: SEED_HOSTS.get(config),
             watches_files: HOT_RELOAD.get(config),
             allows_demo: ALLOW_DEMO_CERTIFICATES.get(config),
             dual_mode: DUAL_MODE.explicit(config),

@@ -1,8 +1,9 @@
 //! Loads the certificates of one port, from files or from the node's own authority.
 
-use super::chain::{DeferredVerifier, Side, roots};
+use super::chain::DeferredVerifier;
 use super::options::ClientAuth;
-use super::{Authority, Chain, Description, Issued, Options, PROVIDER, Port, read_certificates, sha256};
+use super::trust::{self, ClientVerifier, Side};
+use super::{Authority, Chain, Description, Issued, Options, PROVIDER, Port, Trust, advice, read_certificates, sha256};
 use crate::env::{clock, fs};
 use crate::settings::catalogue::{ALLOW_DEMO_CERTIFICATES, HTTP_CLIENT_AUTH, HTTP_TRUSTED};
 use crate::{Error, Result};
@@ -52,25 +53,37 @@ pub(super) fn load(port: Port, options: &Options, authority: Option<&Authority>)
     Ok(Loaded { server: Arc::new(server), own, leaf, trusted })
 }
 
-/// A hash of the files of `port`, which changes when they do. Blocks.
+/// A hash of the files of `port`, which changes when they do, and when a certificate in them becomes valid. Blocks.
 pub(super) fn stamp(port: Port, options: &Options) -> String {
     let (files, trusted) = options.files_of(port);
     let paths = files.into_iter().flat_map(|files| [&files.certificate, &files.key]).chain(trusted);
-    paths.map(|path| sha256(&fs::read(path).unwrap_or_default())).collect()
+    let now = clock::wall_millis();
+    let of_file = |pem: Vec<u8>| {
+        let certificates = CertificateDer::pem_slice_iter(&pem).flatten().filter_map(|certificate| Description::of(&certificate).ok());
+        format!("{}+{}", sha256(&pem), certificates.filter(|certificate| certificate.not_before_millis > now).count())
+    };
+    paths.map(|path| of_file(fs::read(path).unwrap_or_default())).collect()
 }
 
 /// Reads a certificate with its key.
-pub(super) fn certified(issued: &Issued) -> Result<Arc<CertifiedKey>> {
+///
+/// # Errors
+/// One of them cannot be read, the key is of an unsupported kind, or it is not that of the certificate.
+pub fn certified(issued: &Issued) -> Result<Arc<CertifiedKey>> {
     let chain = read_certificates(issued.certificate.as_bytes())?;
     if issued.key.contains("ENCRYPTED") {
         return Err(Error::illegal_argument("the key is encrypted; `openssl pkcs8 -topk8 -nocrypt` writes it without a password"));
     }
     let key = PrivateKeyDer::from_pem_slice(issued.key.as_bytes()).map_err(|_| Error::illegal_argument("no PEM key was found"))?;
-    match CertifiedKey::from_der(chain, key, &PROVIDER) {
-        Ok(certified) => Ok(Arc::new(certified)),
-        Err(rustls::Error::InconsistentKeys(_)) => Err(Error::illegal_argument("the key is not that of the certificate")),
-        Err(error) => Err(Error::illegal_argument(error.to_string())),
+    let key = PROVIDER.key_provider.load_private_key(key).map_err(|_| Error::illegal_argument(advice::unsupported_key()))?;
+    // `CertifiedKey::from_der` makes this comparison too, but cannot parse version 1.
+    let is_key_of = |leaf: &CertificateDer<'_>| {
+        trust::parse(leaf).is_ok_and(|leaf| key.public_key().is_none_or(|public| public.as_ref() == leaf.public_key().raw))
+    };
+    if !chain.first().is_some_and(is_key_of) {
+        return Err(Error::illegal_argument("the key is not that of the certificate"));
     }
+    Ok(Arc::new(CertifiedKey::new(chain, key)))
 }
 
 /// Refuses a certificate that every peer would refuse, so that a bad reload cannot cut a node off.
@@ -110,14 +123,14 @@ fn server_config(port: Port, options: &Options, own: &Arc<CertifiedKey>, trusted
 }
 
 fn http_verifier(options: &Options, trusted: &[CertificateDer<'static>]) -> Result<Arc<dyn ClientCertVerifier>> {
-    let builder = WebPkiClientVerifier::builder_with_provider(Arc::new(roots(trusted)), Arc::clone(&PROVIDER));
-    let built = match options.client_auth {
-        ClientAuth::None => return Ok(WebPkiClientVerifier::no_client_auth()),
-        ClientAuth::Optional if trusted.is_empty() => return Ok(WebPkiClientVerifier::no_client_auth()),
-        ClientAuth::Optional => builder.allow_unauthenticated().build(),
-        ClientAuth::Require => builder.build(),
-    };
-    built.map_err(|_| Error::Settings { reason: format!("[{HTTP_CLIENT_AUTH}] needs an authority in [{HTTP_TRUSTED}]") })
+    let trust = Trust::of(trusted.to_vec());
+    match options.client_auth {
+        ClientAuth::None => Ok(WebPkiClientVerifier::no_client_auth()),
+        ClientAuth::Optional if trusted.is_empty() => Ok(WebPkiClientVerifier::no_client_auth()),
+        _ if trust.is_empty() => Err(Error::Settings { reason: format!("[{HTTP_CLIENT_AUTH}] needs an authority in [{HTTP_TRUSTED}]") }),
+        ClientAuth::Optional => Ok(Arc::new(ClientVerifier::optional(trust))),
+        ClientAuth::Require => Ok(Arc::new(ClientVerifier::mandatory(trust))),
+    }
 }
 
 fn text(path: &Path) -> Result<String> {

@@ -2,19 +2,21 @@
 
 use super::certificate::{REGISTERED_ID, to_pem};
 use super::port::{self, Loaded};
-use super::{Authority, Chain, Description, Folder, Options, Port, RemoteCertificates, names, read_certificates};
+use super::{Authority, Chain, Description, Folder, Options, Port, RemoteCertificates, read_certificates};
 use crate::env::clock;
 use crate::settings::catalogue::NODES_DN;
 use crate::{Error, Result, blocking};
 use arc_swap::ArcSwap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
 
 /// How often certificate files are checked for changes, and generated certificates for expiry.
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// How long before its expiry a certificate that is not renewed automatically causes a warning.
 const WARNING_MILLIS: i64 = 30 * 24 * 3_600_000;
+/// The least time between two log lines about refused nodes, which are dialled again and again.
+const REFUSAL_PAUSE_MILLIS: u64 = 10_000;
 
 /// The TLS state of one node.
 #[derive(Debug)]
@@ -29,6 +31,8 @@ pub struct Tls {
     folder: Folder,
     /// The hashes of each port's files, taken before they were first loaded.
     first_stamps: Vec<(Port, String)>,
+    /// When a refused node was last logged, in epoch milliseconds.
+    refusal_logged: AtomicI64,
 }
 
 impl Tls {
@@ -46,7 +50,8 @@ impl Tls {
             Some(false) => false,
             remembered => options.dual_mode.or(remembered).unwrap_or(false),
         };
-        Ok(Self { options, transport, http, dual_mode: Arc::new(AtomicBool::new(dual_mode)), authority, folder, first_stamps })
+        let dual_mode = Arc::new(AtomicBool::new(dual_mode));
+        Ok(Self { options, transport, http, dual_mode, authority, folder, first_stamps, refusal_logged: AtomicI64::new(0) })
     }
 
     /// Whether the REST port uses TLS.
@@ -126,7 +131,7 @@ impl Tls {
     }
 
     /// Reloads the certificate if its files changed or its renewal is due, and returns the hash of the files. Invalid files are retried
-    /// only when they change, so the error is logged once.
+    /// only when they change or become valid, so the error is logged once.
     fn reload_if_needed(&self, port: Port, before: String) -> String {
         let now = if self.options.watches_files { port::stamp(port, &self.options) } else { before.clone() };
         let left = self.slot(port).map_or(i64::MAX, |slot| slot.load().leaf.not_after_millis - clock::wall_millis());
@@ -159,7 +164,7 @@ impl Tls {
             let watched = self.certificates(port).into_iter().skip(usize::from(self.is_generated(port)));
             warnings.extend(watched.filter(|one| one.not_after_millis < soon).map(|one| {
                 let until = crate::units::iso_time(one.not_after_millis);
-                format!("the {} certificate [{}] is valid only until {until}", port.as_str(), one.subject_dn)
+                format!("the {} certificate [{}] is valid only until {until}", port.as_str(), one.name())
             }));
         }
         warnings
@@ -169,8 +174,10 @@ impl Tls {
     pub fn own_certificates(&self) -> RemoteCertificates {
         let loaded = self.transport.load();
         let mut nodes_dn = self.options.nodes_dn.clone();
-        if !names::matches(&nodes_dn, &loaded.leaf.subject_dn) {
-            nodes_dn.push(loaded.leaf.subject_dn.clone());
+        if !loaded.leaf.is_among(&nodes_dn) {
+            // The `*` of a wildcard certificate is meant literally.
+            let literal = |subject: String| if subject.contains('*') { format!("/{}/", regex::escape(&subject)) } else { subject };
+            nodes_dn.extend(loaded.leaf.subjects().into_iter().map(literal));
         }
         RemoteCertificates { trusted_cas: to_pem(&loaded.trusted), nodes_dn }
     }
@@ -182,18 +189,30 @@ impl Tls {
     pub fn check_node(&self, chain: &Chain) -> std::result::Result<(), String> {
         let loaded = self.transport.load();
         chain.check_issuer(&loaded.trusted)?;
-        let subject = chain.subject_dn();
         let is_marked = chain.leaf.names_of(REGISTERED_ID).any(|id| id == self.options.node_oid);
-        let is_own = !subject.is_empty() && subject == loaded.leaf.subject_dn;
-        if is_marked || is_own || names::matches(&self.options.nodes_dn, subject) {
+        let own = loaded.leaf.subjects();
+        // A user who happens to be called like a node's host is no node.
+        let is_alike = chain.subject_dn().is_empty() == loaded.leaf.subject_dn.is_empty();
+        let is_own = is_alike && chain.leaf.subjects().iter().any(|subject| own.contains(subject));
+        if is_marked || is_own || chain.leaf.is_among(&self.options.nodes_dn) {
             return Ok(());
         }
-        Err(format!("the certificate [{subject}] is not that of a node: its subject is not among [{NODES_DN}]"))
+        let what = if chain.subject_dn().is_empty() { "it has no subject, and no CN=<DNS name> of it is" } else { "its subject is not" };
+        Err(format!("the certificate [{}] is not that of a node: {what} among [{NODES_DN}]", chain.leaf.name()))
+    }
+
+    /// Logs why this node does not talk to another. Its callers see only a lost connection.
+    pub(super) fn log_refusal(&self, address: &str, reason: &str) {
+        let now = clock::wall_millis();
+        if now.abs_diff(self.refusal_logged.load(Ordering::Relaxed)) >= REFUSAL_PAUSE_MILLIS {
+            self.refusal_logged.store(now, Ordering::Relaxed);
+            tracing::warn!(address, reason, "the certificate of a node is refused");
+        }
     }
 
     /// Whether `chain` belongs to a node of the cluster that `remote` describes.
     pub fn is_of_remote(&self, chain: &Chain, remote: &RemoteCertificates) -> bool {
-        if !names::matches(&remote.nodes_dn, chain.subject_dn()) {
+        if !chain.leaf.is_among(&remote.nodes_dn) {
             return false;
         }
         if remote.trusted_cas.is_empty() {
