@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Signs in against a real OpenLDAP server, which it starts on loopback: plain, with TLS and with StartTLS, and with nested groups.
+# Signs in against a real OpenLDAP server, which it starts on loopback: plain, with TLS and with StartTLS, with nested groups and with
+# more groups than its default limits let an ordinary account read.
 #
 #   scripts/ldap-check.sh BINARY
 #

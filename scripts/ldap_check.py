@@ -3,12 +3,15 @@
     ldap_check.py URL CA_FILE FOLDER
 """
 import base64
+import contextlib
 import json
 import os
+import queue
 import socket
 import ssl
 import subprocess
 import sys
+import threading
 import time
 import urllib.error
 import urllib.request
@@ -18,6 +21,9 @@ URL, CA, FOLDER = sys.argv[1], sys.argv[2], Path(sys.argv[3])
 ADMIN = ("admin", os.environ["TANDEM_PASSWORD"])
 ANN, BOB = ("ann", "marker-ann"), ("b(o)b*", "marker-bob")
 PEOPLE, GROUPS = "ou=people,dc=test", "ou=groups,dc=test"
+# Users who are in this many groups. OpenLDAP sends an ordinary user 500 entries, however the search is paged.
+CROWDS = [500, 501, 1200]
+FOREIGN = "cn=admins,dc=other"
 failures = []
 
 
@@ -50,6 +56,42 @@ def free_port():
         return server.getsockname()[1]
 
 
+def distant(port: int, delay: float) -> int:
+    """Relays to `port`, holds each answer back for `delay` seconds, and returns its own port."""
+    server = socket.create_server(("127.0.0.1", 0))
+
+    def relay(source: socket.socket, target: socket.socket, seconds: float) -> None:
+        chunks: queue.Queue[tuple[float, bytes]] = queue.Queue()
+
+        def send() -> None:
+            with contextlib.suppress(OSError):
+                for due, chunk in iter(chunks.get, (0, b"")):
+                    time.sleep(max(0, due - time.monotonic()))
+                    target.sendall(chunk)
+                target.shutdown(socket.SHUT_WR)
+
+        threading.Thread(target=send, daemon=True).start()
+        with contextlib.suppress(OSError):
+            while chunk := source.recv(65536):
+                chunks.put((time.monotonic() + seconds, chunk))
+        chunks.put((0, b""))
+
+    def accept() -> None:
+        while True:
+            near, far = server.accept()[0], socket.create_connection(("127.0.0.1", port))
+            for ends in [(near, far, 0), (far, near, delay)]:
+                threading.Thread(target=relay, args=ends, daemon=True).start()
+
+    threading.Thread(target=accept, daemon=True).start()
+    return int(server.getsockname()[1])
+
+
+def role_count(name: str) -> int:
+    """Returns the number of backend roles of a user, or the negated status of its refusal."""
+    found = who((name, "marker-many"))
+    return -found if isinstance(found, int) else len(found[1])
+
+
 def start_directory(plain, secure):
     def person(cn, uid, password):
         return f"dn: cn={cn},{PEOPLE}\nobjectClass: inetOrgPerson\ncn: {cn}\nsn: {cn}\nuid: {uid}\nuserPassword: {password}\n"
@@ -69,18 +111,27 @@ def start_directory(plain, secure):
         group("staff", f"cn=team,{GROUPS}"),
         group("readall", f"cn=staff,{GROUPS}"),
         group("ops", f"cn=Bob (ops),{PEOPLE}"),
+        *(person(name, name, "marker-search") for name in ["search", "pager"]),
+        *(person(f"in{size}", f"in{size}", "marker-many") for size in CROWDS),
+        *(group(f"g{n} (x)", *(f"cn=in{size},{PEOPLE}" for size in CROWDS if n < size)) for n in range(max(CROWDS))),
+        # seeAlso stands in for memberOf, which needs an overlay.
+        person("listed", "listed", "marker-many") + "".join(f"seeAlso: cn=g{n} (x),{GROUPS}\n" for n in range(250)),
+        person("guest", "guest", "marker-many") + f"seeAlso: {FOREIGN}\n",
     ]
     (FOLDER / "db").mkdir()
     schemas = "".join(f"include /etc/ldap/schema/{name}.schema\n" for name in ["core", "cosine", "inetorgperson"])
     (FOLDER / "slapd.conf").write_text(
         f"{schemas}modulepath /usr/lib/ldap\nmoduleload back_mdb\npidfile {FOLDER}/slapd.pid\nallow bind_anon_dn\n"
         f"TLSCertificateFile {FOLDER}/ldap.pem\nTLSCertificateKeyFile {FOLDER}/ldap.key\n"
-        f"database mdb\nsuffix dc=test\nrootdn cn=search,dc=test\nrootpw marker-search\ndirectory {FOLDER}/db\n"
+        f"database mdb\nsuffix dc=test\ndirectory {FOLDER}/db\n"
+        # For this account the server is like Active Directory: it limits only a page, and has no entryDN.
+        f"limits dn.exact=cn=pager,{PEOPLE} size.prtotal=unlimited\n"
+        f"access to attrs=entryDN by dn.exact=cn=pager,{PEOPLE} none by * read\naccess to * by * read\n"
     )
     certificate = "req -x509 -newkey rsa:2048 -nodes -days 1 -subj /CN=ldap -keyout ldap.key -out ldap.pem"
-    extensions = "-addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=critical,CA:FALSE"
+    extensions = "-addext subjectAltName=IP:127.0.0.1"
     subprocess.run(["openssl", *certificate.split(), *extensions.split()], cwd=FOLDER, check=True, capture_output=True)
-    subprocess.run(["slapadd", "-f", FOLDER / "slapd.conf"], input="\n".join(entries), text=True, check=True)
+    subprocess.run(["slapadd", "-q", "-f", FOLDER / "slapd.conf"], input="\n".join(entries), text=True, check=True)
     urls = f"ldap://127.0.0.1:{plain} ldaps://127.0.0.1:{secure}"
     process = subprocess.Popen(["slapd", "-d", "0", "-f", FOLDER / "slapd.conf", "-h", urls])
     while process.poll() is None:
@@ -94,7 +145,7 @@ def start_directory(plain, secure):
 def configure(ports, **more):
     config = {
         "hosts": [f"127.0.0.1:{port}" for port in ports],
-        "bind_dn": "cn=search,dc=test",
+        "bind_dn": f"cn=search,{PEOPLE}",
         "password": "marker-search",
         "userbase": PEOPLE,
         "usersearch": "(uid={0})",
@@ -139,6 +190,19 @@ def main():
             closed.bind(("127.0.0.1", 0))
             configure([closed.getsockname()[1], plain])
             check("the second server when the first is down", who(ANN), ("ann", ["team"]))
+        with socket.create_server(("127.0.0.1", 0)) as hanging:
+            configure([hanging.getsockname()[1], plain])
+            check("the second server when the first hangs", who(ANN), ("ann", ["team"]))
+        configure([plain])
+        check("more groups than the server sends at once", [role_count(f"in{size}") for size in CROWDS], CROWDS)
+        configure([plain], bind_dn=f"cn=pager,{PEOPLE}")
+        check("more groups than fit a page", [role_count(f"in{size}") for size in CROWDS], CROWDS)
+        configure([distant(plain, 0.04)], userrolename="seeAlso", resolve_nested_roles=True)
+        check("250 listed groups at 40 ms round trip", role_count("listed"), 250)
+        configure([plain], userrolename="seeAlso", rolename="dn")
+        check("a group of another domain by its whole name", who(("guest", "marker-many")), ("guest", [FOREIGN]))
+        configure([plain], userrolename="seeAlso")
+        check("but not by its cn", who(("guest", "marker-many")), ("guest", []))
         configure([plain])
         who(ANN)
     finally:

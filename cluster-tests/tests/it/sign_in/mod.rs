@@ -1,6 +1,7 @@
 //! Users, the security API, the ways to sign in, and the audit log.
 
 mod api;
+mod directory;
 mod domains;
 mod files;
 mod guessing;

@@ -4,6 +4,7 @@
 //! cache at full speed, past the throttle.
 
 use super::config::{Backend, Method};
+use super::ldap::Verdict;
 use super::throttle::{Throttle, Turn};
 use super::{Authenticator, Compiled, ENTRIES_MAX, Rejection, credentials, passwords};
 use base64::Engine as _;
@@ -42,6 +43,15 @@ impl Basic {
         let (name, password) = text.split_once(':')?;
         (!name.is_empty()).then(|| Self { name: name.to_owned(), password: password.to_owned() })
     }
+}
+
+/// Why a password signs nobody in.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Miss {
+    /// The user is unknown, or has another password.
+    Wrong,
+    /// A directory is down, and no other domain knows the user. It is no guess, so it does not count towards a block.
+    Unchecked,
 }
 
 type Key = [u8; 32];
@@ -120,7 +130,7 @@ impl Proof {
 }
 
 impl Authenticator {
-    /// Tries the password in every domain that takes passwords. Returns the user and the position of the domain; `None` if it is wrong.
+    /// Tries the password in every domain that takes passwords. Returns the user and the position of the domain.
     pub(super) async fn check_password(
         &self,
         cluster: &ClusterService,
@@ -128,14 +138,14 @@ impl Authenticator {
         compiled: &Compiled,
         basic: &Basic,
         address: Option<IpAddr>,
-    ) -> Result<Option<(User, usize)>, Rejection> {
+    ) -> Result<Result<(User, usize), Miss>, Rejection> {
         // LDAP treats an empty password as an anonymous bind, which succeeds.
         if basic.password.is_empty() {
-            return Ok(None);
+            return Ok(Err(Miss::Wrong));
         }
         let here = self.passwords.key(basic, address);
         if let Some((user, proof)) = self.remembered(compiled, &here) {
-            return Ok(Some((user, proof.domain)));
+            return Ok(Ok((user, proof.domain)));
         }
         let throttle = &self.passwords.throttle;
         let Some(turn) = throttle.turn(address, &basic.name).await else {
@@ -144,18 +154,22 @@ impl Authenticator {
         };
         let anywhere = self.passwords.key(basic, None);
         let proof = match self.remembered(compiled, &anywhere) {
-            Some((_, proof)) => Some(proof),
+            Some((_, proof)) => Ok(proof),
             None => Box::pin(self.try_domains(cluster, tasks, compiled, basic, &turn)).await?.map(Arc::new),
         };
-        let Some(proof) = proof else {
-            throttle.fail(turn, tasks).await;
-            return Ok(None);
+        let proof = match proof {
+            Ok(proof) => proof,
+            // The pause is the same for both, so that it does not tell which names are those of internal users.
+            Err(miss) => {
+                throttle.fail(turn, tasks).await;
+                return Ok(Err(miss));
+            }
         };
         let mut proofs = self.passwords.proofs.lock();
         for key in [here, anywhere] {
             proofs.put(key, Arc::clone(&proof));
         }
-        Ok(proof.user(&compiled.document).map(|user| (user, proof.domain)))
+        Ok(proof.user(&compiled.document).map(|user| (user, proof.domain)).ok_or(Miss::Wrong))
     }
 
     /// Checks the password of an internal user who is already signed in, under the same throttle. Returns `None` if too many checks are
@@ -185,26 +199,33 @@ impl Authenticator {
         compiled: &Compiled,
         basic: &Basic,
         turn: &Turn,
-    ) -> Result<Option<Proof>, Rejection> {
+    ) -> Result<Result<Proof, Miss>, Rejection> {
+        let (mut is_known, mut is_down) = (false, false);
         for (position, domain) in compiled.config.domains.iter().enumerate() {
             let Method::Basic(backend) = &domain.method else { continue };
             let source = match backend {
                 Backend::OwnAdministrator if basic.name != OWN_ADMINISTRATOR => None,
                 Backend::Internal | Backend::OwnAdministrator => {
+                    is_known |= compiled.document.users.contains_key(&basic.name);
                     let hashes = self.matching_hashes(compiled, basic, turn).await?;
                     if let [old, new] = hashes.as_slice() {
                         rehash(cluster, tasks, SecurityCommand::Rehash { user: basic.name.clone(), old: old.clone(), new: new.clone() });
                     }
                     (!hashes.is_empty()).then_some(Source::Internal(hashes))
                 }
-                Backend::Ldap(directory) => directory.sign_in(&basic.name, &basic.password).await.map(Source::Directory),
+                Backend::Ldap(directory) => {
+                    let verdict = directory.sign_in(&basic.name, &basic.password).await;
+                    is_known |= matches!(verdict, Verdict::WrongPassword);
+                    is_down |= matches!(verdict, Verdict::Unavailable);
+                    if let Verdict::Accepted(user) = verdict { Some(Source::Directory(user)) } else { None }
+                }
             };
             if let Some(source) = source {
                 let name = basic.name.clone();
-                return Ok(Some(Proof { name, domain: position, config: compiled.config.id, checked: clock::now(), source }));
+                return Ok(Ok(Proof { name, domain: position, config: compiled.config.id, checked: clock::now(), source }));
             }
         }
-        Ok(None)
+        Ok(Err(if is_down && !is_known { Miss::Unchecked } else { Miss::Wrong }))
     }
 
     /// Returns the user's hash, and a new hash if it needs rehashing. Returns an empty list if the password is wrong.

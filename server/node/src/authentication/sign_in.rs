@@ -1,6 +1,6 @@
 //! The order of a sign-in: blocked addresses, admin certificate, API token, domains, anonymous access, impersonation.
 
-use super::basic::{Basic, internal_user};
+use super::basic::{Basic, Miss, internal_user};
 use super::config::{Backend, Domain, Method};
 use super::{Authenticator, Compiled, Rejection, Request, SignedIn, credentials, token_hash};
 use crate::audit::{self, IMPERSONATED_BY};
@@ -32,6 +32,8 @@ struct Failure {
     name: Option<String>,
     /// Why the credentials were rejected; `None` if none were checked.
     wrong: Option<String>,
+    /// Whether the password was not checked because a directory is down.
+    is_unchecked: bool,
 }
 
 impl Authenticator {
@@ -98,7 +100,7 @@ impl Authenticator {
         let config = &compiled.config;
         let authorization = request.header("authorization").unwrap_or_default();
         let rejection = config.domains.iter().find_map(Domain::challenge).unwrap_or(Rejection::Failed);
-        let mut failure = Failure { rejection, name: None, wrong: None };
+        let mut failure = Failure { rejection, name: None, wrong: None, is_unchecked: false };
         if let Some(token) = credentials(authorization, "ApiKey") {
             return match token_user(compiled, token) {
                 Ok(user) => Ok(Identity { user, domain: "api_token", parameter: None }),
@@ -118,11 +120,12 @@ impl Authenticator {
                         return Err(Failure { rejection: Rejection::Failed, ..failure });
                     }
                     match self.check_password(cluster, tasks, compiled, basic, address).await {
-                        Ok(Some((user, position))) => {
+                        Ok(Ok((user, position))) => {
                             let domain = config.domains.get(position).unwrap_or(domain);
                             return Ok(Identity { user, domain: domain.name.as_str(), parameter: None });
                         }
-                        Ok(None) => failure.wrong = Some("unknown user or wrong password".into()),
+                        Ok(Err(Miss::Wrong)) => failure.wrong = Some("unknown user or wrong password".into()),
+                        Ok(Err(Miss::Unchecked)) => failure.is_unchecked = true,
                         Err(rejection) => return Err(Failure { rejection, ..failure }),
                     }
                     continue;
@@ -191,6 +194,7 @@ impl Failure {
         let reason = match (&self.wrong, &self.name) {
             (Some(wrong), _) => wrong.as_str(),
             (None, Some(_)) if self.rejection == Rejection::Busy => "too many passwords wait to be checked",
+            (None, Some(_)) if self.is_unchecked => "the LDAP directory cannot be asked",
             (None, Some(_)) => "the user name is blocked",
             (None, None) => "no credentials",
         };

@@ -1,26 +1,37 @@
 //! Connections to an LDAP server: one for each sign-in, since their outcomes are cached.
 
+use super::session::{Session, late};
 use crate::authentication::config::{Authorities, Section};
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
-use ldap3::{Ldap, LdapConnAsync, LdapConnSettings, LdapError, Scope, SearchEntry};
+use ldap3::{LdapConnAsync, LdapConnSettings};
+use parking_lot::Mutex;
+use rustls::ClientConfig;
 use std::panic::AssertUnwindSafe;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::env::{clock, http};
+use tandem_common::env::clock::{self, Instant};
+use tandem_common::env::http;
 use tandem_common::{Error, Result, blocking};
 use tokio::sync::Semaphore;
 
 const CONNECTIONS_MAX: usize = 32;
 /// The upper bound on all configured timeouts.
 const TIMEOUT_MILLIS_MAX: u64 = 30_000;
-/// The result code for a base that does not exist.
-const NO_SUCH_OBJECT: u32 = 32;
+/// The longest that all requests of one sign-in may take on one server.
+const SESSION_LIMIT: Duration = Duration::from_secs(60);
+/// For this long after a failure, a server is tried after the others.
+const FAILURE_MEMORY: Duration = Duration::from_secs(60);
+
+struct Host {
+    url: String,
+    failed: Mutex<Option<Instant>>,
+}
 
 /// The servers of a directory, and the account that searches it.
 pub(super) struct Server {
-    urls: Vec<String>,
+    hosts: Vec<Host>,
     start_tls: bool,
     /// `None` without TLS.
     authorities: Option<Authorities>,
@@ -53,7 +64,7 @@ impl Server {
             Duration::from_millis(millis.min(TIMEOUT_MILLIS_MAX))
         };
         Ok(Self {
-            urls,
+            hosts: urls.into_iter().map(|url| Host { url, failed: Mutex::new(None) }).collect(),
             start_tls,
             authorities: (tls || start_tls).then(|| Authorities::parse(config, "", folder)),
             account,
@@ -63,33 +74,12 @@ impl Server {
         })
     }
 
-    /// Runs `work` on a connection to the first server that answers, bound as the search account.
-    pub(super) async fn session<'a, T: Send + 'a>(&'a self, work: impl FnOnce(Ldap) -> BoxFuture<'a, Result<T>> + Send + 'a) -> Result<T> {
-        let late = || Error::Timeout { reason: "the LDAP server did not answer in time".into() };
+    /// Runs `work` bound as the search account, on one server after the other until one sees it through.
+    pub(super) async fn session<'a, T: Send + 'a>(
+        &'a self,
+        work: impl Fn(Session) -> BoxFuture<'a, Result<T>> + Send + Sync + 'a,
+    ) -> Result<T> {
         let _permit = clock::timeout(self.response_timeout, self.connections.acquire()).await.ok_or_else(late)?;
-        let (connection, mut ldap) = self.connect().await?;
-        let talk = async {
-            if let Some((dn, password)) = &self.account {
-                ldap.simple_bind(dn, password).await.and_then(|bound| bound.success()).map_err(failed)?;
-            }
-            let outcome = work(ldap.clone()).await;
-            let _ = ldap.unbind().await;
-            outcome
-        };
-        // The connection is driven concurrently with the requests. If it closes, they fail.
-        let both = async {
-            let driven = connection.drive().then(|_| std::future::pending::<Result<T>>());
-            tokio::select! {
-                outcome = talk => outcome,
-                outcome = driven => outcome,
-            }
-        };
-        // The library panics on some malformed responses.
-        let outcome = clock::timeout(self.response_timeout, AssertUnwindSafe(both).catch_unwind()).await.ok_or_else(late)?;
-        outcome.unwrap_or_else(|_| Err(Error::illegal_argument("the LDAP server sent a malformed response")))
-    }
-
-    async fn connect(&self) -> Result<(LdapConnAsync, Ldap)> {
         let tls = match &self.authorities {
             Some(authorities) => {
                 let pem = authorities.pem().await?;
@@ -97,31 +87,55 @@ impl Server {
             }
             None => None,
         };
-        let mut last = Error::unreachable("there is no LDAP server");
-        for url in &self.urls {
-            let mut settings = LdapConnSettings::new().set_conn_timeout(self.connect_timeout).set_starttls(self.start_tls);
-            if let Some(tls) = &tls {
-                settings = settings.set_config(Arc::clone(tls));
+        let mut hosts: Vec<&Host> = self.hosts.iter().collect();
+        hosts.sort_by_cached_key(|host| host.failed.lock().filter(|at| clock::now().saturating_duration_since(*at) < FAILURE_MEMORY));
+        let mut faults = Vec::new();
+        for host in hosts {
+            // The library panics on some malformed responses.
+            let outcome =
+                clock::timeout(SESSION_LIMIT, AssertUnwindSafe(Box::pin(self.run_on(host, tls.clone(), &work))).catch_unwind()).await;
+            let malformed = |_| Err(Error::unreachable("the LDAP server sent a malformed response"));
+            match outcome.map_or_else(|| Err(late()), |outcome| outcome.unwrap_or_else(malformed)) {
+                Err(error) if error.is_unreachable_or_timeout() => faults.push(format!("[{}]: {error}", host.url)),
+                outcome => {
+                    *host.failed.lock() = None;
+                    if !faults.is_empty() {
+                        tracing::warn!(faults = faults.join(", "), "another LDAP server has answered");
+                    }
+                    return outcome;
+                }
             }
-            match Box::pin(LdapConnAsync::with_settings(settings, url)).await {
-                Ok(connected) => return Ok(connected),
-                Err(error) => last = Error::unreachable(format!("[{url}]: {error}")),
-            }
+            *host.failed.lock() = Some(clock::now());
         }
-        Err(last)
+        Err(Error::unreachable(faults.join(", ")))
     }
-}
 
-/// Returns the entries that match, with these attributes. Referrals are not followed.
-pub(super) async fn search(ldap: &mut Ldap, base: &str, scope: Scope, filter: &str, attributes: &[String]) -> Result<Vec<SearchEntry>> {
-    let found = Box::pin(ldap.search(base, scope, filter, attributes.to_vec())).await.map_err(failed)?;
-    if found.1.rc == NO_SUCH_OBJECT {
-        return Ok(Vec::new());
+    async fn run_on<'a, T>(
+        &self,
+        host: &Host,
+        tls: Option<Arc<ClientConfig>>,
+        work: &(dyn Fn(Session) -> BoxFuture<'a, Result<T>> + Sync + 'a),
+    ) -> Result<T> {
+        let settings = tls.into_iter().fold(LdapConnSettings::new().set_starttls(self.start_tls), LdapConnSettings::set_config);
+        let connected = clock::timeout(self.connect_timeout, Box::pin(LdapConnAsync::with_settings(settings, &host.url))).await;
+        let (connection, mut ldap) = connected.ok_or_else(late)?.map_err(|error| Error::unreachable(error.to_string()))?;
+        let talk = async {
+            let session = Session::new(ldap.clone(), self.response_timeout);
+            if let Some((dn, password)) = &self.account {
+                // A server that hangs still accepts connections, so its first answer counts as a part of connecting.
+                let limit = if self.hosts.len() > 1 { self.connect_timeout } else { self.response_timeout };
+                let bound = clock::timeout(limit, session.bind(dn, password)).await.ok_or_else(late)??;
+                bound.success().map_err(|error| Error::illegal_argument(format!("[bind_dn] is refused: {error}")))?;
+            }
+            let outcome = work(session).await?;
+            let _ = ldap.unbind().await;
+            Ok(outcome)
+        };
+        // The connection is driven concurrently with the requests. If it closes, they fail.
+        let driven = connection.drive().then(|_| std::future::pending::<()>());
+        tokio::select! {
+            outcome = talk => outcome,
+            () = driven => Err(late()),
+        }
     }
-    let (entries, _) = found.non_error().map_err(failed)?;
-    Ok(entries.into_iter().filter(|entry| !entry.is_ref() && !entry.is_intermediate()).map(SearchEntry::construct).collect())
-}
-
-pub(super) fn failed(error: LdapError) -> Error {
-    Error::unreachable(error.to_string())
 }

@@ -2,12 +2,14 @@
 
 mod connection;
 mod roles;
+mod session;
 
 pub(super) use roles::RoleSource;
 
 use super::config::Section;
-use connection::{Server, failed, search};
-use ldap3::{Ldap, Scope, SearchEntry, ldap_escape};
+use connection::Server;
+use ldap3::{SearchEntry, ldap_escape};
+use session::Session;
 use std::collections::BTreeMap;
 use std::path::Path;
 use tandem_common::security::User;
@@ -25,6 +27,15 @@ pub(super) struct Directory {
     name_attribute: Option<String>,
     /// The attributes that become `attr.ldap.*`, and the maximum length of their values in characters.
     kept: (Vec<String>, u64),
+}
+
+/// What a directory says of a name and a password.
+pub(super) enum Verdict {
+    Accepted(User),
+    WrongPassword,
+    UnknownUser,
+    /// No server could be asked.
+    Unavailable,
 }
 
 /// A search base and a filter.
@@ -48,29 +59,33 @@ impl Directory {
         })
     }
 
-    /// Returns the user if the directory accepts the password.
-    pub(super) async fn sign_in(&self, name: &str, password: &str) -> Option<User> {
+    /// Checks a password.
+    pub(super) async fn sign_in(&self, name: &str, password: &str) -> Verdict {
         // An empty password would make it an anonymous bind, which succeeds.
         if password.is_empty() {
-            return None;
+            return Verdict::WrongPassword;
         }
-        let outcome = self.server.session(|ldap| Box::pin(self.bind(ldap, name, password))).await;
-        outcome.inspect_err(|error| tracing::warn!(%error, "a password could not be checked with LDAP")).ok().flatten()
+        let outcome = self.server.session(|session| Box::pin(self.bind(session, name, password))).await;
+        outcome.inspect_err(|error| tracing::warn!(%error, "a password could not be checked with LDAP")).unwrap_or(Verdict::Unavailable)
     }
 
-    async fn bind(&self, mut ldap: Ldap, name: &str, password: &str) -> Result<Option<User>> {
-        let entry = self.find(&mut ldap, name, &[]).await?;
+    async fn bind(&self, session: Session, name: &str, password: &str) -> Result<Verdict> {
+        let entry = self.find(&session, name, &[]).await?;
         // Bind for an unknown user too, so that the response time does not reveal whether the user exists.
         let dn = entry.as_ref().map_or("cn=no such user", |entry| entry.dn.as_str());
-        let is_bound = ldap.simple_bind(dn, password).await.map_err(failed)?.rc == 0;
-        Ok(entry.filter(|_| is_bound).map(|entry| self.user(name, &entry)))
+        let is_bound = session.bind(dn, password).await?.rc == 0;
+        Ok(match entry {
+            Some(entry) if is_bound => Verdict::Accepted(self.user(name, &entry)),
+            Some(_) => Verdict::WrongPassword,
+            None => Verdict::UnknownUser,
+        })
     }
 
     /// Finds the entry of a user, with the default attributes and the given ones. Returns nothing if several entries match.
-    async fn find(&self, ldap: &mut Ldap, name: &str, further: &[String]) -> Result<Option<SearchEntry>> {
+    async fn find(&self, session: &Session, name: &str, further: &[String]) -> Result<Option<SearchEntry>> {
         let attributes: Vec<String> = ["*".to_owned()].into_iter().chain(further.iter().cloned()).collect();
         for query in &self.users {
-            let mut entries = search(ldap, &query.base, Scope::Subtree, &query.filter(&[name]), &attributes).await?;
+            let mut entries = session.search(&query.base, &query.filter(&[name]), &attributes).await?;
             if let Some(entry) = entries.pop() {
                 return Ok((entries.is_empty() && !entry.dn.is_empty()).then_some(entry));
             }

@@ -1,22 +1,21 @@
 //! LDAP as a source of backend roles: the groups of a user, and the groups of those groups.
 
-use super::connection::search;
+use super::session::{FOUND_MAX, Session};
 use super::{DN_ATTRIBUTE, Directory, Query, TYPED_NAME_ATTRIBUTE, values};
 use crate::authentication::config::{Section, matches_any};
 use crate::authentication::{ENTRIES_MAX, dn};
-use ldap3::{Ldap, Scope, SearchEntry};
+use futures::future::try_join_all;
+use ldap3::SearchEntry;
 use lru::LruCache;
 use parking_lot::Mutex;
 use regex::Regex;
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 use std::path::Path;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::security::User;
 use tandem_common::{Error, Result};
 
-/// The maximum number of groups per user.
-const GROUPS_MAX: usize = 2_000;
 /// After a failure, the directory is not asked about the same user for this long.
 const RETRY_PAUSE: Duration = Duration::from_secs(10);
 
@@ -70,7 +69,7 @@ impl RoleSource {
         if let Some(roles) = cached {
             return roles;
         }
-        let (roles, time) = match self.directory.server.session(|ldap| Box::pin(self.look_up(ldap, user))).await {
+        let (roles, time) = match self.directory.server.session(|session| Box::pin(self.look_up(session, user))).await {
             Ok(roles) => (roles, cache_time),
             Err(error) => {
                 tracing::warn!(%error, user = %user.name, "roles could not be read from LDAP");
@@ -89,56 +88,57 @@ impl RoleSource {
         }
     }
 
-    async fn look_up(&self, mut ldap: Ldap, user: &User) -> Result<BTreeSet<String>> {
+    async fn look_up(&self, session: Session, user: &User) -> Result<BTreeSet<String>> {
         let entry = match user.attributes.get(DN_ATTRIBUTE) {
-            Some(dn) => self.read(&mut ldap, dn, "*").await?,
-            None => self.directory.find(&mut ldap, &user.name, &self.member_of).await?,
+            Some(dn) => session.read(dn, &self.attributes("*")).await?,
+            None => self.directory.find(&session, &user.name, &self.member_of).await?,
         };
         let Some(entry) = entry else { return Ok(BTreeSet::new()) };
         let name = user.attributes.get(TYPED_NAME_ATTRIBUTE).unwrap_or(&user.name);
         // A value that is not a distinguished name is used directly as a role.
         let mut roles: BTreeSet<String> = self.listed_groups(&entry).into_iter().filter(|value| !value.contains('=')).collect();
         let mut seen = BTreeSet::new();
-        let mut level = self.groups_of(&mut ldap, &entry, name).await?;
+        let mut level = self.groups_of(&session, &entry, name).await?;
         for depth in 0..=self.depth {
             level.retain(|group| seen.insert(group.dn.to_lowercase()));
             if level.is_empty() {
                 break;
             }
-            if seen.len() > GROUPS_MAX {
-                return Err(Error::illegal_argument(format!("the user is in more than {GROUPS_MAX} groups")));
+            if seen.len() > FOUND_MAX {
+                return Err(Error::illegal_argument(format!("the user is in more than {FOUND_MAX} groups")));
             }
-            for group in std::mem::take(&mut level) {
-                roles.extend(self.role_name(&group));
-                if depth < self.depth && !matches_any(&self.not_nested, &group.dn) {
-                    level.extend(self.groups_of(&mut ldap, &group, &group.dn).await?);
-                }
-            }
+            roles.extend(level.iter().filter_map(|group| self.role_name(group)));
+            level.retain(|group| depth < self.depth && !matches_any(&self.not_nested, &group.dn));
+            let lookups: Vec<_> = level.iter().map(|group| self.groups_of(&session, group, &group.dn)).collect();
+            let above = try_join_all(lookups).await?;
+            level = above.into_iter().flatten().collect();
         }
         roles.retain(|role| !matches_any(&self.excluded_roles, role));
         Ok(roles)
     }
 
     /// Returns the groups that a user or a group is a direct member of.
-    async fn groups_of(&self, ldap: &mut Ldap, member: &SearchEntry, name: &str) -> Result<Vec<SearchEntry>> {
+    async fn groups_of(&self, session: &Session, member: &SearchEntry, name: &str) -> Result<Vec<SearchEntry>> {
+        let attributes = self.attributes(&self.name_attribute);
+        let listed: Vec<String> = self.listed_groups(member).into_iter().filter(|value| value.contains('=')).collect();
+        let reads: Vec<_> = listed.iter().map(|dn| session.read(dn, &attributes)).collect();
+        let read = try_join_all(reads).await?;
         let mut groups = Vec::new();
-        for dn in self.listed_groups(member) {
-            if dn.contains('=') {
-                groups.extend(self.read(ldap, &dn, &self.name_attribute).await?);
-            }
+        for (dn, entry) in listed.into_iter().zip(read) {
+            // A group of another domain cannot be read here. It counts only by its whole name: its `cn` could be that of one of ours.
+            let foreign = || self.names_by_dn().then(|| SearchEntry { dn, attrs: HashMap::new(), bin_attrs: HashMap::new() });
+            groups.extend(entry.or_else(foreign));
         }
         let third = self.search_attribute.as_ref().and_then(|attribute| values(member, attribute).first()).cloned().unwrap_or_default();
-        let attributes = self.attributes(&self.name_attribute);
         for query in &self.groups {
             let filter = query.filter(&[member.dn.as_str(), name, third.as_str()]);
-            groups.extend(search(ldap, &query.base, Scope::Subtree, &filter, &attributes).await?);
+            groups.extend(session.search(&query.base, &filter, &attributes).await?);
         }
         Ok(groups)
     }
 
-    async fn read(&self, ldap: &mut Ldap, dn: &str, attribute: &str) -> Result<Option<SearchEntry>> {
-        let attributes = self.attributes(attribute);
-        Ok(search(ldap, dn, Scope::Base, "(objectClass=*)", &attributes).await?.pop())
+    fn names_by_dn(&self) -> bool {
+        self.name_attribute.eq_ignore_ascii_case("dn")
     }
 
     fn attributes(&self, first: &str) -> Vec<String> {
@@ -150,7 +150,7 @@ impl RoleSource {
     }
 
     fn role_name(&self, group: &SearchEntry) -> Option<String> {
-        if self.name_attribute.eq_ignore_ascii_case("dn") {
+        if self.names_by_dn() {
             return Some(group.dn.clone());
         }
         values(group, &self.name_attribute).first().cloned().or_else(|| dn::values(&group.dn, &self.name_attribute).into_iter().next())
