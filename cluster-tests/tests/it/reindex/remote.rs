@@ -32,7 +32,8 @@ fn documents_come_over_tls_from_an_allowed_server_and_its_password_is_shown_nowh
     assert!(refused["error"]["reason"].as_str().unwrap().ends_with("not allowlisted in reindex.remote.allowlist"), "{refused}");
 }
 
-/// Answers successive requests with these statuses and bodies. Returns the request line and body of each.
+/// Answers successive requests with these statuses and bodies. Returns the request line and body of each. Status 0 breaks
+/// the connection.
 fn serve(listener: &TcpListener, answers: Vec<(u16, Value)>) -> JoinHandle<Vec<String>> {
     let listener = listener.try_clone().unwrap();
     let exchange = move |(status, answer): (u16, Value)| {
@@ -43,7 +44,9 @@ fn serve(listener: &TcpListener, answers: Vec<(u16, Value)>) -> JoinHandle<Vec<S
         socket.read_exact(&mut body).unwrap();
         let answer = answer.to_string();
         let headers = format!("location: /elsewhere\r\nconnection: close\r\ncontent-length: {}", answer.len());
-        write!(socket.get_mut(), "HTTP/1.1 {status} X\r\n{headers}\r\n\r\n{answer}").unwrap();
+        if status != 0 {
+            write!(socket.get_mut(), "HTTP/1.1 {status} X\r\n{headers}\r\n\r\n{answer}").unwrap();
+        }
         format!("{} {}", head[0].trim_end_matches(" HTTP/1.1"), String::from_utf8(body).unwrap())
     };
     std::thread::spawn(move || answers.into_iter().map(exchange).collect())
@@ -69,7 +72,19 @@ fn an_old_or_unreliable_server_is_read_whole_or_the_task_fails() {
     assert!(seen[1].starts_with("POST /es/from/_search?scroll="), "{seen:?}");
     assert_eq!(seen[3..], ["POST /es/_search/scroll?scroll=301s id", "DELETE /es/_search/scroll id"]);
 
-    let short = vec![version("8.15.0"), page(json!({"value": 2}), hit), page(json!({"value": 2}), json!([])), (200, json!({}))];
+    let (fault, first, last) = (|status: u16| (status, json!({})), page(json!(1), hit.clone()), page(json!(1), json!([])));
+    let answers = vec![fault(0), fault(503), version("9.2.1"), fault(502), first.clone(), fault(504), fault(0), last, fault(200)];
+    let server = serve(&listener, answers);
+    assert_eq!(node.must(200, "POST", "/_reindex", Some(&request))["retries"]["search"], 5);
+    assert!(server.join().unwrap()[4].contains(r#""_source":{"exclude_vectors":false}"#));
+
+    // With `max_docs`, the page that a repeated request may skip would not be missed.
+    let (server, mut limited) = (serve(&listener, vec![version("9.1.0"), first, fault(504), fault(200)]), request.clone());
+    limited["max_docs"] = 50.into();
+    node.must(504, "POST", "/_reindex", Some(&limited));
+    assert!(!server.join().unwrap()[1].contains("exclude_vectors"));
+
+    let short = vec![version("8.15.0"), page(json!({"value": 2}), hit), fault(0), page(json!({"value": 2}), json!([])), (200, json!({}))];
     for (answers, status, reason) in [
         (short, 500, "the remote scroll ended with [1] documents missing"),
         (vec![(302, json!({}))], 500, "the remote server answered with the status [302]"),

@@ -55,7 +55,7 @@ impl Source {
             Operation::Delete => (source.seq_no_primary_term, source.source, source.source_is_asked) = (true, SourceFilter::none(), false),
         }
         if let Some(remote) = &request.remote {
-            return Ok(Source::Remote(Box::new(RemoteScroll::new(services, remote, &search).await?)));
+            return Ok(Source::Remote(Box::new(RemoteScroll::new(services, remote, &search, request.max_docs).await?)));
         }
         if source.sort.is_empty() {
             source.sort.push(SortSpec::by("_doc"));
@@ -71,7 +71,7 @@ impl Source {
     }
 
     /// Returns the next page, which is empty at the end. After an error for which [`Self::may_repeat`] holds, the next call returns the
-    /// same page.
+    /// same page, or the scroll ends with an error.
     #[tandem_common::boxed]
     pub(super) async fn next(&mut self, services: &Services, context: &Context, keep_alive: Duration) -> Result<Page> {
         let (search, scroll_id) = match self {
@@ -95,9 +95,9 @@ impl Source {
         Ok(Page { documents: documents.collect(), total, timed_out: response.timed_out, failures: response.shards.failures })
     }
 
-    /// Whether the request was rejected before it advanced the scroll. After any other error, a page may be lost.
+    /// Whether the request may be sent again without a page getting lost unnoticed.
     pub(super) fn may_repeat(&self, error: &Error) -> bool {
-        error.status() == 429 || matches!((self, error), (Source::Remote(remote), Error::Connect { .. }) if remote.has_answered())
+        error.status() == 429 || matches!(self, Source::Remote(remote) if remote.may_repeat(error))
     }
 
     /// Frees the scroll. If that fails, the scroll expires.

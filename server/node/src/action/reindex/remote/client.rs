@@ -6,14 +6,13 @@ use crate::action::memory::Permit;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use reqwest::{Method, RequestBuilder};
-use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::sign::SingleCertAndKey;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::{fs, http};
 use tandem_common::settings::catalogue::{REINDEX_AUTHORITIES, REINDEX_CERTIFICATE, REINDEX_KEY};
+use tandem_common::tls::{Issued, certified};
 use tandem_common::{Error, Result, Settings, blocking};
 
 /// The largest response, as in OpenSearch.
@@ -109,11 +108,13 @@ fn builder(settings: &Settings, folder: &Path) -> Result<reqwest::ClientBuilder>
     let trusted = Some(authorities.as_slice()).filter(|pem| !pem.is_empty());
     let builder = http::client(trusted)?;
     let Some(certificate) = REINDEX_CERTIFICATE.explicit(settings) else { return Ok(builder) };
-    let unusable = || Error::illegal_argument(format!("[{REINDEX_CERTIFICATE}] and [{REINDEX_KEY}] are not a PEM certificate and its key"));
-    let chain = CertificateDer::pem_slice_iter(&read(&certificate)?).flatten().collect();
-    let key = PrivateKeyDer::from_pem_slice(&read(&REINDEX_KEY.explicit(settings).ok_or_else(unusable)?)?).map_err(|_| unusable())?;
+    let unusable = |why: &dyn std::fmt::Display| {
+        Error::illegal_argument(format!("[{REINDEX_CERTIFICATE}] and [{REINDEX_KEY}] are not a PEM certificate and its key: {why}"))
+    };
+    let text = |path: &String| read(path).map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+    let key = REINDEX_KEY.explicit(settings).ok_or_else(|| unusable(&"the key is not set"))?;
+    let identity = certified(&Issued { certificate: text(&certificate)?, key: text(&key)? }).map_err(|error| unusable(&error))?;
     let mut tls = http::tls_config(trusted)?;
-    let identity = CertifiedKey::from_der(chain, key, tls.crypto_provider()).map_err(|_| unusable())?;
     tls.client_auth_cert_resolver = Arc::new(SingleCertAndKey::from(identity));
     Ok(builder.tls_backend_preconfigured(tls))
 }

@@ -18,6 +18,9 @@ use tandem_common::{Action, Error, Result, blocking};
 /// How long a task waits for the server to free a scroll.
 const CLOSE_WAIT: Duration = Duration::from_secs(5);
 
+/// How often a server that has never answered is asked, if it breaks the connection. It may speak another protocol.
+const GREETINGS_MAX: u32 = 3;
+
 /// A scroll on a remote server.
 pub(in crate::action::reindex) struct RemoteScroll {
     client: Client,
@@ -28,6 +31,10 @@ pub(in crate::action::reindex) struct RemoteScroll {
     scroll_id: Option<String>,
     /// The number of documents not yet received, out of the total that the first page reported.
     outstanding: u64,
+    /// Whether the scroll is read to its end, where a lost page shows in `outstanding`.
+    notices_loss: bool,
+    /// How often the server was asked for its version.
+    greetings: u32,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,6 +43,8 @@ enum Dialect {
     Elasticsearch1,
     /// Elasticsearch from 2 on, and OpenSearch.
     Current,
+    /// Elasticsearch from 9.2 on, which leaves vectors out of `_source` unless it is asked for them.
+    WithoutVectors,
 }
 
 #[derive(Deserialize)]
@@ -73,21 +82,35 @@ struct Hit {
 }
 
 impl RemoteScroll {
-    pub(in crate::action::reindex) async fn new(services: &Services, remote: &Remote, search: &SearchRequest) -> Result<Self> {
+    pub(in crate::action::reindex) async fn new(
+        services: &Services,
+        remote: &Remote,
+        search: &SearchRequest,
+        max_docs: Option<u64>,
+    ) -> Result<Self> {
         let mut body = remote.search.clone();
         body.insert("size".into(), search.source.size().into());
         body.insert("version".into(), search.source.version.into());
         let (client, indices) = (Client::new(services, remote).await?, search.indices.names.join(","));
-        Ok(Self { client, indices, body, dialect: None, scroll_id: None, outstanding: 0 })
+        let notices_loss = max_docs.is_none() && !body.contains_key("terminate_after");
+        Ok(Self { client, indices, body, dialect: None, scroll_id: None, outstanding: 0, notices_loss, greetings: 0 })
     }
 
-    pub(in crate::action::reindex) fn has_answered(&self) -> bool {
-        self.dialect.is_some()
+    /// Whether to send a request again after this error of the server or the network.
+    pub(in crate::action::reindex) fn may_repeat(&self, error: &Error) -> bool {
+        // The server may have moved on to the next page although its answer did not arrive.
+        let is_safe = self.scroll_id.is_none() || self.notices_loss;
+        match error {
+            Error::Connect { .. } => self.dialect.is_some(),
+            Error::Io { .. } => is_safe && (self.dialect.is_some() || self.greetings < GREETINGS_MAX),
+            _ => is_safe && (502..=504).contains(&error.status()),
+        }
     }
 
     pub(in crate::action::reindex) async fn next(&mut self, services: &Services, keep_alive: Duration) -> Result<Page> {
         let mut permit = services.enter(Action(super::super::permissions::SCROLL));
         if self.dialect.is_none() {
+            self.greetings += 1;
             self.dialect = Some(match self.client.send(self.client.request(Method::GET, &[""], None), Some(&mut permit)).await {
                 Ok(root) => dialect(&serde_json::from_slice(&root).unwrap_or_default()),
                 // A user may be allowed only to search. Only recent servers have roles, so assume the current dialect.
@@ -128,6 +151,9 @@ impl RemoteScroll {
         } else {
             body.entry("sort").or_insert_with(|| json!(["_doc"]));
         }
+        if self.dialect == Some(Dialect::WithoutVectors) {
+            ask_for_vectors(body.entry("_source").or_insert(true.into()));
+        }
         with_json(self.client.request(Method::POST, &[&self.indices, "_search"], Some(&query)), &body.into())
     }
 
@@ -159,6 +185,15 @@ impl RemoteScroll {
     }
 }
 
+fn ask_for_vectors(source: &mut Value) {
+    match source {
+        Value::Object(filter) => drop(filter.entry("exclude_vectors").or_insert(false.into())),
+        Value::String(_) | Value::Array(_) => *source = json!({"includes": source.take(), "exclude_vectors": false}),
+        Value::Bool(true) => *source = json!({"exclude_vectors": false}),
+        _ => {}
+    }
+}
+
 fn with_json(request: RequestBuilder, body: &Value) -> RequestBuilder {
     request.header("content-type", "application/json").body(body.to_string())
 }
@@ -170,8 +205,15 @@ fn not_a_search_response() -> Error {
 /// Reads the response to `GET /`.
 fn dialect(root: &Value) -> Dialect {
     let version = &root["version"];
-    let is_old = version["distribution"].is_null() && version["number"].as_str().is_some_and(|number| number.starts_with("1."));
-    if is_old { Dialect::Elasticsearch1 } else { Dialect::Current }
+    let mut numbers = version["number"].as_str().unwrap_or_default().split('.').map(|number| number.parse::<u32>().ok());
+    match (numbers.next().flatten(), numbers.next().flatten()) {
+        _ if !version["distribution"].is_null() => Dialect::Current,
+        // Its version number is a constant.
+        _ if version["build_flavor"] == "serverless" => Dialect::WithoutVectors,
+        (Some(1), _) => Dialect::Elasticsearch1,
+        (Some(9), Some(2..)) | (Some(10..), _) => Dialect::WithoutVectors,
+        _ => Dialect::Current,
+    }
 }
 
 fn found(hit: Hit) -> Found {
