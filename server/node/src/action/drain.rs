@@ -55,6 +55,7 @@ impl Drain {
     }
 
     /// Waits until the requests from before [`Self::turn_not_ready`] have ended, and for up to `delay` until no new ones are expected.
+    #[tandem_common::boxed]
     pub async fn finished(&self, delay: Duration) {
         while !self.is_finished(delay) {
             clock::sleep(LOOK_INTERVAL).await;
