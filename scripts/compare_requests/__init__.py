@@ -1,0 +1,1 @@
+"""Compares the answers of two servers to requests that other people wrote. See `__main__.py`."""

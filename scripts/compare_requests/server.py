@@ -1,0 +1,71 @@
+"""A server that is asked, and emptied between pages."""
+import http.client
+import json
+import re
+from typing import Any, NamedTuple
+from urllib.parse import quote, urlsplit
+
+TIMEOUT_SECONDS = 10
+NO_ANSWER = 0
+
+
+class Request(NamedTuple):
+    method: str
+    path: str
+    body: str
+
+    def writes_documents(self) -> bool:
+        return self.method != "GET" and bool(re.search(r"/_(doc|create|bulk|update|reindex|delete_by)", self.path))
+
+
+class Answer(NamedTuple):
+    status: int
+    text: str
+
+    def json(self) -> Any:
+        """Returns the parsed body, or the text if it is not JSON."""
+        try:
+            return json.loads(self.text)
+        except ValueError:
+            return self.text
+
+
+class Server:
+    def __init__(self, url: str) -> None:
+        self.connection = http.client.HTTPConnection(urlsplit(url).netloc, timeout=TIMEOUT_SECONDS)
+
+    def ask(self, request: Request) -> Answer:
+        headers = {"Content-Type": "application/json"} if request.body else {}
+        try:
+            self.connection.request(request.method, request.path, request.body.encode() or None, headers)
+            response = self.connection.getresponse()
+            return Answer(response.status, response.read().decode(errors="replace"))
+        except (OSError, http.client.HTTPException) as error:
+            self.connection.close()
+            return Answer(NO_ANSWER, str(error))
+
+    def get(self, path: str) -> dict[str, Any]:
+        found = self.ask(Request("GET", path, "")).json()
+        return found if isinstance(found, dict) and "error" not in found else {}
+
+    def empty(self) -> None:
+        """Deletes all that a page can have stored."""
+        if any(self.get("/_cluster/settings").values()):
+            blocks = {"cluster.blocks.*": None}
+            for settings in (blocks, {"*": None}):
+                self.ask(Request("PUT", "/_cluster/settings", json.dumps({"persistent": settings, "transient": settings})))
+        metadata = self.get("/_cluster/state/metadata").get("metadata", {})
+        if any("read_only" in json.dumps(index["settings"]) or "metadata" in index["settings"]["index"].get("blocks", {})
+               for index in metadata.get("indices", {}).values()):
+            blocks = {"index.blocks.read_only": None, "index.blocks.metadata": None, "index.blocks.read_only_allow_delete": None}
+            self.ask(Request("PUT", "/*/_settings?expand_wildcards=all", json.dumps(blocks)))
+        names = {
+            "/_scripts": metadata.get("stored_scripts", {}),
+            "/_snapshot": self.get("/_snapshot"),
+            "/_plugins/_ism/policies": [policy["_id"] for policy in self.get("/_plugins/_ism/policies").get("policies", [])],
+        }
+        paths = [f"{route}/{quote(name)}" for route, stored in names.items() for name in stored]
+        paths += ["/_search/point_in_time/_all", "/_search/scroll/_all", "/_data_stream/*", "/*?expand_wildcards=all"]
+        paths += [f"/{route}/*" for route in ("_index_template", "_component_template", "_template", "_ingest/pipeline", "_search/pipeline")]
+        for path in paths:
+            self.ask(Request("DELETE", path, ""))
