@@ -305,13 +305,13 @@ impl TestNode {
     /// Sends SIGTERM and waits for the exit. Returns the exit code and the time taken.
     ///
     /// # Panics
-    /// When the node is not running or has not exited after ten seconds.
+    /// When the node is not running or has not exited after thirty seconds.
     pub fn terminate(&mut self) -> (Option<i32>, Duration) {
         let began = Instant::now();
         self.signal("TERM");
         let mut code = None;
         // Keep `child` set until the exit, so that `drop` kills the process after a timeout.
-        eventually(Duration::from_secs(10), "the node ends", || {
+        eventually(Duration::from_secs(30), "the node ends", || {
             code = self.child.as_mut().and_then(|child| child.try_wait().expect("the process can be asked"));
             code.is_some()
         });

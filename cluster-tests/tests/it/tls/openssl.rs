@@ -180,7 +180,7 @@ fn nodes_without_a_subject_are_known_by_their_dns_names() {
     let pki = Pki::new();
     // Names that are numbers resolve without a name server.
     let many: String = (2..12).map(|number| format!("DNS:127.0.0.{number},")).collect();
-    for (name, hosts) in [("a", "DNS:search,"), ("b", "DNS:search,DNS:b,"), ("listed", "DNS:search-3,"), ("shop", "DNS:shop,")] {
+    for (name, hosts) in [("a", "DNS:search,"), ("b", "DNS:search,"), ("listed", "DNS:search-3,"), ("shop", "DNS:shop,")] {
         pki.issue(name, "ca", &format!("-subj / {LEAF} -addext subjectAltName=critical,{hosts}DNS:localhost,IP:127.0.0.1"));
     }
     pki.issue("many", "ca", &format!("-subj /CN=search-4 {LEAF} -addext subjectAltName={many}DNS:localhost"));

@@ -193,7 +193,10 @@ impl Tls {
         let own = loaded.leaf.subjects();
         // A user who happens to be called like a node's host is no node.
         let is_alike = chain.subject_dn().is_empty() == loaded.leaf.subject_dn.is_empty();
-        let is_own = is_alike && chain.leaf.subjects().iter().any(|subject| own.contains(subject));
+        let theirs = chain.leaf.subjects();
+        let shared = theirs.iter().filter(|subject| own.contains(subject)).count();
+        // Where `nodes_dn` says who is a node, one common name is not enough: another service may have it too.
+        let is_own = is_alike && shared > 0 && (self.options.nodes_dn.is_empty() || (shared == theirs.len() && shared == own.len()));
         if is_marked || is_own || chain.leaf.is_among(&self.options.nodes_dn) {
             return Ok(());
         }

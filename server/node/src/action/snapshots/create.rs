@@ -114,8 +114,12 @@ pub async fn clone(services: &Services, context: &Context, name: &str, source: &
         let detail = format!("No indices in the source snapshot [{source}/{uuid}] matched requested pattern [{patterns}]");
         return Err(failed(name, &original.header, &detail));
     }
-    let header =
+    let mut header =
         SnapshotHeader { name: target.to_owned(), uuid: random_text_id(), start_millis: clock::wall_millis(), ..original.header.clone() };
+    // A clone is made to be kept, so the retention of the original's policy must not count it.
+    if let Some(metadata) = header.metadata.as_mut().and_then(|metadata| metadata.as_object_mut()) {
+        metadata.shift_remove("sm_policy");
+    }
     let clone_of = Some(original.header.uuid.clone());
     let running =
         RunningSnapshot { repository: name.to_owned(), header: header.clone(), partial: true, indices: chosen, clone_of, stopped: None };

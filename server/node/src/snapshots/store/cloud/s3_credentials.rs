@@ -41,7 +41,12 @@ impl Credentials {
                 let role = client.text(&S3_ROLE_ARN).or_else(|| variable("AWS_ROLE_ARN"));
                 let session = client.text(&S3_ROLE_SESSION_NAME).or_else(|| variable("AWS_ROLE_SESSION_NAME"));
                 let endpoint = client.text(&S3_STS_ENDPOINT).or_else(|| variable("AWS_ENDPOINT_URL_STS"));
-                let endpoint = url_of(&endpoint.unwrap_or_else(|| format!("sts.{region}.amazonaws.com")), "https")?;
+                // A repository may name the region. One such as `s3` would send the token to a bucket, so only `eu-west-1` and its like count.
+                let is_region = region.split('-').count() >= 3
+                    && region.split('-').next().is_some_and(|area| area.len() == 2 && area != "s3")
+                    && region.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
+                let default = || if is_region { format!("sts.{region}.amazonaws.com") } else { "sts.amazonaws.com".to_owned() };
+                let endpoint = url_of(&endpoint.unwrap_or_else(default), "https")?;
                 builder
                     .with_config(
                         Key::WebIdentityTokenFile,
