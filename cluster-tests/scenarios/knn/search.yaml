@@ -289,6 +289,10 @@ scenarios:
       status: 200
       match: {hits.total.value: 1, hits.hits.0._id: "A"}
     - do: POST /knn-a/_search
+      body: {query: {nested: {path: parts, query: {knn: {parts.v: {vector: [4, 0], k: 5, filter: {bool: {must_not: {term: {parts.tag: x}}, mustNot: {term: {name: b}}}}}}}}}}
+      status: 200
+      match: {hits.total.value: 1, hits.hits.0._id: "A"}
+    - do: POST /knn-a/_search
       body: {query: {nested: {path: parts, query: {knn: {parts.v: {vector: [4, 0], k: 5, filter: {bool: {should: [{term: {parts.tag: x}}, {term: {name: b}}]}}}}}}}}
       status: 200
       match: {hits.total.value: 2}

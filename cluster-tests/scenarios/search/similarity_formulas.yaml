@@ -1,9 +1,6 @@
 about: The formulas by which texts can be scored beside the usual one.
 
 indices: [similar-f, similar-g]
-differences:
-  - {name: scripted-similarity, why: 'There is nothing that runs such scripts, and another score would be a wrong one.'}
-
 before:
   - do: PUT /similar-f
     body:
@@ -83,11 +80,18 @@ scenarios:
       - {do: PUT /similar-g, body: {settings: {index.similarity: {x: {type: scripted}}}}, status: 400, error: {type: illegal_argument_exception, reason: 'must specify either [source] for an inline script or [id] for a stored script'}}
       - {do: PUT /similar-g, body: {settings: {index.similarity: {x: {type: DFI}}}}, status: 400, error: {type: illegal_argument_exception, like: 'Unsupported IndependenceMeasure \[null\], expected one of \['}}
 
-  - name: a formula of somebody's own is no formula
+  - name: a script scores terms and phrases
     steps:
       - do: PUT /similar-g
-        body: {settings: {index.similarity: {x: {type: scripted, script: {source: return 1}}}}}
-        differs:
-          name: scripted-similarity
-          tandem: {status: 400, error: {type: illegal_argument_exception, reason: 'Similarity [x] is [scripted], but scripts are not supported for similarities'}}
-          opensearch: {status: 200}
+        body:
+          settings:
+            index.similarity.x:
+              type: scripted
+              weight_script: {source: 'query.boost * field.docCount / term.docFreq'}
+              script: {source: 'weight * doc.freq / doc.length'}
+          mappings: {properties: {t: {type: text, similarity: x}}}
+        status: 200
+      - {do: POST /similar-g/_bulk?refresh=true, lines: [{index: {}}, {t: a b a c}, {index: {}}, {t: c}], status: 200}
+      - {do: POST /similar-g/_search, body: {query: {match: {t: {query: a, boost: 3}}}}, status: 200, close: {hits.max_score: 3.0}}
+      - {do: POST /similar-g/_search, body: {query: {match_phrase: {t: a c}}}, status: 200, close: {hits.max_score: 0.75}}
+      - {do: POST /similar-g/_search, body: {query: {match_phrase: {t: {query: a c, slop: 1}}}}, status: 200, close: {hits.max_score: 0.75}}

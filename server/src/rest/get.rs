@@ -49,6 +49,8 @@ pub(super) struct Shown<'a> {
     _primary_term: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     _routing: Option<&'a str>,
+    #[serde(skip_serializing_if = "<[String]>::is_empty")]
+    _ignored: &'a [String],
     found: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     _source: Option<&'a RawValue>,
@@ -66,6 +68,7 @@ impl<'a> Shown<'a> {
             _seq_no: found.map(|found| found.seq_no.0),
             _primary_term: found.map(|found| found.primary_term.0),
             _routing: found.and_then(|found| found.routing.as_deref()),
+            _ignored: &got.ignored,
             found: found.is_some(),
             _source: found.and_then(|found| found.source.as_ref()).map(raw).transpose()?,
             fields: &got.fields,
@@ -274,10 +277,10 @@ mod tests {
             routing: None,
             source: Some(Bytes::from_static(b"{ \"a\" : 1.0 }")),
         };
-        let got = GetResponse { index: "i".into(), id: "1".into(), found: Some(found), fields: Map::new() };
+        let got = GetResponse { index: "i".into(), id: "1".into(), found: Some(found), fields: Map::new(), ignored: Vec::new() };
         let text = serde_json::to_string(&Shown::of(&got).unwrap()).unwrap();
         assert_eq!(text, r#"{"_index":"i","_id":"1","_version":1,"_seq_no":0,"_primary_term":1,"found":true,"_source":{ "a" : 1.0 }}"#);
-        let missing = GetResponse { index: "i".into(), id: "1".into(), found: None, fields: Map::new() };
+        let missing = GetResponse { index: "i".into(), id: "1".into(), found: None, fields: Map::new(), ignored: Vec::new() };
         assert_eq!(serde_json::to_string(&Shown::of(&missing).unwrap()).unwrap(), r#"{"_index":"i","_id":"1","found":false}"#);
     }
 }

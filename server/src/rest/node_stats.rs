@@ -20,8 +20,10 @@ use tandem_node::action::monitor::stores;
 use tandem_node::action::monitor::volume::DeviceStats;
 use tandem_node::action::read::replica_selection::ResponseStats;
 
-const STATS: &[&[&str]] =
-    &[&["level", "groups", "types", "fields", "fielddata_fields", "completion_fields", "include_segment_file_sizes", "timeout"]];
+const STATS: &[&[&str]] = &[
+    &["level", "groups", "types", "fields", "fielddata_fields", "completion_fields", "include_segment_file_sizes", "timeout"],
+    &["include_all", "top"],
+];
 
 /// The metrics that can be requested, in response order.
 const METRICS: [&str; 28] = [
@@ -93,7 +95,11 @@ fn wanted(call: &Call) -> Result<Wanted> {
     let path = path_of(call);
     let named = split_list(call.value("metric"));
     let all = named.is_empty() || named.iter().any(|name| name == "_all");
-    let parts = split_list(call.value("index_metric"));
+    let mut parts = split_list(call.value("index_metric"));
+    if named == ["caches"] && parts == ["request_cache"] {
+        // It is the only cache of that metric.
+        parts.clear();
+    }
     let metrics = stats::chosen(&METRICS, &named, &path, "metric")?;
     if !parts.is_empty() && (all || !metrics.contains(&"indices")) {
         let why = if all { "all stats requested" } else { "indices stats not requested" };
@@ -103,6 +109,7 @@ fn wanted(call: &Call) -> Result<Wanted> {
     let asked = stats::asked_among(&parts, call, &path, "index metric")?;
     let level = match call.params.text("level") {
         None | Some("node") => Level::Node,
+        Some("tier") if named == ["caches"] => Level::Node,
         Some("indices") => Level::Indices,
         Some("shards") => Level::Shards,
         Some(_) => return Err(Error::illegal_argument("Level provided is not supported by NodeIndicesStats")),

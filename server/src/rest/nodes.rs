@@ -15,7 +15,7 @@ use serde_json::{Map, Value, json};
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::settings::SettingValue;
-use tandem_common::settings::catalogue::DATA_PATH;
+use tandem_common::settings::catalogue::{CLUSTER_NAME, DATA_PATH};
 use tandem_common::units::format_time;
 use tandem_common::{Action, Result, SessionId, Settings};
 use tandem_node::action::monitor::hot_threads;
@@ -239,6 +239,9 @@ fn settings_of(node: &NodeDescription, figures: &NodeFigures) -> Settings {
         }
     }
     settings.set("client.type", "node").set("node.name", node.name.as_str());
+    if settings.get(CLUSTER_NAME.key).is_none() {
+        settings.set(CLUSTER_NAME.key, CLUSTER_NAME.default);
+    }
     settings.set("http.type.default", "netty4").set("transport.type.default", "netty4");
     settings
 }

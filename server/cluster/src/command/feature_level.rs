@@ -6,7 +6,8 @@ use crate::state::{ClusterState, TemplateParts};
 use tandem_common::mapping::{Mapping, level_3_feature, level_7_feature};
 use tandem_common::settings::SettingValue;
 use tandem_common::settings::catalogue::{
-    ALONE_AFTER, APPEND_ONLY, DEFAULT_SEARCH_PIPELINE, INDEX_ANALYSIS, INDEX_KNN, PERCOLATE_UNMAPPED_AS_TEXT, READ_CONSISTENCY, SYNCHRONOUS_FOLLOWERS,
+    ALONE_AFTER, APPEND_ONLY, DEFAULT_SEARCH_PIPELINE, INDEX_ANALYSIS, INDEX_KNN, INDEX_SIMILARITY, PERCOLATE_UNMAPPED_AS_TEXT,
+    READ_CONSISTENCY, SYNCHRONOUS_FOLLOWERS,
 };
 use tandem_common::{Result, Settings, json};
 
@@ -34,8 +35,20 @@ struct Finders {
 const LEVEL_3: Finders = Finders { mapping: level_3_feature, settings: in_settings };
 const LEVEL_7: Finders = Finders {
     mapping: level_7_feature,
-    settings: |settings| APPEND_ONLY.get(settings).then(|| "append-only indices".to_owned()).or_else(|| level_7_analysis(settings)),
+    settings: |settings| {
+        APPEND_ONLY
+            .get(settings)
+            .then(|| "append-only indices".to_owned())
+            .or_else(|| scripted_similarity(settings))
+            .or_else(|| level_7_analysis(settings))
+    },
 };
+
+fn scripted_similarity(settings: &Settings) -> Option<String> {
+    let is_scripted =
+        |key: &str| key.starts_with(INDEX_SIMILARITY.prefix()) && key.ends_with(".type") && settings.text(key) == Some("scripted");
+    settings.iter().any(|(key, _)| is_scripted(key)).then(|| "scripted similarities".to_owned())
+}
 
 /// Names the first token filter or stemmer in index settings that needs level 7.
 fn level_7_analysis(settings: &Settings) -> Option<String> {
@@ -141,7 +154,8 @@ impl Finders {
         let (in_json, in_settings) = (self.mapping, self.settings);
         let in_mapping = |mapping: &Mapping| in_json(&mapping.to_json());
         let in_index = |index: &CreateIndex| in_settings(&index.settings).or_else(|| in_mapping(&index.mapping));
-        let in_template = |parts: &TemplateParts| parts.settings.as_ref().and_then(in_settings).or_else(|| in_json(parts.mappings.as_ref()?));
+        let in_template =
+            |parts: &TemplateParts| parts.settings.as_ref().and_then(in_settings).or_else(|| in_json(parts.mappings.as_ref()?));
         match command {
             Command::CreateIndex(index) => in_index(index),
             Command::PutMapping(command) => in_json(&json::parse(command.body.as_bytes()).ok()?),

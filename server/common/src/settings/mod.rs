@@ -197,24 +197,20 @@ impl Settings {
             let mut at = &mut root;
             let mut parts: Vec<&str> = key.split('.').collect();
             let last = parts.pop().unwrap_or_default();
-            let mut taken = false;
-            for (depth, part) in parts.iter().enumerate() {
-                // If both `a` and `a.b` are set, `a.b` stays a flat key next to `a`.
-                if at.get(*part).is_some_and(|inner| !inner.is_object()) {
-                    let rest = key.split('.').skip(depth).collect::<Vec<_>>().join(".");
-                    at.insert(rest, value.to_json());
-                    taken = true;
-                    break;
+            let mut prefix = String::new();
+            for part in parts {
+                // If `a` has a value, `a.b.c` is nested below `a.b`, next to `a`.
+                prefix.push_str(part);
+                if at.get(&prefix).is_some_and(|inner| !inner.is_object()) {
+                    prefix.push('.');
+                    continue;
                 }
-                let entry = at.entry((*part).to_owned()).or_insert_with(|| Value::Object(Map::new()));
-                at = match entry {
+                at = match at.entry(std::mem::take(&mut prefix)).or_insert_with(|| Value::Object(Map::new())) {
                     Value::Object(inner) => inner,
                     _ => unreachable!("checked just above"),
                 };
             }
-            if !taken {
-                at.insert(last.to_owned(), value.to_json());
-            }
+            at.insert(prefix + last, value.to_json());
         }
         Value::Object(root)
     }

@@ -32,7 +32,7 @@ pub use char_filters::strip_html;
 pub use registry::AnalyzerRegistry;
 pub use scoring::{Model, WordStatistics};
 pub use search_analyzers::DEFAULT_SEARCH;
-pub use similarity::{Similarities, Similarity};
+pub use similarity::{Similarities, Similarity, SimilarityScripts};
 pub use token::{Token, TokenKind};
 pub use word_files::{FileCopy, has_word_file, read_word_file, set_config_folder, set_file_copies};
 

@@ -156,6 +156,11 @@ impl WordStatistics {
         self.rarity
     }
 
+    /// The arguments of [`WordStatistics::new`].
+    pub fn counts(&self) -> [i64; 4] {
+        [self.documents, self.frequency, self.occurrences, self.tokens].map(|count| count as i64)
+    }
+
     fn average_length(&self) -> f64 {
         self.tokens / self.documents
     }

@@ -1,19 +1,48 @@
 //! Similarities: the scoring models configured by `index.similarity.*`.
 
 use super::scoring::{AfterEffect, BasicModel, Distribution, Independence, Lambda, Model, Normalization};
+use crate::script::{Compiled, Script, ScriptContext, contexts};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use tandem_common::json::java_double;
 use tandem_common::settings::catalogue::INDEX_SIMILARITY;
 use tandem_common::settings::parse_bool;
 use tandem_common::{Error, Result, Settings};
 
 /// How matching terms are scored.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub enum Similarity {
     /// A scoring model such as BM25.
     Model(Model),
     /// Every matching term scores the same.
     Boolean,
+    /// Scripts compute the score.
+    Scripted(Arc<SimilarityScripts>),
+}
+
+/// The scripts of a `scripted` similarity, as given and compiled.
+#[derive(Debug)]
+pub struct SimilarityScripts {
+    pub(crate) script: (Script, Compiled),
+    /// Computes `weight`, the part of the score that does not depend on the document.
+    pub(crate) weight_script: Option<(Script, Compiled)>,
+}
+
+impl SimilarityScripts {
+    fn given(&self) -> impl Iterator<Item = &Script> {
+        std::iter::once(&self.script).chain(&self.weight_script).map(|(script, _)| script)
+    }
+
+    /// Whether the source of one contains `text`.
+    pub(crate) fn mention(&self, text: &str) -> bool {
+        self.given().any(|script| script.source.as_ref().is_some_and(|source| source.contains(text)))
+    }
+}
+
+impl PartialEq for SimilarityScripts {
+    fn eq(&self, other: &Self) -> bool {
+        self.given().eq(other.given())
+    }
 }
 
 impl Default for Similarity {
@@ -60,7 +89,7 @@ impl Similarities {
         match name {
             Some("boolean") => Similarity::Boolean,
             Some("BM25") => Similarity::default(),
-            name => self.by_name.get(name.unwrap_or("default")).copied().unwrap_or_default(),
+            name => self.by_name.get(name.unwrap_or("default")).cloned().unwrap_or_default(),
         }
     }
 }
@@ -120,12 +149,25 @@ impl<'s> Section<'s> {
         }))
     }
 
-    /// Always fails: scripted similarities are not supported.
     fn scripted(&self) -> Result<Similarity> {
-        if !self.keys().any(|key| key == "script.source" || key == "script.id") {
-            return refused("must specify either [source] for an inline script or [id] for a stored script".to_owned());
+        let script = self.script("script", &contexts::SIMILARITY)?;
+        let has_weight = self.keys().any(|key| key.starts_with("weight_script."));
+        let weight_script = has_weight.then(|| self.script("weight_script", &contexts::SIMILARITY_WEIGHT)).transpose()?;
+        Ok(Similarity::Scripted(Arc::new(SimilarityScripts { script, weight_script })))
+    }
+
+    fn script(&self, key: &str, context: &'static ScriptContext) -> Result<(Script, Compiled)> {
+        if self.text(&format!("{key}.id")).is_some() {
+            return refused(format!("Similarity [{}] needs an inline script: a shard opens without the stored scripts", self.name));
         }
-        refused(format!("Similarity [{}] is [scripted], but scripts are not supported for similarities", self.name))
+        let Some(source) = self.text(&format!("{key}.source")) else {
+            return refused("must specify either [source] for an inline script or [id] for a stored script".to_owned());
+        };
+        let prefix = format!("{key}.params.");
+        let params = self.keys().filter_map(|key| Some((key.strip_prefix(&prefix)?.to_owned(), self.text(key)?.into()))).collect();
+        let script = Script { lang: self.text(&format!("{key}.lang")).map(str::to_owned), params, ..Script::inline(source) };
+        let compiled = script.compile(context, &Default::default())?;
+        Ok((script, compiled))
     }
 
     fn bm25(&self, model: fn(f32, f32) -> Model) -> Result<Model> {
@@ -281,8 +323,8 @@ mod tests {
                 "illegal z value: 0.5, must be in the range (0 .. 0.5)",
             ),
             (
-                json!({"x": {"type": "scripted", "script": {"source": "1"}}}),
-                "Similarity [x] is [scripted], but scripts are not supported for similarities",
+                json!({"x": {"type": "scripted", "script": {"id": "s"}}}),
+                "Similarity [x] needs an inline script: a shard opens without the stored scripts",
             ),
             (json!({"boolean": {"type": "BM25"}}), "illegal value for [index.similarity.boolean] cannot redefine built-in similarity"),
         ] {

@@ -46,6 +46,7 @@ contexts! {
     AGGS_REDUCE: "aggs_reduce", ["states"], Nothing, Def;
     ANALYSIS: "analysis", ["token"], Nothing, BOOLEAN;
     BUCKET_AGGREGATION: "bucket_aggregation", [], Nothing, NUMBER;
+    DERIVED_FIELD: "derived_field", [], Fields, Void;
     FIELD: "field", [], Fields, Def;
     FILTER: "filter", [], Fields, BOOLEAN;
     INGEST: "ingest", ["ctx"], Nothing, Void;
@@ -57,6 +58,8 @@ contexts! {
     SCORE: "score", [], Scoring, DOUBLE;
     SCRIPT_HEURISTIC: "script_heuristic", [], Nothing, DOUBLE;
     SEARCH: "search", ["ctx"], Nothing, Void;
+    SIMILARITY: "similarity", ["query", "field", "term", "weight", "doc"], Nothing, DOUBLE;
+    SIMILARITY_WEIGHT: "similarity_weight", ["query", "field", "term"], Nothing, DOUBLE;
     STRING_SORT: "string_sort", [], Score, STRING;
     TERMS_SET: "terms_set", [], Fields, NUMBER;
     UPDATE: "update", ["ctx"], Nothing, Void;

@@ -62,6 +62,14 @@ pub trait Document {
         Err(Error::illegal_argument(format!("[{function}] needs a document")))
     }
 
+    /// `emit(value)` or `emit(lat, lon)`.
+    ///
+    /// # Errors
+    /// The document has too many values.
+    fn emit(&mut self, _arguments: &[Value]) -> Result<()> {
+        Err(Error::illegal_argument("[emit] needs a document"))
+    }
+
     /// Whether the score is being explained. Otherwise `explanation` is null.
     fn is_explaining(&self) -> bool {
         false

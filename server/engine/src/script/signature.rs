@@ -17,6 +17,7 @@ impl ScriptContext {
         let type_of = |name| match name {
             "_value" => OBJECT,
             "states" => "java.util.List",
+            "weight" => "double",
             "values" => "double[]",
             _ => MAP,
         };

@@ -64,6 +64,8 @@ pub struct Resolved {
     pub statistics: Option<Statistics>,
     /// Whether `search.allow_expensive_queries` is false.
     pub refuses_expensive: bool,
+    /// Whether `search.derived_field.enabled` is false.
+    pub refuses_derived: bool,
 }
 
 impl Resolved {

@@ -68,6 +68,8 @@ impl Restriction {
     pub fn apply(&self, shard: &ShardSearcher, settings: &Settings) -> Result<ShardSearcher> {
         let (mut key, now_millis) = (self.key(), clock::wall_millis());
         shard.aliases.iter().for_each(|alias| key.extend([",", alias.as_str()]));
+        // A rule may name a derived field, whose definition changes without a refresh.
+        key.push_str(&serde_json::json!(shard.derived).to_string());
         if self.rules.dls.iter().any(|query| mentions_now(&query.to_string())) {
             key.push_str(&(now_millis / 1_000).to_string());
         }

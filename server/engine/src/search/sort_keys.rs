@@ -235,7 +235,7 @@ impl<'s> SortKey<'s> {
     fn missing_long(&self, low: i64, high: i64) -> Result<i64> {
         match &self.spec.missing {
             Missing::First | Missing::Last => Ok(if self.missing_is_low() { low } else { high }),
-            Missing::Value(value) => match value.as_i64() {
+            Missing::Value(value) => match value.as_i64().or_else(|| value.as_str()?.parse().ok()) {
                 Some(number) => Ok(number),
                 None => Ok(number_of_query(&text_of(value))?.trunc() as i64),
             },

@@ -22,7 +22,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use tandem_common::env::fs;
-use tandem_common::mapping::FieldType;
+use tandem_common::mapping::{DerivedFields, FieldType};
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo, ShardId};
 use tantivy::columnar::Column;
 use tantivy::schema::IndexRecordOption;
@@ -38,6 +38,8 @@ pub struct ShardSearcher {
     pub shard: ShardId,
     /// The aliases of the index, and its data stream. The engine does not know them, so the caller sets them before a search.
     pub aliases: Arc<[String]>,
+    /// The derived fields of the mapping. They change without a refresh, so the caller may set newer ones.
+    pub derived: Arc<DerivedFields>,
     /// The tantivy searcher.
     pub searcher: tantivy::Searcher,
     /// The tantivy schema and the mapping it was built from.
@@ -112,6 +114,7 @@ impl ShardSearcher {
         ShardSearcher {
             shard,
             aliases: Arc::default(),
+            derived: Arc::new(schema.mapping().derived().clone()),
             searcher,
             schema,
             checkpoint,

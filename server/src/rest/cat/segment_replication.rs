@@ -18,7 +18,27 @@ const COLUMNS: &[Column] = &[
     text("current_lag", &["clag"], "how long the replica has been behind"),
     text("last_completed_lag", &["lcl"], "how long the replica last took to catch up"),
     text("rejected_requests", &["rr"], "writes that were refused for the lag"),
+    text("stage", &[], "stage of the last copy"),
+    text("time", &[], "how long it took"),
+    text("files_fetched", &[], "files copied"),
+    text("files_percent", &[], "share of the files copied"),
+    text("bytes_fetched", &[], "bytes copied"),
+    text("bytes_percent", &[], "share of the bytes copied"),
+    text("start_time", &[], "when it began"),
+    text("stop_time", &[], "when it ended"),
+    text("files", &[], "files to copy"),
+    text("files_total", &[], "files of the shard"),
+    text("bytes", &[], "bytes to copy"),
+    text("bytes_total", &[], "bytes of the shard"),
+    text("replicating_stage_time_taken", &[], "time to begin"),
+    text("get_checkpoint_info_stage_time_taken", &[], "time to get the checkpoint"),
+    text("file_diff_stage_time_taken", &[], "time to compare files"),
+    text("get_files_stage_time_taken", &[], "time to get files"),
+    text("finalize_replication_stage_time_taken", &[], "time to finish"),
 ];
+
+/// How many of the columns are shown without `detailed`.
+const BRIEF: usize = 8;
 
 /// The routes of this table.
 pub(super) fn routes() -> Vec<Route> {
@@ -30,10 +50,11 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 async fn table(app: App, call: Call) -> Result<Answer> {
+    let columns = if call.params.bool("detailed", false)? { COLUMNS } else { &COLUMNS[..BRIEF] };
     if wants_help(&call)? {
-        return Ok(Table::help(COLUMNS));
+        return Ok(Table::help(columns));
     }
     // A missing index is an error.
     listing::count(&app.services, &call.indices(IndicesOptions::default())?, Unit::Index)?;
-    Table::new(COLUMNS, Vec::new()).answer(&call, &[])
+    Table::new(columns, Vec::new()).answer(&call, &[])
 }

@@ -6,6 +6,7 @@ use crate::rest::routes::Route;
 use crate::rest::{App, Call};
 use http::Method;
 use serde_json::json;
+use tandem_common::settings::catalogue::AWARENESS;
 use tandem_common::{Action, Error, Result};
 
 const WEIGHTS: &str = "/_cluster/routing/awareness/{attribute}/weights";
@@ -16,10 +17,10 @@ pub(super) fn routes() -> Vec<Route> {
     let (status, zone) = ("/_cluster/decommission/awareness/{attribute}/_status", "/_cluster/decommission/awareness/{attribute}/{value}");
     let delete_weights = Action("cluster:admin/routing/awareness/weights/delete");
     vec![
-        Route::new(get, WEIGHTS, Action("cluster:admin/routing/awareness/weights/get"), &[CLUSTER_MANAGER, &["local"]], nothing),
+        Route::new(get, WEIGHTS, Action("cluster:admin/routing/awareness/weights/get"), &[CLUSTER_MANAGER, &["local"]], weights),
         Route::new(put, WEIGHTS, Action("cluster:admin/routing/awareness/weights/put"), PARAMETERS, refuse_weights),
-        Route::new(delete, WEIGHTS, delete_weights, PARAMETERS, removed),
-        Route::new(delete, "/_cluster/routing/awareness/weights", delete_weights, PARAMETERS, removed),
+        Route::new(delete, WEIGHTS, delete_weights, PARAMETERS, remove_weights),
+        Route::new(delete, "/_cluster/routing/awareness/weights", delete_weights, PARAMETERS, remove_weights),
         Route::new(get, status, Action("cluster:admin/decommission/awareness/get"), PARAMETERS, nothing),
         Route::new(put, zone, Action("cluster:admin/decommission/awareness/put"), PARAMETERS, refuse_decommission),
         Route::new(delete, "/_cluster/decommission/awareness", Action("cluster:admin/decommission/awareness/delete"), PARAMETERS, removed),
@@ -34,7 +35,32 @@ async fn removed(_app: App, _call: Call) -> Result<Answer> {
     Answer::acknowledged(true)
 }
 
-async fn refuse_weights(_app: App, _call: Call) -> Result<Answer> {
+fn check_attribute(app: &App, call: &Call) -> Result<()> {
+    let attribute = call.value("attribute");
+    if AWARENESS.get(&app.services.cluster_settings()).iter().any(|known| known == attribute) {
+        return Ok(());
+    }
+    Err(Error::invalid_request(format!("invalid awareness attribute {attribute} requested for weighted routing")))
+}
+
+async fn weights(app: App, call: Call) -> Result<Answer> {
+    check_attribute(&app, &call)?;
+    Answer::ok(&json!({}))
+}
+
+/// Weights that were never set have the version -1.
+async fn remove_weights(_app: App, call: Call) -> Result<Answer> {
+    match call.json_map()?.and_then(|body| body["_version"].as_i64()).filter(|version| *version != -1) {
+        Some(version) => {
+            let reason = format!("requested version is {version} but cluster weighted routing metadata is at a different version -1");
+            Err(Error::named("unsupported_weighted_routing_state_exception", 409, reason))
+        }
+        None => Answer::acknowledged(true),
+    }
+}
+
+async fn refuse_weights(app: App, call: Call) -> Result<Answer> {
+    check_attribute(&app, &call)?;
     Err(Error::illegal_argument("weighted routing is not supported: searches go to the copies that answer fastest"))
 }
 

@@ -8,7 +8,7 @@ parameters:
     pretty human error_trace accept_data_loss accept_two_leaders active_only all_shards allow_no_indices allow_partial_pit_creation
     allow_partial_search_results analyze_wildcard ccs_minimize_roundtrips copy_settings create detailed doc_as_upsert dry_run explain
     fieldStatistics field_statistics fielddata file flat_settings flush forbid_closed_indices force full_id help ignore_idle_threads
-    ignore_throttled ignore_unavailable include_defaults include_disk_info include_named_queries_score include_segment_file_sizes
+    ignore_throttled ignore_unavailable include_all top include_defaults include_disk_info include_named_queries_score include_segment_file_sizes
     include_unloaded_segments include_unmapped include_yes_decisions lenient local offsets only_ancient_segments only_expunge_deletes
     payloads phase_took positions preserve_existing pri primary_only query realtime request request_cache require_alias
     rest_total_hits_as_int retry_failed rewrite seq_no_primary_term show_policy termStatistics term_statistics track_scores ts typed_keys

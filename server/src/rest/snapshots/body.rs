@@ -12,7 +12,10 @@ use tandem_node::action::snapshots::create::{CreateSnapshotRequest, DEFAULT_OPTI
 use tandem_node::action::snapshots::restore::RestoreRequest;
 use tandem_node::action::{IndexNames, IndicesOptions};
 
-const RESTORE_KEYS: [&str; 16] = [
+const RESTORE_KEYS: [&str; 18] = [
+    // These two matter only for snapshots of a remote store.
+    "source_remote_store_repository",
+    "source_remote_translog_repository",
     "indices",
     "ignore_unavailable",
     "allow_no_indices",

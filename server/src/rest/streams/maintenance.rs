@@ -1,4 +1,4 @@
-//! Index maintenance: `_block`, `_cache/clear`, `_upgrade` and `_dangling`.
+//! Index maintenance: `_block`, `_cache/clear`, `_scale`, `_upgrade` and `_dangling`.
 
 use crate::rest::call::{CLUSTER_MANAGER, INDICES};
 use crate::rest::document::CopiesJson;
@@ -11,6 +11,7 @@ use http::Method;
 use serde_json::{Map, Value, json};
 use tandem_common::{Action, Error, Result};
 use tandem_node::action::IndicesOptions;
+use tandem_node::action::monitor::listing::{self, Unit};
 use tandem_node::action::monitor::stats::{self, IndexStats};
 use tandem_node::action::monitor::{node_stats, nodes};
 use tandem_node::action::streams::block;
@@ -24,6 +25,7 @@ pub(super) fn routes() -> Vec<Route> {
     let dangling = "/_dangling/{index_uuid}";
     let mut routes = vec![
         Route::new(&[Method::PUT], "/{index}/_block/{block}", Action("indices:admin/block/add"), &[CLUSTER_MANAGER, INDICES], add_block),
+        Route::new(&[Method::POST], "/{index}/_scale", Action("indices:admin/scale/search_only"), &[], scale),
         Route::new(&[Method::GET], "/_dangling", Action("cluster:admin/indices/dangling/list"), &[], list_dangling),
         Route::new(&[Method::POST], dangling, Action("cluster:admin/indices/dangling/import"), DANGLING, find_dangling),
         Route::new(&[Method::DELETE], dangling, Action("cluster:admin/indices/dangling/delete"), DANGLING, find_dangling),
@@ -50,6 +52,17 @@ async fn add_block(app: App, call: Call) -> Result<Answer> {
     };
     let (acknowledged, indices) = (blocked.iter().all(|(_, outcome)| outcome.is_ok()), blocked.iter().map(shown).collect::<Vec<_>>());
     Answer::ok(&json!({"acknowledged": acknowledged, "shards_acknowledged": acknowledged && !indices.is_empty(), "indices": indices}))
+}
+
+/// No index has search replicas, so none can be scaled down to them, or is.
+async fn scale(app: App, call: Call) -> Result<Answer> {
+    listing::count(&app.services, &call.indices(IndicesOptions::default())?, Unit::Index)?;
+    let index = call.value("index");
+    Err(match call.json_map()?.and_then(|body| body["search_only"].as_bool()) {
+        Some(true) => Error::illegal_argument(format!("Cannot scale to zero without search replicas for index: {index}")),
+        Some(false) => Error::IllegalState { reason: format!("Index [{index}] is not in search-only mode") },
+        None => Error::illegal_argument("Parameter [search_only] is required, and must be a boolean"),
+    })
 }
 
 async fn clear(app: App, call: Call) -> Result<Answer> {

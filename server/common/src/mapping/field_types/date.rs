@@ -230,7 +230,7 @@ impl DateFormat {
     /// As [`DateFormat::print_in`], but a pattern prints nanoseconds too.
     pub fn print_moment_in(&self, moment: Moment, zone: &TimeZone) -> String {
         let Some(Alternative::Pattern(pattern)) = self.alternatives.first() else { return self.print_in(moment.millis, zone) };
-        let info = zone.to_offset_info(jiff::Timestamp::from_millisecond(moment.millis).unwrap_or(jiff::Timestamp::UNIX_EPOCH));
+        let info = zone.to_offset_info(with_same_rules(moment.millis));
         let id = zone.iana_name().filter(|name| *name != "UTC");
         let abbreviation = id.map(|_| info.abbreviation()).filter(|name| !name.starts_with(['+', '-']));
         pattern.print(moment.millis, moment.nanos, &Zone { offset_seconds: info.offset().seconds(), id, abbreviation })
@@ -493,7 +493,7 @@ fn parse_optional_time(text: &str, strict: bool) -> Option<Parts> {
 pub(super) fn to_utc(local_millis: i64, zone: Option<&TimeZone>, from: Option<i64>) -> i64 {
     let Some(zone) = zone else { return local_millis };
     let millis = |offset: Offset| i64::from(offset.seconds()) * 1_000;
-    let local = Offset::UTC.to_datetime(jiff::Timestamp::from_millisecond(local_millis).unwrap_or(jiff::Timestamp::UNIX_EPOCH));
+    let local = Offset::UTC.to_datetime(with_same_rules(local_millis));
     let offset = match zone.to_ambiguous_timestamp(local).offset() {
         AmbiguousOffset::Unambiguous { offset } => offset,
         AmbiguousOffset::Fold { after, .. } if from.is_some_and(|from| offset_millis(from, zone) == millis(after)) => after,
@@ -504,8 +504,14 @@ pub(super) fn to_utc(local_millis: i64, zone: Option<&TimeZone>, from: Option<i6
 
 /// The offset of a zone from UTC at an instant.
 pub(super) fn offset_millis(utc_millis: i64, zone: &TimeZone) -> i64 {
-    let at = jiff::Timestamp::from_millisecond(utc_millis).unwrap_or(jiff::Timestamp::UNIX_EPOCH);
-    i64::from(zone.to_offset(at).seconds()) * 1_000
+    i64::from(zone.to_offset(with_same_rules(utc_millis)).seconds()) * 1_000
+}
+
+/// Returns an instant at which zones have the same offset. jiff ends with the year 9999, and the calendar repeats every 400 years.
+fn with_same_rules(millis: i64) -> jiff::Timestamp {
+    const CYCLE_MILLIS: i64 = 146_097 * DAY_MILLIS;
+    let folded = || jiff::Timestamp::from_millisecond(millis % CYCLE_MILLIS + 10 * CYCLE_MILLIS * millis.signum());
+    jiff::Timestamp::from_millisecond(millis).or_else(|_| folded()).unwrap_or(jiff::Timestamp::UNIX_EPOCH)
 }
 
 /// Parses the time zone of a query: `+01:00`, `+1`, `GMT+1`, `Z`, `Europe/Paris`.

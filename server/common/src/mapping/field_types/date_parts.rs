@@ -47,6 +47,8 @@ pub struct Parts {
     pub(super) epoch: Option<Moment>,
     /// The zone or the offset.
     pub zone: Option<TimeZone>,
+    /// The offset of a text that names a zone after it. It decides, since a zone has two offsets in the hour that is repeated.
+    pub(super) offset: Option<TimeZone>,
 }
 
 /// Why the fields are not a valid date.
@@ -99,7 +101,7 @@ impl Parts {
         let days = self.days().map_err(if self.is_of_era { InvalidDate::Late } else { InvalidDate::Early })?;
         let too_far = || InvalidDate::Early("Instant exceeds minimum or maximum instant".to_owned());
         let local = days.checked_mul(DAY_MILLIS).and_then(|start| start.checked_add(time)).ok_or_else(too_far)?;
-        Ok(Moment { millis: to_utc(local, self.zone.as_ref().or(zone), None), nanos })
+        Ok(Moment { millis: to_utc(local, self.offset.as_ref().or(self.zone.as_ref()).or(zone), None), nanos })
     }
 
     /// Returns the milliseconds since midnight, and the remaining nanoseconds.

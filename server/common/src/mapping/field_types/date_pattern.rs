@@ -395,8 +395,9 @@ fn read_field(letter: u8, count: usize, scanner: &mut Scanner<'_>, parts: &mut P
         b'O' if count == 1 => parts.zone = Some(short_offset(scanner).or_else(|| scanner.offset())?),
         b'Z' if count == 4 && scanner.rest().starts_with("GMT") => parts.zone = Some(scanner.offset()?),
         b'X' | b'x' | b'Z' if !has_name => parts.zone = Some(offset(letter, count, scanner)?),
-        b'z' => parts.zone = Some(zone_name(scanner).or_else(|| scanner.offset())?),
-        b'X' | b'x' | b'Z' | b'V' | b'O' => parts.zone = Some(scanner.offset()?),
+        b'z' => parts.offset = parts.zone.replace(zone_name(scanner).or_else(|| scanner.offset())?),
+        b'V' => parts.offset = parts.zone.replace(scanner.offset()?),
+        b'X' | b'x' | b'Z' | b'O' => parts.zone = Some(scanner.offset()?),
         _ => return None,
     }
     Some(())

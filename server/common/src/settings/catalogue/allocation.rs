@@ -29,6 +29,8 @@ settings! {
     TOTAL_SHARDS_PER_NODE: i64 = "cluster.routing.allocation.total_shards_per_node", "-1", int(-1);
     /// Node attributes across whose values the copies of a shard are spread.
     AWARENESS: Vec<String> = "cluster.routing.allocation.awareness.attributes", "", List;
+    /// Refuses a number of replicas with which the copies cannot divide evenly among the forced awareness values.
+    AWARENESS_BALANCE: bool = "cluster.routing.allocation.awareness.balance", "false", Bool;
     /// Forced awareness: ATTRIBUTE.values lists values that count even while no node has them.
     FORCED_AWARENESS: String = "cluster.routing.allocation.awareness.force.*", "", Text;
     /// Allocates shards only to nodes that match one of these attributes.

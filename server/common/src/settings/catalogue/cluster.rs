@@ -44,6 +44,10 @@ settings! {
     DEFAULT_ALLOW_PARTIAL_RESULTS: bool = "search.default_allow_partial_results", "true", Bool;
     /// The limit on the clauses of a query.
     MAX_CLAUSE_COUNT: usize = "indices.query.bool.max_clause_count", "1024", int(1);
+    /// The limit on the shards of one search.
+    SHARD_COUNT_LIMIT: i64 = "action.search.shard_count.limit", "9223372036854775807", super::long(1);
+    /// Allows searches to use derived fields.
+    DERIVED_FIELDS: bool = "search.derived_field.enabled", "true", Bool;
     /// Allows scripts, joins and queries that scan the term dictionary.
     ALLOW_EXPENSIVE_QUERIES: bool = "search.allow_expensive_queries", "true", Bool;
     /// How long a search context without a keep-alive of its own stays open.

@@ -8,6 +8,8 @@ settings! {
     FINAL in IndexFinal;
     /// Builds graphs of the knn_vector fields, which the knn query needs.
     INDEX_KNN: bool = "index.knn", "false", Bool;
+    /// Refuses updates, deletes and index operations with an id.
+    APPEND_ONLY: bool = "index.append_only.enabled", "false", Bool;
     /// The number of primary shards.
     NUMBER_OF_SHARDS: usize = "index.number_of_shards", "1", Int { min: 1, max: 1024 };
     /// The size of the hash space by which documents are routed.
@@ -112,6 +114,8 @@ settings! {
     MAX_ANALYZED_OFFSET: usize = "index.highlight.max_analyzed_offset", "1000000", int(1);
     /// The limit on window_size in rescore.
     MAX_RESCORE_WINDOW: usize = "index.max_rescore_window", "10000", int(1);
+    /// Allows searches to use derived fields.
+    INDEX_DERIVED_FIELDS: bool = "index.query.derived_field.enabled", "true", Bool;
     /// The limit on the script_fields of a search.
     MAX_SCRIPT_FIELDS: usize = "index.max_script_fields", "32", int(0);
     /// The limit on the slices of a point in time.

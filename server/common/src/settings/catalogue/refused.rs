@@ -6,13 +6,10 @@ use crate::settings::SettingKind::{Bool, Int, OneOf, Text};
 not_obeyed! {
     Refused;
     "Ignoring this safeguard would allow what it forbids." {
-        ClusterDynamic: "action.search.shard_count.limit", "9223372036854775807", long(1);
         ClusterDynamic: "cluster.auto_shrink_voting_configuration", "true", Bool;
         ClusterDynamic: "cluster.blocks.create_index", "false", Bool;
         ClusterDynamic: "cluster.indices.close.enable", "true", Bool;
-        ClusterDynamic: "cluster.routing.allocation.awareness.balance", "false", Bool;
         ClusterDynamic: "cluster.routing.allocation.same_shard.host", "false", Bool;
-        IndexFinal: "index.append_only.enabled", "false", Bool;
         IndexDynamic: "index.blocks.search_only", "false", Bool;
         IndexDynamic: "index.mapper.dynamic", "true", Bool;
         IndexStatic: "index.query.parse.allow_unmapped_fields", "true", Bool;

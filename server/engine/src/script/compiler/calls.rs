@@ -104,7 +104,8 @@ impl Compiler<'_> {
             return self.node(Node::Vector(function, field, arguments), Type::Def, at);
         }
         let scoring = self.static_method("score", name, arity).filter(|_| access >= Access::Scoring);
-        match scoring.or_else(|| self.static_method("operator", name, arity)) {
+        let emitting = self.static_method("derived_field", name, arity).filter(|_| self.context.name == "derived_field");
+        match scoring.or(emitting).or_else(|| self.static_method("operator", name, arity)) {
             Some(method) => self.node(Node::Static(method, arguments), Type::Def, at),
             None => refuse!(at, "Unknown call [{name}] with [{arity}] arguments."),
         }

@@ -28,6 +28,7 @@ pub(super) const MEMBERS: Members = &[
 ];
 
 pub(super) const STATICS: Statics = &[
+    ("derived_field", "emit/1 emit/2", |call| Ok(call.machine.document.emit(call.args).map(|()| Value::Null)?)),
     ("score", "saturation/2", |call| Ok((call.double(0)? / (call.double(1)? + call.double(0)?)).into())),
     ("score", "sigmoid/3", |call| {
         let (value, pivot) = (call.double(0)?.powf(call.double(2)?), call.double(1)?.powf(call.double(2)?));

@@ -1,8 +1,10 @@
 //! Final aggregation results: the response content, and the numbers that pipeline aggregations read.
 
+use super::format::Format;
 use super::partial::Key;
 use serde_json::{Map, Value};
 use std::borrow::Cow;
+use tandem_common::mapping::field_types::DateRounding;
 
 /// The final result of one aggregation.
 #[derive(Clone, Debug, PartialEq)]
@@ -57,6 +59,33 @@ pub(in crate::search) struct BucketList {
     pub(super) rows: Vec<Row>,
     /// Whether `buckets` is rendered as an object keyed by name instead of an array.
     pub(super) keyed: bool,
+    /// How the keys of a date histogram go on.
+    pub(super) dates: Option<Box<DateKeys>>,
+}
+
+/// The keys of a date histogram: each is `step` intervals of `rounding` after the one before.
+#[derive(Clone, Debug)]
+pub(super) struct DateKeys {
+    pub(super) rounding: DateRounding,
+    pub(super) step: usize,
+    pub(super) format: Format,
+}
+
+impl PartialEq for DateKeys {
+    fn eq(&self, other: &Self) -> bool {
+        (self.rounding.next(0), self.step, &self.format) == (other.rounding.next(0), other.step, &other.format)
+    }
+}
+
+impl DateKeys {
+    /// The empty bucket after the one that begins at `start`.
+    pub(super) fn row_after(&self, start: i64) -> Row {
+        let next = (0..self.step).fold(start, |start, _| self.rounding.next(start));
+        let name = self.format.printer().text(&Key::Long(next));
+        let fields = [("key_as_string", name.as_str().into()), ("key", next.into()), ("doc_count", 0.into())];
+        let fields = fields.into_iter().map(|(key, value)| (key.to_owned(), value)).collect();
+        Row { name, key: Key::Long(next), doc_count: 0, fields, subs: Vec::new() }
+    }
 }
 
 /// A bucket with its key.

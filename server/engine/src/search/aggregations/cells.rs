@@ -5,6 +5,7 @@ use std::f64::consts::PI;
 use tandem_common::json::{Node, NodeValue};
 use tandem_common::mapping::field_types::GeoPoint;
 use tandem_common::mapping::field_types::geohash::letters_within;
+use tandem_common::mapping::geometry::{Bounds, Point};
 use tandem_common::{Error, Result};
 
 /// The characters of a geohash. Each encodes five bits.
@@ -12,6 +13,9 @@ const LETTERS: [char; 32] = [
     '0', '1', '2', '3', '4', '5', '6', '7', '8', '9', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'j', 'k', 'm', 'n', 'p', 'q', 'r', 's', 't', 'u',
     'v', 'w', 'x', 'y', 'z',
 ];
+
+/// The limit on the cells of one shape.
+const CELLS_MAX: usize = 65_536;
 
 /// A grid with its precision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,6 +80,40 @@ impl Cells {
                 tile(x) << 29 | tile(y)
             }
         }
+    }
+
+    /// Returns the cells whose boxes pass `touches`.
+    ///
+    /// # Errors
+    /// There are too many.
+    pub(super) fn touched(self, touches: &dyn Fn(Bounds) -> bool) -> Result<Vec<u64>> {
+        let halvings = match self {
+            Cells::Geohash(letters) => 5 * letters,
+            Cells::Tiles(zoom) => 2 * zoom,
+        };
+        // A box is given by the shares of the grid's width and height from its south-west corner.
+        let point = |x: f64, y: f64| match self {
+            Cells::Geohash(_) => Point { x: x * 360.0 - 180.0, y: y * 180.0 - 90.0 },
+            Cells::Tiles(_) => Point { x: x * 360.0 - 180.0, y: (PI * (2.0 * y - 1.0)).sinh().atan().to_degrees() },
+        };
+        let (mut pending, mut cells) = (vec![(0, [0.0, 0.0], [1.0, 1.0])], Vec::new());
+        while let Some((depth, low, high)) = pending.pop() {
+            if !touches(Bounds { min: point(low[0], low[1]), max: point(high[0], high[1]) }) {
+                continue;
+            }
+            if depth == halvings {
+                cells.push(self.of(point(f64::midpoint(low[0], high[0]), f64::midpoint(low[1], high[1])).into()));
+            } else {
+                let (axis, mut middle_high, mut middle_low) = (depth as usize % 2, high, low);
+                middle_high[axis] = f64::midpoint(low[axis], high[axis]);
+                middle_low[axis] = middle_high[axis];
+                pending.extend([(depth + 1, low, middle_high), (depth + 1, middle_low, high)]);
+            }
+            if cells.len() > CELLS_MAX {
+                return Err(Error::illegal_argument(format!("a shape touches more than [{CELLS_MAX}] cells: lower the [precision]")));
+            }
+        }
+        Ok(cells)
     }
 
     /// The key of a cell.

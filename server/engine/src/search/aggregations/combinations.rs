@@ -2,7 +2,7 @@
 
 use super::cells::Cells;
 use super::collector::Batch;
-use super::keys::{Keys, code_of_long};
+use super::keys::{Keys, code_of_interval, code_of_long, interval_of_code};
 use super::memory::Memory;
 use super::partial::Key;
 use super::reading::{Doubles, Longs, Points};
@@ -70,7 +70,7 @@ impl Field {
             }
             Part::Histogram(values, interval) => {
                 values.read(batch)?;
-                let code = |value: &f64| code_of_long((value / *interval).floor() as i64);
+                let code = |value: &f64| code_of_interval((value / *interval).floor());
                 values.read.at.iter().zip(&values.read.values).for_each(|(at, value)| add(*at, code(value)));
             }
             Part::Dates(values, rounding) => {
@@ -107,7 +107,7 @@ impl Field {
         match &self.part {
             Part::Absent => Key::Null,
             Part::Values(keys) => keys.key(code),
-            Part::Histogram(_, interval) => Key::Double(number as f64 * interval),
+            Part::Histogram(_, interval) => Key::Double(interval_of_code(code) * interval),
             Part::Dates(..) => Key::Long(number),
             Part::Tiles(..) => Key::Unsigned(code),
         }

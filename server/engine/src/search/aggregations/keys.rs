@@ -48,6 +48,27 @@ pub(super) fn code_of_long(value: i64) -> u64 {
     value as u64 ^ SIGN
 }
 
+/// From here on, the numbers of intervals are counted by the doubles that exist, so that every one fits an `i64`.
+const SPARSE_FROM: f64 = (1_i64 << 62) as f64;
+
+/// Returns the order-preserving code of a histogram's interval, whose number is a whole double of any size.
+pub(super) fn code_of_interval(number: f64) -> u64 {
+    if number.abs() < SPARSE_FROM {
+        return code_of_long(number as i64);
+    }
+    let size = (1 << 62) + (number.abs().to_bits() - SPARSE_FROM.to_bits()) as i64;
+    code_of_long(if number < 0.0 { -size } else { size })
+}
+
+/// The inverse of [`code_of_interval`].
+pub(super) fn interval_of_code(code: u64) -> f64 {
+    let number = (code ^ SIGN) as i64;
+    match number.unsigned_abs().checked_sub(1 << 62) {
+        Some(beyond) => f64::from_bits(SPARSE_FROM.to_bits() + beyond).copysign(number as f64),
+        None => number as f64,
+    }
+}
+
 fn code_of_double(value: f64) -> u64 {
     let bits = value.to_bits();
     if bits & SIGN == 0 { bits ^ SIGN } else { !bits }

@@ -30,6 +30,7 @@ mod ranking;
 mod reading;
 mod render;
 mod scripted;
+mod shapes;
 mod tree;
 mod values;
 mod wire;
@@ -42,8 +43,8 @@ pub use render::Rendered;
 pub use tree::Aggregations;
 pub use wire::{from_wire, to_wire};
 
-pub(super) use collector::Aggregating;
 pub(super) use crate::script::DecimalFormat;
+pub(super) use collector::Aggregating;
 pub(super) use hashes::{mix64, murmur3_32};
 
 #[cfg(test)]

@@ -9,8 +9,9 @@ use super::reading::Read;
 use super::values::{ValuesField, ValuesKind};
 use crate::script::{Script, Value, contexts};
 use crate::search::filter::SegmentContext;
-use crate::search::scripts::{SegmentScript, ShardScript};
+use crate::search::scripts::{Derived, SegmentScript, ShardScript};
 use std::sync::Arc;
+use tandem_common::mapping::FieldValue;
 use tandem_common::mapping::field_types::print_ip;
 use tandem_common::{Error, Result};
 
@@ -23,6 +24,8 @@ pub(super) struct ValuesScript {
     script: ShardScript,
     /// The field of a value script.
     input: Option<ValuesField>,
+    /// Set if the script is that of a derived field.
+    derived: Option<Arc<Derived>>,
     memory: Arc<Memory>,
 }
 
@@ -46,11 +49,24 @@ impl ValuesScript {
         Self::compile(script, Some(ValuesField { missing: None, ..field }), shape, building)
     }
 
+    /// Makes the script of a derived field the source of the values that `field` describes.
+    pub(super) fn of_derived(derived: Derived, field: ValuesField, building: &CollectorContext<'_>) -> Result<ValuesField> {
+        let (kind, format) = match field.kind {
+            ValuesKind::Point => return Err(failed(format!("the derived field [{}] cannot be aggregated", derived.name))),
+            ValuesKind::Ip => (ValuesKind::Text, Format::Text),
+            kind => (kind, field.format.clone()),
+        };
+        let memory = Arc::clone(&building.memory);
+        let script = ValuesScript { script: derived.script().clone(), input: None, derived: Some(Arc::new(derived)), memory };
+        Ok(ValuesField { column: None, kind, format, script: Some(Arc::new(script)), ..field })
+    }
+
     fn compile(script: &Script, input: Option<ValuesField>, shape: ValuesField, building: &CollectorContext<'_>) -> Result<ValuesField> {
         if shape.kind == ValuesKind::Point {
             return Err(failed("value source of type [geopoint] is not supported by scripts".to_owned()));
         }
-        let script = ValuesScript { script: building.compile(script, &contexts::AGGS)?, input, memory: Arc::clone(&building.memory) };
+        let script =
+            ValuesScript { script: building.compile(script, &contexts::AGGS)?, input, derived: None, memory: Arc::clone(&building.memory) };
         Ok(ValuesField { script: Some(Arc::new(script)), ..shape })
     }
 }
@@ -59,6 +75,7 @@ impl ValuesScript {
 pub(super) struct Scripted {
     script: SegmentScript,
     input: Option<Keys>,
+    derived: Option<Arc<Derived>>,
     memory: Arc<Memory>,
     /// The number of values per batch that memory has been reserved for.
     reserved: usize,
@@ -67,11 +84,17 @@ pub(super) struct Scripted {
 impl Scripted {
     /// Returns `None` for a field without a script.
     pub(super) fn open(field: &ValuesField, place: SegmentContext<'_>) -> Result<Option<Box<Scripted>>> {
-        let Some(ValuesScript { script, input, memory }) = field.script.as_deref() else { return Ok(None) };
+        let Some(ValuesScript { script, input, derived, memory }) = field.script.as_deref() else { return Ok(None) };
         // The current time is needed only to parse `missing`, which the input field does not have.
         let mut input = input.clone().map(|field| Keys::new(field, 0, memory)).transpose()?;
         input.as_mut().map(|keys| keys.open(place)).transpose()?;
-        Ok(Some(Box::new(Scripted { script: script.open(place.segment), input, memory: Arc::clone(memory), reserved: 0 })))
+        Ok(Some(Box::new(Scripted {
+            script: script.open(place.segment),
+            input,
+            derived: derived.clone(),
+            memory: Arc::clone(memory),
+            reserved: 0,
+        })))
     }
 
     pub(super) fn doubles(&mut self, batch: &Batch<'_>, read: &mut Read<f64>) -> Result<()> {
@@ -116,7 +139,11 @@ impl Scripted {
             if let Some(keys) = &self.input {
                 self.script.runner.set(0, given(keys.key(keys.read.values[run])));
             }
-            match &self.script.run(batch.docs[at], batch.score(at))? {
+            let value = match &self.derived {
+                Some(derived) => Value::list(derived.read(&mut self.script, batch.docs[at])?.1.into_iter().filter_map(emitted).collect())?,
+                None => self.script.run(batch.docs[at], batch.score(at))?,
+            };
+            match &value {
                 Value::Null => {}
                 several @ (Value::List(_) | Value::Set(_)) => {
                     for item in several.items().ok_or_else(|| unsupported(several))? {
@@ -143,6 +170,17 @@ fn value_of(key: Key) -> Value {
         Key::Ip(address) => print_ip(address).into(),
         Key::Null | Key::Several(_) => Value::Null,
     }
+}
+
+fn emitted(value: FieldValue) -> Option<Value> {
+    Some(match value {
+        FieldValue::Text(text) => text.into(),
+        FieldValue::Long(number) => number.into(),
+        FieldValue::Double(number) => number.into(),
+        FieldValue::Bool(flag) => Value::Bool(flag),
+        FieldValue::Ip(address) => print_ip(address).into(),
+        _ => return None,
+    })
 }
 
 fn long(value: &Value) -> Result<i64> {

@@ -6,6 +6,7 @@ use super::params::Params;
 use super::scripted::ValuesScript;
 use crate::script::Script;
 use crate::search::query::{ColumnType, QueryContext, column_type};
+use crate::search::scripts::Derived;
 use crate::search::sort_keys::{has_words, no_columns};
 use serde_json::Value;
 use std::sync::Arc;
@@ -136,7 +137,14 @@ impl ValuesParams {
         if let (None, Some(script)) = (&self.field, &self.script) {
             return ValuesScript::alone(script, self.script_field(aggregation, accepts)?, building).map(Some);
         }
-        match (self.resolve_field(aggregation, accepts, &building.query)?, &self.script) {
+        let field = match Derived::find(&building.query, self.field.as_deref().unwrap_or_default())? {
+            Some(derived) => {
+                let field = self.resolve_field(aggregation, accepts, &derived.template.context())?;
+                field.map(|field| ValuesScript::of_derived(derived, field, building)).transpose()?
+            }
+            None => self.resolve_field(aggregation, accepts, &building.query)?,
+        };
+        match (field, &self.script) {
             (Some(field), Some(script)) => ValuesScript::on_values(script, field, building).map(Some),
             (field, _) => Ok(field),
         }

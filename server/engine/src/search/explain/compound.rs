@@ -3,7 +3,7 @@
 use super::leaves::term_set;
 use super::{Explain, Explainer, Explanation, describe, java_float};
 use crate::analysis::Model;
-use crate::search::query::{Boosted, Constant, DisMax, Excluded, FieldScored, Rescored, WITHOUT_K1_PLUS_1, matching};
+use crate::search::query::{Boosted, Constant, DisMax, Excluded, FieldScored, Rescored, TermScoring, WITHOUT_K1_PLUS_1, matching};
 use crate::shard::searcher::ShardSearcher;
 use tandem_common::Result;
 use tantivy::query::{BooleanQuery, EmptyQuery, ExistsQuery, Occur, PhraseQuery, Query as IndexQuery, TermQuery};
@@ -120,6 +120,9 @@ fn explain_clause(at: Explainer<'_>, role: Role, clause: &dyn IndexQuery) -> Res
 impl Explain for DisMax {
     fn describe(&self, shard: &ShardSearcher) -> String {
         let parts: Vec<String> = self.clauses.iter().map(|clause| describe_clause(shard, &**clause)).collect();
+        if self.is_blended {
+            return format!("blended(terms:[{}])", parts.join(", "));
+        }
         let tie_breaker = if self.tie_breaker == 0.0 { String::new() } else { format!("~{}", java_float(self.tie_breaker)) };
         format!("({}){tie_breaker}", parts.join(" | "))
     }
@@ -178,7 +181,7 @@ impl Explain for Boosted {
 
     fn explain(&self, at: Explainer<'_>) -> Result<Explanation> {
         if self.is_bm25() {
-            return at.term_or_phrase(self, Model::DEFAULT);
+            return at.term_or_phrase(self, &TermScoring::Model(Model::DEFAULT));
         }
         Explainer { boost: at.boost * self.boost, ..at }.explain(&*self.inner)
     }
@@ -190,7 +193,7 @@ impl Explain for Rescored {
     }
 
     fn explain(&self, at: Explainer<'_>) -> Result<Explanation> {
-        at.term_or_phrase(self, self.model)
+        at.term_or_phrase(self, &self.model)
     }
 }
 

@@ -2,9 +2,9 @@
 
 use super::leaves::terms_of;
 use super::{Explainer, Explanation, describe, java_float};
-use crate::analysis::Model;
+use crate::analysis::{Model, WordStatistics};
 use crate::search::index_error;
-use crate::search::query::matching;
+use crate::search::query::{TermScoring, matching};
 use tandem_common::Result;
 use tantivy::query::Query as IndexQuery;
 use tantivy::{Score, Term};
@@ -15,7 +15,7 @@ const APPROXIMATE_LENGTH: u32 = 40;
 
 impl Explainer<'_> {
     /// Explains a wrapper that scores one of tantivy's term or phrase queries by `model`.
-    pub(super) fn term_or_phrase(self, query: &dyn IndexQuery, model: Model) -> Result<Explanation> {
+    pub(super) fn term_or_phrase(self, query: &dyn IndexQuery, model: &TermScoring) -> Result<Explanation> {
         let inner = matching(query);
         let terms = terms_of(inner);
         let Some(score) = self.score(query)? else {
@@ -30,7 +30,7 @@ impl Explainer<'_> {
         self,
         text: &str,
         terms: &[Term],
-        model: Model,
+        model: &TermScoring,
         frequency: f32,
         score: Score,
     ) -> Result<Explanation> {
@@ -43,7 +43,7 @@ impl Explainer<'_> {
         self,
         text: &str,
         terms: &[Term],
-        model: Model,
+        model: &TermScoring,
         freq: Explanation,
         score: Score,
     ) -> Result<Explanation> {
@@ -54,6 +54,16 @@ impl Explainer<'_> {
         let containing = terms.iter().map(|term| self.statistics.doc_freq(term).map_err(index_error)).collect::<Result<Vec<_>>>()?;
         let length = self.segment.fieldnorms_readers().get_field(field).map_err(index_error)?.map_or(1, |norms| norms.fieldnorm(self.doc));
 
+        let model = match model {
+            TermScoring::Model(model) => *model,
+            TermScoring::Scripted(scripts) => {
+                let of_term = |(term, containing): (&Term, &u64)| {
+                    let word = WordStatistics::new(documents, *containing, self.shard.occurrences(term).map_err(index_error)?, tokens);
+                    scripts.explain(&word, freq.value(), length, self.boost)
+                };
+                return Ok(weight.with(terms.iter().zip(&containing).map(of_term).collect::<Result<Vec<_>>>()?));
+            }
+        };
         let shown = java_float(freq.value());
         let dl = Explanation::new(
             length as f32,

@@ -1,5 +1,6 @@
 //! The fetch phase: loads the hits for the top docs. Inner hits and `top_hits` are loaded in the same way.
 
+mod derived;
 mod doc_values;
 mod document;
 mod explanations;
@@ -8,7 +9,7 @@ mod hit;
 mod inner_hits;
 mod render;
 mod scores;
-mod source_path;
+pub(super) mod source_path;
 
 pub(super) use doc_values::DocValueField;
 pub use hit::{Hit, HitOrigin, InnerHits};
@@ -28,6 +29,7 @@ use super::source_filter::SourceFilter;
 use super::stored_fields::{StoredFields, StoredValues};
 use super::threads::Searching;
 use crate::shard::searcher::ShardSearcher;
+use derived::DerivedFetcher;
 use doc_values::docvalue_fields;
 use document::{Document, Loader};
 use explanations::Explanations;
@@ -110,6 +112,7 @@ pub(super) struct Fetcher<'s> {
     stored: StoredValues<'s>,
     doc_values: Vec<DocValueField<'s>>,
     source_fields: SourceFields<'s>,
+    derived: DerivedFetcher<'s>,
     highlighter: Option<Highlighter<'s>>,
     percolations: Percolations<'s>,
     scripts: FieldScripts,
@@ -137,6 +140,7 @@ impl<'s> Fetcher<'s> {
             stored: StoredValues::of_search(shard, source.stored_fields.as_ref())?,
             doc_values: doc_values.collect::<Result<_>>()?,
             source_fields: SourceFields::resolve(shard, &source.fields)?,
+            derived: DerivedFetcher::new(&context, source, selector.query)?,
             highlighter: highlighter.transpose()?,
             percolations: Percolations::new(&context, selector.query, source.highlight.as_ref())?,
             scripts: source.script_fields.compile(&context)?,
@@ -187,6 +191,7 @@ impl<'s> Fetcher<'s> {
         let highlight = self.highlighter.as_ref().map(|highlighter| highlighter.highlight(&document.id, top_doc.doc, &document.source));
         let mut highlight = highlight.transpose()?.flatten().unwrap_or_default();
         let mut fields = self.fields(place, top_doc.doc, &document)?;
+        self.derived.add_to((&mut fields, &mut highlight), place.segment, (&document.id, top_doc.doc))?;
         highlight.extend(self.percolations.add_to(&mut fields, place.ord, top_doc.doc)?);
         Ok(Hit {
             score: top_doc.score,

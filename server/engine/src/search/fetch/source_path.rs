@@ -3,7 +3,7 @@
 use tandem_common::json::{Node, NodeValue};
 
 /// Returns the values at a dotted path, in source order. Values that are arrays are not flattened.
-pub(super) fn values_at<'n, 't>(root: &'n Node<'t>, path: &str) -> Vec<&'n Node<'t>> {
+pub(in crate::search) fn values_at<'n, 't>(root: &'n Node<'t>, path: &str) -> Vec<&'n Node<'t>> {
     let mut found = Vec::new();
     find(root, path, &mut found);
     found
@@ -26,7 +26,7 @@ fn find<'n, 't>(node: &'n Node<'t>, path: &str, found: &mut Vec<&'n Node<'t>>) {
 }
 
 /// Replaces arrays by their items, at any depth, except those that `is_value` accepts.
-pub(super) fn flattened<'n, 't>(mut pending: Vec<&'n Node<'t>>, is_value: impl Fn(&[Node<'_>]) -> bool) -> Vec<&'n Node<'t>> {
+pub(in crate::search) fn flattened<'n, 't>(mut pending: Vec<&'n Node<'t>>, is_value: impl Fn(&[Node<'_>]) -> bool) -> Vec<&'n Node<'t>> {
     let mut flat = Vec::with_capacity(pending.len());
     while let Some(node) = pending.pop() {
         match &node.value {

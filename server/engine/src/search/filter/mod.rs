@@ -82,7 +82,8 @@ impl<'s> SegmentContext<'s> {
     }
 
     fn column_of(&self, term: &Term) -> Result<Option<Arc<NumberColumn>>> {
-        self.view.numbers(self.segment, self.shard.schema.tantivy().get_field_name(term.field()))
+        let entry = self.shard.schema.tantivy().get_field_entry(term.field());
+        if entry.is_fast() { self.view.numbers(self.segment, entry.name()) } else { Ok(None) }
     }
 }
 

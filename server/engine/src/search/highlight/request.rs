@@ -92,6 +92,11 @@ impl TryFrom<Value> for Highlight {
 }
 
 impl Highlight {
+    /// The names and patterns of the requested fields.
+    pub(in crate::search) fn names(&self) -> impl Iterator<Item = &str> {
+        self.fields.iter().map(|(name, _)| name.as_str())
+    }
+
     pub(in crate::search) fn read(node: &Node<'_>) -> Result<Highlight> {
         let (mut global, mut fields) = (Options::default(), None);
         for field in ObjectField::all("highlight", node)? {

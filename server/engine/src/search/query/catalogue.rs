@@ -15,6 +15,11 @@ pub(in crate::search) trait QueryBuilder: Any + Debug + Send + Sync {
     /// Builds the tantivy query for one shard.
     fn build(&self, context: &QueryContext<'_>) -> Result<Built>;
 
+    /// Returns its field, if it searches the terms of exactly one.
+    fn field(&self) -> Option<&str> {
+        None
+    }
+
     /// Returns the queries directly inside it.
     fn children(&self) -> Vec<&Query> {
         Vec::new()

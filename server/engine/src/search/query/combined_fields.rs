@@ -3,7 +3,7 @@
 use super::field::not_searchable;
 use super::match_::MatchOptions;
 use super::multi_match::{expanded, field_and_boost};
-use super::similarity::norms;
+use super::similarity::{TermScoring, norms};
 use super::text::{field_counts, term_counts, words};
 use super::{Built, Common, Query, QueryBuilder, QueryContext, nothing, text, texts, unknown_field};
 use crate::analysis::{Model, Similarity, WordStatistics};
@@ -80,6 +80,7 @@ impl QueryBuilder for CombinedFieldsQuery {
         let fields = self.resolve(context)?;
         let Some((first, ..)) = fields.first() else { return Ok(nothing()) };
         let model = if let Similarity::Model(model) = context.shard.similarities.of(None) { model } else { Model::DEFAULT };
+        let model = TermScoring::Model(model);
         let all = combined(
             fields
                 .iter()
@@ -97,10 +98,10 @@ impl QueryBuilder for CombinedFieldsQuery {
                 .iter()
                 .flat_map(|(_, field, weight)| stacked.iter().map(move |word| (Term::from_field_text(*field, &word.text), *weight)))
                 .collect();
-            let own = combined(terms.iter().map(|(term, weight)| Ok((term_counts(context, term, model)?, *weight))))?;
+            let own = combined(terms.iter().map(|(term, weight)| Ok((term_counts(context, term, &model)?, *weight))))?;
             clauses.push(Box::new(CombinedTerm {
                 terms,
-                model,
+                model: model.clone(),
                 statistics: WordStatistics::new(all.documents, own.documents, own.occurrences, all.occurrences),
                 description: format!("CombinedFieldQuery(({names})({}))", stacked[0].text),
             }));
@@ -123,7 +124,7 @@ fn combined(mut parts: impl Iterator<Item = Result<(Counts, f32)>>) -> Result<Co
 pub(in crate::search) struct CombinedTerm {
     /// The word and its synonyms, field by field, with the weight of the field.
     pub(super) terms: Vec<(Term, f32)>,
-    pub(super) model: Model,
+    pub(super) model: TermScoring,
     pub(super) statistics: WordStatistics,
     pub(super) description: String,
 }
@@ -145,7 +146,7 @@ impl CombinedTerm {
                     .extend(reader.inverted_index(field)?.read_postings(term, IndexRecordOption::WithFreqs)?.map(|found| (found, weight)));
             }
         }
-        let mut scorer = CombinedScorer { postings, lengths, model: self.model, statistics: self.statistics, boost, doc: 0 };
+        let mut scorer = CombinedScorer { postings, lengths, model: self.model.clone(), statistics: self.statistics, boost, doc: 0 };
         scorer.seek(0);
         Ok(scorer)
     }
@@ -193,7 +194,7 @@ impl Weight for CombinedTerm {
 struct CombinedScorer {
     postings: Vec<(SegmentPostings, f32)>,
     lengths: Vec<(FieldNormReader, f32)>,
-    model: Model,
+    model: TermScoring,
     statistics: WordStatistics,
     boost: Score,
     doc: DocId,
@@ -241,6 +242,6 @@ impl DocSet for CombinedScorer {
 
 impl Scorer for CombinedScorer {
     fn score(&mut self) -> Score {
-        self.boost * self.model.score(&self.statistics, self.frequency().into(), self.length().into()) as Score
+        self.model.score(&[self.statistics], self.frequency().into(), self.length().into(), self.boost)
     }
 }

@@ -136,6 +136,6 @@ fn blended<'w>(
                 .push(boosted(with_frequency(context, (term.field(), *counts), [term], blended, word_query(context, leaf, term)), *boost));
         }
     }
-    unblended.extend(best_of(clauses, tie_breaker));
+    unblended.extend(if clauses.len() > 1 { Some(super::DisMax::blended(clauses, tie_breaker)) } else { clauses.pop() });
     Ok(best_of(unblended, tie_breaker).unwrap_or_else(nothing))
 }

@@ -71,6 +71,10 @@ impl FuzzyQuery {
 }
 
 impl QueryBuilder for FuzzyQuery {
+    fn field(&self) -> Option<&str> {
+        Some(&self.field)
+    }
+
     fn name(&self) -> &'static str {
         "fuzzy"
     }

@@ -54,6 +54,11 @@ pub(super) fn is_and_operator(value: &Node<'_>) -> Result<bool> {
 }
 
 impl MatchOptions {
+    /// The analyzer must exist even if no field uses it.
+    pub(super) fn check_analyzer(&self, context: &QueryContext<'_>, query: &str) -> Result<()> {
+        self.analyzer.as_ref().map_or(Ok(()), |analyzer| words(context, query, analyzer, "").map(drop))
+    }
+
     /// Returns the query to use when analysis yields no terms.
     pub(super) fn zero_terms_query(&self) -> Built {
         if self.zero_terms_all { everything() } else { nothing() }
@@ -161,10 +166,7 @@ pub(super) enum Analyzed {
 
 /// Analyzes a query text for a field: into terms for a text field, as one exact value otherwise.
 pub(super) fn analyzed(context: &QueryContext<'_>, query: &str, field: &str, text: &Value, options: &MatchOptions) -> Result<Analyzed> {
-    if let Some(analyzer) = &options.analyzer {
-        // The analyzer must exist even if the field does not use it.
-        words(context, query, analyzer, "")?;
-    }
+    options.check_analyzer(context, query)?;
     let FieldTarget::Leaf(number, leaf) = FieldTarget::find(context, field) else {
         return Ok(Analyzed::Done(term_query(context, field, text)?));
     };

@@ -56,6 +56,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
 
 impl MatchBoolPrefixQuery {
     pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+        self.options.check_analyzer(context, "match_bool_prefix")?;
         Ok(build_bool_prefix(context, &self.field, &self.text, &self.options)?.unwrap_or_else(|| self.options.zero_terms_query()))
     }
 }

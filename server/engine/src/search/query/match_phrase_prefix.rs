@@ -38,11 +38,16 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
 }
 
 impl QueryBuilder for MatchPhrasePrefixQuery {
+    fn field(&self) -> Option<&str> {
+        Some(&self.field)
+    }
+
     fn name(&self) -> &'static str {
         NAME
     }
 
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+        self.options.check_analyzer(context, NAME)?;
         Ok(build_phrase_prefix(context, &self.field, &self.text, &self.options)?.unwrap_or_else(|| self.options.zero_terms_query()))
     }
 }

@@ -14,6 +14,7 @@ pub(super) mod combined_fields;
 mod common_terms;
 mod constant_score;
 mod cross_fields;
+mod derived;
 mod dis_max;
 mod excluded;
 mod exists;
@@ -35,6 +36,7 @@ mod match_all;
 mod match_bool_prefix;
 mod match_phrase;
 mod match_phrase_prefix;
+mod memory_index;
 mod minimum_should_match;
 mod more_like_this;
 mod multi_match;
@@ -50,6 +52,7 @@ mod range_field;
 mod regexp;
 mod rewrite;
 pub(super) mod scoring;
+mod scripted_similarity;
 mod shapes;
 mod similarity;
 mod simple_query_string;
@@ -74,10 +77,12 @@ pub(super) use geo::{EARTH_RADIUS, UNITS, distance, meters};
 pub(super) use glob::Glob;
 pub(super) use highlight_leaves::{HighlightLeaf, SoughtKind};
 pub(super) use hybrid::HybridQuery;
+pub(super) use memory_index::MemoryIndex;
 pub(super) use nested::{Bits, around, bits_of, without_nested};
 pub(super) use percolate::Percolations;
 pub use percolate::check_stored_queries;
-pub(super) use similarity::{Rescored, WITHOUT_K1_PLUS_1};
+pub(super) use shapes::touching;
+pub(super) use similarity::{Rescored, TermScoring, WITHOUT_K1_PLUS_1};
 pub(super) use synonym::SynonymQuery;
 pub(super) use text::FieldScored;
 pub(super) use transparent::{Between, Boosted, Constant, DisMax, Fitting, matching};
@@ -95,7 +100,7 @@ use std::collections::HashSet;
 use std::rc::Rc;
 use std::sync::Arc;
 use tandem_common::json::{Location, Node, parse_tree};
-use tandem_common::mapping::FieldType;
+use tandem_common::mapping::{DerivedFields, FieldType};
 use tandem_common::settings::catalogue::MAX_CLAUSE_COUNT;
 use tandem_common::settings::nearest;
 use tandem_common::{Error, Result, Settings};
@@ -161,6 +166,8 @@ pub(super) struct QueryContext<'c> {
     pub(super) leaves: Rc<Leaves>,
     pub(super) automata: Rc<RefCell<automaton::Automata>>,
     pub(super) resolved: Arc<Resolved>,
+    /// The derived fields that the search defines.
+    pub(super) derived: Arc<DerivedFields>,
     pub(super) failure: Failure,
     /// The enclosing aggregation's node in the profile, if the search asks for one.
     pub(super) profile: Option<Arc<super::query_phase::ProfileNode>>,
@@ -191,6 +198,7 @@ impl<'c> QueryContext<'c> {
             leaves: Rc::default(),
             automata: Rc::default(),
             resolved: Arc::default(),
+            derived: Arc::default(),
             failure: Failure::default(),
             profile: None,
             refuses_unmapped: false,
@@ -204,6 +212,7 @@ impl<'c> QueryContext<'c> {
         QueryContext {
             clauses_max: source.clauses_max.unwrap_or_else(|| MAX_CLAUSE_COUNT.default_value()),
             resolved: Arc::clone(&source.resolved),
+            derived: Arc::clone(&source.derived),
             ..Self::new(shard, settings, now_millis)
         }
     }
@@ -329,6 +338,10 @@ impl Query {
         Query::parse(&serde_json::json!({"bool": {"must": [query], "filter": [filter.to_json()]}}))
     }
 
+    pub(super) fn is_match_all(&self) -> bool {
+        matches!(self.kind, Kind::MatchAll)
+    }
+
     /// Returns the query's `_name`, if any.
     pub fn name(&self) -> Option<&str> {
         self.name.as_deref()
@@ -377,6 +390,9 @@ impl Query {
     pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         if self.boost.is_infinite() {
             return Err(Error::illegal_argument("boost must be a positive float, got Infinity"));
+        }
+        if let Some(built) = self.build_derived(context)? {
+            return Ok(boosted(built, self.boost));
         }
         let built: Built = match &self.kind {
             Kind::MatchAll => Box::new(AllQuery),

@@ -172,6 +172,7 @@ pub(super) fn expanded(context: &QueryContext<'_>, fields: &[(String, f32)]) -> 
 
 impl MultiMatchQuery {
     pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+        self.options.check_analyzer(context, "multi_match")?;
         let (fields, has_patterns) = expanded(context, &or_default_fields(context, &self.fields)?)?;
         let mut options = self.options.clone();
         // A pattern may match fields of unexpected types, which must not fail the query.

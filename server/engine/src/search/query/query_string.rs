@@ -199,7 +199,18 @@ impl Builder<'_> {
     }
 
     fn node(&self, node: &Node, fields: &[(String, f32)]) -> Result<Option<Built>> {
+        let is_leaf = !matches!(node, Node::All | Node::Group(_) | Node::In(..) | Node::Boosted(..) | Node::Exists(_));
+        if is_leaf && super::derived::names_derived(self.context, fields) {
+            let (query, node, lenient) = (self.query.clone(), node.clone(), self.lenient);
+            let built = super::derived::over_fields(self.context, fields, move |context, fields| {
+                Ok(Builder { context, query: &query, lenient }.node(&node, fields)?.unwrap_or_else(nothing))
+            });
+            return built.map(Some);
+        }
         match node {
+            Node::Exists(field) if self.context.derived_field(field).is_some() => {
+                self.node(&Node::Pattern("*".to_owned()), &[(field.clone(), 1.0)])
+            }
             Node::All => Ok(Some(super::constant(everything()))),
             Node::Group(clauses) => self.clauses(clauses, fields),
             Node::In(field, inner) => self.node(inner, &[(field.clone(), 1.0)]),

@@ -31,6 +31,10 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
 }
 
 impl QueryBuilder for RegexpQuery {
+    fn field(&self) -> Option<&str> {
+        Some(&self.0.field)
+    }
+
     fn name(&self) -> &'static str {
         "regexp"
     }

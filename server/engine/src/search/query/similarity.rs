@@ -3,6 +3,7 @@
 //! tantivy has only BM25 with fixed parameters. The term frequency is recovered from its score, since everything else in the formula is
 //! known, and is then fed into the field's similarity.
 
+use super::scripted_similarity::ScriptedSimilarity;
 use super::text::term_counts;
 use super::transparent::Boosted;
 use super::{Built, QueryContext, constant};
@@ -21,6 +22,38 @@ const B: Score = 0.75;
 /// tantivy's BM25 has a factor of k1 + 1, which OpenSearch 3 dropped.
 pub(in crate::search) const WITHOUT_K1_PLUS_1: Score = 1.0 / 2.2;
 
+/// What computes the score of a term from its statistics.
+#[derive(Clone, Debug)]
+pub(in crate::search) enum TermScoring {
+    Model(Model),
+    Scripted(Arc<ScriptedSimilarity>),
+}
+
+impl TermScoring {
+    /// Returns `None` if every match in the field scores 1.
+    pub(super) fn of(context: &QueryContext<'_>, leaf: &LeafField, field: Field) -> Option<Self> {
+        match context.shard.similarities.of(leaf.options().similarity.as_deref()) {
+            _ if is_constant(context, leaf) => None,
+            Similarity::Boolean => None,
+            Similarity::Model(model) => Some(TermScoring::Model(model)),
+            Similarity::Scripted(scripts) => Some(TermScoring::Scripted(Arc::new(ScriptedSimilarity::new(context, scripts, field)))),
+        }
+    }
+
+    /// Whether it needs the total term frequency.
+    pub(super) fn needs_occurrences(&self) -> bool {
+        !matches!(self, TermScoring::Model(model) if !model.needs_occurrences())
+    }
+
+    /// Scores terms that occur together `frequency` times in a field of `length` tokens.
+    pub(super) fn score(&self, words: &[WordStatistics], frequency: f64, length: f64, boost: Score) -> Score {
+        match self {
+            TermScoring::Model(model) => boost * words.iter().map(|word| model.score(word, frequency, length)).sum::<f64>() as Score,
+            TermScoring::Scripted(scripts) => words.iter().map(|word| scripts.score(word, frequency, length, boost)).sum::<f64>() as Score,
+        }
+    }
+}
+
 /// Whether every matching term of this field scores 1.
 pub(super) fn is_constant(context: &QueryContext<'_>, leaf: &LeafField) -> bool {
     let options = leaf.options();
@@ -33,15 +66,14 @@ pub(super) fn is_constant(context: &QueryContext<'_>, leaf: &LeafField) -> bool 
 
 /// Scores a term or phrase query with the similarity of its field.
 pub(super) fn by_similarity(context: &QueryContext<'_>, leaf: &LeafField, terms: &[Term], inner: Built) -> Built {
-    if is_constant(context, leaf) {
-        return constant(inner);
-    }
-    match context.shard.similarities.of(leaf.options().similarity.as_deref()) {
-        Similarity::Model(model) if model != Model::DEFAULT => {
-            let counted = |term: &Term| (term.clone(), term_counts(context, term, model).map_or(0, |counts| counts.occurrences));
+    match terms.first().map(|term| TermScoring::of(context, leaf, term.field())) {
+        Some(None) => constant(inner),
+        None if is_constant(context, leaf) => constant(inner),
+        None | Some(Some(TermScoring::Model(Model::DEFAULT))) => by_bm25(inner),
+        Some(Some(model)) => {
+            let counted = |term: &Term| (term.clone(), term_counts(context, term, &model).map_or(0, |counts| counts.occurrences));
             Box::new(Rescored { inner: Arc::from(inner), terms: terms.iter().map(counted).collect(), model })
         }
-        _ => by_bm25(inner),
     }
 }
 
@@ -65,7 +97,7 @@ pub(in crate::search) struct Rescored {
     pub(in crate::search) inner: Arc<dyn IndexQuery>,
     /// Each term with its total term frequency, if the similarity needs that.
     terms: Arc<[(Term, u64)]>,
-    pub(in crate::search) model: Model,
+    pub(in crate::search) model: TermScoring,
 }
 
 impl IndexQuery for Rescored {
@@ -81,7 +113,7 @@ impl IndexQuery for Rescored {
         };
         let words = self.terms.iter().map(word).collect::<tantivy::Result<_>>()?;
         let average_length = tokens as Score / documents as Score;
-        Ok(Box::new(RescoredWeight { inner, first: first.clone(), average_length, words, model: self.model }))
+        Ok(Box::new(RescoredWeight { inner, first: first.clone(), average_length, words, model: self.model.clone() }))
     }
 
     fn query_terms<'a>(&'a self, visitor: &mut dyn FnMut(&'a Term, bool)) {
@@ -94,7 +126,7 @@ struct RescoredWeight {
     first: Term,
     average_length: Score,
     words: Arc<[WordStatistics]>,
-    model: Model,
+    model: TermScoring,
 }
 
 impl Weight for RescoredWeight {
@@ -106,7 +138,7 @@ impl Weight for RescoredWeight {
             rarity: self.words.iter().map(|word| word.idf() as Score).sum(),
             words: Arc::clone(&self.words),
             boost,
-            model: self.model,
+            model: self.model.clone(),
         }))
     }
 
@@ -123,7 +155,7 @@ struct RescoredScorer {
     rarity: Score,
     words: Arc<[WordStatistics]>,
     boost: Score,
-    model: Model,
+    model: TermScoring,
 }
 
 impl DocSet for RescoredScorer {
@@ -152,7 +184,6 @@ impl Scorer for RescoredScorer {
         let frequency = damping(length / self.average_length) * share / (1.0 - share).max(Score::EPSILON);
         // The frequency is an integer. Rounding keeps equal scores equal.
         let (frequency, length) = (f64::from(frequency.round().max(1.0)), f64::from(length));
-        let score: f64 = self.words.iter().map(|word| self.model.score(word, frequency, length)).sum();
-        self.boost * score as Score
+        self.model.score(&self.words, frequency, length, self.boost)
     }
 }

@@ -3,10 +3,10 @@
 //! Their frequencies in a document add up, and the most common term gives the document frequency.
 
 use super::combined_fields::CombinedTerm;
-use super::similarity::is_constant;
+use super::similarity::TermScoring;
 use super::text::{field_counts, term_counts};
 use super::{Built, QueryContext, any_of, constant};
-use crate::analysis::{Model, Similarity, WordStatistics};
+use crate::analysis::WordStatistics;
 use crate::search::explain::{Explain, Explainer, Explanation, java_float};
 use crate::search::index_error;
 use crate::search::statistics::Counts;
@@ -27,14 +27,11 @@ pub(in crate::search) struct SynonymQuery {
 
 /// A term that is given twice counts twice.
 pub(super) fn synonym_query(context: &QueryContext<'_>, leaf: &LeafField, field: Field, mut terms: Vec<Term>) -> Result<Built> {
-    let model: Model = match context.shard.similarities.of(leaf.options().similarity.as_deref()) {
-        Similarity::Model(model) if !is_constant(context, leaf) => model,
-        _ => return Ok(constant(any_of(terms))),
-    };
+    let Some(model) = TermScoring::of(context, leaf, field) else { return Ok(constant(any_of(terms))) };
     terms.sort();
     let (mut own, mut names) = (Counts::default(), Vec::new());
     for term in &terms {
-        let counts = term_counts(context, term, model)?;
+        let counts = term_counts(context, term, &model)?;
         own = Counts { documents: own.documents.max(counts.documents), occurrences: own.occurrences.saturating_add(counts.occurrences) };
         names.push(format!("{}:{}", leaf.path, term.value().as_str().unwrap_or_default()));
     }
@@ -71,7 +68,7 @@ impl Explain for SynonymQuery {
         };
         let freq = Explanation::new(frequency, format!("termFreq={}", java_float(frequency)));
         let at = Explainer { statistics: self, ..at };
-        at.similarity_with(&self.word.description, std::slice::from_ref(first), self.word.model, freq, score)
+        at.similarity_with(&self.word.description, std::slice::from_ref(first), &self.word.model, freq, score)
     }
 }
 

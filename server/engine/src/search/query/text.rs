@@ -1,8 +1,8 @@
 //! Scoring and query analysis for text fields.
 
-use super::similarity::is_constant;
+use super::similarity::{TermScoring, is_constant};
 use super::{Built, EXPANSIONS_MAX, QueryContext};
-use crate::analysis::{AnalyzerRegistry, Model};
+use crate::analysis::AnalyzerRegistry;
 use crate::search::Resolved;
 use crate::search::index_error;
 use crate::search::statistics::Counts;
@@ -140,7 +140,7 @@ pub(super) fn with_frequency<'t>(
 }
 
 /// Returns the counts that `model` scores a term with.
-pub(super) fn term_counts(context: &QueryContext<'_>, term: &Term, model: Model) -> Result<Counts> {
+pub(super) fn term_counts(context: &QueryContext<'_>, term: &Term, model: &TermScoring) -> Result<Counts> {
     let shard = context.shard;
     let occurrences = if model.needs_occurrences() { shard.occurrences(term).map_err(index_error)? } else { 0 };
     Ok(context.shared_term_counts(term, Counts { documents: shard.doc_freq(term).map_err(index_error)?, occurrences }))

@@ -141,13 +141,19 @@ impl IndexQuery for Between {
 pub(in crate::search) struct DisMax {
     pub(in crate::search) clauses: Vec<Arc<dyn IndexQuery>>,
     pub(in crate::search) tie_breaker: Score,
+    /// Whether the clauses are terms with blended frequencies, as in Lucene's `BlendedTermQuery`.
+    pub(in crate::search) is_blended: bool,
 }
 
 impl DisMax {
+    pub(super) fn blended(terms: Vec<Built>, tie_breaker: Score) -> Built {
+        Box::new(DisMax { clauses: terms.into_iter().map(Arc::from).collect(), tie_breaker, is_blended: true })
+    }
+
     pub(super) fn of(clauses: Vec<Built>, tie_breaker: Score) -> Built {
         // tantivy drops the score of a bare `AllQuery` beside other clauses.
         let counted = |clause: Built| if clause.is::<tantivy::query::AllQuery>() { Constant::of(clause, 1.0) } else { clause };
-        Box::new(DisMax { clauses: clauses.into_iter().map(counted).map(Arc::from).collect(), tie_breaker })
+        Box::new(DisMax { clauses: clauses.into_iter().map(counted).map(Arc::from).collect(), tie_breaker, is_blended: false })
     }
 }
 

@@ -67,7 +67,7 @@ pub fn query_phase_cancellable(
     let profile = Profile::new(source);
     let context = QueryContext {
         search: Some(source),
-        failure: Failure::watching(cancellation),
+        failure: Failure::watching(cancellation, source.timeout),
         profile: profile.aggregations.clone(),
         ..QueryContext::of(shard, settings, now_millis, source)
     };
@@ -91,6 +91,7 @@ pub fn query_phase_cancellable(
     }
     let best_value = if source.size() > 0 { best_value(&phase.context, &source.sort)? } else { None };
     phase.context.failure.check()?;
+    result.timed_out |= phase.context.failure.has_timed_out();
     Ok(QueryResult { aggregations, held, best_value, profile: phase.profile.to_json(source), ..result })
 }
 

@@ -8,14 +8,17 @@ use crate::shard::searcher::ShardSearcher;
 use bytes::Bytes;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
-use tandem_common::Result;
 use tandem_common::json::parse_tree;
+use tandem_common::{Error, Result};
 use tantivy::postings::{Postings, SegmentPostings};
 use tantivy::schema::IndexRecordOption;
 use tantivy::{DocAddress, DocId, DocSet, Score, SegmentReader, Term};
 
 /// How many terms have their statistics cached.
 const TERMS_MAX: usize = 1_024;
+
+/// The limit on what the script of a derived field emits for one document.
+const EMITTED_BYTES_MAX: usize = 1 << 20;
 
 pub(super) struct SegmentDocument {
     shard: ShardSearcher,
@@ -33,6 +36,8 @@ pub(super) struct SegmentDocument {
     pub(super) is_explaining: bool,
     /// What the script passed to `explanation.set`.
     pub(super) description: Option<String>,
+    /// What the script passed to `emit`, and its size.
+    emitted: (Vec<serde_json::Value>, usize),
 }
 
 impl SegmentDocument {
@@ -50,6 +55,7 @@ impl SegmentDocument {
             source: None,
             is_explaining: false,
             description: None,
+            emitted: Default::default(),
         }
     }
 
@@ -61,6 +67,10 @@ impl SegmentDocument {
     pub(super) fn at(&mut self, doc: DocId, score: Score) -> &mut Self {
         (self.doc, self.score) = (doc, score);
         self
+    }
+
+    pub(super) fn take_emitted(&mut self) -> Vec<serde_json::Value> {
+        std::mem::take(&mut self.emitted).0
     }
 
     /// Empty for a nested document, and where the mapping disables `_source`.
@@ -152,6 +162,20 @@ impl Document for SegmentDocument {
             ("totalTermFreq", Some(term)) => Value::Long(self.total_frequency(term)?),
             (_, Some(term)) => Value::Long(self.shard.tokens(term.field())? as i64),
         })
+    }
+
+    fn emit(&mut self, arguments: &[Value]) -> Result<()> {
+        let mut values = arguments.iter().map(Value::to_json).collect::<Result<Vec<_>>>()?;
+        let value = match &values[..] {
+            [latitude, longitude] => serde_json::json!({"lat": latitude, "lon": longitude}),
+            _ => values.pop().unwrap_or_default(),
+        };
+        self.emitted.1 += value.to_string().len().max(size_of::<f64>());
+        if self.emitted.1 > EMITTED_BYTES_MAX {
+            return Err(Error::illegal_argument(format!("Exceeded maximum allowed byte size for emitted values [{EMITTED_BYTES_MAX}]")));
+        }
+        self.emitted.0.push(value);
+        Ok(())
     }
 
     fn is_explaining(&self) -> bool {

@@ -6,6 +6,7 @@
 //! - *How it fails*: with a `script_exception`.
 //! - *How it is tested*: the scenario `search/document_scripts.yaml`, and the generated comparison.
 
+mod derived;
 mod doc_values;
 mod document;
 mod fields;
@@ -14,6 +15,7 @@ mod random;
 mod score;
 mod terms;
 
+pub(super) use derived::{Derived, without_values};
 pub(super) use fields::FieldScripts;
 pub use fields::ScriptFields;
 pub(super) use random::{RandomScores, java_hash};

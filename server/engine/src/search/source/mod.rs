@@ -31,6 +31,7 @@ use serde_json::Value;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::Checkpoint;
+use tandem_common::mapping::DerivedFields;
 
 /// The default of `track_total_hits`.
 pub const TRACK_TOTAL_HITS_DEFAULT: u64 = 10_000;
@@ -145,6 +146,9 @@ pub struct SearchSource {
     /// The values that scripts compute for each hit. If there are any, `_source` is omitted unless it is requested explicitly.
     #[serde(default, skip_serializing_if = "ScriptFields::is_empty")]
     pub script_fields: ScriptFields,
+    /// The derived fields that only this search has.
+    #[serde(default, skip_serializing_if = "DerivedFields::is_empty")]
+    pub derived: Arc<DerivedFields>,
     /// Whether hits include an explanation of their score.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub explain: bool,
@@ -249,7 +253,7 @@ impl SearchSource {
 
     /// Whether the fetch phase only loads documents, and runs no queries or scripts on them.
     pub fn has_light_fetch(&self) -> bool {
-        !self.explain && self.script_fields.is_empty() && self.highlight.is_none() && !self.has_inner_hits()
+        !self.explain && self.script_fields.is_empty() && self.derived.is_empty() && self.highlight.is_none() && !self.has_inner_hits()
     }
 
     /// Whether the search has options that a node below feature level 3 would ignore.

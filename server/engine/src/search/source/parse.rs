@@ -102,9 +102,8 @@ impl SearchSource {
                 self.aggregations = Some(Aggregations::read(node)?).filter(|aggregations| !aggregations.is_empty());
             }
             "ext" if matches!(&node.value, NodeValue::Object(fields) if fields.is_empty()) => {}
-            "derived" | "ext" => {
-                return Err(Error::illegal_argument(format!("[{key}] is not supported in a search")));
-            }
+            "derived" => self.derived = tandem_common::mapping::DerivedFields::parse(&node.to_value()?)?.into(),
+            "ext" => return Err(Error::XContentParse { reason: "[ext] is not supported in a search".to_owned(), cause: None }),
             _ => return Err(unknown_key(key, node)),
         }
         Ok(())

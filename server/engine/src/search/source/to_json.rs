@@ -46,6 +46,7 @@ impl SearchSource {
         put("fields", (!self.fields.is_empty()).then(|| self.fields.iter().map(column).collect()));
         put("highlight", self.highlight.as_ref().map(Highlight::to_json));
         put("script_fields", (!self.script_fields.is_empty()).then(|| self.script_fields.to_json()));
+        put("derived", (!self.derived.is_empty()).then(|| json!(self.derived)));
         put("explain", self.explain.then(|| true.into()));
         put("profile", self.profile.then(|| true.into()));
         put("pit", self.pit.as_ref().map(PointInTime::to_json));

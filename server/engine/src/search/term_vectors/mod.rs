@@ -9,7 +9,7 @@
 mod statistics;
 mod terms;
 
-pub(super) use statistics::tf_idf;
+pub(super) use statistics::{sum_doc_freq, tf_idf};
 pub(super) use terms::{DocumentTerms, has_terms};
 
 use crate::shard::ShardSearcher;

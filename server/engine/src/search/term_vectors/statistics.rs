@@ -52,16 +52,13 @@ impl FieldStatistics<'_> {
     }
 
     pub(super) fn to_json(&self) -> Result<Value> {
-        let mut postings = self.unrefreshed.len() as u64;
+        let postings = self.unrefreshed.len() as u64 + sum_doc_freq(self.shard, self.field)?;
         let mut tokens = self.unrefreshed.values().map(Vec::len).sum::<usize>() as u64;
-        let key = format!("sum_doc_freq {}", self.leaf.path);
         if let Some(visible) = self.shard.visible_postings(self.field)? {
-            (postings, tokens) = (postings + visible.documents, tokens + visible.occurrences);
+            tokens += visible.occurrences;
         } else {
-            for (segment, view) in self.shard.searcher.segment_readers().iter().zip(self.shard.views()) {
-                let index = segment.inverted_index(self.field).map_err(index_error)?;
-                tokens += index.total_num_tokens();
-                postings += *view.derived.get(&key, |_| size_of::<u64>(), || sum_doc_freq(&index).map_err(index_error))?;
+            for segment in self.shard.searcher.segment_readers() {
+                tokens += segment.inverted_index(self.field).map_err(index_error)?.total_num_tokens();
             }
         }
         let sum_ttf = if self.leaf.field_type.is_text() { tokens } else { postings };
@@ -69,7 +66,20 @@ impl FieldStatistics<'_> {
     }
 }
 
-fn sum_doc_freq(index: &InvertedIndexReader) -> tantivy::Result<u64> {
+/// The sum of the document frequencies of all terms of a field.
+pub(in crate::search) fn sum_doc_freq(shard: &ShardSearcher, field: Field) -> Result<u64> {
+    if let Some(visible) = shard.visible_postings(field)? {
+        return Ok(visible.documents);
+    }
+    let (key, mut sum) = (format!("sum_doc_freq {}", shard.schema.tantivy().get_field_name(field)), 0);
+    for (segment, view) in shard.searcher.segment_readers().iter().zip(shard.views()) {
+        let index = segment.inverted_index(field).map_err(index_error)?;
+        sum += *view.derived.get(&key, |_| size_of::<u64>(), || postings_of(&index).map_err(index_error))?;
+    }
+    Ok(sum)
+}
+
+fn postings_of(index: &InvertedIndexReader) -> tantivy::Result<u64> {
     let (mut terms, mut sum) = (index.terms().stream()?, 0);
     while terms.advance() {
         sum += u64::from(terms.value().doc_freq);

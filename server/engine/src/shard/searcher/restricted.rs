@@ -63,7 +63,12 @@ impl ShardSearcher {
         };
         let restricted = self.restrictions.get(key, bytes, || self.build_restricted(shown()?))?;
         // The name of the index differs for searches from other clusters.
-        Ok(ShardSearcher { shard: self.shard.clone(), aliases: Arc::clone(&self.aliases), ..ShardSearcher::clone(&restricted) })
+        Ok(ShardSearcher {
+            shard: self.shard.clone(),
+            aliases: Arc::clone(&self.aliases),
+            derived: Arc::clone(&self.derived),
+            ..ShardSearcher::clone(&restricted)
+        })
     }
 
     fn build_restricted(&self, shown: Shown) -> Result<ShardSearcher> {

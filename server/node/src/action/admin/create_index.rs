@@ -85,6 +85,7 @@ pub struct CreateIndexResponse {
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: CreateIndexRequest) -> Result<CreateIndexResponse> {
     let name = date_math_names(request.index.clone(), clock::wall_millis)?;
+    Parts::of(&request.body)?;
     index_names::validate(&name)?;
     let new = NewIndex { name: &name, provided_name: &request.index, body: &request.body };
     new.require_aliases(services, context)?;
@@ -94,7 +95,11 @@ pub async fn execute(services: &Services, context: &Context, request: CreateInde
         None => state.global_blocks(),
     };
     resolve::refuse_blocked(&name, blocks)?;
-    let command = new.on_templates(&state)?;
+    // Clients that create an index unless it exists look for this error, whatever else is wrong with the body.
+    let command = new.on_templates(&state).map_err(|error| match state.indices.get(&name) {
+        Some(index) => Error::ResourceAlreadyExists { index: name.clone(), uuid: index.uuid.clone() },
+        None => error,
+    })?;
     context.warnings.extend(warnings(&command.settings));
     let uuid = command.uuid.clone();
     let state = services.cluster.submit(context, Command::CreateIndex(command)).await?;
@@ -206,7 +211,9 @@ impl NewIndex<'_> {
                 self.name
             )));
         }
-        self.on_layers(state.templates.layers(self.name, hidden))
+        let command = self.on_layers(state.templates.layers(self.name, hidden))?;
+        super::awareness_balance::check(&state.effective_settings(), &command.settings)?;
+        Ok(command)
     }
 
     /// Builds the command, with the body on top of `layers`.
@@ -320,6 +327,7 @@ impl<'a> Parts<'a> {
                 ("settings", _) => return Err(Error::parse("key [settings] must be an object")),
                 ("mappings", _) => return Err(Error::parse("key [mappings] must be an object")),
                 ("aliases", _) => return Err(Error::parse("key [aliases] must be an object")),
+                ("context", _) => return Err(Error::named("invalid_index_context_exception", 400, template_body::NO_CONTEXTS)),
                 (unknown, _) => return Err(Error::parse(format!("unknown key [{unknown}] for create index"))),
             }
         }

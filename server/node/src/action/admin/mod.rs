@@ -1,6 +1,7 @@
 //! Administrative actions: changes to indices, mappings and settings, and refresh, flush and force merge.
 
 pub mod aliases;
+mod awareness_balance;
 pub mod broadcast;
 pub mod cluster_settings;
 pub mod create_index;

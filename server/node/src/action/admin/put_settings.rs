@@ -10,8 +10,8 @@ use tandem_cluster::state::IndexState;
 use tandem_cluster::{Command, IndexMetadata, settings};
 use tandem_common::mapping::{Mapping, MappingRules};
 use tandem_common::settings::catalogue::{
-    BLOCKS_METADATA, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, INDEX_ANALYSIS, INDEX_SIMILARITY, READ_CONSISTENCY,
-    SYNCHRONOUS_FOLLOWERS, warnings,
+    AUTO_EXPAND_REPLICAS, BLOCKS_METADATA, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, INDEX_ANALYSIS, INDEX_SIMILARITY,
+    NUMBER_OF_REPLICAS, READ_CONSISTENCY, SYNCHRONOUS_FOLLOWERS, warnings,
 };
 use tandem_common::{Context, Error, Result, Settings};
 use tandem_engine::analysis::AnalyzerRegistry;
@@ -57,6 +57,13 @@ pub fn check(
     let first = found.first().map_or("index", |index| index.name.as_str());
     settings::check_update(&changes, open.as_deref(), first)?;
     found.iter().try_for_each(|index| settings::check_time_bounds(&changes, Some(&index.settings)))?;
+    if changes.iter().any(|(key, _)| [NUMBER_OF_REPLICAS.key, AUTO_EXPAND_REPLICAS.key].contains(&key)) {
+        for index in &found {
+            let mut settings = Settings::clone(&index.settings);
+            settings.apply(&changes);
+            super::awareness_balance::check(&state.effective_settings(), &settings)?;
+        }
+    }
     resolve::refuse_read_only(&state)?;
     let lifts = lifts_blocks(&changes);
     for index in found.iter().filter(|_| !lifts) {

@@ -13,6 +13,8 @@ use tandem_common::{Error, Result, Settings};
 /// The parser name that appears in error messages.
 type Parser = &'static str;
 
+pub(super) const NO_CONTEXTS: &str = "an index [context] is not supported: there are no application-based templates";
+
 /// Parses the body of a component template.
 ///
 /// # Errors
@@ -48,6 +50,7 @@ pub fn composable(body: &[u8]) -> Result<IndexTemplate> {
             "priority" => read.priority = Some(within(parser, name, node, whole(node))?),
             "version" => read.version = Some(within(parser, name, node, whole(node))?),
             "_meta" => read.meta = object(node)?,
+            "context" => return Err(Error::named("invalid_index_template_exception", 400, NO_CONTEXTS)),
             "data_stream" => read.data_stream = Some(data_stream(node)?),
             unknown => return Err(unknown_field(parser, unknown, node)),
         }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use tandem_cluster::state::{DiscoveryNode, IndexOrigin, ShardRouting};
 use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::settings::catalogue::ADAPTIVE_REPLICA_SELECTION;
+use tandem_common::settings::catalogue::{ADAPTIVE_REPLICA_SELECTION, SHARD_COUNT_LIMIT};
 use tandem_common::{Context, Error, IndexUuid, NodeId, Result, pattern};
 
 /// How long a read waits when a shard has no started copy.
@@ -86,10 +86,7 @@ impl Preference {
             Preference::Primary { only } => (copy.primary, *only),
             Preference::Replica { only } => (!copy.primary, *only),
             Preference::Local { only } => (node.id == *me, *only),
-            Preference::Nodes { names, only } => {
-                let named = |name: &String| *name == node.id.0 || pattern::matches(name, &node.name);
-                (names.iter().any(named), *only)
-            }
+            Preference::Nodes { names, only } => (is_named(node, names), *only),
         }
     }
 }
@@ -243,6 +240,29 @@ pub(super) fn retain_named(targets: &mut Vec<Target>, preference: Option<&str>) 
         targets.retain(|target| only.contains(&target.shard));
     }
     Ok(())
+}
+
+/// Checks the shards of a search and its preference before any is asked.
+///
+/// # Errors
+/// There are more shards than the cluster allows, or `_only_nodes` names no node.
+pub(super) fn check_search(services: &Services, targets: &[Target], preference: &Preference) -> Result<()> {
+    let (count, limit) = (targets.len() as i64, SHARD_COUNT_LIMIT.get(&services.cluster_settings()));
+    if count > limit {
+        let advice = format!("Update [{}] to a greater value to query that many shards at the same time.", SHARD_COUNT_LIMIT.key);
+        return Err(Error::illegal_argument(format!("Trying to query {count} shards, which is over the limit of {limit}. {advice}")));
+    }
+    if let (Preference::Nodes { names, only: true }, Some(first)) = (preference, targets.first())
+        && !services.cluster.state().nodes.values().any(|node| is_named(node, names))
+    {
+        let (names, index, shard) = (names.join(","), &first.index.name, first.shard);
+        return Err(Error::illegal_argument(format!("no data nodes with criteria [{names}] found for shard: [{index}][{shard}]")));
+    }
+    Ok(())
+}
+
+fn is_named(node: &DiscoveryNode, names: &[String]) -> bool {
+    names.iter().any(|name| *name == node.id.0 || pattern::matches(name, &node.name))
 }
 
 #[cfg(test)]

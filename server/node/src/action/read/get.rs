@@ -60,6 +60,8 @@ pub struct GetResponse {
     pub found: Option<FoundDocument>,
     /// The requested stored fields, by name.
     pub fields: Map<String, Value>,
+    /// The fields whose malformed values were ignored.
+    pub ignored: Vec<String>,
 }
 
 /// A document that was found.
@@ -112,7 +114,7 @@ pub(super) async fn read(services: &Services, context: &Context, action: &str, r
     let result = find(services, context, (&index, number), &request, restriction.as_ref()).await?;
     unconfirmed.wait(services, context, result.as_ref().map(|found| found.seq_no)).await?;
     let Some(result) = result else {
-        return Ok(GetResponse { index: index.name.clone(), id: request.id, found: None, fields: Map::new() });
+        return Ok(GetResponse { index: index.name.clone(), id: request.id, found: None, fields: Map::new(), ignored: Vec::new() });
     };
     check_version(&request, &result, &index, number)?;
     let kept = SourceFilter::of_mapping(&index.mapping);
@@ -128,9 +130,12 @@ pub(super) async fn read(services: &Services, context: &Context, action: &str, r
         None => Some(kept.apply(&result.source)?),
         Some(filter) => Some(filter.apply(&kept.apply(&result.source)?)?),
     };
+    // Under a restriction the list could name a hidden multi-field.
+    let ignored =
+        if restriction.is_none() && (source.is_some() || names.is_some()) { index.mapping.ignored_in(&result.source) } else { Vec::new() };
     let found =
         FoundDocument { version: result.version, seq_no: result.seq_no, primary_term: result.op_term, routing: result.routing, source };
-    Ok(GetResponse { index: index.name.clone(), id: request.id, found: Some(found), fields })
+    Ok(GetResponse { index: index.name.clone(), id: request.id, found: Some(found), fields, ignored })
 }
 
 /// Reads the document from the primary for a realtime get, otherwise from any copy.

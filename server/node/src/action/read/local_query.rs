@@ -190,7 +190,7 @@ impl LocalQuery {
         let Some(mut key) = self.source.cache_key(enabled) else { return search() };
         key.extend(tandem_common::json::to_bytes(&SEARCH_SETTINGS.map(|setting| self.settings.get(setting.key)))?);
         // `_index` differs for searches from other clusters, and matches aliases.
-        key.extend(tandem_common::json::to_bytes(&(&searcher.shard.index, &searcher.aliases))?);
+        key.extend(tandem_common::json::to_bytes(&(&searcher.shard.index, &searcher.aliases, &searcher.derived))?);
         if let Some(known) = self.shard.request_cache().get(searcher, &key) {
             return Ok(known);
         }

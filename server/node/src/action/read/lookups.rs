@@ -7,7 +7,7 @@ use crate::action::{IndexNames, Services};
 use serde_json::Value;
 use std::sync::Arc;
 use tandem_common::script::StoredScripts;
-use tandem_common::settings::catalogue::ALLOW_EXPENSIVE_QUERIES;
+use tandem_common::settings::catalogue::{ALLOW_EXPENSIVE_QUERIES, DERIVED_FIELDS};
 use tandem_common::{Context, Error, Result, json};
 use tandem_engine::search::{Lookup, Query, SearchSource};
 
@@ -47,13 +47,16 @@ pub(super) async fn resolve_in(
     let mut scripts = StoredScripts::new();
     let stored = Arc::clone(&services.cluster.state().scripts);
     if !stored.is_empty() {
-        let request = serde_json::to_value((&*source, filters)).map_err(|error| Error::internal(error.to_string()))?;
+        let state = services.cluster.state();
+        let derived: Vec<_> = searched.iter().filter_map(|name| state.indices.get(*name)).map(|index| index.mapping.derived()).collect();
+        let request = serde_json::to_value((&*source, filters, derived)).map_err(|error| Error::internal(error.to_string()))?;
         named_scripts(&request, &stored, &mut scripts);
     }
     source.clauses_max = shards::clauses_max(services);
     let resolved = Arc::make_mut(&mut source.resolved);
     resolved.scripts = scripts;
     resolved.refuses_expensive = !ALLOW_EXPENSIVE_QUERIES.get(&services.cluster_settings());
+    resolved.refuses_derived = !DERIVED_FIELDS.get(&services.cluster_settings());
     let mut bytes = 0;
     for lookup in lookups {
         if resolved.documents.iter().any(|(known, _)| *known == lookup) {

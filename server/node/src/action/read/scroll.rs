@@ -47,7 +47,7 @@ pub async fn clear(services: &Services, context: &Context, ids: Vec<String>) -> 
         [] => return Err(Error::invalid_request("no scroll ids specified")),
         [all] if all == "_all" => answers = contexts::ask_all(services, context, ContextQuestion::FreeAll(Kind::Scroll)).await,
         ids => {
-            for id in ids {
+            for id in ids.iter().filter(|id| !is_of_opensearch(id)) {
                 answers.extend(contexts::free(services, context, &readers_of(id)?).await);
             }
         }
@@ -55,6 +55,12 @@ pub async fn clear(services: &Services, context: &Context, ids: Vec<String>) -> 
     permission::none_refused(&answers)?;
     let freed = answers.iter().map(|answer| if let Ok(ContextAnswer::Freed(count)) = answer { *count } else { 0 }).sum();
     Ok(Cleared { succeeded: answers.iter().all(Result::is_ok), freed })
+}
+
+/// Whether OpenSearch made the id. A client may still hold one after a migration, and there is nothing to free for it.
+fn is_of_opensearch(id: &str) -> bool {
+    // The Base64 of how its three formats begin: `queryAndFetch`, `queryThenFetch` and `include_context_uuid`.
+    ["DXF1ZXJ5QW5kRmV0Y2g", "DnF1ZXJ5VGhlbkZldGNo", "FGluY2x1ZGVfY29udGV4dF91dWlk"].iter().any(|start| id.starts_with(start))
 }
 
 fn readers_of(id: &str) -> Result<Vec<Reader>> {

@@ -131,12 +131,15 @@ pub(super) fn index_settings(services: &Services, uuid: &IndexUuid) -> Result<Ar
     settings.ok_or_else(|| Error::ShardNotReady { reason: format!("the index [{uuid}] is not known here") })
 }
 
-/// Returns the current searcher of a shard, with the aliases of its index.
+/// Returns the current searcher of a shard, with the aliases and the derived fields of its index.
 pub(super) fn searcher(state: &ClusterState, shard: &IndexShard) -> ShardSearcher {
     let mut searcher = shard.searcher();
     let aliases = state.indices.get(&searcher.shard.index).into_iter().flat_map(|index| index.aliases.keys());
     let stream = state.data_stream_of(&searcher.shard.index).map(|(name, _)| name);
     searcher.aliases = aliases.chain(stream).cloned().collect();
+    if let Some(index) = state.indices.get(&searcher.shard.index).filter(|index| *index.mapping.derived() != *searcher.derived) {
+        searcher.derived = Arc::new(index.mapping.derived().clone());
+    }
     searcher
 }
 

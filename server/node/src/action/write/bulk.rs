@@ -16,7 +16,7 @@ use tandem_cluster::state::{IndexState, REPLICATION_BLOCK};
 use tandem_cluster::{ClusterState, IndexMetadata, index_names};
 use tandem_common::context::ACKNOWLEDGE_TIMEOUT;
 use tandem_common::env::clock;
-use tandem_common::settings::catalogue::AUTO_CREATE_INDEX;
+use tandem_common::settings::catalogue::{APPEND_ONLY, AUTO_CREATE_INDEX};
 use tandem_common::{Context, Error, Result, ids, pattern};
 use tandem_engine::shard::Condition;
 
@@ -157,6 +157,19 @@ async fn write_shard(
     }
 }
 
+/// Refuses what could change a document of an append-only index.
+fn check_append_only(index: &IndexMetadata, write: &DocumentWrite) -> Result<()> {
+    let with = match (&write.action, &write.id) {
+        (DocumentAction::Create { .. }, _) | (DocumentAction::Index { .. }, None) => return Ok(()),
+        _ if !APPEND_ONLY.get(&index.settings) => return Ok(()),
+        (DocumentAction::Index { .. }, Some(id)) => format!(" with a custom document id {id}"),
+        _ => String::new(),
+    };
+    let (operation, key, name) = (write.action.name().to_uppercase(), APPEND_ONLY.key, &index.name);
+    let reason = format!("Operation [{operation}] is not allowed{with} as setting `{key}` is enabled for this index: {name}");
+    Err(Error::Validation { reasons: vec![reason] })
+}
+
 fn missing_outcome() -> Error {
     Error::internal("the document was not answered for")
 }
@@ -255,6 +268,7 @@ fn route_item(
     if write.id.as_deref() == Some("") {
         return Err(Error::illegal_argument("if _id is specified it must not be empty"));
     }
+    check_append_only(index, &write)?;
     let mut write = write;
     if let Some(alias) = index.aliases.get(&write.index) {
         write.routing = alias.routing_for(&write.index, write.routing)?;

@@ -280,7 +280,13 @@ impl Writer<'_> {
 
     fn get_response(&self, id: &str, found: &FoundDocument, source: Option<bytes::Bytes>) -> Box<GetResponse> {
         let found = FoundDocument { source, ..found.clone() };
-        Box::new(GetResponse { index: self.index.name.clone(), id: id.to_owned(), found: Some(found), fields: serde_json::Map::new() })
+        Box::new(GetResponse {
+            index: self.index.name.clone(),
+            id: id.to_owned(),
+            found: Some(found),
+            fields: serde_json::Map::new(),
+            ignored: Vec::new(),
+        })
     }
 
     /// Writes the items and records their outcomes. Returns the updates to retry.
@@ -481,12 +487,11 @@ async fn map_fields(
         for position in again {
             let slot = &mut parsed[position];
             let Ok(operation) = std::mem::replace(slot, Err(Error::internal("taken"))) else { continue };
-            let failed =
-                operation.dynamic_update().and_then(|update| added.iter().find(|(body, _)| body == update)).map(|(_, error)| error.clone());
+            let refused = operation.dynamic_update().and_then(|update| added.iter().find(|(body, _)| body == update));
             let parsed_again = shard.parse(operation.into_operation());
-            *slot = match (failed, parsed_again) {
-                // The mapping update was rejected, and no concurrent request has added the fields.
-                (Some(error), Ok(still)) if still.dynamic_update().is_some() => Err(error),
+            *slot = match (refused, parsed_again) {
+                // If another document has mapped some of the fields meanwhile, the rest is a new update, which may succeed.
+                (Some((body, error)), Ok(still)) if still.dynamic_update() == Some(body) => Err(error.clone()),
                 (_, parsed_again) => parsed_again,
             };
         }

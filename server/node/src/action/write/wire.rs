@@ -197,7 +197,7 @@ pub(super) fn outcome_from_wire(index: &str, outcome: wire::ItemOutcome) -> Resu
     let found = outcome.get.map(document_from_wire);
     let get = found.map(|found| {
         let (index, id) = (index.to_owned(), outcome.id.clone());
-        Box::new(GetResponse { index, id, found: Some(found), fields: serde_json::Map::new() })
+        Box::new(GetResponse { index, id, found: Some(found), fields: serde_json::Map::new(), ignored: Vec::new() })
     });
     let response = WriteResponse {
         index: index.to_owned(),
@@ -251,7 +251,13 @@ mod tests {
             shards: ShardsHeader { total: 3, successful: 2, failed: 1, ..ShardsHeader::default() },
             seq_no: SeqNo(5),
             primary_term: PrimaryTerm(3),
-            get: Some(Box::new(GetResponse { index: "i".into(), id: "x".into(), found: Some(found), fields: serde_json::Map::new() })),
+            get: Some(Box::new(GetResponse {
+                index: "i".into(),
+                id: "x".into(),
+                found: Some(found),
+                fields: serde_json::Map::new(),
+                ignored: Vec::new(),
+            })),
             history: Some(HistoryId("h".into())),
         };
         let written: Outcome = (0, Ok(response));

@@ -93,7 +93,7 @@ impl Aggregation for AdjacencyMatrixAggregation {
             rows.push(Row { key: Key::Text(name.clone()), name, doc_count: bucket.doc_count, fields, subs });
         }
         rows.sort_by(|a, b| a.name.cmp(&b.name));
-        Ok(Body::Buckets(BucketList { typed: "adjacency_matrix", fields: Map::new(), rows, keyed: false }))
+        Ok(Body::Buckets(BucketList { typed: "adjacency_matrix", fields: Map::new(), rows, keyed: false, dates: None }))
     }
 }
 

@@ -6,7 +6,7 @@
 use super::fill::fill;
 use super::histogram::finish_buckets;
 use super::parameter_checks::whole;
-use crate::search::aggregations::answer::Body;
+use crate::search::aggregations::answer::{Body, DateKeys};
 use crate::search::aggregations::buckets::BucketTable;
 use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
 use crate::search::aggregations::format::Format;
@@ -231,8 +231,10 @@ impl Aggregation for AutoDateHistogramAggregation {
             }
         }
         buckets.list = list;
+        let format = buckets.format.clone();
         let mut body = finish_buckets(buckets, ("auto_date_histogram", false), &Order::key_asc(), subs, reducing)?;
         if let Body::Buckets(shown) = &mut body {
+            shown.dates = self.units.get(level).map(|(_, rounding)| Box::new(DateKeys { rounding: rounding.clone(), step, format }));
             let short = self.units.get(level).map_or("s", |(unit, _)| unit.short);
             shown.fields.insert("interval".to_owned(), format!("{step}{short}").into());
         }

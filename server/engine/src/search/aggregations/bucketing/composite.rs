@@ -1,6 +1,7 @@
 //! `composite`: all combinations of the values of several sources, a page at a time.
 
 use super::date_histogram::read_interval;
+use crate::search::Query;
 use crate::search::aggregations::answer::{Body, BucketList, Row};
 use crate::search::aggregations::buckets::BucketTable;
 use crate::search::aggregations::cells::Cells;
@@ -196,7 +197,7 @@ impl Source {
                 Some(number) => number,
                 None => field.number_of(value, now_millis, None)? as u64,
             }),
-            _ => match value.as_i64() {
+            _ => match value.as_i64().or_else(|| value.as_str().filter(|_| field.kind == ValuesKind::Long)?.parse().ok()) {
                 Some(number) => Key::Long(number),
                 None => Key::Long(field.number_of(value, now_millis, self.values.zone.as_deref())? as i64),
             },
@@ -278,7 +279,13 @@ impl Aggregation for CompositeAggregation {
                 }
                 SourceKind::Tiles(cells) => Part::Tiles(Points::new(field)?, *cells),
             };
-            fields.push(Field { part, with_missing: source.missing_bucket, with_repeats: true });
+            // Without a query OpenSearch reads the first source from the index, where a document is listed once for each key.
+            let is_from_index = fields.is_empty()
+                && building.query.search.is_some_and(|search| search.query.as_ref().is_none_or(Query::is_match_all))
+                && matches!(source.kind, SourceKind::Terms | SourceKind::Dates(_))
+                && !source.missing_bucket
+                && source.values.script.is_none();
+            fields.push(Field { part, with_missing: source.missing_bucket, with_repeats: !is_from_index });
         }
         Ok(Box::new(CompositeCollector {
             asked: self,
@@ -312,7 +319,7 @@ impl Aggregation for CompositeAggregation {
             let subs = subs.finish(bucket.subs, reducing)?;
             rows.push(Row { name: String::new(), key: bucket.key, doc_count: bucket.doc_count, fields: shown, subs });
         }
-        Ok(Body::Buckets(BucketList { typed: "composite", fields, rows, keyed: false }))
+        Ok(Body::Buckets(BucketList { typed: "composite", fields, rows, keyed: false, dates: None }))
     }
 }
 

@@ -4,7 +4,7 @@ use super::composite::offset_millis;
 use super::fill::{Bounds, fill, outside};
 use super::histogram::{finish_buckets, min_doc_count};
 use super::range_histogram::{Intervals, Ranges};
-use crate::search::aggregations::answer::Body;
+use crate::search::aggregations::answer::{Body, DateKeys};
 use crate::search::aggregations::buckets::BucketTable;
 use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Owning, Subs};
 use crate::search::aggregations::format::Format;
@@ -221,7 +221,12 @@ impl Aggregation for DateHistogramAggregation {
         } else {
             buckets.list.retain(|bucket| bucket.doc_count >= self.min_doc_count);
         }
-        finish_buckets(buckets, ("date_histogram", self.keyed), &self.order, subs, reducing)
+        let dates = self.rounding.clone().ok().map(|rounding| Box::new(DateKeys { rounding, step: 1, format: buckets.format.clone() }));
+        let mut body = finish_buckets(buckets, ("date_histogram", self.keyed), &self.order, subs, reducing)?;
+        if let Body::Buckets(shown) = &mut body {
+            shown.dates = dates;
+        }
+        Ok(body)
     }
 }
 

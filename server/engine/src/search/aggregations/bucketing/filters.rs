@@ -95,7 +95,7 @@ impl Aggregation for FiltersAggregation {
             rows.push(Row { key: Key::Text(name.clone()), name, doc_count, fields, subs: subs.finish(partials, reducing)? });
         }
         reducing.add_buckets(rows.len())?;
-        Ok(Body::Buckets(BucketList { typed: "filters", fields: Map::new(), rows, keyed: self.keyed }))
+        Ok(Body::Buckets(BucketList { typed: "filters", fields: Map::new(), rows, keyed: self.keyed, dates: None }))
     }
 }
 

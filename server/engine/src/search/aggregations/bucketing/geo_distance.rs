@@ -143,7 +143,7 @@ impl Aggregation for GeoDistanceAggregation {
             let (name, key) = (range.name.clone(), Key::Text(range.name.clone()));
             rows.push(Row { name, key, doc_count, fields, subs: subs.finish(partials, reducing)? });
         }
-        Ok(Body::Buckets(BucketList { typed: "geo_distance", fields: Map::new(), rows, keyed: self.keyed }))
+        Ok(Body::Buckets(BucketList { typed: "geo_distance", fields: Map::new(), rows, keyed: self.keyed, dates: None }))
     }
 }
 

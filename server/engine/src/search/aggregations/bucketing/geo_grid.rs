@@ -1,4 +1,4 @@
-//! `geohash_grid` and `geotile_grid`: a bucket for each grid cell that contains points. The largest buckets are returned.
+//! `geohash_grid` and `geotile_grid`: a bucket for each grid cell that contains points or touches shapes. The largest buckets are returned.
 
 use super::parameter_checks::{positive, shard_size_of};
 use crate::search::aggregations::answer::{Body, BucketList, Row};
@@ -10,14 +10,16 @@ use crate::search::aggregations::order::by_key;
 use crate::search::aggregations::params::{Params, double_of};
 use crate::search::aggregations::partial::{Bucket, Buckets, Key, Partial};
 use crate::search::aggregations::reading::Points;
+use crate::search::aggregations::shapes::{Geometries, Shapes};
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesParams};
 use crate::search::filter::SegmentContext;
-use crate::search::query::wrong_kind;
+use crate::search::query::{touching, wrong_kind};
 use serde_json::Map;
 use std::cmp::Ordering;
 use tandem_common::json::{Node, NodeValue};
 use tandem_common::mapping::field_types::GeoPoint;
+use tandem_common::mapping::geometry::{self, Point};
 use tandem_common::{Error, Result};
 
 /// The default `size`.
@@ -53,6 +55,13 @@ impl Bounds {
         }
         let sides = [bounds.top, bounds.left, bounds.bottom, bounds.right];
         Ok(sides.iter().all(|side| side.is_finite()).then_some(bounds))
+    }
+
+    /// The box, as two if it crosses the date line.
+    fn boxes(&self) -> Vec<geometry::Bounds> {
+        let sides = if self.left <= self.right { vec![(self.left, self.right)] } else { vec![(self.left, 180.0), (-180.0, self.right)] };
+        let corners = |(left, right)| geometry::Bounds { min: Point { x: left, y: self.bottom }, max: Point { x: right, y: self.top } };
+        sides.into_iter().map(corners).collect()
     }
 
     fn has(&self, place: GeoPoint) -> bool {
@@ -114,11 +123,16 @@ fn cell_of(bucket: &Bucket) -> u64 {
 
 impl Aggregation for GeoGridAggregation {
     fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
-        let field = self.values.resolve(self.kind, Accepts::Points, building)?;
-        let Some(field) = field else { return Ok(Box::new(Unmapped)) };
+        let geometries = match Shapes::find(&self.values, &building.query) {
+            Some(shapes) => Geometries::Shapes(shapes),
+            None => match self.values.resolve(self.kind, Accepts::Points, building)? {
+                Some(field) => Geometries::Points(Box::new(Points::new(field)?)),
+                None => return Ok(Box::new(Unmapped)),
+            },
+        };
         Ok(Box::new(GeoGridCollector {
             asked: self,
-            points: Points::new(field)?,
+            geometries,
             subs: Subs::new(subs, &building.cut())?,
             table: BucketTable::new(&building.memory),
             chosen: Chosen::default(),
@@ -138,13 +152,13 @@ impl Aggregation for GeoGridAggregation {
             let subs = subs.finish(bucket.subs, reducing)?;
             rows.push(Row { key: Key::Text(name.clone()), name, doc_count: bucket.doc_count, fields, subs });
         }
-        Ok(Body::Buckets(BucketList { typed: self.kind, fields: Map::new(), rows, keyed: false }))
+        Ok(Body::Buckets(BucketList { typed: self.kind, fields: Map::new(), rows, keyed: false, dates: None }))
     }
 }
 
 struct GeoGridCollector<'s> {
     asked: &'s GeoGridAggregation,
-    points: Points,
+    geometries: Geometries,
     subs: Subs<'s>,
     table: BucketTable,
     chosen: Chosen,
@@ -154,28 +168,44 @@ struct GeoGridCollector<'s> {
 
 impl Collector for GeoGridCollector<'_> {
     fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.points.open(place)?;
+        self.geometries.open(place)?;
         self.subs.open(place)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        self.points.read(batch.docs);
         self.chosen.clear();
-        let mut last = None;
-        for (at, place) in self.points.each() {
-            if last != Some(at) {
-                self.found.clear();
-                last = Some(at);
-            }
-            let cell = self.asked.cells.of(place);
-            // Several points of a document in one cell count once.
-            if self.asked.bounds.is_some_and(|bounds| !bounds.has(place)) || self.found.contains(&cell) {
-                continue;
-            }
-            self.found.push(cell);
+        let GeoGridAggregation { cells, bounds, .. } = self.asked;
+        let mut count = |at: usize, cell: u64| -> Result<()> {
             let ordinal = self.table.collect(batch, at, cell)?;
             if !self.subs.is_empty() {
                 self.chosen.push(batch, at, ordinal);
+            }
+            Ok(())
+        };
+        match &mut self.geometries {
+            Geometries::Points(points) => {
+                points.read(batch.docs);
+                let mut last = None;
+                for (at, place) in points.each() {
+                    if last.replace(at) != Some(at) {
+                        self.found.clear();
+                    }
+                    let cell = cells.of(place);
+                    // Several points of a document in one cell count once.
+                    if bounds.is_none_or(|bounds| bounds.has(place)) && !self.found.contains(&cell) {
+                        self.found.push(cell);
+                        count(at, cell)?;
+                    }
+                }
+            }
+            Geometries::Shapes(shapes) => {
+                for (at, doc) in batch.docs.iter().enumerate() {
+                    let touches = touching(shapes.of(*doc));
+                    // A shape that reaches into the bounds counts in all its cells.
+                    if bounds.is_none_or(|bounds| bounds.boxes().into_iter().any(&touches)) {
+                        cells.touched(&touches)?.into_iter().try_for_each(|cell| count(at, cell))?;
+                    }
+                }
             }
         }
         self.subs.collect(&self.chosen.batch())

@@ -7,7 +7,7 @@ use crate::search::aggregations::answer::{Body, BucketList};
 use crate::search::aggregations::buckets::BucketTable;
 use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
 use crate::search::aggregations::format::Format;
-use crate::search::aggregations::keys::code_of_long;
+use crate::search::aggregations::keys::{code_of_interval, interval_of_code};
 use crate::search::aggregations::metrics::Unmapped;
 use crate::search::aggregations::order::{Order, by_key};
 use crate::search::aggregations::params::Params;
@@ -173,7 +173,7 @@ pub(super) fn finish_buckets(
         row.subs = subs.finish(bucket.subs, reducing)?;
         rows.push(row);
     }
-    Ok(Body::Buckets(BucketList { typed, fields: Map::new(), rows, keyed }))
+    Ok(Body::Buckets(BucketList { typed, fields: Map::new(), rows, keyed, dates: None }))
 }
 
 struct HistogramCollector<'s> {
@@ -207,7 +207,7 @@ impl Collector for HistogramCollector<'_> {
                 continue;
             }
             let at = *at as usize;
-            let code = code_of_long(number as i64);
+            let code = code_of_interval(number);
             self.table.begin_at(code.saturating_sub(1 << 12));
             let ordinal = self.table.collect(batch, at, code)?;
             if !self.subs.is_empty() {
@@ -221,8 +221,7 @@ impl Collector for HistogramCollector<'_> {
         let found = self.table.take(owning);
         let mut list = Vec::with_capacity(found.len());
         for (code, ordinal, count) in found {
-            let number = (code ^ (1 << 63)) as i64;
-            let key = Key::Double(number as f64 * self.asked.interval + self.asked.offset);
+            let key = Key::Double(interval_of_code(code) * self.asked.interval + self.asked.offset);
             list.push(self.subs.bucket(key, (ordinal, count))?);
         }
         by_key(&mut list);

@@ -116,7 +116,7 @@ impl Aggregation for IpRangeAggregation {
             let (name, key) = (range.name.clone(), Key::Text(range.name.clone()));
             rows.push(Row { name, key, doc_count, fields, subs: subs.finish(partials, reducing)? });
         }
-        Ok(Body::Buckets(BucketList { typed: "ip_range", fields: Map::new(), rows, keyed: self.keyed }))
+        Ok(Body::Buckets(BucketList { typed: "ip_range", fields: Map::new(), rows, keyed: self.keyed, dates: None }))
     }
 }
 

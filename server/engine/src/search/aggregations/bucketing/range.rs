@@ -122,7 +122,7 @@ impl Aggregation for RangeAggregation {
             rows.push(row);
         }
         let typed = if self.kind == "date_range" { "date_range" } else { "range" };
-        Ok(Body::Buckets(BucketList { typed, fields: Map::new(), rows, keyed: self.keyed }))
+        Ok(Body::Buckets(BucketList { typed, fields: Map::new(), rows, keyed: self.keyed, dates: None }))
     }
 }
 

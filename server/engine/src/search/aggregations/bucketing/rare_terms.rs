@@ -89,7 +89,7 @@ impl Aggregation for RareTermsAggregation {
             Format::Text | Format::Ip => "srareterms",
             _ => "lrareterms",
         };
-        Ok(Body::Buckets(BucketList { typed, fields: Map::new(), rows, keyed: false }))
+        Ok(Body::Buckets(BucketList { typed, fields: Map::new(), rows, keyed: false, dates: None }))
     }
 }
 

@@ -166,7 +166,7 @@ impl Significance {
             rows.push(row);
         }
         let typed = if matches!(buckets.format, Format::Unmapped | Format::Text | Format::Ip) { "sigsterms" } else { "siglterms" };
-        Ok(Body::Buckets(BucketList { typed, fields, rows, keyed: false }))
+        Ok(Body::Buckets(BucketList { typed, fields, rows, keyed: false, dates: None }))
     }
 }
 

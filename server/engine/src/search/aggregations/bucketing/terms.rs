@@ -187,7 +187,7 @@ pub(super) fn finish_terms(
     let mut fields = Map::new();
     fields.insert("doc_count_error_upper_bound".to_owned(), shown_error(error));
     fields.insert("sum_other_doc_count".to_owned(), others.into());
-    Ok(BucketList { typed: buckets.format.terms_type(), fields, rows, keyed: false })
+    Ok(BucketList { typed: buckets.format.terms_type(), fields, rows, keyed: false, dates: None })
 }
 
 /// Renders `doc_count_error_upper_bound`, which is -1 if unknown.

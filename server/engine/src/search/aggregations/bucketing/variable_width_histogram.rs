@@ -216,7 +216,7 @@ impl Aggregation for VariableWidthHistogramAggregation {
             row.subs = subs.finish(bucket.subs, reducing)?;
             rows.push(row);
         }
-        Ok(Body::Buckets(BucketList { typed: "variable_width_histogram", fields: Map::new(), rows, keyed: false }))
+        Ok(Body::Buckets(BucketList { typed: "variable_width_histogram", fields: Map::new(), rows, keyed: false, dates: None }))
     }
 }
 

@@ -8,6 +8,7 @@ use crate::search::aggregations::memory::Memory;
 use crate::search::aggregations::params::Params;
 use crate::search::aggregations::partial::Partial;
 use crate::search::aggregations::reading::Points;
+use crate::search::aggregations::shapes::{Geometries, Shapes};
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesParams};
 use crate::search::filter::SegmentContext;
@@ -16,6 +17,7 @@ use serde_json::{Map, json};
 use std::sync::Arc;
 use tandem_common::Result;
 use tandem_common::mapping::field_types::GeoPoint;
+use tandem_common::mapping::geometry::Bounds;
 
 /// The count, coordinate sums and bounds of a set of geo points.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -105,12 +107,14 @@ impl Aggregation for PlacesAggregation {
     }
 
     fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
-        match self.values.resolve(self.kind, Accepts::Points, building)? {
-            Some(field) => {
-                Ok(Box::new(PlacesCollector { points: Points::new(field)?, found: Vec::new(), memory: Arc::clone(&building.memory) }))
-            }
-            None => Ok(Box::new(Unmapped)),
-        }
+        let geometries = match Shapes::find(&self.values, &building.query).filter(|_| self.kind == "geo_bounds") {
+            Some(shapes) => Geometries::Shapes(shapes),
+            None => match self.values.resolve(self.kind, Accepts::Points, building)? {
+                Some(field) => Geometries::Points(Box::new(Points::new(field)?)),
+                None => return Ok(Box::new(Unmapped)),
+            },
+        };
+        Ok(Box::new(PlacesCollector { geometries, found: Vec::new(), memory: Arc::clone(&building.memory) }))
     }
 
     fn finish(&self, partial: Partial, _subs: &Tree, _reducing: &Reducing) -> Result<Body> {
@@ -138,19 +142,18 @@ impl Aggregation for PlacesAggregation {
 }
 
 struct PlacesCollector {
-    points: Points,
+    geometries: Geometries,
     found: Vec<Places>,
     memory: Arc<Memory>,
 }
 
 impl Collector for PlacesCollector {
     fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.points.open(place)
+        self.geometries.open(place)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        self.points.read(batch.docs);
-        for (at, place) in self.points.each() {
+        let mut add = |at: usize, place: GeoPoint| -> Result<()> {
             let owning = batch.owning.of(at) as usize;
             if self.found.len() <= owning {
                 self.memory.grow(&mut self.found, owning + 1)?;
@@ -158,8 +161,19 @@ impl Collector for PlacesCollector {
             if let Some(places) = self.found.get_mut(owning) {
                 places.add(place);
             }
+            Ok(())
+        };
+        match &mut self.geometries {
+            Geometries::Points(points) => {
+                points.read(batch.docs);
+                points.each().try_for_each(|(at, place)| add(at, place))
+            }
+            Geometries::Shapes(shapes) => batch.docs.iter().enumerate().try_for_each(|(at, doc)| {
+                let bounds = shapes.of(*doc).bounds();
+                let corners = [bounds.min, bounds.max].into_iter().filter(|_| bounds != Bounds::EMPTY);
+                corners.map(GeoPoint::from).try_for_each(|corner| add(at, corner))
+            }),
         }
-        Ok(())
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {

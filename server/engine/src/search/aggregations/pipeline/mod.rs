@@ -15,9 +15,9 @@ pub(super) use parents::{CumulativeSum, Derivative, SerialDifference};
 pub(super) use siblings::BucketMetrics;
 
 use super::answer::{AggregationResult, Body, BucketList, Found, Metric, Row};
-use crate::script::DecimalFormat;
 use super::params::{Params, text_of};
 use super::tree::{Entry, PipelineEntry, Reducing, Tree};
+use crate::script::DecimalFormat;
 use crate::search::query::parsing_at;
 use serde_json::Value;
 use std::fmt::Debug;

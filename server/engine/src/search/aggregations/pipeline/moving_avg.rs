@@ -148,9 +148,9 @@ fn predictions_of(name: &str, value: &Node<'_>) -> Result<i64> {
 fn interval(rows: &[Row]) -> Result<f64> {
     let keys: Vec<f64> = rows.iter().filter_map(|row| if let Key::Double(key) = row.key { Some(key) } else { None }).collect();
     let least = keys.iter().zip(keys.iter().skip(1)).map(|(a, b)| (b - a).abs()).reduce(f64::min);
-    least.filter(|interval| *interval > 0.0).ok_or_else(|| {
-        Error::illegal_argument("[moving_avg] does not support [predict] but in a [histogram] of numbers with at least two buckets")
-    })
+    least
+        .filter(|interval| *interval > 0.0)
+        .ok_or_else(|| Error::illegal_argument("[moving_avg] needs at least two buckets of a [histogram] to [predict]"))
 }
 
 /// A bucket without documents.
@@ -195,12 +195,11 @@ impl Pipeline for MovingAverage {
         if self.predictions == 0 || buckets.rows.is_empty() {
             return Ok(());
         }
-        let interval = interval(&buckets.rows)?;
-        let mut key = buckets.rows.get(last).and_then(|row| row.key.number()).unwrap_or_default();
+        let interval = if buckets.dates.is_some() { 0.0 } else { interval(&buckets.rows)? };
         for (at, value) in (last + 1..).zip(model.forecast(self.last(&values), self.predictions)) {
-            key += interval;
             if buckets.rows.len() <= at {
-                buckets.rows.push(empty_row(key));
+                let key = buckets.rows.last().and_then(|row| row.key.number()).unwrap_or_default();
+                buckets.rows.push(buckets.dates.as_ref().map_or_else(|| empty_row(key + interval), |dates| dates.row_after(key as i64)));
             }
             if let Some(row) = buckets.rows.get_mut(at) {
                 add(row, value);

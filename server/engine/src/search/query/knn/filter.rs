@@ -26,9 +26,10 @@ impl VectorFilter {
         let scope = context.scope.filter(|path| names_field_below(json, &format!("{path}.")));
         if let (Kind::Bool(boolean), Some(_)) = (&query.kind, scope) {
             let clauses = |key: &str, queries: &[Query]| {
-                let given =
-                    json["bool"].get(key).or_else(|| json["bool"].get("mustNot").filter(|_| key == "must_not")).unwrap_or(&Value::Null);
-                let each = given.as_array().map_or(std::slice::from_ref(given), Vec::as_slice);
+                // A `bool` may spell a key in two ways, and then has the clauses of both, in order.
+                let is_key = |given: &str| given == key || (given == "mustNot" && key == "must_not");
+                let given = json["bool"].as_object().into_iter().flatten().filter(|(given, _)| is_key(given));
+                let each = given.flat_map(|(_, given)| given.as_array().map_or(std::slice::from_ref(given), Vec::as_slice));
                 queries.iter().zip(each).map(|(query, json)| Self::of(context, query, json)).collect::<Result<Vec<_>>>()
             };
             let mut required = clauses("must", &boolean.must)?;

@@ -1,7 +1,7 @@
 //! What `percolate` adds to a hit: the slots of the documents that its query matches, and their highlights.
 
 use super::stored::parse_stored;
-use super::{Documents, Percolate};
+use super::{MemoryIndex, Percolate};
 use crate::search::highlight::{Highlight, Highlighter};
 use crate::search::query::{Query, QueryContext};
 use crate::shard::ShardSearcher;
@@ -23,7 +23,7 @@ struct Percolated {
     /// Set only if the search has several `percolate` queries.
     name: Option<String>,
     path: Arc<str>,
-    documents: Documents,
+    documents: MemoryIndex,
 }
 
 impl<'p> Percolations<'p> {
@@ -46,7 +46,7 @@ impl<'p> Percolations<'p> {
             let column = self.shard.views()[segment as usize].numbers(self.shard.searcher.segment_reader(segment), path)?;
             let Some(column) = column.filter(|column| column.count(doc) > 0) else { continue };
             let query = parse_stored(column.values(doc))?;
-            let slots: Vec<usize> = documents.search(&query)?.into_iter().map(|(slot, _)| slot).collect();
+            let slots: Vec<usize> = documents.search(&|context| query.build_on_shard(context))?.into_iter().map(|(slot, _)| slot).collect();
             if slots.is_empty() {
                 continue;
             }

@@ -1,6 +1,6 @@
 //! The tantivy query of `percolate`. It runs a segment's candidate queries once, when the segment is first searched.
 
-use super::Documents;
+use super::MemoryIndex;
 use super::condition::Contents;
 use super::stored::StoredQueries;
 use crate::search::failure::Failure;
@@ -20,7 +20,7 @@ pub(super) struct MatchingQueries(Arc<Percolation>);
 struct Percolation {
     shard: ShardSearcher,
     path: Arc<str>,
-    documents: Documents,
+    documents: MemoryIndex,
     contents: Contents,
     found: HashMap<SegmentId, OnceLock<Listed>>,
     failure: Failure,
@@ -33,7 +33,7 @@ impl std::fmt::Debug for MatchingQueries {
 }
 
 impl MatchingQueries {
-    pub(super) fn of(context: &QueryContext<'_>, path: Arc<str>, documents: Documents) -> Result<Built> {
+    pub(super) fn of(context: &QueryContext<'_>, path: Arc<str>, documents: MemoryIndex) -> Result<Built> {
         let (shard, contents) = (context.shard.clone(), Contents::of(&documents.index)?);
         let found = shard.searcher.segment_readers().iter().map(|segment| (segment.segment_id(), OnceLock::new())).collect();
         Ok(Box::new(MatchingQueries(Arc::new(Percolation { shard, path, documents, contents, found, failure: context.failure.clone() }))))
@@ -52,7 +52,12 @@ impl Percolation {
         for candidate in stored.candidates(&self.contents) {
             let mut live = candidate.docs.iter().filter(|doc| !segment.is_deleted(**doc)).peekable();
             if live.peek().is_some()
-                && let Some(best) = self.documents.search(&candidate.query)?.into_iter().map(|(_, score)| score).reduce(Score::max)
+                && let Some(best) = self
+                    .documents
+                    .search(&|context| candidate.query.build_on_shard(context))?
+                    .into_iter()
+                    .map(|(_, score)| score)
+                    .reduce(Score::max)
             {
                 matches.extend(live.map(|doc| (*doc, best)));
             }

@@ -1,7 +1,7 @@
 //! `percolate`: the stored queries that match given documents.
 //!
 //! - *What it is*: the documents are indexed in memory. Their terms select candidate queries, which are then run against that index.
-//! - *Types to know*: [`Percolate`], [`Documents`], [`stored::StoredQueries`], [`condition::Condition`].
+//! - *Types to know*: [`Percolate`], [`MemoryIndex`], [`stored::StoredQueries`], [`condition::Condition`].
 //! - **Invariants**: selection never drops a query that matches. A stored query scores as its best document does.
 //! - *How it fails*: an invalid query is rejected when it is indexed. A document that does not fit the mapping fails the shard.
 //! - *How it is tested*: `scenarios/search/percolate.yaml` and `scripts/compare_features/percolate.py`.
@@ -16,11 +16,11 @@ mod validate;
 pub(in crate::search) use fetch::Percolations;
 pub use validate::check_stored_queries;
 
+use super::MemoryIndex;
 use super::{Built, Common, Query, QueryBuilder, QueryContext, text, unknown_field, whole, wrong_kind};
 use crate::search::Lookup;
 use crate::search::resolved::LookupPurpose;
 use bytes::Bytes;
-use documents::Documents;
 use matching::MatchingQueries;
 use std::sync::Arc;
 use tandem_common::json::{Node, to_bytes};
@@ -110,9 +110,9 @@ impl Percolate {
         Err(context.query_shard(reason, None))
     }
 
-    fn documents(&self, context: &QueryContext<'_>) -> Result<Documents> {
-        let Some(lookup) = &self.lookup else { return Documents::index(context, self.sources.clone()) };
+    fn documents(&self, context: &QueryContext<'_>) -> Result<MemoryIndex> {
+        let Some(lookup) = &self.lookup else { return documents::index(context, self.sources.clone()) };
         let source = context.resolved.document(lookup)?.ok_or_else(|| lookup.not_found())?;
-        Documents::index(context, vec![to_bytes(source)?])
+        documents::index(context, vec![to_bytes(source)?])
     }
 }

@@ -1,6 +1,6 @@
 //! The parsed queries of one segment, cached with an index of the terms that they need.
 
-use super::Documents;
+use super::MemoryIndex;
 use super::condition::{Condition, Contents, TermKey};
 use crate::search::query::Query;
 use crate::shard::ShardSearcher;
@@ -39,7 +39,7 @@ pub(super) struct StoredQueries {
 
 impl StoredQueries {
     /// Returns the stored queries of a segment. Their conditions are built with the mapping of `documents`.
-    pub(super) fn of(shard: &ShardSearcher, segment: &SegmentReader, path: &str, documents: &Documents) -> Result<Arc<Self>> {
+    pub(super) fn of(shard: &ShardSearcher, segment: &SegmentReader, path: &str, documents: &MemoryIndex) -> Result<Arc<Self>> {
         let view = shard.view(segment);
         // Fields that were mapped dynamically for these documents may differ next time, so no cached condition may rely on them.
         let mapping_version = Arc::ptr_eq(&shard.schema, &documents.index.schema).then_some(shard.schema.mapping().version);

@@ -175,7 +175,7 @@ impl Explain for PositionalQuery {
                 Explanation::new(frequency, format!("S, the sloppy frequency of the interval query {self}")),
             ]));
         };
-        let Some(model) = weights.model else { return Ok(Explanation::new(score, self.to_string())) };
+        let Some(model) = &weights.model else { return Ok(Explanation::new(score, self.to_string())) };
         let terms: Vec<Term> = weights.terms.iter().map(|(term, _)| term.clone()).collect();
         Explainer { statistics: weights, ..at }.similarity(&self.description, &terms, model, frequency, score)
     }
@@ -241,7 +241,7 @@ impl DocSet for PositionalScorer {
 impl Scorer for PositionalScorer {
     fn score(&mut self) -> Score {
         match &self.weights {
-            Some(weights) => self.boost * weights.score(self.frequency(), self.norms.fieldnorm(self.doc)),
+            Some(weights) => weights.score(self.frequency(), self.norms.fieldnorm(self.doc), self.boost),
             None => self.boost * (1.0 - 1.0 / (1.0 + self.frequency())),
         }
     }

@@ -1,8 +1,8 @@
 //! Scores a match of several terms by the similarity of their field.
 
-use crate::analysis::{Model, Similarity, WordStatistics};
+use crate::analysis::{Model, WordStatistics};
 use crate::search::query::QueryContext;
-use crate::search::query::similarity::is_constant;
+use crate::search::query::similarity::TermScoring;
 use crate::search::query::text::{field_counts, term_counts};
 use crate::search::statistics::Counts;
 use tandem_common::Result;
@@ -14,7 +14,7 @@ use tantivy::{Score, Term};
 #[derive(Clone)]
 pub(super) struct TermWeights {
     /// `None` if every match scores 1.
-    pub(super) model: Option<Model>,
+    pub(super) model: Option<TermScoring>,
     pub(super) omits_norms: bool,
     field: Counts,
     /// The terms that occur in the index, with their document frequencies.
@@ -31,15 +31,14 @@ impl TermWeights {
         field: Field,
         terms: impl Iterator<Item = &'t Term>,
     ) -> Result<Self> {
-        let field = context.shared_field_counts(field, field_counts(context, leaf, field));
+        let (model, field) =
+            (TermScoring::of(context, leaf, field), context.shared_field_counts(field, field_counts(context, leaf, field)));
         let mut weights = TermWeights { model: None, omits_norms: false, field, terms: Vec::new(), words: Vec::new(), relative_idf: 0.0 };
-        if let Similarity::Model(model) = context.shard.similarities.of(leaf.options().similarity.as_deref())
-            && !is_constant(context, leaf)
-        {
-            weights.model = Some(model);
+        if let Some(model) = model {
             for term in terms {
-                weights.add(term, term_counts(context, term, model)?);
+                weights.add(term, term_counts(context, term, &model)?);
             }
+            weights.model = Some(model);
         }
         Ok(weights)
     }
@@ -54,14 +53,17 @@ impl TermWeights {
         }
     }
 
-    pub(super) fn score(&self, frequency: f32, length: u32) -> Score {
-        let Some(model) = &self.model else { return 1.0 };
+    pub(super) fn score(&self, frequency: f32, length: u32, boost: Score) -> Score {
         // A masked span can match a document that lacks the field.
-        let length = if self.omits_norms { 1 } else { length.max(1) };
-        let mut scores = self.words.iter().map(|word| model.score(word, frequency.into(), length.into()));
-        // In BM25 the terms differ only by the factor IDF.
-        let sum = if matches!(model, Model::Bm25 { .. }) { scores.next().unwrap_or(0.0) * self.relative_idf } else { scores.sum() };
-        sum as Score
+        let (frequency, length) = (frequency.into(), if self.omits_norms { 1 } else { length.max(1) }.into());
+        match (&self.model, self.words.first()) {
+            (None, _) => boost,
+            // In BM25 the terms differ only by the factor IDF.
+            (Some(TermScoring::Model(model @ Model::Bm25 { .. })), Some(first)) => {
+                boost * (model.score(first, frequency, length) * self.relative_idf) as Score
+            }
+            (Some(model), _) => model.score(&self.words, frequency, length, boost),
+        }
     }
 }
 

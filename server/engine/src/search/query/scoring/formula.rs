@@ -179,7 +179,8 @@ impl FormulaScorer {
     /// Moves to the first match at or after `doc`, the current document of the inner scorer.
     fn settle(&mut self, mut doc: DocId) -> DocId {
         loop {
-            (self.doc, self.score) = (if self.failure.is_recorded() { TERMINATED } else { doc }, None);
+            let stops = self.failure.is_recorded() || (doc != TERMINATED && self.failure.times_out());
+            (self.doc, self.score) = (if stops { TERMINATED } else { doc }, None);
             if self.doc == TERMINATED || self.min_score.is_none_or(|minimum| self.score() >= minimum) {
                 return self.doc;
             }

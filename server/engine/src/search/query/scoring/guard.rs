@@ -90,7 +90,7 @@ fn guarded(query: &dyn IndexQuery, guard: &Shared) -> Built {
     } else if let Some(boolean) = query.downcast_ref::<BooleanQuery>() {
         let clauses = boolean.clauses().iter().map(|(occur, clause)| (*occur, guarded(&**clause, guard))).collect();
         Box::new(BooleanQuery::with_minimum_required_clauses(clauses, boolean.get_minimum_number_should_match()))
-    } else if let Some(DisMax { clauses, tie_breaker }) = query.downcast_ref() {
+    } else if let Some(DisMax { clauses, tie_breaker, .. }) = query.downcast_ref() {
         DisMax::of(clauses.iter().map(|clause| guarded(&**clause, guard)).collect(), *tie_breaker)
     } else if let Some(Constant { inner, score }) = query.downcast_ref() {
         Constant::of(guarded(&**inner, guard), *score)

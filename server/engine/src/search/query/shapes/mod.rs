@@ -21,7 +21,7 @@ use crate::search::Lookup;
 use region::Region;
 use related::Related;
 use tandem_common::json::java_double;
-use tandem_common::mapping::geometry::{Geometry, GeometryOptions, Surface};
+use tandem_common::mapping::geometry::{Bounds, Geometry, GeometryOptions, Shape, Surface};
 use tandem_common::mapping::{FieldType, LeafField};
 use tandem_common::{Error, Result};
 
@@ -48,11 +48,18 @@ struct ShapeQuery {
     source: Source,
     relation: Relation,
     ignore_unmapped: bool,
+    is_boosted: bool,
 }
 
 /// The documents whose `geo_shape` intersects a geometry.
 pub(super) fn intersecting(context: &QueryContext<'_>, leaf: &LeafField, geometry: &Geometry) -> Result<Built> {
     Ok(Related::of(context, leaf, Region::new(geometry, Surface::Earth)?, Relation::Intersects))
+}
+
+/// Returns a test of whether a box has a point in common with `shape`.
+pub(in crate::search) fn touching(shape: Shape) -> impl Fn(Bounds) -> bool {
+    let figure = figure::Figure::new(shape);
+    move |bounds| figure.overlap(bounds) != box_tree::Overlap::Outside
 }
 
 fn holds_points(leaf: &LeafField) -> bool {
@@ -94,7 +101,9 @@ impl QueryBuilder for ShapeQuery {
             _ => return Err(context.query_shard(format!("failed to find type for field [{}]", self.field), None)),
         };
         self.check_support(context, leaf, &geometry)?;
-        Ok(Constant::of(Related::of(context, leaf, Region::new(&geometry, self.surface)?, self.relation), 0.0))
+        // OpenSearch scores a match with the boost, but with 0 if there is none.
+        let score = if self.is_boosted { 1.0 } else { 0.0 };
+        Ok(Constant::of(Related::of(context, leaf, Region::new(&geometry, self.surface)?, self.relation), score))
     }
 }
 

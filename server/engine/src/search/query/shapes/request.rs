@@ -26,7 +26,8 @@ pub(in crate::search::query) fn parse(name: &str, body: &Node<'_>) -> Result<Que
         }
     }
     let (field, (source, relation)) = target.ok_or_else(|| Error::illegal_argument("fieldName is required"))?;
-    common.builder(ShapeQuery { surface, field, source, relation, ignore_unmapped })
+    let is_boosted = common.boost != 1.0;
+    common.builder(ShapeQuery { surface, field, source, relation, ignore_unmapped, is_boosted })
 }
 
 fn read_target(object: &Node<'_>) -> Result<(Source, Relation)> {

@@ -130,6 +130,7 @@ pub(super) async fn open_in_cluster(services: &Services, context: &Context, requ
     let mut targets = shards::targets(services, &request.indices, &aliases, request.routing.as_deref())?;
     copies::retain_named(&mut targets, request.preference.as_deref())?;
     let preference = Preference::parse(request.preference.as_deref())?;
+    copies::check_search(services, &targets, &preference)?;
     let owner = Requester::of(services, context, remote_user).map(|requester| requester.owner());
     let (request, preference, owner) = (&request, &preference, &owner);
     let unconfirmed = Unconfirmed::among(&services.cluster.state(), context, targets.iter().map(|target| (&target.index, target.shard)));

@@ -78,6 +78,9 @@ pub(super) async fn run(services: &Services, context: &Context, request: SearchR
         }
         request.search_type = SearchType::QueryThenFetch;
     }
+    if !source.derived.is_empty() {
+        services.cluster.state().require_feature_level(7, "derived fields")?;
+    }
     if let Some(id) = source.pit.as_ref().map(|pit| pit.id.clone()) {
         // The cache holds results of the current searcher only.
         source.request_cache = Some(false);

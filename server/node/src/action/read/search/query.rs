@@ -88,6 +88,7 @@ impl Search<'_> {
         let mut targets = shards::targets(services, &request.indices, source, request.routing.as_deref())?;
         copies::retain_named(&mut targets, request.preference.as_deref())?;
         let preference = &Preference::parse(request.preference.as_deref())?;
+        copies::check_search(services, &targets, preference)?;
         let boosts = &Boosts::resolve(services, context, source, request.indices.options)?;
         let is_single = targets.len() == 1;
         let keep = match source.suggest.is_empty() {

@@ -103,7 +103,11 @@ impl<'a> Expander<'a> {
             let after = &rest[letter.len_utf8()..];
             rest = match letter {
                 '\\' => self.escape(after, classes, &plain)?,
-                '[' if classes > 0 && let Some((class, further)) = posix_class(after) => self.copied(&class, further),
+                '[' if classes > 0
+                    && let Some((class, further)) = posix_class(after) =>
+                {
+                    self.copied(&class, further)
+                }
                 // A line may also end in CRLF.
                 '$' if classes == 0 => self.copied("(?:$|(?Rm:$))", after),
                 '[' => {
