@@ -79,9 +79,10 @@ def compare(expected: Any, found: Any, path: str) -> Iterator[str]:
             elif key not in expected:
                 yield f"{path}.{key} is extra: {shown(found[key])}"
             elif key == "explanation" and isinstance(expected[key], str):
-                yield from compare(*(sorted(CLAUSES.findall(str(each[key]))) for each in (expected, found)), f"{path}.{key}")
+                yield from compare(sorted(CLAUSES.findall(expected[key])), sorted(CLAUSES.findall(str(found[key]))), f"{path}.{key}")
             elif key.endswith("_templates") and not path:
-                yield from compare(*(sorted(each[key], key=lambda template: template["name"]) for each in (expected, found)), key)
+                theirs, ours = (sorted(each[key], key=lambda template: template["name"]) for each in (expected, found))
+                yield from compare(theirs, ours, key)
             elif "_source" in path or not (UNSHARED.fullmatch(key) or (key == "_seq_no" and GENERATED_ID.fullmatch(expected.get("_id", "")))):
                 yield from compare(expected[key], found[key], f"{path}.{key}")
     elif isinstance(expected, list) and isinstance(found, list) and len(expected) == len(found):
@@ -102,7 +103,8 @@ def differences(request: Request, expected: Answer, found: Answer) -> list[str]:
         return [] if is_alike else [f"error: {summary(expected)} <> {summary(found)}"]
     if REPORTS.match(request.path):
         has_header = isinstance(bodies[0], str) and re.search(r"[?&]v\b", request.path)
-        return list(compare(*(answer.text.split("\n")[0].split() for answer in (expected, found)), "columns")) if has_header else []
+        theirs, ours = (answer.text.split("\n")[0].split() for answer in (expected, found))
+        return list(compare(theirs, ours, "columns")) if has_header else []
     if isinstance(bodies[0], dict) and "terminate_after" not in request.path + request.body:
         bodies[0].pop("terminated_early", None)
     return list(compare(*bodies, ""))
