@@ -118,13 +118,13 @@ pub fn restart_behind_balancer(urls: &[String], mut restart: impl FnMut(usize)) 
     let (written, failed) = std::thread::scope(|scope| {
         let load = scope.spawn(|| work_where_ready(urls, &stop, &done));
         let restarted = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
-            for node in 0..urls.len() {
+            for (node, client) in clients.iter().enumerate() {
                 let before = done.load(Ordering::Relaxed);
                 eventually(Duration::from_secs(30), "requests are answered", || done.load(Ordering::Relaxed) > before + REQUESTS_BETWEEN);
                 restart(node);
                 eventually(Duration::from_secs(60), "the node is back and the cluster green", || {
                     let health = format!("/_cluster/health?wait_for_status=green&wait_for_nodes={}&timeout=1s", urls.len());
-                    clients[node].json("GET", &health, None).is_ok_and(|(status, _)| status == 200)
+                    client.json("GET", &health, None).is_ok_and(|(status, _)| status == 200)
                 });
             }
         }));

@@ -149,7 +149,7 @@ impl Locale {
             }
             Names::Eras => match self.load::<DatetimeNamesYearGregorianV1>(data, form)?.get_static()? {
                 YearNames::FixedEras(names) => Some(names.iter().collect()),
-                _ => None,
+                YearNames::Cyclic(_) => None,
             },
         }
     }

@@ -14,7 +14,7 @@ fn a_scrape_has_every_series_of_the_dashboard_and_the_alerts() {
     node.must(200, "PUT", "/_snapshot/b", Some(&json!({"type": "fs", "settings": {"location": backups.path()}})));
     node.must(200, "PUT", "/_snapshot/b/s?wait_for_completion=true", None);
     let scrape = Request { method: "GET".into(), target: "/_prometheus/metrics".into(), headers: Vec::new(), body: None, chunked: false };
-    let text = node.client().send(&scrape).unwrap().text().to_string();
+    let text = node.client().send(&scrape).unwrap().text();
     for line in [
         r#"tandem_cluster_health{status="yellow"} 1"#,
         r#"tandem_cluster_shards{state="unassigned"} 1"#,

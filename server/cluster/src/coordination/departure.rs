@@ -37,7 +37,7 @@ impl ClusterService {
     #[tandem_common::boxed]
     pub async fn leave(&self) {
         self.is_leaving.store(true, Ordering::Relaxed);
-        if !self.raft.leader().is_some_and(|leader| !leader.is_me) || !self.has_successors().await {
+        if self.raft.leader().is_none_or(|leader| leader.is_me) || !self.has_successors().await {
             return;
         }
         let left = NodeLeft { node: self.node.id.clone(), session: self.node.session, reason: "shut down".to_owned() };
