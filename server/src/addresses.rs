@@ -7,7 +7,7 @@ use tandem_cluster::transport::with_port;
 use tandem_common::config::{Config, PortRange};
 use tandem_common::env::clock;
 use tandem_common::env::net::{self, Interface, TcpListener};
-use tandem_common::tls::Port;
+use tandem_common::tls::{Options, Port};
 use tandem_common::{Error, Result};
 
 /// How long a node waits for DNS to know its own name. In Kubernetes that takes some seconds.
@@ -141,7 +141,7 @@ async fn instead_of_wildcard(config: &Config, wildcard: IpAddr, interfaces: &[In
     let is_local =
         |seed: &String| seed.starts_with("localhost") || with_port(seed).parse::<SocketAddr>().is_ok_and(|at| at.ip().is_loopback());
     let seeds = config.seed_hosts();
-    if config.is_upgraded && !seeds.is_empty() && seeds.iter().all(is_local) {
+    if config.is_upgraded && (!seeds.is_empty() || Options::are_given(config)) && seeds.iter().all(is_local) {
         return LOOPBACK;
     }
     let running = interfaces.iter().filter(|interface| interface.is_running).map(|interface| interface.ip);

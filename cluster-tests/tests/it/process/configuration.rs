@@ -157,6 +157,15 @@ fn the_folders_of_the_opensearch_image_are_used_but_never_its_data() {
 }
 
 #[test]
+fn a_container_of_an_earlier_release_keeps_its_data_and_ignores_what_it_ignored() {
+    let place = Place::new(&[("TANDEM_IMAGE", "ROOT"), ("TANDEM_PATH_DATA", "ROOT/other"), ("azure.tenant", "a")]);
+    earlier_data(&place.path("data"));
+    let (values, warnings) = place.config();
+    assert_eq!(values["path.data"], json!(place.path("data")));
+    assert_eq!(count(&warnings, "[azure.tenant]"), 1, "{warnings:?}");
+}
+
+#[test]
 fn a_file_in_opensearch_path_conf_secures_the_node() {
     let place = Place::new(&[]);
     let lines = [

@@ -3,7 +3,7 @@
 use super::{Config, data_folder};
 use crate::env::fs;
 use crate::settings::catalogue::{
-    CLUSTER_NAME, HTTP_CERTIFICATE, HTTP_KEY, HTTP_TRUSTED, NODE_ROLES, SECURITY_DISABLED, SEED_HOSTS, TRANSPORT_CERTIFICATE,
+    CLUSTER_NAME, HTTP_CERTIFICATE, HTTP_KEY, HTTP_TLS, HTTP_TRUSTED, NODE_ROLES, SECURITY_DISABLED, SEED_HOSTS, TRANSPORT_CERTIFICATE,
     TRANSPORT_KEY, TRANSPORT_TRUSTED,
 };
 use crate::settings::{self, Setting};
@@ -54,9 +54,12 @@ fn is_host_and_port(seed: &str) -> bool {
 /// What would stop a node with this configuration on this machine.
 pub(super) fn start(config: &Config) -> Vec<String> {
     let mut wrong = Vec::from_iter(data_folder::refuse_foreign(&config.data_path()).err().map(|error| error.to_string()));
-    if SECURITY_DISABLED.explicit(config) != Some(true) {
+    // An upgraded node fails only on the files that it reads.
+    if SECURITY_DISABLED.explicit(config) != Some(true) && !config.is_upgraded {
+        let is_used = |setting: &&Setting<String>| HTTP_TLS.explicit(config) != Some(false) || !setting.key.contains(".http.");
         let named = PEM_FILES
             .iter()
+            .filter(is_used)
             .filter_map(|setting| Some((setting, config.folder().join(setting.explicit(config).filter(|name| !name.is_empty())?))));
         let missing = named.filter(|(_, path)| !fs::exists(path));
         wrong.extend(missing.map(|(setting, path)| format!("[{setting}] names [{}], which cannot be found", path.display())));

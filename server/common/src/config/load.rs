@@ -150,10 +150,16 @@ impl<'a> Loader<'a> {
     /// Returns the data folder that an earlier release would use with these sources.
     fn former_data(&self, file: Option<&Path>, above_file: &[Given]) -> String {
         let of_file = || {
-            let settings = lines::parse(&String::from_utf8(fs::read(file?).ok()?).ok()?).ok()?;
+            let text = String::from_utf8(fs::read(file?).ok()?).ok()?;
+            let text = text.trim_start_matches('\u{feff}');
+            // The file may have been rewritten since the upgrade.
+            let settings = lines::parse(text).ok().or_else(|| yaml::parse(text).ok())?;
             settings.iter().rfind(|(key, ..)| key == DATA_PATH.key).map(|(_, value, _)| text_of(value))
         };
-        let given = above_file.iter().rfind(|(key, ..)| key == DATA_PATH.key).map(|(_, value, _)| text_of(value));
+        // The earlier image set the variable `path.data`, which took precedence over `TANDEM_PATH_DATA`.
+        let had_effect = |origin: &Origin| self.image.is_none() || !matches!(origin, Origin::Environment(name) if name != DATA_PATH.key);
+        let given =
+            above_file.iter().rfind(|(key, _, origin)| key == DATA_PATH.key && had_effect(origin)).map(|(_, value, _)| text_of(value));
         let of_image = || Some(self.image.as_ref()?.own_data().display().to_string());
         given.or_else(of_image).or_else(of_file).unwrap_or_else(|| DATA_PATH.default.to_owned())
     }
@@ -307,6 +313,8 @@ impl<'a> Loader<'a> {
         let is_chosen = self.config.file.is_some() || hosts.iter().any(|host| host.explicit(&self.config).is_some());
         if !is_chosen && self.image.as_ref().is_some_and(is_swapped) {
             self.set_default(NETWORK_HOST.key, "0.0.0.0".to_owned());
+            let warning = format!("[{NETWORK_HOST}] is 0.0.0.0, as in OpenSearch's image: whoever reaches the container reaches this node");
+            self.config.warnings.extend(self.config.insecure.then_some(warning));
         }
     }
 

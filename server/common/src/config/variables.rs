@@ -35,7 +35,9 @@ pub(super) fn is_meant_as_setting(name: &str) -> bool {
 
 /// Whether releases before feature level 7 checked a variable of this name. They passed over the others in silence.
 pub(super) fn was_always_checked(name: &str) -> bool {
-    of_configuration().any(|setting| setting.effect == Effect::Obeyed && root(setting.key) == root(name))
+    const NEW_ROOTS: [&str; 2] = ["azure", "gcs"];
+    !NEW_ROOTS.contains(&root(name))
+        && of_configuration().any(|setting| setting.effect == Effect::Obeyed && root(setting.key) == root(name))
 }
 
 fn root(key: &str) -> &str {

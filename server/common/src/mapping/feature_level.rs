@@ -1,8 +1,6 @@
 //! Finds the parts of a mapping that nodes of an earlier release cannot read.
 
 use super::FieldType;
-use super::field_types::DateFormat;
-use crate::locale::Locale;
 use serde_json::Value;
 
 /// Names the first field type or parameter in the JSON of a mapping that needs feature level 3.
@@ -32,13 +30,9 @@ fn find_in_fields(body: &Value, feature: impl Fn(&Value) -> Option<String>) -> O
     None
 }
 
-/// Earlier nodes ignore a locale, and refuse an optional section that is left open.
+/// Earlier nodes refuse an optional section that is left open.
 fn level_7_date_format(definition: &Value) -> Option<String> {
     let format = definition["format"].as_str()?;
-    let locale = definition["locale"].as_str().and_then(|text| Locale::parse(text).ok()).unwrap_or_default();
-    if !locale.is_root() && DateFormat::new(format).is_ok_and(|format| format.depends_on_locale()) {
-        return Some("mapping parameter [locale]".to_owned());
-    }
     let unquoted: String = format.split('\'').step_by(2).collect();
     (unquoted.matches('[').count() > unquoted.matches(']').count()).then(|| format!("date format [{format}]"))
 }
@@ -57,10 +51,8 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_locale_is_new_only_where_it_changes_what_is_read() {
-        for (format, locale, is_new) in
-            [("d MMMM yyyy", "de", true), ("yyyy-MM-dd", "de", false), ("d MMM yyyy", "", false), ("yyyy[-MM", "", true)]
-        {
+    fn a_date_format_is_new_only_if_earlier_releases_refused_it() {
+        for (format, locale, is_new) in [("d MMMM yyyy", "de", false), ("yyyy[-MM]", "", false), ("yyyy[-MM", "", true)] {
             let body = json!({"properties": {"a": {"properties": {"d": {"type": "date", "format": format, "locale": locale}}}}});
             assert_eq!(level_7_feature(&body).is_some(), is_new, "{body}");
         }

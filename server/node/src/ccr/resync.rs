@@ -252,7 +252,14 @@ pub(super) fn command(state: &ClusterState, here: &IndexMetadata, request: &Star
 /// Checks that the mappings of two indices are compatible: after a delta resync, the store holds documents of both. The leader has
 /// checked its mapping against its own analyzers and limits.
 pub(super) fn check_mappings(here: &IndexMetadata, leader: &IndexMetadata) -> Result<()> {
-    let (ours, theirs) = (here.mapping.to_json(), leader.mapping.to_json());
+    let [ours, theirs] = [here, leader].map(|index| {
+        let mut mapping = index.mapping.to_json();
+        // No update may name star trees, and they change nothing in the store.
+        if let Some(sections) = mapping.as_object_mut() {
+            sections.remove("composite");
+        }
+        mapping
+    });
     let mut rules = MappingRules::unlimited();
     rules.value_defaults = MappingRules::from_settings(&leader.settings).value_defaults;
     if ours == theirs { Ok(()) } else { here.mapping.merge(&theirs, &rules).map(drop) }
