@@ -172,7 +172,8 @@ async fn authority(config: &Config, folder: &Folder, address: &str) -> Result<Au
         }
         (false, _) if begins => return Authority::generate(),
         (false, _) => format!(
-            "this node has no certificates. {advice}; or, to join an open cluster, start it with --insecure. For Compose, see docs/containers.md"
+            "this node has no certificates. {advice}; or, to join an open cluster, start it with --insecure. The first of \
+             [cluster.initial_cluster_manager_nodes] makes the certificates of a new cluster. For Compose, see docs/containers.md"
         ),
     };
     Err(Error::IllegalState { reason })

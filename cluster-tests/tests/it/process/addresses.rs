@@ -103,11 +103,7 @@ impl Drop for Machines {
 
 #[test]
 fn three_machines_form_a_cluster_change_all_addresses_and_restart_under_load() {
-    let settings = [
-        "network.host: 0.0.0.0",
-        "discovery.seed_hosts: [ash, birch, cedar]",
-        "cluster.initial_cluster_manager_nodes: [ash.test, birch.test, cedar.test]",
-    ];
+    let settings = ["network.host: 0.0.0.0", "discovery.seed_hosts: [ash, birch, cedar]"];
     let mut machines = Machines::new(3);
     machines.update_dns();
     (0..3).for_each(|node| machines.start(node, &settings));
@@ -128,6 +124,15 @@ fn three_machines_form_a_cluster_change_all_addresses_and_restart_under_load() {
         machines.stop(node);
         machines.start(node, &settings);
     });
+}
+
+#[test]
+fn initial_nodes_may_be_host_names() {
+    let mut machines = Machines::new(3);
+    machines.update_dns();
+    let initial = "cluster.initial_cluster_manager_nodes: [ash.test, birch.test, cedar.test]";
+    (0..3).for_each(|node| machines.start(node, &["network.host: 0.0.0.0", "discovery.seed_hosts: all", initial]));
+    machines.wait_for_cluster(&machines.addresses);
 }
 
 #[test]

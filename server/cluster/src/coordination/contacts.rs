@@ -23,6 +23,8 @@ pub(crate) struct Contacts {
     warned: Mutex<Option<(Instant, Option<String>)>>,
     /// What is missing for a new cluster to form.
     awaited: Mutex<Option<String>>,
+    /// The Raft ids of this node and its seed hosts, while it is ready to bootstrap a cluster of just these.
+    seed_nodes: Mutex<Vec<u64>>,
 }
 
 impl Contacts {
@@ -32,6 +34,7 @@ impl Contacts {
             outcomes: watch::Sender::new(Some(Outcomes::new())),
             warned: Mutex::default(),
             awaited: Mutex::default(),
+            seed_nodes: Mutex::default(),
         }
     }
 
@@ -45,6 +48,14 @@ impl Contacts {
 
     pub(super) fn note_awaited(&self, awaited: Option<String>) {
         *self.awaited.lock() = awaited;
+    }
+
+    pub(super) fn note_seed_nodes(&self, ids: Vec<u64>) {
+        *self.seed_nodes.lock() = ids;
+    }
+
+    pub(crate) fn seed_nodes(&self) -> Vec<u64> {
+        self.seed_nodes.lock().clone()
     }
 
     pub(super) fn joined(&self) {

@@ -1,6 +1,6 @@
 //! Discovery: probes seed hosts and known members, bootstraps a cluster if this node is the one to do so, and joins.
 
-use super::formation::{Found, InitialNode, bootstrap_voters};
+use super::formation::{Found, InitialNode, bootstrap_voters, ids_of, voters_of_seeds};
 use super::rollback_check;
 use crate::service::{ClusterService, read_node};
 use crate::state::{ClusterState, DiscoveryNode};
@@ -13,6 +13,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tandem_common::env::{clock, net};
 use tandem_common::json::to_bytes;
+use tandem_common::settings::catalogue::INITIAL_CLUSTER_MANAGER_NODES;
 use tandem_common::{Backoff, Error, Result, Tasks};
 use tandem_proto::cluster as wire;
 
@@ -149,7 +150,14 @@ async fn run_round(service: &ClusterService, config: &DiscoveryConfig, was_membe
     let is_new = !config.alone && !me.initialized && !found.iter().any(|node| node.initialized);
     let mut awaited = None;
     if is_new {
-        match bootstrap_voters(&me, &initial_nodes(config, &me, &found).await, &found) {
+        let voters = if config.initial_nodes.is_empty() && config.seed_hosts.len() > 1 {
+            let seeds = probe_seeds(service, config).await;
+            service.contacts.note_seed_nodes(seeds.as_ref().map(|seeds| ids_of(&me, seeds)).unwrap_or_default());
+            seeds.and_then(|seeds| voters_of_seeds(&me, &seeds))
+        } else {
+            bootstrap_voters(&me, &initial_nodes(config, &me, &found).await, &found)
+        };
+        match voters {
             Ok(voters) => {
                 tracing::info!(voters = voters.len(), "bootstrapping a new cluster");
                 service.raft.begin_cluster(voters).await?;
@@ -203,6 +211,25 @@ async fn initial_nodes(config: &DiscoveryConfig, me: &Found, found: &[Found]) ->
         entries.push(async move { InitialNode::new(entry, if is_host { look_up(&with_port(entry)).await } else { Vec::new() }) });
     }
     futures::future::join_all(entries).await
+}
+
+/// Returns the other nodes at the seed hosts, each with the seed nodes that it reports.
+///
+/// # Errors
+/// A seed host does not answer, or stands for a changing set of nodes.
+async fn probe_seeds(service: &ClusterService, config: &DiscoveryConfig) -> Result<Vec<(Found, Vec<u64>)>, String> {
+    let probe = |seed: &String| {
+        let seed = with_port(seed);
+        async move {
+            let setting = INITIAL_CLUSTER_MANAGER_NODES.key;
+            if expand(seed.clone()).await.len() > 1 {
+                return Err(format!("[{seed}] stands for several nodes, so a new cluster needs [{setting}]"));
+            }
+            ask(service, &seed).await.map_err(|_| format!("without [{setting}], a new cluster needs every seed host, also [{seed}]"))
+        }
+    };
+    let answers = futures::future::try_join_all(config.seed_hosts.iter().map(probe)).await?;
+    Ok(answers.into_iter().flatten().map(|(found, answer)| (found, answer.seed_nodes)).collect())
 }
 
 /// Whether the node with this name and transport address is the one of `initial_nodes` that bootstraps the cluster.

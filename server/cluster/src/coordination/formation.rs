@@ -81,6 +81,34 @@ pub(crate) fn bootstrap_voters(me: &Found, initial: &[InitialNode], found: &[Fou
     ))
 }
 
+/// Returns the Raft ids of this node and of the nodes at its seed hosts, ascending.
+pub(crate) fn ids_of(me: &Found, seeds: &[(Found, Vec<u64>)]) -> Vec<u64> {
+    Vec::from_iter(seeds.iter().map(|(node, _)| node.raft_id).chain([me.raft_id]).collect::<BTreeSet<u64>>())
+}
+
+/// As [`bootstrap_voters`], for a node that has only seed hosts. `seeds` are the nodes at all of them, with the [`ids_of`] of each.
+///
+/// Lists of seed hosts may differ between nodes, so a majority would not prevent two clusters. Every node must name the same nodes.
+///
+/// # Errors
+/// What the node waits for.
+pub(crate) fn voters_of_seeds(me: &Found, seeds: &[(Found, Vec<u64>)]) -> Result<BTreeMap<u64, String>, String> {
+    let (setting, ids) = (INITIAL_CLUSTER_MANAGER_NODES.key, ids_of(me, seeds));
+    if seeds.is_empty() || seeds.iter().any(|(node, _)| node.initialized) {
+        return Err(format!("[{setting}] is empty, so this node waits for an existing cluster"));
+    }
+    if let Some((node, _)) = seeds.iter().find(|(_, theirs)| *theirs != ids) {
+        return Err(format!("without [{setting}], a new cluster needs the same seed hosts on every node, also on [{}]", node.name));
+    }
+    let eligible = seeds.iter().map(|(node, _)| node).chain([me]).filter(|node| node.manager_eligible);
+    let voters: BTreeMap<u64, String> = eligible.map(|node| (node.raft_id, node.address.clone())).collect();
+    match voters.first_key_value() {
+        Some((first, _)) if *first == me.raft_id => Ok(voters),
+        Some((_, address)) => Err(format!("the node at [{address}] bootstraps the cluster")),
+        None => Err("no seed host has the role cluster_manager".to_owned()),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -112,6 +140,18 @@ mod tests {
         assert!(bootstrap_voters(&a, &entries(["10.0.0.1", "10.0.0.2:9300", "c"]), &others).is_err(), "another port");
         let twin = Found { address: "10.0.0.1:9302".into(), ..node("b", 2, false) };
         assert!(bootstrap_voters(&a, &entries(["10.0.0.1"]), &[twin]).unwrap_err().contains("several nodes"));
+    }
+
+    #[test]
+    fn seed_hosts_alone_bootstrap_only_if_all_name_the_same_new_nodes() {
+        let (a, b, c, all) = (node("a", 1, false), node("b", 2, false), node("c", 3, false), vec![1, 2, 3]);
+        let with = |of_c: &[u64]| [(b.clone(), all.clone()), (c.clone(), of_c.to_vec())];
+        assert_eq!(voters_of_seeds(&a, &with(&all)).unwrap().len(), 3);
+        assert!(voters_of_seeds(&a, &with(&[3, 4])).unwrap_err().contains("also on [c]"));
+        assert!(voters_of_seeds(&a, &with(&[])).is_err(), "an older node, or one with initial nodes");
+        assert!(voters_of_seeds(&b, &[(a.clone(), all.clone()), (c.clone(), all.clone())]).is_err(), "only the first begins");
+        assert!(voters_of_seeds(&a, &[(b.clone(), all.clone()), (node("c", 3, true), all.clone())]).is_err());
+        assert!(voters_of_seeds(&a, &[]).is_err(), "its only seed is itself");
     }
 
     #[test]
