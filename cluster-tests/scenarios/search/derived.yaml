@@ -97,3 +97,29 @@ scenarios:
       - do: POST /derived-a/_search
         body: {query: {term: {verb: GET}}}
         differs: {name: derived-off, tandem: {status: 400}, opensearch: {status: 200}}
+
+  - name: the words of a text may be spread over derived and mapped fields
+    steps:
+      - do: POST /derived-a/_search
+        body: {query: {simple_query_string: {query: GET +batch, fields: [verb, kind]}}}
+        status: 200
+        match: {hits.total.value: 1, hits.hits.0._id: c}
+      - do: POST /derived-a/_search
+        body: {query: {simple_query_string: {query: -GET, fields: [verb, kind]}}}
+        status: 200
+        match: {hits.total.value: 1, hits.hits.0._id: b}
+
+  - name: cross_fields finds each word in any field, and a clause without words is left out
+    steps:
+      - do: POST /derived-a/_search
+        body:
+          derived: {one: {type: text, script: "emit(doc['line'].value)"}, two: {type: text, script: "emit(doc['kind'].value)"}}
+          query: {multi_match: {query: tea web, type: cross_fields, operator: and, fields: [one, two]}}
+        status: 200
+        match: {hits.total.value: 1, hits.hits.0._id: b}
+      - do: POST /derived-a/_search
+        body:
+          derived: {one: {type: text, script: "emit(doc['line'].value)"}}
+          query: {query_string: {query: 'one:the AND one:tea', analyzer: stop}}
+        status: 200
+        match: {hits.total.value: 2}

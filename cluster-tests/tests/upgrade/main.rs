@@ -150,6 +150,11 @@ fn clusters_a_release_apart_follow_each_other() {
         assert_same(&leader.documents(index), &follower.documents(index));
         assert_eq!(follower.must(200, "GET", &format!("/{index}/_count?q=text"), None)["count"], 40);
     }
+    if format_of(&old).parse::<u32>().unwrap() < 7 {
+        let search = json!({"derived": {"d": {"type": "long", "script": "emit(1)"}}, "query": {"term": {"d": 1}}});
+        let (status, answer) = new.client().json("POST", "/*:from-old/_search", Some(&search)).unwrap();
+        assert_ne!(status, 200, "a remote cluster would ignore the derived field: {answer}");
+    }
 }
 
 #[test]

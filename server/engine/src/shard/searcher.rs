@@ -23,7 +23,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use tandem_common::env::fs;
 use tandem_common::mapping::{DerivedFields, FieldType};
-use tandem_common::{Error, PrimaryTerm, Result, SeqNo, ShardId};
+use tandem_common::{Error, NodeId, PrimaryTerm, Result, SeqNo, ShardId};
 use tantivy::columnar::Column;
 use tantivy::schema::IndexRecordOption;
 use tantivy::{DocAddress, DocSet as _, InvertedIndexReader, SegmentReader, TERMINATED, Term};
@@ -38,6 +38,8 @@ pub struct ShardSearcher {
     pub shard: ShardId,
     /// The aliases of the index, and its data stream. The engine does not know them, so the caller sets them before a search.
     pub aliases: Arc<[String]>,
+    /// The node that has the shard. The caller sets it, like the aliases.
+    pub node: Option<NodeId>,
     /// The derived fields of the mapping. They change without a refresh, so the caller may set newer ones.
     pub derived: Arc<DerivedFields>,
     /// The tantivy searcher.
@@ -114,6 +116,7 @@ impl ShardSearcher {
         ShardSearcher {
             shard,
             aliases: Arc::default(),
+            node: None,
             derived: Arc::new(schema.mapping().derived().clone()),
             searcher,
             schema,

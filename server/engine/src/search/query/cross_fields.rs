@@ -1,5 +1,6 @@
 //! The type `cross_fields` of `multi_match` and `query_string`: each word may be in any of the fields that share an analyzer.
 
+use super::derived::matching;
 use super::field::{term_query, word_query};
 use super::graph_clauses::FieldClauses;
 use super::match_::{MatchOptions, build_match, leaf_of};
@@ -10,6 +11,7 @@ use super::text::{field_counts, with_frequency, words};
 use super::token_graph::{Clauses, TokenGraph};
 use super::{Built, QueryContext, boosted, nothing, text_of};
 use crate::search::index_error;
+use crate::search::scripts::Derived;
 use serde_json::Value;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -33,8 +35,15 @@ pub(super) fn build_cross_fields(
     tie_breaker: f32,
 ) -> Result<Option<Built>> {
     let mut groups: BTreeMap<Analysis<'_>, Vec<(&str, f32)>> = BTreeMap::new();
-    for (name, boost) in fields.iter().filter(|(name, _)| is_mapped(context, name)) {
-        let analysis = match (&options.analyzer, leaf_of(context, name)) {
+    let derived = fields.iter().map(|(name, _)| Derived::find(context, name)).collect::<Result<Vec<_>>>()?;
+    let templates: Vec<Option<QueryContext<'_>>> = derived.iter().map(|derived| Some(derived.as_ref()?.template.context())).collect();
+    for ((name, boost), template) in fields.iter().zip(&templates) {
+        let leaf = match template {
+            Some(template) => leaf_of(template, name),
+            None if is_mapped(context, name) => leaf_of(context, name),
+            None => continue,
+        };
+        let analysis = match (&options.analyzer, leaf) {
             (Some(analyzer), _) => Analysis::Analyzer(analyzer),
             (_, Some(leaf)) if leaf.field_type.is_text() => Analysis::Analyzer(context.shard.analysis.search_analyzer(leaf)),
             (_, leaf) => Analysis::Whole(leaf.and_then(|leaf| leaf.options().normalizer.as_deref())),
@@ -60,7 +69,14 @@ pub(super) fn build_cross_fields(
             }
         } else {
             for (field, boost) in fields {
-                clauses.extend(build_match(context, field, text, options)?.map(|query| boosted(query, boost)));
+                let query = match Derived::find(context, field)? {
+                    Some(derived) => {
+                        let (field, text, options) = (field.to_owned(), text.clone(), options.clone());
+                        matching(context, derived, move |context| build_match(context, &field, &text, &options))?
+                    }
+                    None => build_match(context, field, text, options)?,
+                };
+                clauses.extend(query.map(|query| boosted(query, boost)));
             }
             best_of(clauses, tie_breaker)
         };
@@ -113,6 +129,12 @@ fn blended<'w>(
     let schema = &context.shard.schema;
     let (mut terms, mut clauses, mut unblended) = (Vec::new(), Vec::new(), Vec::new());
     for (name, boost, word) in words {
+        if let Some(derived) = Derived::find(context, name)? {
+            let (name, word) = (name.to_owned(), Value::from(word));
+            let query = matching(context, derived, move |context| term_query(context, &name, &word).map(Some))?;
+            unblended.extend(query.map(|query| boosted(query, boost)));
+            continue;
+        }
         context.count_leaves(1)?;
         let scored = schema.mapping().field(name).filter(|(_, leaf)| leaf.field_type.is_text() && !is_constant(context, leaf));
         if let Some((leaf, field)) = scored.and_then(|(number, leaf)| Some((leaf, schema.leaf_field(number)?))) {

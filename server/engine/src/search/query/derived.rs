@@ -1,6 +1,7 @@
 //! Queries on derived fields. The values of a window of documents are indexed in memory, and the query runs on that index.
 
 use super::dis_max::DisMaxQuery;
+use super::multi_match::best_of;
 use super::scoring::{Formula, FormulaQuery};
 use super::{Built, Kind, MemoryIndex, Query, QueryBuilder, QueryContext, constant, everything, nothing};
 use crate::search::explain::{Explainer, Explanation};
@@ -9,7 +10,7 @@ use crate::search::scripts::{Derived, Evaluate, SegmentScript, without_values};
 use crate::shard::searcher::ShardSearcher;
 use std::sync::Arc;
 use tandem_common::Result;
-use tantivy::query::{BooleanQuery, Scorer};
+use tantivy::query::Scorer;
 use tantivy::{DocId, Score, SegmentReader};
 
 /// How many documents share one index in memory.
@@ -39,29 +40,9 @@ impl Query {
 
     /// Builds this query, without its boost, if it names a derived field.
     pub(super) fn build_derived(&self, context: &QueryContext<'_>) -> Result<Option<Built>> {
-        let fields = match &self.kind {
-            Kind::MultiMatch(query) => &query.fields,
-            Kind::SimpleQueryString(query) => &query.fields,
-            _ => {
-                let Some(derived) = self.field().map(|field| Derived::find(context, field)).transpose()?.flatten() else { return Ok(None) };
-                let query = Query { boost: 1.0, ..self.clone() };
-                return matching(context, derived, Arc::new(move |context| query.build(context))).map(Some);
-            }
-        };
-        if !names_derived(context, fields) {
-            return Ok(None);
-        }
-        let whole = Query { boost: 1.0, ..self.clone() };
-        over_fields(context, fields, move |context, fields| {
-            let mut query = whole.clone();
-            match &mut query.kind {
-                Kind::MultiMatch(query) => query.fields = fields.to_vec(),
-                Kind::SimpleQueryString(query) => query.fields = fields.to_vec(),
-                _ => {}
-            }
-            query.build(context)
-        })
-        .map(Some)
+        let Some(derived) = self.field().map(|field| Derived::find(context, field)).transpose()?.flatten() else { return Ok(None) };
+        let query = Query { boost: 1.0, ..self.clone() };
+        matching(context, derived, move |context| query.build(context).map(Some))
     }
 
     /// Returns the parts of this query that can match in a derived field, to highlight them.
@@ -80,34 +61,45 @@ pub(super) fn names_derived(context: &QueryContext<'_>, fields: &[(String, f32)]
     fields.iter().any(|(name, _)| context.derived_field(name).is_some())
 }
 
-/// Matches in any of `fields`: `build` is called once for each derived field, and once for all others.
+/// Builds the `dis_max` of a clause over `fields`: `build` is called once for each derived field, and once for all others. Returns `None`
+/// if the clause has no terms in any field.
 pub(super) fn over_fields(
     context: &QueryContext<'_>,
     fields: &[(String, f32)],
-    build: impl Fn(&QueryContext<'_>, &[(String, f32)]) -> Result<Built> + Send + Sync + 'static,
-) -> Result<Built> {
+    tie_breaker: f32,
+    build: impl Fn(&QueryContext<'_>, &[(String, f32)]) -> Result<Option<Built>> + Send + Sync + 'static,
+) -> Result<Option<Built>> {
     let (build, mut clauses, mut mapped) = (Arc::new(build), Vec::new(), Vec::new());
     for field in fields {
         match Derived::find(context, &field.0)? {
             Some(derived) => {
                 let (build, only) = (Arc::clone(&build), [field.clone()]);
-                clauses.push(super::boosted(matching(context, derived, Arc::new(move |context| build(context, &only)))?, field.1));
+                let query = matching(context, derived, move |context| build(context, &only))?;
+                clauses.extend(query.map(|query| super::boosted(query, field.1)));
             }
             None => mapped.push(field.clone()),
         }
     }
     if !mapped.is_empty() {
-        clauses.push(build(context, &mapped)?);
+        clauses.extend(build(context, &mapped)?);
     }
-    Ok(if clauses.len() > 1 { Box::new(BooleanQuery::union(clauses)) } else { clauses.pop().unwrap_or_else(nothing) })
+    Ok(best_of(clauses, tie_breaker))
 }
 
-fn matching(context: &QueryContext<'_>, derived: Derived, build: Build) -> Result<Built> {
+/// Matches the documents whose derived values match the query of `build`. Returns `None` if that does.
+pub(super) fn matching(
+    context: &QueryContext<'_>,
+    derived: Derived,
+    build: impl Fn(&QueryContext<'_>) -> Result<Option<Built>> + Send + Sync + 'static,
+) -> Result<Option<Built>> {
     context.count_leaves(1)?;
     // An invalid query fails even if no document is tested.
-    build(&derived.template.context())?;
+    if build(&derived.template.context())?.is_none() {
+        return Ok(None);
+    }
+    let build: Build = Arc::new(move |context| Ok(build(context)?.unwrap_or_else(nothing)));
     let test = Test { derived: Arc::new(derived), build, failure: context.failure.clone() };
-    Ok(constant(FormulaQuery::of(context, everything(), Vec::new(), Arc::new(test), Some(1.0))))
+    Ok(Some(constant(FormulaQuery::of(context, everything(), Vec::new(), Arc::new(test), Some(1.0)))))
 }
 
 /// A formula that yields 1 if the derived values match, and 0 otherwise.

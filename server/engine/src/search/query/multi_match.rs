@@ -1,6 +1,7 @@
 //! `multi_match`: a full-text query on several fields.
 
 use super::cross_fields::build_cross_fields;
+use super::derived;
 use super::dis_max::check_tie_breaker;
 use super::field::FieldTarget;
 use super::match_::{MatchOptions, build_match};
@@ -183,6 +184,13 @@ impl MultiMatchQuery {
         }
         if self.kind == MultiMatchKind::CrossFields {
             return Ok(build_cross_fields(context, &fields, &self.text, &options, tie_breaker)?.unwrap_or_else(nothing));
+        }
+        if derived::names_derived(context, &fields) {
+            let query = MultiMatchQuery { options, ..self.clone() };
+            let built = derived::over_fields(context, &fields, tie_breaker, move |context, fields| {
+                MultiMatchQuery { fields: fields.to_vec(), ..query.clone() }.build(context).map(Some)
+            });
+            return Ok(built?.unwrap_or_else(nothing));
         }
         let mut built: Vec<Built> = Vec::new();
         for (field, boost) in &fields {

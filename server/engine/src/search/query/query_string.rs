@@ -200,12 +200,12 @@ impl Builder<'_> {
 
     fn node(&self, node: &Node, fields: &[(String, f32)]) -> Result<Option<Built>> {
         let is_leaf = !matches!(node, Node::All | Node::Group(_) | Node::In(..) | Node::Boosted(..) | Node::Exists(_));
-        if is_leaf && super::derived::names_derived(self.context, fields) {
+        let is_cross_fields = matches!(node, Node::Words(_)) && self.query.kind == MultiMatchKind::CrossFields;
+        if is_leaf && !is_cross_fields && super::derived::names_derived(self.context, fields) {
             let (query, node, lenient) = (self.query.clone(), node.clone(), self.lenient);
-            let built = super::derived::over_fields(self.context, fields, move |context, fields| {
-                Ok(Builder { context, query: &query, lenient }.node(&node, fields)?.unwrap_or_else(nothing))
+            return super::derived::over_fields(self.context, fields, self.query.tie_breaker, move |context, fields| {
+                Builder { context, query: &query, lenient }.node(&node, fields)
             });
-            return built.map(Some);
         }
         match node {
             Node::Exists(field) if self.context.derived_field(field).is_some() => {

@@ -1,5 +1,6 @@
 //! `simple_query_string`: the simplified query syntax over one or several fields, whose scores are summed.
 
+use super::derived;
 use super::excluded::excluded;
 use super::fuzzy::{Fuzziness, FuzzyOptions};
 use super::fuzzy_query::FuzzyQuery;
@@ -137,6 +138,13 @@ impl Builder<'_> {
     }
 
     fn token(&self, token: &Token) -> Result<Option<Built>> {
+        if derived::names_derived(self.context, &self.fields) {
+            let tie_breaker = if matches!(token, Token::Phrase(..)) { 0.0 } else { 1.0 };
+            let (query, token, lenient, has_patterns) = (self.query.clone(), token.clone(), self.lenient, self.has_patterns);
+            return derived::over_fields(self.context, &self.fields, tie_breaker, move |context, fields| {
+                Builder { context, query: &query, lenient, has_patterns, fields: fields.to_vec() }.token(&token)
+            });
+        }
         match token {
             Token::Words(text) => self.over_fields(1.0, |field| build_match(self.context, field, &text.as_str().into(), &self.options())),
             Token::Phrase(text, slop) => {

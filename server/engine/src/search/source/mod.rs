@@ -188,10 +188,10 @@ impl SearchSource {
         }
     }
 
-    /// Returns the request cache key, or `None` if the search is not cacheable.
-    pub fn cache_key(&self, enabled: bool) -> Option<Vec<u8>> {
+    /// Returns the request cache key, or `None` if the search is not cacheable. `derived` are the derived fields of the mapping.
+    pub fn cache_key(&self, enabled: bool, derived: &DerivedFields) -> Option<Vec<u8>> {
         let is_kept = self.size() == 0 && self.request_cache.unwrap_or(enabled) && self.suggest.is_empty() && !self.profile;
-        let key = is_kept.then(|| serde_json::to_string(self).ok()).flatten()?;
+        let key = is_kept.then(|| serde_json::to_string(&(self, derived)).ok()).flatten()?;
         (!VOLATILE.iter().any(|word| key.contains(word))).then(|| key.into_bytes())
     }
 

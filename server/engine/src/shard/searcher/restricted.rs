@@ -66,6 +66,7 @@ impl ShardSearcher {
         Ok(ShardSearcher {
             shard: self.shard.clone(),
             aliases: Arc::clone(&self.aliases),
+            node: self.node.clone(),
             derived: Arc::clone(&self.derived),
             ..ShardSearcher::clone(&restricted)
         })

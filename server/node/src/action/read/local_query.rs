@@ -14,7 +14,7 @@ use tandem_common::settings::Definition;
 use tandem_common::settings::catalogue::{
     MAX_DOCVALUE_FIELDS, MAX_INNER_RESULT_WINDOW, MAX_TERMS_COUNT, QUERY_DEFAULT_FIELD, QUERY_STRING_LENIENT, REQUEST_CACHE_ENABLE,
 };
-use tandem_common::{Checkpoint, Error, Result, Settings, blocking};
+use tandem_common::{Checkpoint, Error, NodeId, Result, Settings, blocking};
 use tandem_engine::search::{
     AggregationLimits, Awaited, Cancellation, HeldMemory, Hit, QueryResult, Restriction, SearchSource, Suggested, fetch_phase,
     query_phase_cancellable, reduce, suggest, to_wire,
@@ -56,6 +56,7 @@ pub(super) struct LocalQuery {
     pub(super) settings: Arc<Settings>,
     pub(super) limits: AggregationLimits,
     pub(super) state: Arc<ClusterState>,
+    pub(super) node: NodeId,
     /// Whether to run the fetch phase in the same call.
     pub(super) with_hits: bool,
     /// The searcher of a reader context; `None` for the current one.
@@ -81,6 +82,7 @@ impl LocalQuery {
             settings,
             limits: services.aggregation_limits(),
             state: services.cluster.state(),
+            node: services.cluster.local_node().id.clone(),
             with_hits: false,
             searcher: None,
             pre_filter: false,
@@ -137,6 +139,7 @@ impl LocalQuery {
         let _running = shard.running_query();
         let began = clock::now();
         let mut searcher = self.searcher.clone().unwrap_or_else(|| shards::searcher(&self.state, shard));
+        searcher.node = Some(self.node.clone());
         if let Some(restriction) = &self.restriction {
             searcher = restriction.apply(&searcher, settings)?;
         }
@@ -187,10 +190,10 @@ impl LocalQuery {
     /// its own.
     fn cached(&self, searcher: &ShardSearcher, search: impl FnOnce() -> Result<QueryResult>) -> Result<QueryResult> {
         let enabled = REQUEST_CACHE_ENABLE.get(&self.settings);
-        let Some(mut key) = self.source.cache_key(enabled) else { return search() };
+        let Some(mut key) = self.source.cache_key(enabled, &searcher.derived) else { return search() };
         key.extend(tandem_common::json::to_bytes(&SEARCH_SETTINGS.map(|setting| self.settings.get(setting.key)))?);
         // `_index` differs for searches from other clusters, and matches aliases.
-        key.extend(tandem_common::json::to_bytes(&(&searcher.shard.index, &searcher.aliases, &searcher.derived))?);
+        key.extend(tandem_common::json::to_bytes(&(&searcher.shard.index, &searcher.aliases))?);
         if let Some(known) = self.shard.request_cache().get(searcher, &key) {
             return Ok(known);
         }

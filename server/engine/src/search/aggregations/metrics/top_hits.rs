@@ -7,7 +7,7 @@ use crate::search::aggregations::params::Params;
 use crate::search::aggregations::partial::Partial;
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::search::collect::{Best, Candidate};
-use crate::search::fetch::{Fetcher, Hit, HitFormat, RenderedHit, Selector};
+use crate::search::fetch::{Fetcher, Hit, HitFormat, HitOrigin, RenderedHit, Selector};
 use crate::search::filter::SegmentContext;
 use crate::search::key_reader::KeyReader;
 use crate::search::query::{QueryContext, parsing_at};
@@ -15,6 +15,7 @@ use crate::search::query_phase::{Rescoring, TopDoc, Windows, sort_top_docs};
 use crate::search::sort::{SortSpec, SortValue};
 use crate::search::sort_keys::{SortKey, all_keys};
 use crate::search::source::SearchSource;
+use crate::shard::ShardSearcher;
 use crate::shard::columns::{NumberColumn, seq_no_of};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -225,6 +226,10 @@ impl TopHitsCollector<'_> {
         hit.score = hit.score.filter(|_| self.asked.shows_scores());
         if self.asked.source.is_by_score() {
             hit.sort.clear();
+        }
+        let ShardSearcher { shard, node, .. } = self.context.shard;
+        if let Some(node) = node.as_ref().filter(|_| hit.explanation.is_some()) {
+            hit.origin = Some(Box::new(HitOrigin { shard: format!("[{}][{}]", shard.index, shard.shard), node: node.to_string() }));
         }
         let format =
             HitFormat { named_scores: self.context.search.is_some_and(|search| search.named_queries_score), ..HitFormat::default() };

@@ -37,6 +37,8 @@ enum RemoteQuestion {
     Open(OpenRequest),
     FieldCaps(FieldCapsRequest),
     Forward(NodeId, ContextQuestion),
+    /// Since feature level 7. Earlier nodes refuse it.
+    FeatureLevel,
 }
 
 /// A remote cluster and its part of an index expression.
@@ -109,6 +111,22 @@ pub(super) async fn forward(
     decode(&send(&cluster, &RemoteQuestion::Forward(host.node.clone(), question), user, context.remaining()).await?)
 }
 
+/// Refuses a feature of level 7 or later that a remote cluster would ignore.
+pub(in crate::action::read) async fn require_feature_level(
+    services: &Services,
+    context: &Context,
+    alias: &str,
+    (level, feature): (u32, &str),
+) -> Result<()> {
+    let cluster = services.remotes.get(&services.cluster.state(), alias)?;
+    match send(&cluster, &RemoteQuestion::FeatureLevel, String::new(), context.remaining()).await.and_then(|answer| decode::<u32>(&answer))
+    {
+        Ok(theirs) if theirs >= level => Ok(()),
+        Err(error) if error.is_retryable() => Err(error),
+        _ => Err(Error::illegal_argument(format!("{feature} cannot be used until all nodes of the remote cluster [{alias}] are upgraded"))),
+    }
+}
+
 /// Returns the user identifier that a remote cluster binds contexts to. It includes `named`, so that a client cannot alter that part of an
 /// id.
 fn user_of(context: &Context, named: Option<&str>) -> String {
@@ -149,6 +167,7 @@ pub async fn answer_remote(services: &Services, context: &Context, request: wire
         RemoteQuestion::Forward(node, question @ (ContextQuestion::Run(..) | ContextQuestion::Free(..))) => {
             to_bytes(&ask(services, context, &node, question.of_caller(services, context, user), context.remaining()).await?)?
         }
+        RemoteQuestion::FeatureLevel => to_bytes(&services.cluster.state().feature_level)?,
         RemoteQuestion::Forward(..) => {
             return Err(Error::Forbidden { reason: "the request is not allowed for another cluster".to_owned() });
         }

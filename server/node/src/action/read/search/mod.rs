@@ -148,6 +148,11 @@ async fn on_readers(
     failures: &[ShardFailure],
 ) -> Result<SearchResponse> {
     let mut source = source;
+    if !source.derived.is_empty() {
+        for alias in readers.iter().filter_map(|reader| reader.host.cluster.as_deref()).collect::<BTreeSet<_>>() {
+            contexts::remote::require_feature_level(services, context, alias, (7, "derived fields")).await?;
+        }
+    }
     let local: BTreeSet<&str> = readers.iter().filter(|reader| reader.host.cluster.is_none()).map(|reader| reader.index.as_str()).collect();
     lookups::resolve_in(services, context, &Vec::from_iter(local), &[], &mut source).await?;
     let search = Search { services, context, request, shards: Shards::Readers { readers, failures }, now_millis: clock::wall_millis() };
