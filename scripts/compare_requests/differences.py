@@ -83,7 +83,7 @@ def compare(expected: Any, found: Any, path: str) -> Iterator[str]:
             elif key.endswith("_templates") and not path:
                 theirs, ours = (sorted(each[key], key=lambda template: template["name"]) for each in (expected, found))
                 yield from compare(theirs, ours, key)
-            elif "_source" in path or not (UNSHARED.fullmatch(key) or (key == "_seq_no" and GENERATED_ID.fullmatch(expected.get("_id", "")))):
+            elif "_source" in path or not (UNSHARED.fullmatch(key) or (key == "_seq_no" and GENERATED_ID.fullmatch(str(expected.get("_id"))))):
                 yield from compare(expected[key], found[key], f"{path}.{key}")
     elif isinstance(expected, list) and isinstance(found, list) and len(expected) == len(found):
         for position, pair in enumerate(zip(expected, found, strict=True)):

@@ -198,6 +198,12 @@ scenarios:
       body: {query: {hybrid: {queries: [{ids: {values: ["B", "C"]}}]}}}
       status: 400
       regex: {error.root_cause.0.reason: "number of weights"}
+    - do: POST /knn-a/_search
+      body:
+        query: {hybrid: {queries: [{ids: {values: [B], boost: 2}}, {ids: {values: [C], boost: 0.5}}]}}
+        search_pipeline: {phase_results_processors: [{"normalization-processor": {normalization: {parameters: {lower_bounds: [{min_score: 1}, {mode: clip, min_score: 0.6}], upper_bounds: [{max_score: 5}, {mode: ignore}]}}}}]}
+      status: 200
+      close: {hits.hits.0._score: 0.125, hits.hits.1._score: 0.0005}
     - do: DELETE /_search/pipeline/knn-mix
       status: 200
     - do: POST /knn-a/_search

@@ -3,6 +3,7 @@ about: Values at the edges of their types, numbers without doc values, and the e
 indices: [edge-values]
 
 differences:
+  - {name: offset-and-zone, why: OpenSearch ignores an offset beside a zone and is an hour early.}
   - {name: timeout-per-document, why: OpenSearch looks at the clock only between segments and blocks of documents.}
 
 before:
@@ -46,7 +47,10 @@ scenarios:
     steps:
       - {do: PUT /edge-values/_mapping, body: {properties: {at: {type: date, format: "uuuu-MM-dd'T'HH:mm:ss.SSSXXX'['VV']'"}}}, status: 200}
       - {do: PUT /edge-values/_doc/z?refresh=true, body: {at: '2020-10-25T02:30:00.000+01:00[Europe/Paris]'}, status: 201}
-      - {do: POST /edge-values/_search, body: {size: 0, aggs: {m: {max: {field: at}}}}, status: 200, match: {aggregations.m.value: 1603589400000.0}}
+      - do: POST /edge-values/_search
+        body: {size: 0, aggs: {m: {max: {field: at}}}}
+        status: 200
+        differs: {name: offset-and-zone, tandem: {match: {aggregations.m.value: 1603589400000.0}}, opensearch: {match: {aggregations.m.value: 1603585800000.0}}}
 
   - name: a slow script is not run on the documents that remain after the timeout
     steps:
@@ -54,3 +58,33 @@ scenarios:
         body: {query: {script_score: {query: {match_all: {}}, script: 'long end = System.nanoTime() + 250000000L; while (System.nanoTime() < end) { LongStream.range(0, 1000).sum() } return 1'}}}
         status: 200
         differs: {name: timeout-per-document, tandem: {match: {timed_out: true}}, opensearch: {types: {timed_out: boolean}}}
+
+  - name: field capabilities name the parts of a join, and the objects around the target of an alias
+    steps:
+      - do: PUT /edge-values/_mapping
+        body: {properties: {rel: {type: join, relations: {q: a}}, o.x: {type: keyword}, al.y: {type: alias, path: o.x}}}
+        status: 200
+      - do: GET /edge-values/_field_caps?fields=rel*,_parent_join,al.y
+        status: 200
+        match: {fields.rel#q.parent.searchable: true, fields._parent_join.parent_join.searchable: false, fields.o.object.type: object}
+        length: {fields: 5}
+
+  - name: explained top hits say where they were found
+    steps:
+      - do: POST /edge-values/_search
+        body: {size: 0, aggs: {t: {top_hits: {explain: true}}}}
+        status: 200
+        match: {aggregations.t.hits.hits.0._shard: '[edge-values][0]'}
+
+  - name: a synced flush is a flush
+    steps:
+      - {do: POST /edge-values/_flush/synced, status: 200, match: {_shards.failed: 0}}
+
+  - name: a fragment of fvh that is ranked low ends in the next value
+    steps:
+      - {do: PUT /edge-values/_mapping, body: {properties: {v: {type: text, term_vector: with_positions_offsets}}}, status: 200}
+      - {do: PUT /edge-values/_doc/v?refresh=true, body: {v: [one owl, two cats]}, status: 201}
+      - do: POST /edge-values/_search
+        body: {query: {query_string: {query: 'v:owl v:cats^5'}}, highlight: {type: fvh, order: score, fields: {v: {}}}}
+        status: 200
+        match: {hits.hits.0.highlight.v: [two <em>cats</em>, one <em>owl</em> two]}

@@ -2,6 +2,9 @@ about: The request and response processors of search pipelines. OpenSearch needs
 
 indices: [piped-hits]
 
+differences:
+  - {name: neural-search, why: OpenSearch has rerank only with its plugin neural-search.}
+
 before:
   - do: POST /piped-hits/_bulk?refresh=true
     lines:
@@ -75,3 +78,13 @@ scenarios:
         match: {processor_results.0.processor_name: oversample, processor_results.0.output_data.size: 15, processor_results.1.status: fail}
       - {do: PUT /_search/pipeline/piped-bad, body: {request_processors: [{nope: {}}]}, status: 400, match: {error.reason: Invalid processor type nope}}
       - {do: PUT /_search/pipeline/piped-bad, body: {request_processors: [{oversample: {sample_factor: 0.5}}]}, status: 400, match: {error.reason: '[sample_factor] Value must be >= 1.0'}}
+
+  - name: a number in the source reranks the hits
+    steps:
+      - do: POST /piped-hits/_search
+        body: {search_pipeline: {response_processors: [{rerank: {by_field: {target_field: n, remove_target_field: true, keep_previous_score: true}}}]}}
+        differs:
+          name: neural-search
+          tandem: {status: 200, match: {hits.max_score: 4.0, hits.hits.0._id: '4', hits.hits.0._source: {kind: c, public: true, previous_score: 1.0}}}
+          opensearch: {status: 400}
+      - {do: POST /piped-hits/_search, body: {search_pipeline: {response_processors: [{rerank: {by_field: {target_field: kind}}}]}}, status: 400}

@@ -41,6 +41,9 @@ pub(super) fn routes() -> Vec<Route> {
         Route::new(GET_OR_POST, "/{index}/_refresh", refresh, &[INDICES], refresh_indices),
         Route::new(GET_OR_POST, "/_flush", Action("indices:admin/flush"), flush, flush_indices),
         Route::new(GET_OR_POST, "/{index}/_flush", Action("indices:admin/flush"), flush, flush_indices),
+        // A synced flush is an ordinary one, as in OpenSearch.
+        Route::new(GET_OR_POST, "/_flush/synced", Action("indices:admin/flush"), &[INDICES], flush_indices),
+        Route::new(GET_OR_POST, "/{index}/_flush/synced", Action("indices:admin/flush"), &[INDICES], flush_indices),
         Route::new(&[Method::POST], "/_forcemerge", Action("indices:admin/forcemerge"), merge, force_merge),
         Route::new(&[Method::POST], "/{index}/_forcemerge", Action("indices:admin/forcemerge"), merge, force_merge),
     ];

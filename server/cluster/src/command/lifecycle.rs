@@ -86,7 +86,7 @@ impl LifecycleCommand {
         match self {
             Self::PutPolicy { id, definition, user, expected } => {
                 let present = lifecycle.policies.get(id);
-                expected.check(id, present.map(Arc::as_ref))?;
+                expected.check(id, present.map(|present| (present.version, present.seq_no)))?;
                 let version = present.map_or(1, |policy| policy.version + 1);
                 let policy = StoredPolicy { id: id.clone(), version, seq_no, definition: definition.clone(), user: user.clone() };
                 lifecycle.policies.insert(id.clone(), Arc::new(policy));
@@ -147,16 +147,16 @@ fn detach(state: &mut ClusterState, lifecycle: &mut Lifecycle, indices: &[IndexU
 }
 
 impl Expected {
-    fn check(self, id: &str, present: Option<&StoredPolicy>) -> Result<()> {
+    /// `present` is the version and the sequence number of the stored policy.
+    pub(super) fn check(self, id: &str, present: Option<(u64, u64)>) -> Result<()> {
         let detail = match (self, present) {
             (Self::Anything, _) | (Self::Absent, None) => return Ok(()),
-            (Self::Numbers(seq_no, 1), Some(policy)) if seq_no == policy.seq_no => return Ok(()),
-            (Self::Absent, Some(policy)) => format!("document already exists (current version [{}])", policy.version),
+            (Self::Numbers(seq_no, 1), Some((_, current))) if seq_no == current => return Ok(()),
+            (Self::Absent, Some((version, _))) => format!("document already exists (current version [{version}])"),
             (Self::Numbers(seq_no, term), None) => format!("required seqNo [{seq_no}], primary term [{term}]. but no document was found"),
-            (Self::Numbers(seq_no, term), Some(policy)) => format!(
-                "required seqNo [{seq_no}], primary term [{term}]. current document has seqNo [{}] and primary term [1]",
-                policy.seq_no
-            ),
+            (Self::Numbers(seq_no, term), Some((_, current))) => {
+                format!("required seqNo [{seq_no}], primary term [{term}]. current document has seqNo [{current}] and primary term [1]")
+            }
         };
         Err(conflict(format!("[{id}]: version conflict, {detail}")))
     }

@@ -18,6 +18,62 @@ pub struct Fusion {
     /// Empty for equal weights.
     weights: Vec<f64>,
     rank_constant: u32,
+    #[serde(default)]
+    bounds: Bounds,
+}
+
+/// The parameters of `min_max`: for each subquery, the scores that are normalized to 0 and to 1.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct Bounds {
+    lower_bounds: Vec<Bound>,
+    upper_bounds: Vec<Bound>,
+}
+
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct Bound {
+    mode: BoundMode,
+    min_score: Option<f64>,
+    max_score: Option<f64>,
+}
+
+/// What happens to a score beyond a bound.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum BoundMode {
+    /// It is normalized as without the bound.
+    #[default]
+    Apply,
+    Clip,
+    /// There is no bound.
+    Ignore,
+}
+
+impl Bounds {
+    fn all(&self) -> impl Iterator<Item = &Bound> {
+        self.lower_bounds.iter().chain(&self.upper_bounds)
+    }
+
+    /// Normalizes a score of a subquery whose scores range from `min` to `max`.
+    fn min_max(&self, subquery: usize, score: f64, (mut min, mut max): (f64, f64)) -> f64 {
+        let of = |bounds: &[Bound]| bounds.get(subquery).copied().filter(|bound| bound.mode != BoundMode::Ignore);
+        if let Some(Bound { mode, min_score, .. }) = of(&self.lower_bounds) {
+            match min_score.unwrap_or(0.0) {
+                bound if score >= bound => min = bound,
+                _ if mode == BoundMode::Clip => return 0.0,
+                _ => {}
+            }
+        }
+        if let Some(Bound { mode, max_score, .. }) = of(&self.upper_bounds) {
+            match max_score.unwrap_or(1.0) {
+                bound if score <= bound => max = bound,
+                _ if mode == BoundMode::Clip => return 1.0,
+                _ => {}
+            }
+        }
+        if min == max { 1.0 } else { (score - min) / (max - min) }
+    }
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -43,6 +99,7 @@ enum Combination {
 #[serde(default, deny_unknown_fields)]
 struct NormalizationBody {
     technique: Normalization,
+    parameters: Bounds,
 }
 
 #[derive(Default, Deserialize)]
@@ -91,6 +148,7 @@ impl Fusion {
             normalization: normalization.technique,
             combination: combination.technique.unwrap_or(if by_rank { Combination::Rrf } else { Combination::ArithmeticMean }),
             weights: combination.parameters.weights,
+            bounds: normalization.parameters,
             rank_constant: combination.rank_constant.or(combination.parameters.rank_constant).unwrap_or(RANK_CONSTANT_DEFAULT),
         };
         if by_rank != (fusion.combination == Combination::Rrf) {
@@ -102,6 +160,10 @@ impl Fusion {
     fn validation_error(&self) -> Option<&'static str> {
         if self.normalization == Normalization::ZScore && self.combination != Combination::ArithmeticMean {
             Some("z_score supports only the combination technique arithmetic_mean")
+        } else if self.normalization != Normalization::MinMax && self.bounds.all().next().is_some() {
+            Some("only min_max supports lower_bounds and upper_bounds")
+        } else if self.bounds.all().flat_map(|bound| [bound.min_score, bound.max_score]).flatten().any(|score| score.abs() > 10_000.0) {
+            Some("min_score and max_score must be in range [-10000.0 ... 10000.0]")
         } else if self.weights.iter().any(|weight| !(0.0..=1.0).contains(weight)) {
             Some("all weights must be in range [0.0 ... 1.0]")
         } else if !self.weights.is_empty() && (self.weights.iter().sum::<f64>() - 1.0).abs() > 0.01 {
@@ -112,12 +174,10 @@ impl Fusion {
     }
 
     pub(super) fn check_subqueries(&self, count: usize) -> Result<()> {
-        match self.weights.len() {
-            weights if weights == 0 || weights == count => Ok(()),
-            weights => Err(Error::illegal_argument(format!(
-                "number of weights [{weights}] must match number of sub-queries [{count}] in hybrid query"
-            ))),
-        }
+        let Bounds { lower_bounds, upper_bounds } = &self.bounds;
+        let lists = [("weights", self.weights.len()), ("lower_bounds", lower_bounds.len()), ("upper_bounds", upper_bounds.len())];
+        let Some((name, given)) = lists.into_iter().find(|(_, given)| ![0, count].contains(given)) else { return Ok(()) };
+        Err(Error::illegal_argument(format!("number of {name} [{given}] must match number of sub-queries [{count}] in hybrid query")))
     }
 
     /// Takes the top docs by shard and subquery, and returns each shard's documents with their combined scores, oldest first.
@@ -132,7 +192,7 @@ impl Fusion {
                 for (rank, top_doc) in (1..).zip(top_docs) {
                     documents.entry(top_doc.seq_no).or_insert_with(|| (top_doc, vec![0.0; count])).1[subquery] = match self.combination {
                         Combination::Rrf => 1.0 / f64::from(self.rank_constant + rank),
-                        _ => summaries[subquery].normalize(self.normalization, score_of(top_doc)),
+                        _ => summaries[subquery].normalize(self, subquery, score_of(top_doc)),
                     };
                 }
             }
@@ -176,11 +236,10 @@ impl Summary {
         Self { min, max, norm: squares(0.0).sqrt(), mean, deviation: (squares(mean) / (count - 1.0)).sqrt() }
     }
 
-    fn normalize(&self, technique: Normalization, score: f64) -> f64 {
+    fn normalize(&self, fusion: &Fusion, subquery: usize, score: f64) -> f64 {
         let positive = |score: f64| if score > 0.0 { score } else { SCORE_MIN };
-        match technique {
-            Normalization::MinMax if self.min == self.max => 1.0,
-            Normalization::MinMax => positive((score - self.min) / (self.max - self.min)),
+        match fusion.normalization {
+            Normalization::MinMax => positive(fusion.bounds.min_max(subquery, score, (self.min, self.max))),
             Normalization::L2 if self.norm == 0.0 => 0.0,
             Normalization::L2 => score / self.norm,
             // A quirk of OpenSearch.

@@ -24,7 +24,7 @@ pub(super) fn routes() -> Vec<Route> {
     const METHODS: &[Method] = &[Method::GET, Method::POST];
     let action = Action("cluster:admin/opendistro/ism/managedindex/explain");
     let paths = paths!("/explain").into_iter().chain(paths!("/explain/{index}"));
-    paths.map(|path| Route::new(METHODS, path, action, &[listing::PARAMS, &["show_policy"]], explain)).collect()
+    paths.map(|path| Route::new(METHODS, path, action, &[listing::PARAMS, &["show_policy", "validate_action"]], explain)).collect()
 }
 
 async fn explain(app: App, call: Call) -> Result<Answer> {

@@ -24,7 +24,7 @@ impl PolicyCommand {
         match self {
             Self::Put(policy, expected) => {
                 let present = snapshots.policies.get(name);
-                check(name, present.map(|present| &**present), *expected)?;
+                expected.check(&format!("{name}-sm-policy"), present.map(|present| (present.version, present.seq_no)))?;
                 let (version, seq_no) = present.map_or((1, 0), |present| (present.version + 1, present.seq_no + 1));
                 let stored = SnapshotPolicy { version, seq_no: seq_no.max(state_version), ..SnapshotPolicy::clone(policy) };
                 snapshots.policies.insert(name.to_owned(), Arc::new(stored));
@@ -44,21 +44,6 @@ impl PolicyCommand {
         }
         Ok(())
     }
-}
-
-fn check(name: &str, present: Option<&SnapshotPolicy>, expected: Expected) -> Result<()> {
-    let detail = match (expected, present) {
-        (Expected::Absent, Some(present)) => format!("document already exists (current version [{}])", present.version),
-        (Expected::Numbers(seq_no, term), None) => format!("required seqNo [{seq_no}], primary term [{term}]. but no document was found"),
-        (Expected::Numbers(seq_no, term), Some(present)) if (seq_no, term) != (present.seq_no, 1) => {
-            format!(
-                "required seqNo [{seq_no}], primary term [{term}]. current document has seqNo [{}] and primary term [1]",
-                present.seq_no
-            )
-        }
-        _ => return Ok(()),
-    };
-    Err(Error::named("version_conflict_engine_exception", 409, format!("[{name}-sm-policy]: version conflict, {detail}")))
 }
 
 #[cfg(test)]

@@ -22,6 +22,8 @@ settings! {
     ISM_ALLOW_LIST: Vec<String> = "plugins.index_state_management.allow_list", "", List;
     /// The old name of plugins.index_state_management.allow_list.
     OLD_ISM_ALLOW_LIST: Vec<String> = "opendistro.index_state_management.allow_list", "", List;
+    /// Actions are not validated before they run; one that fails says why in `explain`.
+    ISM_ACTION_VALIDATION: bool = "plugins.index_state_management.action_validation.enabled", "false", Bool, NoEffect;
     /// Policies run without jitter.
     ISM_JITTER: String = "plugins.index_state_management.jitter", "0.6", Float, NoEffect;
     /// A new index gets its policy at once.

@@ -43,7 +43,6 @@ pub use render::Rendered;
 pub use tree::Aggregations;
 pub use wire::{from_wire, to_wire};
 
-pub(super) use crate::script::DecimalFormat;
 pub(super) use collector::Aggregating;
 pub(super) use hashes::{mix64, murmur3_32};
 

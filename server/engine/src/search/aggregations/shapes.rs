@@ -1,6 +1,8 @@
 //! Reads the values of a `geo_shape` field for aggregations.
 
-use super::values::ValuesParams;
+use super::collector::CollectorContext;
+use super::reading::Points;
+use super::values::{Accepts, ValuesParams};
 use crate::search::filter::SegmentContext;
 use crate::search::query::QueryContext;
 use crate::shard::columns::NumberColumn;
@@ -17,7 +19,7 @@ pub(super) struct Shapes {
 
 impl Shapes {
     /// Returns `None` if the aggregation's field is not a `geo_shape`.
-    pub(super) fn find(values: &ValuesParams, context: &QueryContext<'_>) -> Option<Self> {
+    fn find(values: &ValuesParams, context: &QueryContext<'_>) -> Option<Self> {
         let (_, leaf) = context.shard.schema.mapping().field(values.field.as_deref()?)?;
         (leaf.field_type == FieldType::GeoShape).then(|| Shapes { path: Arc::clone(&leaf.path), column: None })
     }
@@ -39,11 +41,19 @@ impl Shapes {
 
 /// The field of an aggregation that takes points and shapes.
 pub(super) enum Geometries {
-    Points(Box<super::reading::Points>),
+    Points(Box<Points>),
     Shapes(Shapes),
 }
 
 impl Geometries {
+    /// Returns `None` if the field is not mapped. `geo_centroid` takes no shapes.
+    pub(super) fn resolve(values: &ValuesParams, kind: &'static str, building: &CollectorContext<'_>) -> Result<Option<Self>> {
+        if let Some(shapes) = Shapes::find(values, &building.query).filter(|_| kind != "geo_centroid") {
+            return Ok(Some(Geometries::Shapes(shapes)));
+        }
+        values.resolve(kind, Accepts::Points, building)?.map(|field| Ok(Geometries::Points(Box::new(Points::new(field)?)))).transpose()
+    }
+
     pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         match self {
             Geometries::Points(points) => points.open(place),

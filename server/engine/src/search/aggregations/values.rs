@@ -4,6 +4,7 @@ use super::collector::CollectorContext;
 use super::format::Format;
 use super::params::Params;
 use super::scripted::ValuesScript;
+use crate::script::DecimalFormat;
 use crate::script::Script;
 use crate::search::query::{ColumnType, QueryContext, column_type};
 use crate::search::scripts::Derived;
@@ -290,7 +291,7 @@ impl ValuesParams {
             }
             (_, None) => {}
             (Format::Long | Format::Unsigned | Format::Double, Some(pattern)) => {
-                super::DecimalFormat::new(pattern)?;
+                DecimalFormat::new(pattern)?;
                 let is_whole = matches!(field.kind, ValuesKind::Long | ValuesKind::Unsigned);
                 field.format = Format::Decimal { pattern: pattern.clone(), is_whole };
             }

@@ -1,8 +1,8 @@
 //! `docvalue_fields`: reads a hit's values from doc values.
 
 use super::document::Document;
+use crate::script::DecimalFormat;
 use crate::search::SearchSource;
-use crate::search::aggregations::DecimalFormat;
 use crate::search::filter::SegmentContext;
 use crate::search::query::{ColumnType, QueryContext, column_type};
 use crate::search::sort_keys::{has_words, no_columns};

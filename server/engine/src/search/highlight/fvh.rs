@@ -155,26 +155,30 @@ fn render(fragments: Vec<Fragment>, values: &[Text<'_>], starts: &[usize], optio
     let text = Text::new(values.iter().flat_map(|value| [value.as_str(), " "]).collect());
     let unit = if options.boundary_scanner == Some(BoundaryScanner::Word) { Unit::Word } else { Unit::Sentence };
     let mut boundaries = Boundaries::new(&text, unit);
+    // OpenSearch loads the values as fragments need them, and a fragment may end in any value that is loaded by then.
+    let mut loaded_end = 0;
     let rendered = fragments.into_iter().filter_map(|Fragment { value, range, mut marks, .. }| {
         let value_end = starts.get(value)? + values.get(value)?.len();
+        loaded_end = value_end.max(loaded_end);
+        let range = range.start..range.end.min(value_end + 1);
         let Range { start, end } = match options.boundary_scanner {
-            None | Some(BoundaryScanner::Chars) => widen_to_chars(&text, range.clone(), value_end, options),
+            None | Some(BoundaryScanner::Chars) => widen_to_chars(&text, range.clone(), loaded_end, options),
             Some(_) => {
-                let end = text.byte_of(range.end) + unit.first_length(text.slice(range.end..value_end + 1));
+                let end = text.byte_of(range.end) + unit.first_length(text.slice(range.end..loaded_end + 1));
                 boundaries.before(range.start)..text.offset_of(end)
             }
         };
         marks.sort_by_key(|mark| mark.range.start);
-        Some(text.render(start..if range.end > value_end { value_end } else { end }, &marks, options))
+        Some(text.render(start..if range.end > loaded_end { loaded_end } else { end }, &marks, options))
     });
     rendered.collect()
 }
 
 /// Moves each end of `range` outwards to one of `boundary_chars`, if there is one within `boundary_max_scan`.
-fn widen_to_chars(text: &Text<'_>, range: Range<usize>, value_end: usize, options: &Options) -> Range<usize> {
+fn widen_to_chars(text: &Text<'_>, range: Range<usize>, loaded_end: usize, options: &Options) -> Range<usize> {
     let is_boundary = |offset: &usize| text.slice(*offset..offset + 2).starts_with(|letter| options.boundary_chars.contains(letter));
     let scan = options.boundary_max_scan;
     let start = (0..range.start).rev().take(scan).find(is_boundary).map(|boundary| boundary + 1);
-    let end = (range.end..=value_end).take(scan).find(is_boundary);
+    let end = (range.end..=loaded_end).take(scan).find(is_boundary);
     start.unwrap_or(if range.start <= scan { 0 } else { range.start })..end.unwrap_or(range.end)
 }

@@ -33,8 +33,8 @@ impl TermScoring {
     /// Returns `None` if every match in the field scores 1.
     pub(super) fn of(context: &QueryContext<'_>, leaf: &LeafField, field: Field) -> Option<Self> {
         match context.shard.similarities.of(leaf.options().similarity.as_deref()) {
-            _ if is_constant(context, leaf) => None,
             Similarity::Boolean => None,
+            _ if is_constant(context, leaf) => None,
             Similarity::Model(model) => Some(TermScoring::Model(model)),
             Similarity::Scripted(scripts) => Some(TermScoring::Scripted(Arc::new(ScriptedSimilarity::new(context, scripts, field)))),
         }

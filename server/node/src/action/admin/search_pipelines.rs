@@ -72,8 +72,12 @@ pub async fn begin(services: &Services, request: &mut SearchRequest) -> Result<O
 pub async fn finish(run: Option<SearchRun>, response: SearchResponse) -> Result<SearchResponse> {
     let Some(run) = run else { return Ok(response) };
     let mut response = response;
+    let reranks = run.reranks();
     let (service, mut hits) = (run.service(), std::mem::take(&mut response.hits));
     let (processor_results, hits) = service.in_turn(move || run.change_hits(&mut hits).map(|results| (results, hits))).await?;
+    if reranks {
+        response.max_score = hits.iter().filter_map(|(_, hit)| hit.score).reduce(f32::max);
+    }
     Ok(SearchResponse { hits, processor_results, ..response })
 }
 

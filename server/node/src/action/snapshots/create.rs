@@ -118,7 +118,7 @@ pub async fn clone(services: &Services, context: &Context, name: &str, source: &
         SnapshotHeader { name: target.to_owned(), uuid: random_text_id(), start_millis: clock::wall_millis(), ..original.header.clone() };
     // A clone is made to be kept, so the retention of the original's policy must not count it.
     if let Some(metadata) = header.metadata.as_mut().and_then(|metadata| metadata.as_object_mut()) {
-        metadata.shift_remove("sm_policy");
+        metadata.shift_remove(super::policies::POLICY_KEY);
     }
     let clone_of = Some(original.header.uuid.clone());
     let running =

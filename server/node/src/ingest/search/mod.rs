@@ -178,6 +178,11 @@ impl SearchRun {
         self.pipeline.has_processors()
     }
 
+    /// Whether the response processors replace the scores.
+    pub fn reranks(&self) -> bool {
+        self.pipeline.response.iter().any(|processor| processor.kind == "rerank")
+    }
+
     /// Runs the request processors, and sets how the scores of a `hybrid` query are combined.
     ///
     /// # Errors

@@ -8,8 +8,14 @@ use tandem_common::{Error, Result, json};
 use tandem_engine::script::Value;
 use tandem_engine::search::Hit;
 
-pub(super) const CATALOGUE: &Catalogue<Hits> =
-    &[("collapse", collapse), ("rename_field", rename_field), ("sort", sort), ("split", split), ("truncate_hits", truncate_hits)];
+pub(super) const CATALOGUE: &Catalogue<Hits> = &[
+    ("collapse", collapse),
+    ("rename_field", rename_field),
+    ("rerank", rerank),
+    ("sort", sort),
+    ("split", split),
+    ("truncate_hits", truncate_hits),
+];
 
 fn truncate_hits(config: &mut Config<'_>) -> Result<Step<Hits>> {
     let size =
@@ -66,6 +72,44 @@ fn rename_field(config: &mut Config<'_>) -> Result<Step<Hits>> {
                 return Err(Error::illegal_argument(format!("Document with id {} is missing field {field}", hit.id)));
             }
         }
+        Ok(())
+    }))
+}
+
+/// `rerank` with `by_field`: a number in the source becomes the score.
+fn rerank(config: &mut Config<'_>) -> Result<Step<Hits>> {
+    if config.optional("ml_opensearch").is_some() {
+        return Err(config.refuse("ml_opensearch", "is not supported: there are no machine learning models"));
+    }
+    config.optional("context");
+    let options = config.map("by_field")?;
+    let mut config = Config::new(config.present("by_field", options)?, None);
+    let (field, removes_field) = (config.text("target_field")?, config.flag("remove_target_field")?);
+    let previous = Some(config.text_or("previous_score_field", "previous_score")?);
+    let previous = if config.flag("keep_previous_score")? { previous } else { None };
+    config.finish("processor [rerank]")?;
+    Ok(Box::new(move |hits: &mut Hits, shared: &mut Shared| {
+        let (parents, name) = field.rsplit_once('.').unwrap_or(("", &field));
+        let parent_in = |source: &Value| parents.split_terminator('.').try_fold(source.clone(), |object, key| object.get(key));
+        let score_of = |hit: &Hit| -> Result<f32> {
+            let value = source_of(hit)?.and_then(|source| parent_in(&source)?.get(name));
+            let score = value.map(|value| value.to_text()).transpose()?.and_then(|text| text.parse::<f32>().ok());
+            let missing =
+                || Error::illegal_argument(format!("The field to rerank by [{field}] is not a number in the document [{}]", hit.id));
+            score.filter(|score| score.is_finite()).ok_or_else(missing)
+        };
+        let scores = hits.iter().map(|(_, hit)| score_of(hit)).collect::<Result<Vec<f32>>>()?;
+        for ((_, hit), score) in hits.iter_mut().zip(scores) {
+            let before = Value::from_json(&serde_json::json!(hit.score.replace(score)));
+            edit_source(hit, shared, &|source| {
+                if let Some(parent) = parent_in(source).filter(|_| removes_field) {
+                    parent.remove_entry(name);
+                }
+                let kept = previous.as_ref().map(|key| source.set_entry(key, before.clone())).transpose()?;
+                Ok(kept.or(removes_field.then_some(())))
+            })?;
+        }
+        hits.sort_by(|(_, a), (_, b)| b.score.unwrap_or_default().total_cmp(&a.score.unwrap_or_default()));
         Ok(())
     }))
 }

@@ -9,10 +9,9 @@ use crate::search::aggregations::metrics::Unmapped;
 use crate::search::aggregations::order::by_key;
 use crate::search::aggregations::params::{Params, double_of};
 use crate::search::aggregations::partial::{Bucket, Buckets, Key, Partial};
-use crate::search::aggregations::reading::Points;
-use crate::search::aggregations::shapes::{Geometries, Shapes};
+use crate::search::aggregations::shapes::Geometries;
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
-use crate::search::aggregations::values::{Accepts, ValuesParams};
+use crate::search::aggregations::values::ValuesParams;
 use crate::search::filter::SegmentContext;
 use crate::search::query::{touching, wrong_kind};
 use serde_json::Map;
@@ -123,13 +122,7 @@ fn cell_of(bucket: &Bucket) -> u64 {
 
 impl Aggregation for GeoGridAggregation {
     fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
-        let geometries = match Shapes::find(&self.values, &building.query) {
-            Some(shapes) => Geometries::Shapes(shapes),
-            None => match self.values.resolve(self.kind, Accepts::Points, building)? {
-                Some(field) => Geometries::Points(Box::new(Points::new(field)?)),
-                None => return Ok(Box::new(Unmapped)),
-            },
-        };
+        let Some(geometries) = Geometries::resolve(&self.values, self.kind, building)? else { return Ok(Box::new(Unmapped)) };
         Ok(Box::new(GeoGridCollector {
             asked: self,
             geometries,
@@ -175,10 +168,11 @@ impl Collector for GeoGridCollector<'_> {
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         self.chosen.clear();
         let GeoGridAggregation { cells, bounds, .. } = self.asked;
-        let mut count = |at: usize, cell: u64| -> Result<()> {
+        let has_subs = !self.subs.is_empty();
+        let mut count = |chosen: &mut Chosen, at: usize, cell: u64| -> Result<()> {
             let ordinal = self.table.collect(batch, at, cell)?;
-            if !self.subs.is_empty() {
-                self.chosen.push(batch, at, ordinal);
+            if has_subs {
+                chosen.push(batch, at, ordinal);
             }
             Ok(())
         };
@@ -194,7 +188,7 @@ impl Collector for GeoGridCollector<'_> {
                     // Several points of a document in one cell count once.
                     if bounds.is_none_or(|bounds| bounds.has(place)) && !self.found.contains(&cell) {
                         self.found.push(cell);
-                        count(at, cell)?;
+                        count(&mut self.chosen, at, cell)?;
                     }
                 }
             }
@@ -203,7 +197,10 @@ impl Collector for GeoGridCollector<'_> {
                     let touches = touching(shapes.of(*doc));
                     // A shape that reaches into the bounds counts in all its cells.
                     if bounds.is_none_or(|bounds| bounds.boxes().into_iter().any(&touches)) {
-                        cells.touched(&touches)?.into_iter().try_for_each(|cell| count(at, cell))?;
+                        cells.touched(&touches)?.into_iter().try_for_each(|cell| count(&mut self.chosen, at, cell))?;
+                        // One shape can touch many thousands of cells.
+                        self.subs.collect(&self.chosen.batch())?;
+                        self.chosen.clear();
                     }
                 }
             }

@@ -7,10 +7,9 @@ use crate::search::aggregations::collector::{Batch, Collector, CollectorContext}
 use crate::search::aggregations::memory::Memory;
 use crate::search::aggregations::params::Params;
 use crate::search::aggregations::partial::Partial;
-use crate::search::aggregations::reading::Points;
-use crate::search::aggregations::shapes::{Geometries, Shapes};
+use crate::search::aggregations::shapes::Geometries;
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
-use crate::search::aggregations::values::{Accepts, ValuesParams};
+use crate::search::aggregations::values::ValuesParams;
 use crate::search::filter::SegmentContext;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, json};
@@ -107,13 +106,7 @@ impl Aggregation for PlacesAggregation {
     }
 
     fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
-        let geometries = match Shapes::find(&self.values, &building.query).filter(|_| self.kind == "geo_bounds") {
-            Some(shapes) => Geometries::Shapes(shapes),
-            None => match self.values.resolve(self.kind, Accepts::Points, building)? {
-                Some(field) => Geometries::Points(Box::new(Points::new(field)?)),
-                None => return Ok(Box::new(Unmapped)),
-            },
-        };
+        let Some(geometries) = Geometries::resolve(&self.values, self.kind, building)? else { return Ok(Box::new(Unmapped)) };
         Ok(Box::new(PlacesCollector { geometries, found: Vec::new(), memory: Arc::clone(&building.memory) }))
     }
 

@@ -15,7 +15,7 @@ use tandem_common::units::parse_time;
 use tandem_common::{Error, Result};
 
 /// The key in a snapshot's `metadata` that names the policy that took it.
-pub(super) const POLICY_KEY: &str = "sm_policy";
+pub(in crate::action::snapshots) const POLICY_KEY: &str = "sm_policy";
 const DEFAULT_DATE_FORMAT: &str = "yyyy-MM-dd'T'HH:mm:ss";
 /// The length of the random end of a snapshot's name.
 const RANDOM_CHARS: usize = 8;

@@ -7,6 +7,7 @@ mod retention;
 mod run;
 mod schedule;
 
+pub(super) use definition::POLICY_KEY;
 pub(super) use run::run;
 
 use super::create::{check_metadata, snapshot_name_fault};
