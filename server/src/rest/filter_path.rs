@@ -22,7 +22,9 @@ impl FilterPath {
                 Some(rest) => (&mut filter.excludes, rest),
                 None => (&mut filter.includes, pattern),
             };
-            patterns.push(text.split('.').map(str::to_owned).collect());
+            let mut parts: Pattern = text.split('.').map(str::to_owned).collect();
+            parts.dedup_by(|part, before| part == "**" && before == "**");
+            patterns.push(parts);
         }
         (!filter.includes.is_empty() || !filter.excludes.is_empty()).then_some(filter)
     }
@@ -42,18 +44,23 @@ impl FilterPath {
 fn step<'a>(patterns: &[&'a [String]], name: &str) -> (Vec<&'a [String]>, bool) {
     let mut rest: Vec<&[String]> = Vec::new();
     let mut ends = false;
-    for pattern in patterns {
-        let Some((head, tail)) = pattern.split_first() else { continue };
-        if head == "**" {
+    for mut pattern in patterns.iter().copied() {
+        while let Some((head, tail)) = pattern.split_first() {
+            if head != "**" {
+                if matches(head, name) {
+                    if tail.is_empty() { ends = true } else { rest.push(tail) }
+                }
+                break;
+            }
             rest.push(pattern);
+            ends |= tail.is_empty();
             // `**` also matches zero levels.
-            let (deeper, ended) = step(&[tail], name);
-            rest.extend(deeper);
-            ends |= ended || tail.is_empty();
-        } else if matches(head, name) {
-            if tail.is_empty() { ends = true } else { rest.push(tail) }
+            pattern = tail;
         }
     }
+    // Several `**` reach the same remainder in many ways, which would multiply at each level.
+    rest.sort_unstable_by_key(|pattern| pattern.as_ptr());
+    rest.dedup_by_key(|pattern| pattern.as_ptr());
     (rest, ends)
 }
 

@@ -321,6 +321,7 @@ pub fn sync_folder(folder: &Path) -> io::Result<()> {
 
 /// Creates a folder and its parents, each made durable in its own parent.
 pub fn create_folders(folder: &Path) -> io::Result<()> {
+    check_length(folder)?;
     if folder.is_dir() {
         return Ok(());
     }
@@ -340,6 +341,15 @@ pub fn create_folders(folder: &Path) -> io::Result<()> {
     };
     done.map_err(with_path(folder, "create"))?;
     sync_folder(above)
+}
+
+/// Refuses a path that is longer than Linux allows, before its components are walked.
+pub fn check_length(path: &Path) -> io::Result<()> {
+    const BYTES_MAX: usize = 4_096;
+    if path.as_os_str().len() > BYTES_MAX {
+        return Err(io::Error::new(io::ErrorKind::InvalidFilename, format!("a path may have at most {BYTES_MAX} bytes")));
+    }
+    Ok(())
 }
 
 fn remove(path: &Path, remove: impl FnOnce() -> io::Result<()>) -> io::Result<()> {

@@ -12,6 +12,7 @@ use super::merge::join;
 use super::{
     Dynamic, FieldNode, FieldValue, LeafField, Mapping, MappingRules, Nested, NestedDocument, Node, ObjectNode, ParseMode, ParsedDocument,
 };
+use crate::budget;
 use crate::error::{Error, Result};
 use crate::json::{Fields, Node as Json, NodeValue, parse_with_breaks};
 use crate::settings::Settings;
@@ -45,7 +46,9 @@ impl Default for DocumentLimits {
 impl DocumentLimits {
     /// Reads the limits from index settings.
     pub fn from_settings(settings: &Settings) -> Self {
-        DocumentLimits { depth: MAPPING_DEPTH_LIMIT.get(settings), nested_objects: NESTED_OBJECTS_LIMIT.get(settings) }
+        // The parts of a dotted name are read by recursion, like the levels of JSON.
+        let depth = MAPPING_DEPTH_LIMIT.get(settings).min(crate::json::DEPTH_MAX);
+        DocumentLimits { depth, nested_objects: NESTED_OBJECTS_LIMIT.get(settings) }
     }
 }
 
@@ -465,6 +468,7 @@ impl<'m> Reader<'m> {
 
     /// Indexes a copied value. The `copy_to` of its target does not apply to it.
     fn leaf_with_multi_fields(&mut self, node: &FieldNode, leaf: &LeafField, value: &Json<'_>) -> Result<()> {
+        budget::tick();
         self.leaf(node.leaf, leaf, value, 0)?;
         for sub in node.fields.values() {
             self.field(sub, self.multi_field_value(leaf, sub.leaf, value), 0)?;

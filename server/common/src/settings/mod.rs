@@ -8,11 +8,17 @@ mod typed;
 pub use definition::{Definition, Effect, SettingKind, SettingScope, replicas};
 pub use typed::{Setting, SettingSource, SettingType};
 
+use crate::budget;
 use crate::error::{Error, Result};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use std::ops::Bound;
+
+/// The most parts of a key: as many as nested JSON can spell.
+const KEY_PARTS_MAX: usize = crate::json::DEPTH_MAX;
+/// The most levels of nested settings. The rest of a longer key stays dotted, which means the same.
+const NESTED_LEVELS_MAX: usize = 100;
 
 /// The value of one setting.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -68,13 +74,18 @@ impl Settings {
     /// Reads nested or flat JSON: `{"index": {"number_of_shards": 2}}` and `{"index.number_of_shards": "2"}` are the same.
     ///
     /// # Errors
-    /// The body is neither an object nor null.
+    /// The body is neither an object nor null; a key has too many parts.
     pub fn from_json(body: &Value) -> Result<Self> {
         let mut settings = Self::new();
         match body {
             Value::Object(fields) => {
                 for (key, value) in fields {
                     settings.flatten(key.clone(), value);
+                }
+                // Null is exempt, so that such a key of an earlier release can be removed.
+                let is_too_deep = |key: &str| key.split('.').nth(KEY_PARTS_MAX).is_some();
+                if settings.iter().any(|(key, value)| *value != SettingValue::Null && is_too_deep(key)) {
+                    return Err(Error::illegal_argument(format!("the key of a setting may have at most [{KEY_PARTS_MAX}] parts")));
                 }
                 Ok(settings)
             }
@@ -84,6 +95,7 @@ impl Settings {
     }
 
     fn flatten(&mut self, key: String, value: &Value) {
+        budget::tick();
         match value {
             Value::Object(fields) => {
                 for (name, inner) in fields {
@@ -190,12 +202,17 @@ impl Settings {
         Settings { values: self.values.iter().filter(|(key, _)| key.starts_with(prefix)).map(|(k, v)| (k.clone(), v.clone())).collect() }
     }
 
+    /// Returns the rest of each key that starts with `prefix`, without a look at the other keys.
+    pub fn keys_under<'s>(&'s self, prefix: &'s str) -> impl Iterator<Item = &'s str> {
+        self.values.range(prefix.to_owned()..).map_while(move |(key, _)| key.strip_prefix(prefix))
+    }
+
     /// Converts to nested JSON, in key order.
     pub fn to_nested_json(&self) -> Value {
         let mut root = Map::new();
         for (key, value) in &self.values {
             let mut at = &mut root;
-            let mut parts: Vec<&str> = key.split('.').collect();
+            let mut parts: Vec<&str> = key.splitn(NESTED_LEVELS_MAX, '.').collect();
             let last = parts.pop().unwrap_or_default();
             let mut prefix = String::new();
             for part in parts {
@@ -248,6 +265,8 @@ pub fn parse_bool(text: &str) -> Result<bool> {
 pub fn near<'a>(known: impl IntoIterator<Item = &'a str>, key: &str) -> Vec<&'a str> {
     let mut close: Vec<(usize, &str)> = known
         .into_iter()
+        // A key of twice the length is not near, and may be very long.
+        .filter(|candidate| key.len() <= 2 * candidate.len())
         .map(|candidate| (edit_distance(candidate, key), candidate))
         .filter(|(distance, candidate)| *distance * 10 < candidate.len().max(key.len()) * 3)
         .collect();
@@ -295,6 +314,16 @@ mod tests {
         let flat = Settings::from_json(&json!({"index.number_of_shards": "2", "index.analysis.filter": ["a", "b"]})).unwrap();
         assert_eq!(nested, flat);
         assert_eq!(nested.to_nested_json(), json!({"index": {"analysis": {"filter": ["a", "b"]}, "number_of_shards": "2"}}));
+    }
+
+    #[test]
+    fn a_stored_key_of_very_many_parts_is_shown_and_can_be_removed() {
+        let (key, mut stored) = (vec!["a"; 200_000].join("."), Settings::new());
+        stored.set(key.as_str(), "1");
+        assert_eq!(stored.to_nested_json().to_string().matches('{').count(), NESTED_LEVELS_MAX);
+        assert!(Settings::from_json(&stored.to_flat_json()).is_err());
+        stored.apply(&Settings::from_json(&json!({key: null})).unwrap());
+        assert!(stored.is_empty());
     }
 
     #[test]

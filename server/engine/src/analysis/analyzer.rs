@@ -4,6 +4,7 @@ use super::chain::{Chain, Filter, Tokenizer};
 use super::char_filters::CharFilter;
 use super::token::{Token, Word};
 use std::sync::Arc;
+use tandem_common::budget;
 use tantivy::tokenizer::{BoxTokenStream, Token as IndexToken, TokenStream, Tokenizer as IndexTokenizerTrait};
 
 /// Char filters, a tokenizer and token filters.
@@ -31,6 +32,7 @@ impl Analyzer {
         let mut bytes = ByteOffsets { text, byte: 0, unit: 0, is_plain: text.is_ascii() };
         let (mut word, mut tokens, mut next_position) = (Word::default(), Vec::new(), 0);
         while chain.next(&mut word) {
+            budget::spend(1 + word.text.len() / 64);
             next_position += word.increment;
             tokens.push(Token {
                 text: std::mem::take(&mut word.text),
@@ -51,7 +53,7 @@ impl Analyzer {
         let text = self.char_filters.iter().fold(text.to_owned(), |text, filter| filter.apply(&text).text);
         let mut word = Word { text, ..Word::default() };
         for stage in super::chain::Stage::start(&self.filters) {
-            if let super::chain::Stage::Word(filter) = stage
+            if let super::chain::Stage::Word { filter, .. } = stage
                 && filter.normalizes()
             {
                 filter.apply(&mut word);

@@ -6,6 +6,7 @@ use super::char_filters::Corrections;
 use super::token::Word;
 use std::borrow::Cow;
 use std::collections::VecDeque;
+use tandem_common::budget;
 
 /// The state of a tokenizer within one text.
 pub(super) trait Cut: Send {
@@ -17,6 +18,11 @@ pub(super) trait Cut: Send {
 pub(super) trait Tokenizer: Send + Sync + std::fmt::Debug {
     /// Starts tokenizing a text.
     fn start(&self) -> Box<dyn Cut + '_>;
+
+    /// An upper bound on the memory of the tokens of a text of this many bytes, as a multiple of that of one token per byte.
+    fn growth(&self, _bytes: f64) -> f64 {
+        1.0
+    }
 }
 
 /// Whether a filter keeps a token.
@@ -30,6 +36,11 @@ pub(super) enum FilterOutcome {
 pub(super) trait WordFilter: Send + Sync + std::fmt::Debug {
     /// Changes the token in place, and returns whether it is kept.
     fn apply(&self, word: &mut Word) -> FilterOutcome;
+
+    /// An upper bound on the factor by which a token grows.
+    fn growth(&self) -> f64 {
+        1.0
+    }
 
     /// Whether the filter also applies to partial terms, such as a prefix in a query string.
     fn normalizes(&self) -> bool {
@@ -64,6 +75,11 @@ pub(super) struct End {
 pub(super) trait ExpanderFactory: Send + Sync + std::fmt::Debug {
     /// Creates the expander for one text.
     fn start(&self) -> Box<dyn Expander + '_>;
+
+    /// An upper bound on the factor by which the memory of the tokens of a text of this many bytes grows.
+    fn growth(&self, _bytes: f64) -> f64 {
+        4.0
+    }
 }
 
 /// One filter of an analyzer.
@@ -87,8 +103,16 @@ impl Filter {
 
 /// A filter with its state for one text.
 pub(super) enum Stage<'t> {
-    Word(&'t dyn WordFilter),
-    Expand { expander: Box<dyn Expander + 't>, queue: Queue, finished: bool },
+    /// `skipped` is the position gap of the tokens that were dropped since the last one was kept.
+    Word {
+        filter: &'t dyn WordFilter,
+        skipped: usize,
+    },
+    Expand {
+        expander: Box<dyn Expander + 't>,
+        queue: Queue,
+        finished: bool,
+    },
 }
 
 impl<'t> Stage<'t> {
@@ -97,7 +121,7 @@ impl<'t> Stage<'t> {
         let mut stages = Vec::with_capacity(filters.len());
         for filter in filters {
             match filter {
-                Filter::Word(filter) => stages.push(Stage::Word(&**filter)),
+                Filter::Word(filter) => stages.push(Stage::Word { filter: &**filter, skipped: 0 }),
                 Filter::Expand(factory) => {
                     stages.push(Stage::Expand { expander: factory.start(), queue: Queue::new(), finished: false });
                 }
@@ -153,6 +177,7 @@ impl<'t> Chain<'t> {
         let mut text = Cow::Borrowed(text);
         let mut corrections = Vec::new();
         for filter in &analyzer.char_filters {
+            budget::spend(1 + text.len() / 16);
             let filtered = filter.apply(&text);
             text = Cow::Owned(filtered.text);
             corrections.push(filtered.corrections);
@@ -204,6 +229,7 @@ pub(super) fn run(filters: &[Filter], words: Vec<Word>) -> (Vec<Word>, usize) {
     let mut ready = Ready { end: words.last().map_or(0, |word| word.end), words: words.into_iter() };
     let (mut stages, mut trailing, mut out, mut word) = (Stage::start(filters), 0, Vec::new(), Word::default());
     while pull(&mut ready, &mut stages, &mut word, &mut trailing) {
+        budget::tick();
         out.push(std::mem::take(&mut word));
     }
     (out, trailing)
@@ -230,23 +256,46 @@ impl Feed for Source<'_> {
 }
 
 fn pull<F: Feed>(source: &mut F, stages: &mut [Stage<'_>], word: &mut Word, trailing: &mut usize) -> bool {
-    let Some((stage, before)) = stages.split_last_mut() else { return source.next(word) };
-    match stage {
-        Stage::Word(filter) => {
-            let mut skipped = 0;
-            while pull(source, before, word, trailing) {
-                match filter.apply(word) {
-                    FilterOutcome::Kept => {
-                        word.increment += skipped;
-                        return true;
+    // A loop and not a recursion, because an analyzer may have any number of filters. `at` is the stage that needs a token.
+    let mut at = stages.len();
+    loop {
+        let is_found = supply(source, stages, &mut at, word);
+        loop {
+            match stages.get_mut(at) {
+                None => return is_found,
+                Some(Stage::Word { skipped, .. }) if !is_found => *trailing += std::mem::take(skipped),
+                Some(Stage::Word { filter, skipped }) => match filter.apply(word) {
+                    FilterOutcome::Kept => word.increment += std::mem::take(skipped),
+                    FilterOutcome::Dropped => {
+                        *skipped += word.increment;
+                        break;
                     }
-                    FilterOutcome::Dropped => skipped += word.increment,
+                },
+                Some(Stage::Expand { expander, queue, finished }) => {
+                    if is_found {
+                        expander.push(std::mem::take(word), queue);
+                    } else {
+                        *finished = true;
+                        let mut end = End { trailing: *trailing, offset: source.end() };
+                        expander.finish(queue, &mut end);
+                        *trailing = end.trailing;
+                    }
+                    at += 1;
+                    break;
                 }
             }
-            *trailing += skipped;
-            false
+            at += 1;
         }
-        Stage::Expand { expander, queue, finished } => loop {
+    }
+}
+
+/// Reads the nearest token that is ready before the stage `at`, and moves `at` back to the first stage that has not seen it. Returns false
+/// if the input of that stage has ended.
+#[inline]
+fn supply<F: Feed>(source: &mut F, stages: &mut [Stage<'_>], at: &mut usize, word: &mut Word) -> bool {
+    while let Some(before) = at.checked_sub(1) {
+        if let Some(Stage::Expand { expander, queue, finished }) = stages.get_mut(before) {
+            budget::tick();
             if let Some(ready) = queue.pop_front() {
                 *word = ready;
                 return true;
@@ -254,14 +303,12 @@ fn pull<F: Feed>(source: &mut F, stages: &mut [Stage<'_>], word: &mut Word, trai
             if *finished {
                 return false;
             }
-            if !expander.is_done() && pull(source, before, word, trailing) {
-                expander.push(std::mem::take(word), queue);
-            } else {
-                *finished = true;
-                let mut end = End { trailing: *trailing, offset: source.end() };
-                expander.finish(queue, &mut end);
-                *trailing = end.trailing;
+            if expander.is_done() {
+                *at = before;
+                return false;
             }
-        },
+        }
+        *at = before;
     }
+    source.next(word)
 }

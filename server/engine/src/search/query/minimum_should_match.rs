@@ -59,10 +59,15 @@ fn calculate(spec: &str, count: i64) -> Result<i64> {
             if count <= parse(above)? {
                 return Ok(result);
             }
-            result = calculate(then, count)?;
+            // Lucene ignores what follows a second `<`.
+            result = unconditional(then.split('<').next().unwrap_or_default(), count)?;
         }
         return Ok(result);
     }
+    unconditional(spec, count)
+}
+
+fn unconditional(spec: &str, count: i64) -> Result<i64> {
     let number = match spec.strip_suffix('%') {
         Some(percent) => (count as f64 * (parse(percent)? as f64) / 100.0) as i64,
         None => parse(spec)?,

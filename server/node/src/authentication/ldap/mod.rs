@@ -15,6 +15,9 @@ use std::path::Path;
 use tandem_common::security::User;
 use tandem_common::{Result, pattern};
 
+/// The library parses a filter by recursion.
+const FILTER_DEPTH_MAX: usize = 100;
+
 /// The attribute of a user from LDAP that holds the name of its entry.
 const DN_ATTRIBUTE: &str = "ldap.dn";
 /// The attribute that holds the name that the user typed.
@@ -120,10 +123,23 @@ impl Query {
         if queries.is_empty() {
             queries.push(query(config.text(&format!("{kind}base")), config.text(&format!("{kind}search"))));
         }
+        if queries.iter().any(|query| query.depth() > FILTER_DEPTH_MAX) {
+            return Err(format!("an LDAP filter may be nested at most {FILTER_DEPTH_MAX} times"));
+        }
         match queries.iter().find(|query| ldap3::parse_filter(query.filter(&["a", "b", "c"])).is_err()) {
             Some(broken) => Err(format!("[{}] is not an LDAP filter", broken.filter)),
             None => Ok(queries),
         }
+    }
+
+    /// The nesting of the filter. Parentheses in its values are always escaped.
+    fn depth(&self) -> usize {
+        let mut open = 0_usize;
+        let depths = self.filter.bytes().map(|byte| {
+            open = (open + usize::from(byte == b'(')).saturating_sub(usize::from(byte == b')'));
+            open
+        });
+        depths.max().unwrap_or(0)
     }
 
     /// Fills in `{0}`, `{1}` and so on, escaped and in one pass, so that no value is read as a filter or as a placeholder.

@@ -58,6 +58,7 @@ impl Folder {
 
 /// Returns the absolute path without links and `..`. Its last components need not exist.
 fn resolved(path: &Path) -> Result<PathBuf> {
+    fs::check_length(path)?;
     let mut found = PathBuf::new();
     for component in std::path::absolute(path)?.components() {
         match component {
