@@ -7,9 +7,12 @@
 
 mod addresses;
 pub mod cli;
+mod connections;
 mod container;
-pub mod grpc;
+mod escape;
+mod grpc;
 mod identity;
+mod invitation;
 pub mod logging;
 pub mod rest;
 mod run;

@@ -2,6 +2,8 @@
 
 mod addresses;
 mod configuration;
+mod connections;
+mod lines;
 mod metrics;
 mod shutdown;
 mod word_files;

@@ -1,5 +1,6 @@
 //! The connections of the gRPC listener, with their handshakes, adapted for tonic.
 
+use crate::connections::{Connections, Slot, share_of_descriptors};
 use crate::identity::Peer;
 use futures::future::BoxFuture;
 use futures::stream::{BoxStream, StreamExt as _};
@@ -21,8 +22,12 @@ use tonic::transport::server::Connected;
 
 /// The limit on a connection's unsent bytes, so that the reply to a ping queues behind no more than this.
 const UNSENT_MAX: u32 = 64 << 10;
-/// How many handshakes run at once. Further connections wait in the accept backlog.
+/// How many handshakes run at once. The one that has taken longest makes room for a new one.
 const HANDSHAKES_MAX: usize = 512;
+/// Handshakes take at most one in this many file descriptors, and so do untrusted callers.
+const DESCRIPTORS_SHARE: usize = 16;
+/// Without TLS, the handshake counts as over once the caller has sent this much: more than HTTP/2's preface and settings.
+const HANDSHAKE_BYTES: usize = 128;
 /// The maximum number of open connections from untrusted callers. Further ones are closed.
 const STRANGERS_MAX: usize = 128;
 /// How long such a connection is kept open: enough for one `Enrolment` call.
@@ -37,23 +42,42 @@ pub(super) struct Socket {
 
 enum Life {
     Unlimited,
+    /// Until the connection is evicted, unless the missing bytes of the handshake arrive first.
+    Handshake {
+        evicted: BoxFuture<'static, ()>,
+        missing: usize,
+        _slot: Slot,
+    },
     Until(BoxFuture<'static, ()>),
     Over,
 }
 
 /// The stream of accepted connections.
 pub(super) fn accepted(listener: TcpListener, cluster: ClusterService) -> BoxStream<'static, io::Result<Socket>> {
-    let connections = futures::stream::unfold(listener, |listener| async { Some((listener.next_connection().await, listener)) });
+    let newcomers = Connections::new(share_of_descriptors(DESCRIPTORS_SHARE, HANDSHAKES_MAX));
+    let connections = futures::stream::unfold((listener, newcomers), |(listener, mut newcomers)| async move {
+        let (socket, from) = listener.next_connection().await;
+        let slot = newcomers.admit().await;
+        Some(((socket, from, slot), (listener, newcomers)))
+    });
     let Some(tls) = cluster.tls().cloned() else {
-        let plain = |(socket, from): (TcpStream, SocketAddr)| -> io::Result<Socket> {
-            Ok(Socket { stream: Stream::plain(configured(socket)?), peer: Arc::new(Peer::of_open_node(from.ip())), life: Life::Unlimited })
+        let plain = |(socket, from, slot): (TcpStream, SocketAddr, Slot)| -> io::Result<Socket> {
+            let life = Life::Handshake { evicted: Box::pin(slot.eviction().cancelled_owned()), missing: HANDSHAKE_BYTES, _slot: slot };
+            Ok(Socket { stream: Stream::plain(configured(socket)?), peer: Arc::new(Peer::of_open_node(from.ip())), life })
         };
         return connections.map(plain).boxed();
     };
-    let strangers = Arc::new(Semaphore::new(STRANGERS_MAX));
-    let handshakes =
-        connections.map(move |(socket, from)| secured(socket, from, Arc::clone(&tls), cluster.clone(), Arc::clone(&strangers)));
-    handshakes.buffer_unordered(HANDSHAKES_MAX).filter_map(|socket| std::future::ready(socket.map(Ok))).boxed()
+    let strangers = Arc::new(Semaphore::new(share_of_descriptors(DESCRIPTORS_SHARE, STRANGERS_MAX)));
+    let handshakes = connections.map(move |(socket, from, slot)| {
+        let handshake = Box::pin(secured(socket, from, Arc::clone(&tls), cluster.clone(), Arc::clone(&strangers)));
+        async move {
+            let socket = slot.eviction().run_until_cancelled(handshake).await;
+            drop(slot);
+            socket.flatten()
+        }
+    });
+    // One more than there are slots, so that the listener is still asked when all are taken.
+    handshakes.buffer_unordered(HANDSHAKES_MAX + 1).filter_map(|socket| std::future::ready(socket.map(Ok))).boxed()
 }
 
 async fn secured(socket: TcpStream, from: SocketAddr, tls: Arc<Tls>, cluster: ClusterService, strangers: Arc<Semaphore>) -> Option<Socket> {
@@ -86,9 +110,9 @@ fn configured(socket: TcpStream) -> io::Result<TcpStream> {
 }
 
 impl Socket {
-    /// Returns the stream, unless the connection is untrusted and its lifetime has expired.
+    /// Returns the stream, unless the life of the connection is over.
     fn alive(&mut self, context: &mut Context<'_>) -> io::Result<Pin<&mut Stream>> {
-        if let Life::Until(end) = &mut self.life
+        if let Life::Until(end) | Life::Handshake { evicted: end, .. } = &mut self.life
             && end.as_mut().poll(context).is_ready()
         {
             self.life = Life::Over;
@@ -107,7 +131,15 @@ impl Connected for Socket {
 
 impl AsyncRead for Socket {
     fn poll_read(self: Pin<&mut Self>, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        self.get_mut().alive(context)?.poll_read(context, buffer)
+        let (socket, before) = (self.get_mut(), buffer.filled().len());
+        let polled = socket.alive(context)?.poll_read(context, buffer);
+        if let Life::Handshake { missing, .. } = &mut socket.life {
+            *missing = missing.saturating_sub(buffer.filled().len() - before);
+            if *missing == 0 {
+                socket.life = Life::Unlimited;
+            }
+        }
+        polled
     }
 }
 

@@ -1,9 +1,10 @@
 //! The body of a request: its type, its size limit, its compression.
 
 use super::format::Format;
+use super::pace::Pace;
 use super::params::Params;
 use super::respond::Answer;
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use flate2::read::{DeflateDecoder, MultiGzDecoder, ZlibDecoder};
 use http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, HeaderMap};
 use http_body::{Body, Frame, SizeHint};
@@ -18,8 +19,6 @@ use tandem_common::env::clock;
 use tandem_common::{Action, Error, Result, blocking, json};
 use tandem_node::action::memory::Permit;
 
-/// The timeout for receiving the next frame of a body.
-const FRAME_WAIT_MAX: Duration = Duration::from_secs(30);
 /// The most bytes of a rejected body that are read and discarded. Most clients read the response only after sending the whole body. A
 /// longer body causes the connection to be closed.
 const DRAIN_BYTES_MAX: usize = 16 << 20;
@@ -150,8 +149,8 @@ async fn transform(
     Ok(turned)
 }
 
-/// Receives a whole body of at most `bytes_max` bytes. Reserves its memory on `permit`: up front if the length is known, otherwise frame by
-/// frame.
+/// Receives a whole body of at most `bytes_max` bytes. Reserves its memory on `permit` as it arrives, so that a client cannot hold
+/// memory by declaring a length. A body that would not fit now is not read.
 ///
 /// # Errors
 /// [`Error::ContentTooLong`], the in-flight memory limit, or a truncated or stalled body.
@@ -164,11 +163,13 @@ where
     if declared.is_some_and(|length| length > bytes_max as u64) {
         return Err(too_long(bytes_max));
     }
-    permit.grow(declared.unwrap_or(0))?;
+    declared.filter(|length| *length > 0).map_or(Ok(()), |length| permit.check(length))?;
+    let expected = declared.and_then(|length| usize::try_from(length).ok()).unwrap_or(bytes_max);
+    let mut pace = Pace::new(clock::now());
     let mut first: Option<Bytes> = None;
-    let mut gathered = BytesMut::new();
+    let mut gathered: Vec<u8> = Vec::new();
     loop {
-        let Some(frame) = clock::timeout(FRAME_WAIT_MAX, body.frame()).await else {
+        let Some(frame) = clock::timeout(pace.remaining(clock::now()), body.frame()).await else {
             return Err(Error::illegal_argument("the request body did not arrive in time"));
         };
         let Some(frame) = frame else { break };
@@ -179,18 +180,19 @@ where
             return Err(too_long(bytes_max));
         }
         permit.grow((length as u64).saturating_sub(permit.bytes()))?;
+        pace.reached(length, clock::now());
         // A body of one frame, the usual case, is not copied.
-        match first.take() {
-            None if gathered.is_empty() => first = Some(data),
-            None => gathered.extend_from_slice(&data),
-            Some(earlier) => {
-                gathered.reserve(declared.map_or(0, |length| usize::try_from(length).unwrap_or(0)).max(earlier.len() + data.len()));
-                gathered.extend_from_slice(&earlier);
-                gathered.extend_from_slice(&data);
-            }
+        if first.is_none() && gathered.is_empty() {
+            first = Some(data);
+            continue;
         }
+        if gathered.capacity() < length {
+            gathered.reserve_exact(length.saturating_mul(2).min(expected).max(length) - gathered.len());
+        }
+        gathered.extend_from_slice(&first.take().unwrap_or_default());
+        gathered.extend_from_slice(&data);
     }
-    Ok(first.unwrap_or_else(|| gathered.freeze()))
+    Ok(first.unwrap_or_else(|| gathered.into()))
 }
 
 /// Reads and discards the rest of a body. Returns whether the end was reached.

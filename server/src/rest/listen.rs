@@ -1,7 +1,9 @@
 //! The HTTP listener: TLS, a connection limit, idle and header timeouts, and graceful shutdown.
 
 use super::dispatch::Dispatcher;
+use super::pace::Awaited;
 use super::request_target::TargetRepair;
+use crate::connections::{Connections, Usage, share_of_descriptors};
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::conn::auto::Builder;
@@ -21,10 +23,11 @@ use tandem_node::action::ConnectionCounts;
 use tandem_node::action::drain::Drain;
 use tandem_node::audit;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::sync::Semaphore;
 
-/// The maximum number of open connections. Further ones wait in the accept backlog.
+/// The maximum number of open connections.
 const CONNECTIONS_MAX: usize = 10_000;
+/// Connections take at most one in this many file descriptors.
+const DESCRIPTORS_SHARE: usize = 2;
 /// The timeout for receiving request headers. A slower client is malicious or broken.
 const HEAD_WAIT_MAX: Duration = Duration::from_secs(10);
 /// A connection that is idle for this long is closed.
@@ -48,23 +51,24 @@ pub fn serve(
     let spawner = tasks.clone();
     tasks.spawn_graceful("rest listener", async move {
         let stopping = spawner.cancellation();
-        let free = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+        let mut connections = Connections::new(share_of_descriptors(DESCRIPTORS_SHARE, CONNECTIONS_MAX));
         loop {
-            let (Ok(permit), (socket, from)) = (tokio::select! {
+            let ((socket, from), slot) = tokio::select! {
                 biased;
                 () = stopping.cancelled() => return,
-                accepted = async { (free.clone().acquire_owned().await, listener.next_connection().await) } => accepted,
-            }) else {
-                return;
+                accepted = async { (listener.next_connection().await, connections.admit().await) } => accepted,
             };
             let (door, stopping, tls) = (door.clone(), stopping.clone(), tls.clone());
             let (requests, drain) = (spawner.clone(), Arc::clone(&drain));
             let counted = Counted::new(&counts);
             spawner.spawn_graceful("rest connection", async move {
-                if let Some(Some(client)) = stopping.run_until_cancelled(Client::accept(socket, from, tls)).await {
-                    serve_connection(client, door, drain, requests, stopping.cancelled()).await;
-                }
-                drop((permit, counted));
+                let served = async {
+                    if let Some(Some(client)) = stopping.run_until_cancelled(Client::accept(socket, from, tls)).await {
+                        serve_connection(client, slot.usage(), door, drain, requests, stopping.cancelled()).await;
+                    }
+                };
+                slot.eviction().run_until_cancelled(Box::pin(served)).await;
+                drop((slot, counted));
             });
         }
     });
@@ -93,22 +97,30 @@ impl Client {
     }
 }
 
-async fn serve_connection(client: Client, door: Dispatcher, drain: Arc<Drain>, tasks: Tasks, stopping: impl Future<Output = ()>) {
+async fn serve_connection(
+    client: Client,
+    usage: Usage,
+    door: Dispatcher,
+    drain: Arc<Drain>,
+    tasks: Tasks,
+    stopping: impl Future<Output = ()>,
+) {
     let head_bytes_max = door.head_bytes_max();
     let Client { stream, address, certificate } = client;
     let activity = Arc::new(Mutex::new(Activity::new()));
-    let socket = Socket { watched: Watched { stream, activity: activity.clone() }, repair: TargetRepair::default() };
+    let socket = Socket { watched: Watched { stream, activity: activity.clone(), usage: usage.clone() }, repair: TargetRepair::default() };
     let service = service_fn(|mut request: http::Request<hyper::body::Incoming>| {
         request.extensions_mut().insert(address);
         if let Some(certificate) = &certificate {
             request.extensions_mut().insert(certificate.clone());
         }
         let (door, activity) = (door.clone(), activity.clone());
+        let (serving, request) = (usage.request(), request.map(|body| Awaited::new(body, usage.clone())));
         let in_flight = (!request.uri().path().starts_with("/_health/")).then(|| drain.begin_request());
         async move {
             let running = Running::start(activity);
             let response = door.handle(request).await;
-            drop((running, in_flight));
+            drop((running, in_flight, serving));
             Ok::<_, std::convert::Infallible>(response)
         }
     });
@@ -236,11 +248,13 @@ impl Drop for Running {
 struct Watched {
     stream: Stream,
     activity: Arc<Mutex<Activity>>,
+    usage: Usage,
 }
 
 impl Watched {
     fn wrote(&self, polled: &Poll<io::Result<usize>>) {
-        if matches!(polled, Poll::Ready(Ok(written)) if *written > 0) {
+        if let Poll::Ready(Ok(written @ 1..)) = polled {
+            self.usage.transferred(*written);
             self.activity.lock().last = clock::now();
         }
     }
@@ -252,6 +266,7 @@ impl AsyncRead for Watched {
         let polled = Pin::new(&mut self.stream).poll_read(context, buffer);
         if let Some(fresh) = buffer.filled().get(before..).filter(|fresh| !fresh.is_empty()) {
             self.activity.lock().read(fresh, clock::now());
+            self.usage.transferred(fresh.len());
         }
         polled
     }

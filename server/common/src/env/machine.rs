@@ -90,7 +90,7 @@ impl Machine {
             resident: kilobytes(&status, "VmRSS:"),
             virtual_size: kilobytes(&status, "VmSize:"),
             threads: number(&status, "Threads:"),
-            open_files: std::fs::read_dir("/proc/self/fd").map_or(0, |entries| entries.count() as u64),
+            open_files: open_files() as u64,
             open_files_max: open_files_max(&text("/proc/self/limits")),
         }
     }
@@ -115,6 +115,17 @@ pub fn raise_open_files_max() {
     if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }) {
         tracing::debug!(%error, "the limit on open files stays as it is");
     }
+}
+
+/// Returns how many files and sockets this process may have open.
+pub fn open_files_limit() -> usize {
+    let limit = rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
+    limit.and_then(|limit| usize::try_from(limit).ok()).unwrap_or(usize::MAX)
+}
+
+/// Returns how many files and sockets this process has open.
+pub fn open_files() -> usize {
+    std::fs::read_dir("/proc/self/fd").map_or(0, Iterator::count)
 }
 
 /// The number after a label, in the text of `/proc/self/status` or `/proc/meminfo`.

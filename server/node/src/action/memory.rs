@@ -2,14 +2,17 @@
 //!
 //! A request holds a [`Permit`] from before its body is read until it is answered. A request over a limit is rejected before its body is
 //! read, so a flood costs almost nothing and admitted requests can finish. There are two limits: one for all bodies (OpenSearch's
-//! `in_flight_requests` breaker) and one for write bodies (indexing pressure).
+//! `in_flight_requests` breaker) and one for write bodies (indexing pressure). What a request allocates later counts against its [`Budget`].
 
 use super::Services;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use tandem_common::budget::{Budget, Limits};
 use tandem_common::env::memory;
-use tandem_common::settings::catalogue::{IN_FLIGHT_LIMIT, INDEXING_PRESSURE_LIMIT, MAX_BUCKETS, REQUEST_BREAKER_LIMIT};
+use tandem_common::settings::catalogue::{
+    IN_FLIGHT_LIMIT, INDEXING_PRESSURE_LIMIT, MAX_BUCKETS, REQUEST_BREAKER_LIMIT, SINGLE_REQUEST_LIMIT, TOTAL_BREAKER_LIMIT,
+};
 use tandem_common::settings::{Setting, Settings};
 use tandem_common::{Action, Error, Result, units};
 use tandem_engine::search::{AggregationLimits, AggregationMemory};
@@ -34,6 +37,7 @@ struct Shared {
     writes: Account,
     aggregations_limit: u64,
     aggregations: Arc<AggregationMemory>,
+    budget_limits: Limits,
 }
 
 /// The counters for one memory limit.
@@ -73,6 +77,16 @@ impl Account {
         }
     }
 
+    /// As [`Account::take`], without reserving.
+    fn check(&self, bytes: u64, limit: u64) -> Result<(), u64> {
+        let wanted = self.used.load(Ordering::Relaxed).saturating_add(bytes);
+        if wanted <= limit {
+            return Ok(());
+        }
+        self.refused.fetch_add(1, Ordering::Relaxed);
+        Err(wanted)
+    }
+
     fn give_back(&self, bytes: u64) {
         self.used.fetch_sub(bytes, Ordering::Relaxed);
     }
@@ -97,7 +111,8 @@ impl RequestMemory {
         let (in_flight_limit, writes_limit) = (limit(IN_FLIGHT_LIMIT)?, limit(INDEXING_PRESSURE_LIMIT)?);
         let (in_flight, writes) = (Account::default(), Account::default());
         let (aggregations_limit, aggregations) = (limit(REQUEST_BREAKER_LIMIT)?, Arc::default());
-        let shared = Shared { total, in_flight_limit, writes_limit, in_flight, writes, aggregations_limit, aggregations };
+        let budget_limits = Limits { request: limit(SINGLE_REQUEST_LIMIT)?, total: limit(TOTAL_BREAKER_LIMIT)? };
+        let shared = Shared { budget_limits, total, in_flight_limit, writes_limit, in_flight, writes, aggregations_limit, aggregations };
         Ok(Self { shared: Arc::new(shared) })
     }
 
@@ -119,6 +134,19 @@ impl Services {
     /// Returns an empty permit for a request of `action`. The caller grows it as the body size becomes known.
     pub fn enter(&self, action: Action) -> Permit {
         self.memory.enter(action, IN_FLIGHT_LIMIT.explicit_text(&self.cluster.state()))
+    }
+
+    /// Returns a new budget for a request of a client.
+    pub fn budget(&self) -> Budget {
+        let (state, shared) = (self.cluster.state(), &self.memory.shared);
+        let changed = TOTAL_BREAKER_LIMIT.explicit_text(&state);
+        let changed = changed.and_then(|text| units::parse_memory(text, TOTAL_BREAKER_LIMIT.key, shared.total).ok());
+        Budget::new(Limits { total: changed.unwrap_or(shared.budget_limits.total), ..shared.budget_limits })
+    }
+
+    /// Returns the limits for one document of a background task. They refuse only what could never be indexed, however busy the node is.
+    pub(super) fn background_limits(&self) -> Limits {
+        Limits { total: u64::MAX, ..self.memory.shared.budget_limits }
     }
 
     /// Returns the bucket and memory limits for the aggregations of a search.
@@ -175,6 +203,19 @@ impl Permit {
         }
         self.bytes = self.bytes.saturating_add(bytes);
         Ok(())
+    }
+
+    /// Fails as [`Permit::grow`] would now, but reserves nothing.
+    ///
+    /// # Errors
+    /// As [`Permit::grow`].
+    pub fn check(&self, bytes: u64) -> Result<()> {
+        let shared = &self.memory.shared;
+        shared.in_flight.check(bytes.saturating_mul(OVERHEAD), self.limit).map_err(|wanted| circuit_breaking(wanted, self.limit))?;
+        if !self.is_write {
+            return Ok(());
+        }
+        shared.writes.check(bytes, shared.writes_limit).map_err(|wanted| rejected(wanted.saturating_sub(bytes), bytes, shared.writes_limit))
     }
 
     /// Releases `bytes` before the request ends.
