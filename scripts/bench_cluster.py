@@ -362,7 +362,7 @@ class Load:
         while not self.over.is_set():
             number += 1
             body = b'{"n":%d,"text":"event number %d of writer %d"}' % (number, number, writer)
-            request = b"PUT /%s/_doc/%d-%d HTTP/1.1\r\nHost: h\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s" % (
+            request = b"PUT /%s/_doc/%d-%d HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s" % (
                 self.index.encode(), writer, number, len(body), body,
             )
             began = time.monotonic()

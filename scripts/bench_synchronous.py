@@ -99,7 +99,7 @@ class DistantPair(Pair):
 
 
 def request(path, body, kind):
-    return b"POST %s HTTP/1.1\r\nHost: h\r\nContent-Type: %s\r\nContent-Length: %d\r\n\r\n%s" % (path.encode(), kind.encode(), len(body), body)
+    return b"POST %s HTTP/1.1\r\nHost: localhost\r\nContent-Type: %s\r\nContent-Length: %d\r\n\r\n%s" % (path.encode(), kind.encode(), len(body), body)
 
 
 def is_whole(received):

@@ -1,7 +1,7 @@
 //! Starts and stops a node with its REST and gRPC listeners.
 
 use crate::addresses::{self, PortAddresses};
-use crate::rest::{self, App, Dispatcher};
+use crate::rest::{self, App, Dispatcher, Hosts};
 use crate::{container, grpc, security};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -41,16 +41,21 @@ impl Server {
         container::explain_loopback(&config, http.bound);
         // Drop root only after binding, because the ports may be privileged.
         container::leave_root(&config).await?;
-        let config = Box::pin(security::prepare(config, &http, &transport)).await?;
+        let (mut config, inviter) = Box::pin(security::prepare(config, &http, &transport)).await?;
+        let hosts = Hosts::of(&mut config, http.bound);
         let addresses = Addresses { http: http.published, transport: transport.published.clone() };
         let node = Node::open(config.clone(), addresses).await?;
         let (rest_tasks, transport_tasks) = (Tasks::new(), Tasks::new());
         if let Some(tls) = &config.tls {
             transport_tasks.spawn("certificates", Arc::clone(tls).maintain());
         }
+        if let Some(inviter) = inviter.clone() {
+            let states = node.services().cluster.watch();
+            transport_tasks.spawn("invitations", async move { inviter.close_when_complete(states).await });
+        }
         let (services, stopping) = (node.services().clone(), transport_tasks.cancellation());
         transport_tasks.spawn_graceful("grpc listener", async move {
-            if let Err(error) = grpc::serve(transport_listener, services, stopping).await {
+            if let Err(error) = grpc::serve(transport_listener, services, inviter, stopping).await {
                 tracing::error!(%error, "the transport server has stopped");
             }
         });
@@ -61,7 +66,7 @@ impl Server {
             head_bytes_max: config.http_header_bytes_max(),
         };
         let (counts, drain) = (Arc::clone(&app.services.connections), Arc::clone(&app.services.drain));
-        rest::serve(http_listener, Dispatcher::new(app), config.tls.clone(), counts, drain, &rest_tasks);
+        rest::serve(http_listener, Dispatcher::new(app).answering_for(hosts), config.tls.clone(), counts, drain, &rest_tasks);
         Ok(Server { node, rest_tasks, transport_tasks, config, http: http.bound, transport })
     }
 

@@ -3,6 +3,7 @@
 use super::App;
 use super::body::{self, Shared};
 use super::console::Cors;
+use super::hosts::Hosts;
 use super::params::{Params, decode};
 use super::respond::{Answer, Outcome, View, response};
 use super::routes::router;
@@ -39,10 +40,12 @@ const EMPTY_SEGMENT: &str = "%";
 #[derive(Clone)]
 pub struct Dispatcher {
     router: Router,
+    services: Services,
     head_bytes_max: usize,
     /// `None` on a node without security.
     secured: Option<Arc<Services>>,
     cors: Arc<Cors>,
+    hosts: Arc<Hosts>,
 }
 
 impl Dispatcher {
@@ -52,7 +55,19 @@ impl Dispatcher {
         let mut routes = super::routes();
         routes.retain(|route| secured.is_some() || !route.action.0.starts_with(security::ACTIONS));
         let cors = Arc::new(Cors::new(Services::clone(&app.services)));
-        Self { router: router(&app, routes), head_bytes_max: app.head_bytes_max, secured, cors }
+        Self {
+            router: router(&app, routes),
+            services: Services::clone(&app.services),
+            head_bytes_max: app.head_bytes_max,
+            secured,
+            cors,
+            hosts: Arc::default(),
+        }
+    }
+
+    /// Restricts the names and the pages that may call the node.
+    pub(crate) fn answering_for(self, hosts: Hosts) -> Self {
+        Self { hosts: Arc::new(hosts), ..self }
     }
 
     /// Returns the maximum size of a request's headers, in bytes.
@@ -60,8 +75,16 @@ impl Dispatcher {
         self.head_bytes_max
     }
 
-    /// Handles one request. Errors and panics become error responses.
+    /// Handles one request within a budget of its own. Errors and panics become error responses.
     pub async fn handle<B>(&self, request: Request<B>) -> Response<Full<Bytes>>
+    where
+        B: Body<Data = Bytes> + Unpin + Send + 'static,
+        B::Error: Into<axum::BoxError>,
+    {
+        self.services.budget().count(std::pin::pin!(self.respond(request))).await
+    }
+
+    async fn respond<B>(&self, request: Request<B>) -> Response<Full<Bytes>>
     where
         B: Body<Data = Bytes> + Unpin + Send + 'static,
         B::Error: Into<axum::BoxError>,
@@ -71,8 +94,8 @@ impl Dispatcher {
         let (method, uri, version) = (head.method.clone(), head.uri.clone(), head.version);
         let mut view = View::of_headers(&method, &head.headers);
         let mut is_stranger = self.secured.is_some();
-        let mut verdict = self.cors.judge(&head);
-        let served = match verdict.answer.take() {
+        let mut verdict = self.cors.judge(&head, &self.hosts);
+        let served = match self.hosts.refusal(&head).or(verdict.answer.take()) {
             Some(answer) => Ok(Ok(answer)),
             None => AssertUnwindSafe(self.answer(head, body.clone(), &mut view, &mut is_stranger)).catch_unwind().await,
         };

@@ -71,7 +71,7 @@ fn at(node: &TestNode, words: &str) -> Ran {
 }
 
 /// The findings of the doctor's `check`.
-fn findings(node: &TestNode, check: &str) -> Vec<Value> {
+pub(crate) fn findings(node: &TestNode, check: &str) -> Vec<Value> {
     let report = at(node, "doctor --json").json();
     report["findings"].as_array().unwrap().iter().filter(|finding| finding["check"] == check).cloned().collect()
 }

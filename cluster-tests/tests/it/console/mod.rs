@@ -1,5 +1,7 @@
 //! What a browser gets from a node: the console's files, its policy, and CORS. `scripts/console-check.sh` tests the pages themselves.
 
+mod foreign;
+
 use crate::NODE;
 use serde_json::{Value, json};
 use std::time::Duration;

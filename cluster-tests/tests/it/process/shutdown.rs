@@ -13,7 +13,8 @@ const LIMIT: Duration = Duration::from_secs(15);
 /// Begins a write whose body is still missing when the node has begun to read it.
 fn unfinished_write(node: &TestNode) -> TcpStream {
     let mut socket = TcpStream::connect(node.url().trim_start_matches("http://")).unwrap();
-    let head = "PUT /a/_doc/1 HTTP/1.1\r\nHost: a\r\nContent-Type: application/json\r\nContent-Length: 2\r\nExpect: 100-continue\r\n\r\n";
+    let head =
+        "PUT /a/_doc/1 HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 2\r\nExpect: 100-continue\r\n\r\n";
     socket.write_all(head.as_bytes()).unwrap();
     socket.read_exact(&mut [0; "HTTP/1.1 100 Continue\r\n\r\n".len()]).unwrap();
     socket

@@ -1,4 +1,4 @@
-//! The checks of nodes: quorum, responsiveness, disks, file limits, versions, certificates.
+//! The checks of nodes: quorum, responsiveness, disks, file limits, host names, versions, certificates.
 
 use super::Severity::{Problem, Warning};
 use super::{Facts, Report};
@@ -7,7 +7,7 @@ use crate::cli::words::{counted, grouped, listed};
 use std::collections::BTreeMap;
 use tandem_cluster::state::DiskLevel;
 use tandem_common::Settings;
-use tandem_common::settings::catalogue::{DISK_FLOOD, DISK_HIGH, DISK_LOW};
+use tandem_common::settings::catalogue::{DISK_FLOOD, DISK_HIGH, DISK_LOW, HTTP_ALLOWED_HOSTS};
 use tandem_common::units::{format_bytes, iso_time};
 use tandem_node::action::monitor::disk_watch;
 
@@ -32,6 +32,7 @@ pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
     }
     disks(facts, report);
     files(facts, report);
+    hosts(facts, report);
     versions(facts, report);
     certificates(facts, report);
 }
@@ -100,6 +101,14 @@ fn files(facts: &Facts, report: &mut Report<'_>) {
             report
                 .advise("Raise the limit to 65535 and restart the node: LimitNOFILE in systemd, --ulimit nofile in Docker, or ulimit -n.");
         }
+    }
+}
+
+fn hosts(facts: &Facts, report: &mut Report<'_>) {
+    for (_, node) in entries(&facts.node_info["nodes"]).filter(|(_, node)| node["settings"][HTTP_ALLOWED_HOSTS.key] == "*") {
+        let message = format!("{} answers under any host name, so a web page can reach it by DNS rebinding", text(&node["name"]));
+        report.add(Warning, "any_host", message);
+        report.advise(&format!("Set {HTTP_ALLOWED_HOSTS} to the names that its proxies use, or to localhost, and restart the node."));
     }
 }
 

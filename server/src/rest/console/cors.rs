@@ -2,6 +2,7 @@
 //!
 //! A console never gets `Access-Control-Allow-Credentials`. It has only the credentials that its user has typed in for this cluster.
 
+use crate::rest::hosts::Hosts;
 use crate::rest::respond::Answer;
 use http::Method;
 use http::header::{
@@ -60,10 +61,13 @@ impl Cors {
     }
 
     /// Checks the head of a request against the policy.
-    pub(in crate::rest) fn judge(&self, head: &Parts) -> Verdict {
+    pub(in crate::rest) fn judge(&self, head: &Parts, hosts: &Hosts) -> Verdict {
         // A challenge would make the browser ask for a password, keep it, and add it to the requests of other sites.
         let mut verdict = Verdict { hides_challenge: header(head, "x-requested-with") == "tandem-console", ..Verdict::default() };
-        let Some(origin) = head.headers.get(ORIGIN) else { return verdict };
+        let Some(origin) = head.headers.get(ORIGIN) else {
+            verdict.answer = (hosts.relies_on_loopback && is_embedded_elsewhere(head)).then(refusal);
+            return verdict;
+        };
         let origin = origin.to_str().unwrap_or_default();
         let is_preflight = head.method == Method::OPTIONS && head.headers.contains_key(ACCESS_CONTROL_REQUEST_METHOD);
         let is_console = super::listed_origins(&self.services).iter().any(|listed| is_same_origin(listed, origin));
@@ -73,13 +77,12 @@ impl Cors {
             Some((_, grant)) => (origin, grant),
             None if is_console => (origin, &self.console),
             None => {
-                // On a secured node, guard against CSRF: the browser may add a client certificate or a cached password to a cross-site form
-                // post.
-                let is_guarded = self.configured.is_some() || (self.services.authenticator.is_enabled() && is_form_post(head));
-                if is_guarded && !is_own_page(head, origin) {
-                    let reason = "requests from this origin are not allowed; see [http.cors.allow-origin] and [console.clusters]";
-                    verdict.answer = Some(Answer::failure(403, "security_exception", reason));
-                }
+                // A form post needs no preflight request, and the browser may add a client certificate or a cached password to it (CSRF).
+                let is_guarded = match self.services.authenticator.is_enabled() {
+                    true => is_form_post(head),
+                    false => (hosts.relies_on_loopback || is_form_post(head)) && !is_extension(head, origin),
+                };
+                verdict.answer = ((is_guarded || self.configured.is_some()) && !is_own_page(head, origin)).then(refusal);
                 return verdict;
             }
         };
@@ -144,10 +147,28 @@ fn is_own_page(head: &Parts, origin: &str) -> bool {
     match header(head, "sec-fetch-site") {
         "" => {
             let host = head.uri.authority().map_or_else(|| header(head, "host"), |authority| authority.as_str());
-            origin.split_once("://").is_some_and(|(_, authority)| authority.eq_ignore_ascii_case(host))
+            // A page of another origin cannot add this header without a preflight request.
+            let hosts = [host, header(head, "x-forwarded-host")];
+            origin.split_once("://").is_some_and(|(_, authority)| hosts.iter().any(|host| authority.eq_ignore_ascii_case(host)))
         }
         site => site == "same-origin",
     }
+}
+
+/// Whether the request is from a browser extension that the user has given access to this host.
+fn is_extension(head: &Parts, origin: &str) -> bool {
+    header(head, "sec-fetch-site") != "cross-site" && origin.split_once("://").is_some_and(|(scheme, _)| scheme.ends_with("-extension"))
+}
+
+/// Whether a page of another origin loads the URL as an image, a script or a frame. Such a request names no origin, and can carry a body in
+/// its `source` parameter. A link that opens in a tab is none of these.
+fn is_embedded_elsewhere(head: &Parts) -> bool {
+    matches!(header(head, "sec-fetch-site"), "cross-site" | "same-site") && header(head, "sec-fetch-dest") != "document"
+}
+
+fn refusal() -> Answer {
+    let reason = "requests from this origin are not allowed; see [http.cors.allow-origin] and [console.clusters]";
+    Answer::failure(403, "security_exception", reason)
 }
 
 fn is_form_post(head: &Parts) -> bool {

@@ -50,6 +50,8 @@ settings! {
     MAX_CONTENT_LENGTH: i64 = "http.max_content_length", "100mb", Bytes;
     /// The largest size of a request line with its headers.
     MAX_HEADER_SIZE: i64 = "http.max_header_size", "16kb", Bytes;
+    /// Further host names or patterns under which the node answers. Unset, only a new open node on loopback refuses foreign names.
+    HTTP_ALLOWED_HOSTS: Vec<String> = "http.allowed_hosts", "", List;
     /// Answers cross-origin requests from http.cors.allow-origin, and refuses those from other origins.
     CORS_ENABLED: bool = "http.cors.enabled", "false", Bool;
     /// The origins whose pages may call the REST API: a list, a regular expression between slashes, or an asterisk for all.
@@ -90,6 +92,8 @@ settings! {
     INITIAL_MASTER_NODES: Vec<String> = "cluster.initial_master_nodes", "", List;
     /// The memory for operations that are not yet refreshed, shared by all shards of the node.
     INDEX_BUFFER_SIZE: String = "indices.memory.index_buffer_size", "10%", Text;
+    /// The memory that one request may hold on a node; beyond it the request gets 429.
+    SINGLE_REQUEST_LIMIT: String = "indices.breaker.single_request.limit", "40%", Memory;
     /// The memory for the bodies of writes in flight; further writes get 429.
     INDEXING_PRESSURE_LIMIT: String = "indexing_pressure.memory.limit", "10%", Memory;
     /// With false the node is secured, with true it is open. Unset, that depends on its addresses and its data directory.
