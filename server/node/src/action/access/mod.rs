@@ -142,6 +142,18 @@ pub fn require_index(services: &Services, context: &Context, actions: &[&str], n
     Caller::of(services, context).map_or(Ok(()), |caller| caller.require_index(actions, name))
 }
 
+/// Requires that an alias which a snapshot or a template brings is the user's own: it may add that alias, or create an index of that name
+/// and write to it. Otherwise it could take the writes of others.
+///
+/// # Errors
+/// `security_exception`.
+pub fn require_alias_name(services: &Services, context: &Context, alias: &str) -> Result<()> {
+    if allows_index(services, context, &["indices:admin/create", "indices:data/write/index"], alias) {
+        return Ok(());
+    }
+    require_index(services, context, &["indices:admin/aliases"], alias)
+}
+
 /// Requires index permissions on everything that an expression matches. For changes.
 ///
 /// # Errors

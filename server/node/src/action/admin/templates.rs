@@ -1,7 +1,7 @@
 //! `indices:admin/index_template/*`, `cluster:admin/component_template/*`, `indices:admin/template/*`: index templates.
 
 use super::{Acknowledged, template_body};
-use crate::action::{Services, resolve};
+use crate::action::{Services, access, resolve};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -108,6 +108,23 @@ pub async fn put_legacy(
     put(services, context, PutTemplate { name: name.to_owned(), create, template: NewTemplate::Legacy(template) }).await
 }
 
+/// Returns the aliases that a template gives new indices, with each of its patterns in the place of `{index}`.
+fn alias_names(present: &Templates, PutTemplate { name, template, .. }: &PutTemplate) -> Vec<String> {
+    let (aliases, patterns): (Vec<String>, Vec<&String>) = match template {
+        NewTemplate::Legacy(new) => (new.aliases.keys().cloned().collect(), new.index_patterns.iter().collect()),
+        NewTemplate::Composable(new) => (present.layers_of(new).aliases.into_keys().collect(), new.index_patterns.iter().collect()),
+        NewTemplate::Component(new) => {
+            let users = present.composable.values().filter(|composed| composed.components().contains(name));
+            (new.template.aliases.iter().flat_map(BTreeMap::keys).cloned().collect(), users.flat_map(|user| &user.index_patterns).collect())
+        }
+    };
+    let (derived, mut names): (Vec<String>, Vec<String>) = aliases.into_iter().partition(|alias| alias.contains("{index}"));
+    for alias in &derived {
+        names.extend(patterns.iter().map(|pattern| alias.replace("{index}", pattern)));
+    }
+    names
+}
+
 /// Validates the time settings that differ from the replaced template, and warns about settings that have no effect.
 fn review_settings(context: &Context, present: &Templates, PutTemplate { name, template, .. }: &PutTemplate) -> Result<()> {
     let (new, old) = match template {
@@ -153,6 +170,7 @@ fn overlap_warning(present: &Templates, PutTemplate { name, template, .. }: &Put
 
 async fn put(services: &Services, context: &Context, command: PutTemplate) -> Result<Acknowledged> {
     let present = get(services);
+    alias_names(&present, &command).iter().try_for_each(|alias| access::require_alias_name(services, context, alias))?;
     review_settings(context, &present, &command)?;
     context.warnings.extend(overlap_warning(&present, &command));
     resolve::refuse_read_only(&services.cluster.state())?;

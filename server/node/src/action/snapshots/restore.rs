@@ -88,6 +88,9 @@ pub async fn execute(services: &Services, context: &Context, request: RestoreReq
         let record: IndexRecord = repository.require(&selected.listed.record).await?;
         indices.push(plan.index(name, selected, record)?);
     }
+    if RESTORE_CHECKS_TARGETS.get(&services.settings) {
+        indices.iter().try_for_each(|index| check_other_names(services, context, &state, index))?;
+    }
     let global_state = match request.include_global_state && manifest.header.include_global_state {
         true => Some(repository.require(&layout::global_key(&manifest.header.uuid)).await?),
         false => None,
@@ -122,6 +125,16 @@ fn check_user(services: &Services, context: &Context, request: &RestoreRequest) 
         return Ok(());
     };
     Err(Error::named("security_exception", 403, format!("no permissions for [{}]: {detail}", context.action.0)))
+}
+
+/// Checks the names that come with a restored index: the data stream that it joins, and the aliases that it does not have already.
+fn check_other_names(services: &Services, context: &Context, state: &ClusterState, index: &IndexMetadata) -> Result<()> {
+    if let Some(stream) = index.backed_stream() {
+        access::require_index(services, context, &TARGET_ACTIONS, stream)?;
+    }
+    let replaced = state.indices.get(&index.name);
+    let mut added = index.aliases.iter().filter(|(name, alias)| replaced.and_then(|closed| closed.aliases.get(*name)) != Some(*alias));
+    added.try_for_each(|(name, _)| access::require_alias_name(services, context, name))
 }
 
 fn find(state: &ClusterState, manifests: &[Arc<Manifest>], request: &RestoreRequest) -> Result<Arc<Manifest>> {
