@@ -20,6 +20,18 @@ pub struct User {
     pub address: Option<IpAddr>,
     /// Where the user's permissions come from.
     pub kind: UserKind,
+    /// Set for an internal user, whose roles are then looked up anew at each check.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub account: Option<Box<Account>>,
+}
+
+/// The entry of a security document that a [`User`] has signed in with.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Account {
+    /// The UUID of the cluster that has the entry. To any other cluster the user is an external one.
+    pub cluster: String,
+    /// The backend roles that came from the entry rather than from a directory.
+    pub backend_roles: BTreeSet<String>,
 }
 
 /// Where the permissions of a [`User`] come from.

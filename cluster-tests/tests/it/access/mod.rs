@@ -5,7 +5,9 @@ mod escalation;
 mod history;
 mod kept;
 mod matrix;
+mod names;
 mod replication;
+mod revoked;
 
 use serde_json::{Value, json};
 use std::time::Duration;

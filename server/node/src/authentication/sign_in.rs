@@ -82,6 +82,11 @@ impl Authenticator {
                 }
             }
         }
+        // Older nodes would store the user of a policy without its account.
+        user.account.take_if(|_| state.feature_level < 7);
+        if let Some(account) = &mut user.account {
+            account.cluster.clone_from(&state.cluster_uuid);
+        }
         if self.begins_session(&user, identity.domain) {
             audit::authenticated(&state, line, &user, identity.domain);
         }

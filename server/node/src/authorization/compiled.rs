@@ -125,6 +125,12 @@ impl Compiled {
         let cluster = held.iter().map(|role| Arc::clone(&role.cluster)).collect();
         Grants { holder, roles, cluster, entries, options: Arc::clone(&self.options) }
     }
+
+    /// Returns the grants of a user that is gone. `fate` says why, for error messages.
+    pub(super) fn no_grants(&self, user: &User, fate: &str) -> Grants {
+        let holder = format!("User [name={}], which {fate}", user.name);
+        Grants { holder, roles: BTreeSet::new(), cluster: Vec::new(), entries: Vec::new(), options: Arc::clone(&self.options) }
+    }
 }
 
 fn joined(names: &BTreeSet<String>) -> String {

@@ -10,6 +10,7 @@
 mod attributes;
 mod builtin;
 mod compiled;
+mod current;
 mod grants;
 mod pattern;
 #[cfg(test)]
@@ -22,6 +23,7 @@ pub use tandem_cluster::state::standby::SAVED_OBJECTS_INDEX;
 pub use validate::{validate_role, validate_role_mapping};
 
 use compiled::Compiled;
+use current::{current, has_expired};
 use lru::LruCache;
 use parking_lot::Mutex;
 use std::num::NonZeroUsize;
@@ -45,7 +47,7 @@ struct Cache {
 }
 
 impl Authorizer {
-    /// Returns what a user may do. Without a security document only the built-in roles exist.
+    /// Returns what a user may do now. Without a security document only the built-in roles exist.
     pub fn grants(&self, state: &ClusterState, settings: &Settings, user: &User) -> Arc<Grants> {
         let document = state.security.as_ref();
         let compiled = {
@@ -53,12 +55,15 @@ impl Authorizer {
             cache.take_if(|cache| !cache.compiled.is_of(document));
             let cache = cache
                 .get_or_insert_with(|| Cache { compiled: Arc::new(Compiled::new(document, settings)), users: LruCache::new(USERS_MAX) });
+            if has_expired(state, user) {
+                return Arc::new(cache.compiled.no_grants(user, "has expired"));
+            }
             if let Some(grants) = cache.users.get(user) {
                 return Arc::clone(grants);
             }
             Arc::clone(&cache.compiled)
         };
-        let grants = Arc::new(compiled.grants(user));
+        let grants = Arc::new(current(state, user).map_or_else(|| compiled.no_grants(user, "was deleted"), |user| compiled.grants(&user)));
         if let Some(cache) = self.cache.lock().as_mut().filter(|cache| Arc::ptr_eq(&cache.compiled, &compiled)) {
             cache.users.put(user.clone(), Arc::clone(&grants));
         }

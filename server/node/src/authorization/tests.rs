@@ -71,7 +71,7 @@ fn action_groups_may_name_each_other_and_a_token_has_only_its_own_permissions() 
     let document = json!({
         "action_groups": {"one": {"allowed_actions": ["two", "cluster_monitor"]}, "two": {"allowed_actions": ["one", "restapi:admin/roles"]}},
         "roles": {"r": {"cluster_permissions": ["one"]}, "readall": {"cluster_permissions": ["*"]}},
-        "api_tokens": {"t": {"permissions": {"cluster_permissions": ["cluster_all"]}}},
+        "api_tokens": {"t": {"expires_at_millis": i64::MAX, "permissions": {"cluster_permissions": ["cluster_all"]}}},
     });
     let state = state_with(&document, &[]);
     let of = |user: Value| grants(&state, &[], &user);
