@@ -3,11 +3,15 @@
 //! Settings affect only Tandem's own targets. At verbose levels libraries log whole requests, including passwords and documents, so only
 //! the process environment can raise their levels.
 
+use crate::escape::escaped;
+use std::fmt;
 use std::io::IsTerminal as _;
 use std::sync::OnceLock;
 use tandem_common::Settings;
 use tandem_common::settings::catalogue::{LOG_FORMAT, LOGGER};
 use tandem_node::action::Services;
+use tracing_subscriber::field::RecordFields;
+use tracing_subscriber::fmt::format::{DefaultFields, FormatFields, Writer};
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, Layer as _, Registry, reload};
@@ -54,6 +58,17 @@ const LOGGERS: &[(&str, &[&str])] = &[
 
 static FILTER: OnceLock<reload::Handle<EnvFilter, Registry>> = OnceLock::new();
 
+/// Writes the message and the fields of a text entry with control characters escaped, because they quote names and values of users.
+struct OneLine;
+
+impl<'writer> FormatFields<'writer> for OneLine {
+    fn format_fields<R: RecordFields>(&self, mut writer: Writer<'writer>, fields: R) -> fmt::Result {
+        let mut raw = String::new();
+        DefaultFields::new().format_fields(Writer::new(&mut raw), fields)?;
+        writer.write_str(&escaped(&raw, &[]))
+    }
+}
+
 /// Starts logging with the default settings.
 pub fn start() {
     start_configured(&Settings::new());
@@ -65,7 +80,7 @@ pub fn start_configured(settings: &Settings) {
     let format = LOG_FORMAT.get(settings).to_lowercase();
     let lines = tracing_subscriber::fmt::layer().with_writer(std::io::stderr);
     let is_text = format == "text" || (format == "auto" && is_terminal);
-    let lines = if is_text { lines.with_ansi(is_terminal).boxed() } else { lines.with_ansi(false).json().boxed() };
+    let lines = if is_text { lines.with_ansi(is_terminal).fmt_fields(OneLine).boxed() } else { lines.with_ansi(false).json().boxed() };
     let (filter, handle) = reload::Layer::new(filter(&directives(settings)));
     // A second call, as in tests, changes nothing.
     if Registry::default().with(filter).with(lines).try_init().is_ok() {

@@ -3,6 +3,8 @@
 //! Names and reasons come from the server, and may have been chosen by any of its users. Control characters in them are shown as escapes,
 //! so that they cannot move the cursor, forge a line or send commands to the terminal.
 
+pub(super) use crate::escape::escaped;
+
 use comfy_table::{CellAlignment, presets};
 use serde_json::Value;
 use std::io::{IsTerminal as _, Write as _};
@@ -21,20 +23,6 @@ pub(super) fn trouble_if(is_wrong: bool) -> ExitCode {
 /// Exit code 1 or 0.
 pub(super) fn failure_if(has_failed: bool) -> ExitCode {
     if has_failed { ExitCode::FAILURE } else { ExitCode::SUCCESS }
-}
-
-/// Replaces control characters and bidirectional formatting characters with JSON escapes, except those in `kept`.
-pub(super) fn escaped(text: &str, kept: &[char]) -> String {
-    let mut shown = String::with_capacity(text.len());
-    for letter in text.chars() {
-        let is_unsafe = letter.is_control() || matches!(letter, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-        if is_unsafe && !kept.contains(&letter) {
-            shown.push_str(&format!("\\u{:04x}", u32::from(letter)));
-        } else {
-            shown.push(letter);
-        }
-    }
-    shown
 }
 
 /// Writes to standard output without escaping. Returns `false` if the reader has closed it.

@@ -3,6 +3,7 @@
 use super::super::Call;
 use super::super::format::Format;
 use super::super::respond::Answer;
+use crate::escape::escaped;
 use serde_json::{Map, Value, json};
 use std::cmp::Ordering;
 use std::time::Duration;
@@ -205,7 +206,8 @@ impl Table {
         if header {
             lines.push(shown.iter().map(|(_, name)| name.clone()).collect());
         }
-        lines.extend(self.rows.iter().map(|row| shown.iter().map(|(at, _)| unit.text(&row[*at]).unwrap_or_default()).collect()));
+        let cell = |cell: &Cell| escaped(&unit.text(cell).unwrap_or_default(), &[]);
+        lines.extend(self.rows.iter().map(|row| shown.iter().map(|(at, _)| cell(&row[*at])).collect()));
         let width = |column: usize| lines.iter().map(|line: &Vec<String>| line[column].chars().count()).max().unwrap_or(0);
         let widths: Vec<usize> = (0..shown.len()).map(width).collect();
         let mut text = String::new();

@@ -2,6 +2,7 @@
 //!
 //! Every search runs in the default group. Resources are not measured per group, and group limits never reject or cancel a search.
 
+use crate::escape::escaped;
 use crate::rest::call::CLUSTER_MANAGER;
 use crate::rest::nodes::header_json;
 use crate::rest::params::split_list;
@@ -171,7 +172,7 @@ fn table(lines: &[[String; 7]]) -> String {
     let widths: [usize; 7] = std::array::from_fn(|column| lines.iter().map(|cells| cells[column].len()).max().unwrap_or(0));
     let mut text = String::new();
     for cells in lines {
-        let padded: Vec<String> = cells.iter().zip(widths).map(|(cell, width)| format!("{cell:width$}")).collect();
+        let padded: Vec<String> = cells.iter().zip(widths).map(|(cell, width)| format!("{:width$}", escaped(cell, &[]))).collect();
         text.push_str(padded.join(" | ").trim_end());
         text.push('\n');
     }
