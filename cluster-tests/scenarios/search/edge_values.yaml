@@ -3,6 +3,7 @@ about: Values at the edges of their types, numbers without doc values, and the e
 indices: [edge-values]
 
 differences:
+  - {name: join-of-variable, why: OpenSearch prints the list as a Java map.}
   - {name: offset-and-zone, why: OpenSearch ignores an offset beside a zone and is an hour early.}
   - {name: timeout-per-document, why: OpenSearch looks at the clock only between segments and blocks of documents.}
 
@@ -55,7 +56,7 @@ scenarios:
   - name: a slow script is not run on the documents that remain after the timeout
     steps:
       - do: POST /edge-values/_search?timeout=1ms
-        body: {query: {script_score: {query: {match_all: {}}, script: 'long end = System.nanoTime() + 250000000L; while (System.nanoTime() < end) { LongStream.range(0, 1000).sum() } return 1'}}}
+        body: {query: {script_score: {query: {match_all: {}}, script: {source: 'long end = System.nanoTime() + 250000000L; while (System.nanoTime() < end) { LongStream.range(0, 1000).sum() } return 1'}}}}
         status: 200
         differs: {name: timeout-per-document, tandem: {match: {timed_out: true}}, opensearch: {types: {timed_out: boolean}}}
 
@@ -88,3 +89,22 @@ scenarios:
         body: {query: {query_string: {query: 'v:owl v:cats^5'}}, highlight: {type: fvh, order: score, fields: {v: {}}}}
         status: 200
         match: {hits.hits.0.highlight.v: [two <em>cats</em>, one <em>owl</em> two]}
+
+  - name: the error of terms in an order that bounds nothing is unknown on one shard too
+    steps:
+      - do: POST /edge-values/_search
+        body: {size: 0, aggs: {t: {terms: {field: n, size: 1, shard_size: 1, order: {_count: asc}}}}}
+        status: 200
+        match: {aggregations.t.doc_count_error_upper_bound: -1}
+
+  - name: an invalid setting is reported before a name that is taken, and an invalid mapping after it
+    steps:
+      - {do: PUT /edge-values, body: {settings: {nope: 1}}, status: 400, match: {error.type: settings_exception}}
+      - {do: PUT /edge-values, body: {mappings: {properties: {a: {type: nope}}}}, status: 400, match: {error.type: resource_already_exists_exception}}
+
+  - name: the list of a join may be written as a variable
+    steps:
+      - do: POST /_render/template
+        body: {source: '{"a": "{{#join}}{{x}}{{/join}}"}', params: {x: [p, q]}}
+        status: 200
+        differs: {name: join-of-variable, tandem: {match: {template_output.a: 'p,q'}}, opensearch: {match: {template_output.a: '{0=p, 1=q}'}}}

@@ -3,6 +3,10 @@
 use nix::libc::{CLOCK_REALTIME, SYS_clock_gettime, c_int, clockid_t, syscall, timespec};
 use std::sync::atomic::{AtomicI64, Ordering};
 use tandem_cluster_tests::chaos::regions::processes::WALL_OFFSET_VARIABLE;
+use tandem_common::env::heap::Counting;
+
+#[global_allocator]
+static ALLOCATOR: Counting<std::alloc::System> = Counting(std::alloc::System);
 
 const NANOS_PER_SECOND: i64 = 1_000_000_000;
 

@@ -3,10 +3,12 @@
 //! The pool has a fixed size, so that the threads of a node do not grow with its shards. Each [`Lane`] may use only a part of it: slow work
 //! of one kind cannot hold up the others, and some threads are always left for the translogs and Raft.
 
+use crate::budget::{self, Budget};
 use crate::env::simulation;
 use crate::error::{Error, Result};
 use parking_lot::Mutex;
 use std::panic::AssertUnwindSafe;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
@@ -20,7 +22,7 @@ type Work = Box<dyn FnOnce() + Send>;
 pub enum Lane {
     /// Work that ends soon.
     Short,
-    /// Searches and scripts, which take as long as a client makes them.
+    /// Searches and scripts, which take as long as a client makes them. All of this work is stoppable: see [`run_stoppable`].
     Requests,
     /// Work on the whole store of a shard.
     Stores,
@@ -64,17 +66,67 @@ where
 /// Runs `work` on the blocking pool. A panic becomes an error of this call.
 ///
 /// # Cancel safety
-/// Once the future has been polled, the work runs to completion.
-pub async fn run_in<T, F>(lane: Lane, work: F) -> Result<T>
+/// Once the future has been polled, the work runs to completion, except in [`Lane::Requests`].
+pub fn run_in<T, F>(lane: Lane, work: F) -> impl Future<Output = Result<T>>
+where
+    T: Send + 'static,
+    F: FnOnce() -> Result<T> + Send + 'static,
+{
+    run_for(lane, (lane == Lane::Requests).then(Waiting::default), work)
+}
+
+/// Like [`run_in`], for work that changes nothing. It stops when the future is dropped, or when its request exceeds its budget.
+pub fn run_stoppable<T, F>(lane: Lane, work: F) -> impl Future<Output = Result<T>>
+where
+    T: Send + 'static,
+    F: FnOnce() -> Result<T> + Send + 'static,
+{
+    run_for(lane, Some(Waiting::default()), work)
+}
+
+async fn run_for<T, F>(lane: Lane, waiting: Option<Waiting>, work: F) -> Result<T>
 where
     T: Send + 'static,
     F: FnOnce() -> Result<T> + Send + 'static,
 {
     let outcome = Arc::new(Mutex::new(None));
     let place = Arc::clone(&outcome);
-    let ended = start(lane, Box::new(move || *place.lock() = Some(work()))).await;
+    let ended = start(lane, budgeted(lane, waiting.as_ref(), Box::new(move || *place.lock() = Some(work())))).await;
     let outcome = outcome.lock().take();
-    outcome.unwrap_or_else(|| Err(without_outcome(ended)))
+    outcome.unwrap_or_else(|| Err(waiting.and_then(|waiting| waiting.stopped.get().cloned()).unwrap_or_else(|| without_outcome(ended))))
+}
+
+/// The caller of stoppable work. Dropping it stops the work.
+#[derive(Default)]
+struct Waiting {
+    abandoned: Arc<AtomicBool>,
+    /// Why the work was stopped.
+    stopped: Arc<OnceLock<Error>>,
+}
+
+impl Drop for Waiting {
+    fn drop(&mut self) {
+        self.abandoned.store(true, Ordering::Relaxed);
+    }
+}
+
+/// Charges `work` to the current request. What long work on a store allocates belongs to the shard, whoever has caused it.
+fn budgeted(lane: Lane, waiting: Option<&Waiting>, work: Work) -> Work {
+    budget::commit();
+    let Some(waiting) = waiting else {
+        let budget = if lane == Lane::Short { Budget::for_pool(None) } else { Budget::default() };
+        return Box::new(move || budget.enter(work));
+    };
+    let (budget, stopped) = (Budget::for_pool(Some(Arc::clone(&waiting.abandoned))), Arc::clone(&waiting.stopped));
+    let work = move || {
+        work();
+        Ok(())
+    };
+    Box::new(move || {
+        if let Err(error) = budget.enter(|| budget::guarded(work)) {
+            stopped.get_or_init(|| error);
+        }
+    })
 }
 
 /// Runs `work` inline, even on a network thread. It is only for work that takes no longer than a hand-off to another thread. A panic
@@ -83,7 +135,8 @@ where
 /// # Errors
 /// `work` fails.
 pub fn here<T>(work: impl FnOnce() -> Result<T>) -> Result<T> {
-    std::panic::catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|_| {
+    std::panic::catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|payload| {
+        drop(budget::pass_on(payload));
         tracing::error!("work panicked");
         Err(Error::internal("the operation failed unexpectedly"))
     })

@@ -704,9 +704,11 @@ impl Error {
     /// # Errors
     /// The first error, with any others as suppressed errors.
     pub fn all(errors: impl IntoIterator<Item = Error>) -> Result<()> {
+        const SUPPRESSED_MAX: usize = 100;
         let mut errors = errors.into_iter();
         let Some(first) = errors.next() else { return Ok(()) };
-        let suppressed: Vec<Error> = errors.collect();
+        // An error may be costly to make, such as one that looks for similar names.
+        let suppressed: Vec<Error> = errors.take(SUPPRESSED_MAX).collect();
         Err(if suppressed.is_empty() { first } else { Error::Several { first: Box::new(first), suppressed } })
     }
 

@@ -1,11 +1,13 @@
 //! Parses client JSON with OpenSearch's limits and error messages. No input can overflow the parser's stack.
 
 mod comments;
+mod output;
 mod reader;
 mod tree;
 mod verbatim;
 
 pub use comments::without_comments;
+pub use output::Output;
 pub(crate) use reader::parse_with_breaks;
 pub use reader::{parse as parse_tree, parse_partial};
 pub use tree::{Fields, Location, Node, NodeValue, is_whole, java_double, line_column, location, location_text};
@@ -39,7 +41,9 @@ pub fn too_deep(depth: usize) -> Error {
 /// # Errors
 /// The value has no JSON representation, such as a map with non-string keys.
 pub fn to_bytes<T: Serialize + ?Sized>(value: &T) -> Result<Bytes> {
-    serde_json::to_vec(value).map(Bytes::from).map_err(|error| Error::internal(error.to_string()))
+    let mut output = Output::default();
+    serde_json::to_writer(&mut output, value).map_err(|error| Error::internal(error.to_string()))?;
+    Ok(output.0.into())
 }
 
 /// Returns OpenSearch's name for the first token of a value.

@@ -1,7 +1,10 @@
 //! Wildcard patterns, in which `*` matches any sequence of characters, as in index names, source filters and `filter_path`.
 
+use crate::budget;
+
 /// Whether `text` matches `pattern`, in which `*` matches zero or more characters.
 pub fn matches(pattern: &str, text: &str) -> bool {
+    budget::tick();
     let mut parts = pattern.split('*');
     let Some(mut rest) = parts.next().and_then(|first| text.strip_prefix(first)) else { return false };
     let mut parts: Vec<&str> = parts.collect();

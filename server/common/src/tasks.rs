@@ -50,6 +50,7 @@ impl Tasks {
     /// Tasks are boxed, so that tokio's task machinery is compiled once instead of once per task type.
     #[allow(clippy::disallowed_methods, reason = "this is the one place that may spawn")]
     fn start(&self, name: &'static str, task: Boxed, end: CancellationToken) {
+        crate::budget::commit();
         let running = self.inner.running.subscribe();
         tokio::spawn(async move {
             let _running = running;

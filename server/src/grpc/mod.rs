@@ -16,9 +16,12 @@ mod remote_search;
 mod shard;
 mod sockets;
 
+use crate::invitation::Inviter;
 use gate::{Gate, OpenTo};
+use std::sync::Arc;
 use std::time::Duration;
-use tandem_cluster::transport::{MESSAGE_BYTES_MAX, OPAQUE_ID_KEY, status};
+use tandem_cluster::transport::{BUDGETED_KEY, MESSAGE_BYTES_MAX, OPAQUE_ID_KEY, status};
+use tandem_common::budget::{self, Budget};
 use tandem_common::env::net::TcpListener;
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Action, Context, Error, Result, Subject};
@@ -50,10 +53,15 @@ const STREAMS_MAX: u32 = 16_384;
 ///
 /// # Errors
 /// The listener fails.
-pub async fn serve(listener: TcpListener, services: CcrServices, stopping: CancellationToken) -> Result<()> {
+pub(crate) async fn serve(
+    listener: TcpListener,
+    services: CcrServices,
+    inviter: Option<Arc<Inviter>>,
+    stopping: CancellationToken,
+) -> Result<()> {
     let members = services.cluster.clone();
     let gate = |open_to| Gate { cluster: members.clone(), open_to };
-    let enrolment = EnrolmentServer::new(enrolment::EnrolmentHandlers { services: services.clone() })
+    let enrolment = EnrolmentServer::new(enrolment::EnrolmentHandlers { services: services.clone(), inviter })
         .max_decoding_message_size(enrolment::MESSAGE_BYTES_MAX);
     let history = HistoryServer::new(history::HistoryHandlers { services: services.clone(), stopping: stopping.clone() })
         // Applies only to clients that accept gzip.
@@ -96,6 +104,16 @@ fn context_of<T>(request: &Request<T>, action: Action) -> Result<Context, Status
     let limit = text("grpc-timeout").and_then(|value| parse_timeout(&value)).unwrap_or(DEFAULT_LIMIT);
     let subject = request.extensions().get::<Subject>().ok_or_else(|| Status::unauthenticated("the call was not authenticated"))?;
     Ok(Context { opaque_id: text(OPAQUE_ID_KEY), ..Context::with_timeout(subject.clone(), action, limit) })
+}
+
+/// Returns a budget if the call is for a client's request. Background tasks, such as a reindex, are not limited on any node.
+fn budget_of<T>(request: &Request<T>, services: &CcrServices) -> Budget {
+    if request.metadata().contains_key(BUDGETED_KEY) { services.budget() } else { Budget::default() }
+}
+
+/// Answers a call that changes nothing, within its budget.
+async fn answer_within<T>(budget: Budget, read: impl Future<Output = Result<T>> + Unpin) -> std::result::Result<Response<T>, Status> {
+    answer(budget.count(budget::guard(read)).await)
 }
 
 /// The `grpc-timeout` header: at most eight digits and a unit (gRPC over HTTP/2, "Requests").

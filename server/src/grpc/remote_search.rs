@@ -1,6 +1,6 @@
 //! The `RemoteSearch` service: searches that another cluster coordinates.
 
-use super::{answer, context_of};
+use super::{answer_within, budget_of, context_of};
 use tandem_common::Action;
 use tandem_node::action::read::contexts;
 use tandem_node::ccr::CcrServices;
@@ -17,6 +17,6 @@ pub(super) struct RemoteSearchHandlers {
 impl RemoteSearch for RemoteSearchHandlers {
     async fn ask(&self, request: Request<AskRequest>) -> Result<Response<AskResponse>, Status> {
         let context = context_of(&request, Action("indices:data/read/search"))?;
-        answer(contexts::answer_remote(&self.services, &context, request.into_inner()).await)
+        answer_within(budget_of(&request, &self.services), contexts::answer_remote(&self.services, &context, request.into_inner())).await
     }
 }

@@ -1,6 +1,6 @@
 //! The `Shard` service: shard-level requests between the nodes of a cluster.
 
-use super::{answer, context_of};
+use super::{answer, answer_within, budget_of, context_of};
 use tandem_common::Action;
 use tandem_node::action::ask;
 use tandem_node::action::questions::{self, NodeQuestion};
@@ -26,7 +26,8 @@ type RpcResult<T> = Result<Response<T>, Status>;
 impl Shard for ShardHandlers {
     async fn write(&self, request: Request<wire::WriteRequest>) -> RpcResult<wire::WriteResponse> {
         let context = context_of(&request, Action("indices:data/write/bulk[s][p]"))?;
-        answer(route::answer(&self.services, &context, request.into_inner()).await)
+        let budget = budget_of(&request, &self.services);
+        answer(budget.count(route::answer(&self.services, &context, request.into_inner())).await)
     }
 
     async fn r#match(&self, request: Request<wire::MatchRequest>) -> RpcResult<wire::MatchResponse> {
@@ -51,27 +52,35 @@ impl Shard for ShardHandlers {
 
     async fn get(&self, request: Request<wire::GetRequest>) -> RpcResult<wire::GetResponse> {
         let context = context_of(&request, Action("indices:data/read/get[s]"))?;
-        answer(get::answer(&self.services, &context, request.into_inner()).await)
+        answer_within(budget_of(&request, &self.services), get::answer(&self.services, &context, request.into_inner())).await
     }
 
     async fn query(&self, request: Request<wire::QueryRequest>) -> RpcResult<wire::QueryResponse> {
         let context = context_of(&request, Action("indices:data/read/search[phase/query]"))?;
-        answer(phases::answer_query(&self.services, &context, request.into_inner()).await)
+        answer_within(budget_of(&request, &self.services), phases::answer_query(&self.services, &context, request.into_inner())).await
     }
 
     async fn fetch(&self, request: Request<wire::FetchRequest>) -> RpcResult<wire::FetchResponse> {
         let context = context_of(&request, Action("indices:data/read/search[phase/fetch/id]"))?;
-        answer(phases::answer_fetch(&self.services, &context, request.into_inner()).await)
+        answer_within(budget_of(&request, &self.services), phases::answer_fetch(&self.services, &context, request.into_inner())).await
     }
 
     async fn read(&self, request: Request<wire::AskRequest>) -> RpcResult<wire::AskResponse> {
         let context = context_of(&request, Action("indices:data/read/shard[s]"))?;
-        answer(ask::answer_wire::<ReadQuestion>(&self.services, &context, request.into_inner()).await)
+        answer_within(
+            budget_of(&request, &self.services),
+            Box::pin(ask::answer_wire::<ReadQuestion>(&self.services, &context, request.into_inner())),
+        )
+        .await
     }
 
     async fn ask_contexts(&self, request: Request<wire::AskRequest>) -> RpcResult<wire::AskResponse> {
         let context = context_of(&request, Action("indices:data/read/search[context]"))?;
-        answer(ask::answer_wire::<ContextQuestion>(&self.services, &context, request.into_inner()).await)
+        answer_within(
+            budget_of(&request, &self.services),
+            Box::pin(ask::answer_wire::<ContextQuestion>(&self.services, &context, request.into_inner())),
+        )
+        .await
     }
 
     async fn ask_replication(&self, request: Request<wire::AskRequest>) -> RpcResult<wire::AskResponse> {

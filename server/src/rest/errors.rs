@@ -4,6 +4,9 @@ use serde_json::{Map, Value, json};
 use tandem_common::error::ShardFailure;
 use tandem_common::{Error, NodeId};
 
+/// A reason may quote a whole body, and a response repeats it for each cause and shard.
+const REASON_BYTES_MAX: usize = 1 << 20;
+
 /// The body of a failed request: `{"error": {…}, "status": n}`.
 pub(crate) fn body(error: &Error, with_trace: bool) -> Value {
     let mut inner = Map::new();
@@ -27,7 +30,7 @@ fn describe(error: &Error, with_cause: bool, with_trace: bool) -> Map<String, Va
     let mut fields = Map::new();
     fields.insert("type".into(), error.type_name().into());
     let has_reason = !matches!(error, Error::Thrown { reason, .. } if reason.is_empty());
-    fields.insert("reason".into(), has_reason.then(|| error.to_string()).into());
+    fields.insert("reason".into(), has_reason.then(|| reason(error)).into());
     for (name, value) in error.details() {
         fields.insert(name.into(), value);
     }
@@ -62,6 +65,11 @@ fn describe(error: &Error, with_cause: bool, with_trace: bool) -> Map<String, Va
         fields.insert("suppressed".into(), others.collect());
     }
     fields
+}
+
+fn reason(error: &Error) -> String {
+    let reason = error.to_string();
+    if reason.len() <= REASON_BYTES_MAX { reason } else { format!("{}...", &reason[..reason.floor_char_boundary(REASON_BYTES_MAX)]) }
 }
 
 /// Returns the cause of a failure, unless the failure is its own root cause.

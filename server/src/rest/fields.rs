@@ -3,7 +3,7 @@
 use serde_json::Value;
 use serde_json::value::RawValue;
 use tandem_common::json::token_name;
-use tandem_common::{Error, Result, json};
+use tandem_common::{Error, Result, budget, json};
 
 /// One field of the outermost object.
 #[derive(Debug)]
@@ -28,7 +28,7 @@ pub(crate) fn of_object(body: &[u8], parser: &str) -> Result<Vec<Field>> {
     let whole = json::parse(body)?;
     let start = body.iter().position(|byte| !byte.is_ascii_whitespace()).unwrap_or(0);
     if !whole.is_object() {
-        let (line, column) = place(body, start);
+        let (line, column) = Places::new(body).of(start);
         let reason = format!("[{line}:{column}] [{parser}] Expected START_OBJECT but was: {}", token_name(&whole));
         return Err(Error::XContentParse { reason, cause: None });
     }
@@ -38,14 +38,14 @@ pub(crate) fn of_object(body: &[u8], parser: &str) -> Result<Vec<Field>> {
 /// Returns the fields of the object at a byte offset of a body. The body is known to be valid JSON, so no step can fail.
 fn fields_at(body: &[u8], start: usize) -> Result<Vec<Field>> {
     let mut fields = Vec::new();
-    let mut at = start + 1;
+    let (mut at, mut places) = (start + 1, Places::new(body));
     loop {
         at = skip(body, at, |byte| byte.is_ascii_whitespace() || byte == b',');
         let Some((name, after)) = read_value::<String>(body, at) else { return Ok(fields) };
         let value_start = skip(body, after, |byte| byte.is_ascii_whitespace() || byte == b':');
         let Some((raw, end)) = read_value::<&RawValue>(body, value_start) else { return Ok(fields) };
         let value = json::parse(raw.get().as_bytes())?;
-        fields.push(Field { name, value, name_at: place(body, at), value_at: place(body, value_start), start: value_start });
+        fields.push(Field { name, value, name_at: places.of(at), value_at: places.of(value_start), start: value_start });
         at = end;
     }
 }
@@ -61,12 +61,28 @@ fn read_value<'a, T: serde::Deserialize<'a>>(body: &'a [u8], from: usize) -> Opt
     Some((value, from + values.byte_offset()))
 }
 
-/// Returns the line and column of a byte offset, counted from 1.
-fn place(body: &[u8], at: usize) -> (u32, u32) {
-    let before = body.get(..at).unwrap_or(body);
-    let line = before.iter().filter(|byte| **byte == b'\n').count();
-    let column = before.iter().rev().take_while(|byte| **byte != b'\n').count();
-    (u32::try_from(line + 1).unwrap_or(u32::MAX), u32::try_from(column + 1).unwrap_or(u32::MAX))
+/// Finds the lines and columns of ascending byte offsets, in one pass over a body.
+struct Places<'b> {
+    body: &'b [u8],
+    at: usize,
+    place: (u32, u32),
+}
+
+impl<'b> Places<'b> {
+    fn new(body: &'b [u8]) -> Self {
+        Self { body, at: 0, place: (1, 1) }
+    }
+
+    /// Returns the line and column of an offset, counted from 1.
+    fn of(&mut self, at: usize) -> (u32, u32) {
+        let passed = self.body.get(std::mem::replace(&mut self.at, at)..at).unwrap_or_default();
+        budget::spend(1 + passed.len() / 64);
+        for byte in passed {
+            let (line, column) = self.place;
+            self.place = if *byte == b'\n' { (line.saturating_add(1), 1) } else { (line, column.saturating_add(1)) };
+        }
+        self.place
+    }
 }
 
 impl Field {

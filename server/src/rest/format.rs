@@ -5,7 +5,7 @@ mod transcode;
 use super::render;
 use bytes::Bytes;
 use tandem_common::json::{DEPTH_MAX, Node, to_bytes, too_deep};
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 use tandem_node::action::memory::Permit;
 use transcode::{Binary, Decoded};
 
@@ -74,7 +74,7 @@ impl Format {
         };
         let room = body.len() as u64 * VALUE_BYTES;
         permit.grow(room)?;
-        let json = Bytes::from(render::json(&read(&body)?).map_err(|error| refused(&error))?);
+        let json = Bytes::from(budget::guarded(|| render::json(&read(&body)?).map_err(|error| refused(&error)))?);
         permit.shrink(room);
         Ok(json)
     }

@@ -13,7 +13,7 @@ use serde_json::{Map, Value, json};
 use tandem_common::env::clock;
 use tandem_common::json::token_name;
 use tandem_common::mapping::field_types::date_math_names;
-use tandem_common::{Action, Error, Result};
+use tandem_common::{Action, Error, Result, budget};
 use tandem_engine::search::SourceFilter;
 use tandem_node::action::read::get::{self, GetRequest, GetResponse};
 use tandem_node::action::read::mget;
@@ -138,6 +138,7 @@ struct Documents {
 }
 
 fn shown(one: &Result<GetResponse>, index: &str, id: &str) -> Result<Box<RawValue>> {
+    budget::spend(16);
     let written = match one {
         Ok(got) => serde_json::value::to_raw_value(&Shown::of(got)?),
         Err(error) => {
@@ -162,6 +163,7 @@ fn multi_get_requests(call: &Call, body: &[Field]) -> Result<Vec<GetRequest>> {
             _ => return Err(misplaced(format!("unexpected token [{token}], expected [FIELD_NAME] or [START_ARRAY]"))),
         };
         for item in items {
+            budget::spend(16);
             let wanted = if field.name == "ids" { Wanted::of_id(item)? } else { Wanted::read(item)? };
             let (request, missing) = wanted.request(call)?;
             reasons.extend(missing.into_iter().map(|what| format!("{what} is missing for doc {}", requests.len())));

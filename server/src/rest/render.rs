@@ -5,10 +5,10 @@ use serde_json::Value;
 use serde_json::ser::{CompactFormatter, Formatter, PrettyFormatter};
 use std::io::{self, Write};
 use std::time::Duration;
-use tandem_common::json::{Fields, Node, NodeValue, java_double};
+use tandem_common::json::{Fields, Node, NodeValue, Output, java_double};
 pub(crate) use tandem_common::units::iso_time;
 use tandem_common::units::{format_bytes, format_time};
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 
 /// Writes a double as Java does, such as `1.0E10`. Only the notation tells a client that a value is a double.
 fn write_double<W: ?Sized + Write>(writer: &mut W, value: f64) -> io::Result<()> {
@@ -83,9 +83,9 @@ impl Formatter for OpenSearchFormatter {
 }
 
 fn write_with<F: Formatter>(value: &impl Serialize, formatter: F) -> serde_json::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    value.serialize(&mut serde_json::Serializer::with_formatter(&mut bytes, formatter))?;
-    Ok(bytes)
+    let mut output = Output::default();
+    value.serialize(&mut serde_json::Serializer::with_formatter(&mut output, formatter))?;
+    Ok(output.0)
 }
 
 /// Anything as compact JSON.
@@ -126,6 +126,7 @@ pub(crate) fn yaml(value: &Node<'_>) -> Vec<u8> {
 
 /// Renders the value of a field or an item. A list has the indentation of its key, and an object one level more.
 fn yaml_inner(value: &Node<'_>, depth: usize, text: &mut String) {
+    budget::tick();
     match &value.value {
         NodeValue::Object(fields) if !fields.is_empty() => yaml_fields(fields, depth + 1, false, text),
         NodeValue::Array(items) if !items.is_empty() => yaml_items(items, depth, text),

@@ -1,6 +1,6 @@
 //! Converts a handler's result into an HTTP response.
 
-use super::{errors, filter_path::FilterPath, format::Format, params::Params, render};
+use super::{errors, filter_path::FilterPath, format::Format, params::Params, render, unsent};
 use axum::Extension;
 use axum::response::IntoResponse;
 use bytes::Bytes;
@@ -14,7 +14,7 @@ use http_body_util::Full;
 use serde::Serialize;
 use serde_json::json;
 use std::io::{Read as _, Write as _};
-use tandem_common::{Error, Result, blocking};
+use tandem_common::{Error, Result, blocking, budget};
 
 const TEXT_TYPE: &str = "text/plain; charset=UTF-8";
 
@@ -30,6 +30,8 @@ pub(crate) struct Answer {
     content: Content,
     headers: Vec<(HeaderName, HeaderValue)>,
     pretty_by_default: bool,
+    /// Whether the client can ask for it again, so that it may be refused for its size.
+    is_repeatable: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -48,7 +50,7 @@ impl Answer {
     /// JSON with a status.
     pub(crate) fn json(status: u16, body: &impl Serialize) -> Result<Self> {
         let bytes = render::json(body).map_err(|error| Error::internal(format!("an answer cannot be written as JSON: {error}")))?;
-        Ok(Self { status, content: Content::Json(bytes), headers: Vec::new(), pretty_by_default: false })
+        Ok(Self { status, content: Content::Json(bytes), headers: Vec::new(), pretty_by_default: false, is_repeatable: false })
     }
 
     /// JSON with status 200.
@@ -58,7 +60,7 @@ impl Answer {
 
     /// Text with status 200.
     pub(crate) fn text(text: impl Into<String>) -> Self {
-        Self { status: 200, content: Content::Text(text.into()), headers: Vec::new(), pretty_by_default: false }
+        Self { status: 200, content: Content::Text(text.into()), headers: Vec::new(), pretty_by_default: false, is_repeatable: false }
     }
 
     /// Text of another media type than `text/plain`, with status 200.
@@ -79,14 +81,14 @@ impl Answer {
     /// `{"error": text}`, optionally with the status in the body. Used for requests that are rejected before a handler runs.
     pub(crate) fn refusal(status: u16, text: String, with_status: bool) -> Self {
         let body = if with_status { json!({"error": text, "status": status}) } else { json!({"error": text}) };
-        Self { status, content: Content::Json(render::compact(&body)), headers: Vec::new(), pretty_by_default: false }
+        Self { status, content: Content::Json(render::compact(&body)), headers: Vec::new(), pretty_by_default: false, is_repeatable: false }
     }
 
     /// An error response for a protocol-level failure that has no `Error` variant.
     pub(crate) fn failure(status: u16, kind: &str, reason: &str) -> Self {
         let one = json!({"type": kind, "reason": reason});
         let body = json!({"error": {"root_cause": [one], "type": kind, "reason": reason}, "status": status});
-        Self { status, content: Content::Json(render::compact(&body)), headers: Vec::new(), pretty_by_default: false }
+        Self { status, content: Content::Json(render::compact(&body)), headers: Vec::new(), pretty_by_default: false, is_repeatable: false }
     }
 
     /// `{"acknowledged": …}`.
@@ -111,6 +113,12 @@ impl Answer {
     pub(crate) fn with_warnings(self, warnings: &[String]) -> Self {
         let header = |text| format!("299 OpenSearch-{}-unknown {text:?}", super::VERSION);
         warnings.iter().fold(self, |answer, text| answer.with_header(http::header::WARNING, &header(text)))
+    }
+
+    /// Marks the response of a request that has changed nothing.
+    #[must_use]
+    pub(crate) fn repeatable(self) -> Self {
+        Self { is_repeatable: true, ..self }
     }
 
     /// Pretty-prints the response unless the request has `pretty=false`.
@@ -185,13 +193,27 @@ impl View {
 
 /// Writes the response.
 pub(crate) async fn response(outcome: Result<Answer>, view: &View) -> Response<Full<Bytes>> {
+    match written(outcome, view).await {
+        Ok(response) => response,
+        Err(error) => written(Err(error), view).await.unwrap_or_default(),
+    }
+}
+
+/// Fails only if the node has no memory for a repeatable response.
+async fn written(outcome: Result<Answer>, view: &View) -> Result<Response<Full<Bytes>>> {
     let failed = outcome.is_err();
     let answer = outcome.unwrap_or_else(|error| {
         if error.status() >= 500 {
             tracing::warn!(error_type = error.type_name(), %error, "request failed");
         }
         let body = render::compact(&errors::body(&error, view.error_trace));
-        let answer = Answer { status: error.status(), content: Content::Json(body), headers: Vec::new(), pretty_by_default: false };
+        let answer = Answer {
+            status: error.status(),
+            content: Content::Json(body),
+            headers: Vec::new(),
+            pretty_by_default: false,
+            is_repeatable: false,
+        };
         // `Retry-After` makes bulk clients back off.
         if matches!(error.status(), 429 | 503) { answer.with_header(http::header::RETRY_AFTER, "1") } else { answer }
     });
@@ -199,14 +221,19 @@ pub(crate) async fn response(outcome: Result<Answer>, view: &View) -> Response<F
         let mut response = Response::new(Full::default());
         *response.status_mut() = StatusCode::NOT_MODIFIED;
         response.headers_mut().extend(answer.headers);
-        return response;
+        return Ok(response);
     }
     let is_gzipped = matches!(answer.content, Content::Gzipped(..));
     let (mut bytes, content_type) = match answer.content {
         Content::Typed(text, content_type) => (text.into_bytes(), content_type),
         Content::Gzipped(bytes, content_type) => (bytes.to_vec(), content_type),
         Content::Text(text) => (text.into_bytes(), TEXT_TYPE),
-        Content::Json(bytes) => json_bytes(bytes, view, failed, view.pretty.unwrap_or(answer.pretty_by_default)),
+        Content::Json(bytes) => match reshaped(&bytes, view, failed, view.pretty.unwrap_or(answer.pretty_by_default)) {
+            Ok(Some(reshaped)) => (reshaped, view.format.content_type()),
+            Err(error @ Error::CircuitBreaking { .. }) if answer.is_repeatable => return Err(error),
+            // A document may exceed the parser's nesting limit, and the outcome of a write must not be lost for lack of memory.
+            Ok(None) | Err(_) => (bytes, Format::Json.content_type()),
+        },
     };
     let mut response = Response::new(Full::default());
     *response.status_mut() = StatusCode::from_u16(answer.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
@@ -225,7 +252,7 @@ pub(crate) async fn response(outcome: Result<Answer>, view: &View) -> Response<F
             Err(error) => {
                 tracing::error!(%error, "a response could not be encoded");
                 *response.status_mut() = StatusCode::INTERNAL_SERVER_ERROR;
-                return response;
+                return Ok(response);
             }
         }
     }
@@ -234,28 +261,31 @@ pub(crate) async fn response(outcome: Result<Answer>, view: &View) -> Response<F
     }
     headers.insert(CONTENT_LENGTH, HeaderValue::from(bytes.len()));
     if !view.head_only {
-        *response.body_mut() = Full::new(Bytes::from(bytes));
+        if answer.is_repeatable {
+            unsent::check(bytes.len())?;
+        }
+        *response.body_mut() = Full::new(unsent::counted(bytes));
     }
-    response
+    Ok(response)
 }
 
-/// Applies `human`, `filter_path`, `pretty` and `format` to a JSON body. As in OpenSearch, errors are not filtered.
-fn json_bytes(bytes: Vec<u8>, view: &View, failed: bool, pretty: bool) -> (Vec<u8>, &'static str) {
+/// Applies `human`, `filter_path`, `pretty` and `format` to a JSON body; `None` if none applies. As in OpenSearch, errors are not filtered.
+fn reshaped(bytes: &[u8], view: &View, failed: bool, pretty: bool) -> Result<Option<Vec<u8>>> {
     let filter = view.filter_path.as_ref().filter(|_| !failed);
     if filter.is_none() && !pretty && view.format == Format::Json && !view.human {
-        return (bytes, Format::Json.content_type());
+        return Ok(None);
     }
-    let reshaped = tandem_common::json::parse_tree(&bytes).and_then(|mut root| {
+    budget::guarded(|| {
+        let mut root = tandem_common::json::parse_tree(bytes)?;
         if view.human {
             render::add_human_twins(&mut root);
         }
         if let Some(filter) = filter {
             filter.apply(&mut root);
         }
-        if pretty && view.format == Format::Json { render::pretty(&root) } else { view.format.write(&root) }
-    });
-    // If a document exceeds the parser's nesting limit, the body is sent unchanged.
-    reshaped.map_or((bytes, Format::Json.content_type()), |written| (written, view.format.content_type()))
+        let written = if pretty && view.format == Format::Json { render::pretty(&root) } else { view.format.write(&root) };
+        written.map(Some)
+    })
 }
 
 async fn gzip(bytes: Vec<u8>) -> Result<Vec<u8>> {

@@ -10,11 +10,25 @@ use http::{Method, Uri};
 use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::sync::Arc;
-use tandem_common::{Action, Error, Result};
+use tandem_common::{Action, Error, Result, budget};
 
 const SEARCH: &str = "indices:data/read/search";
 /// The actions that a client may cancel. They are read-only, so nothing is left half done.
 const CANCELLABLE: [&str; 2] = [SEARCH, "indices:data/read/msearch"];
+
+/// The actions of writes. They are not parsed on the blocking pool, where they would wait for searches.
+const WRITES: [&str; 3] = ["indices:data/write/bulk", "indices:data/write/index", "indices:data/write/update"];
+/// The parsing of a body of this size would hold up the other clients of a network thread.
+const HEAVY_BODY_BYTES: usize = 256 << 10;
+
+/// Whether a request changes nothing, so that it can be stopped at any point and sent again.
+fn is_read(action: Action) -> bool {
+    const FAMILIES: [&str; 3] = ["indices:data/read/", "indices:monitor/", "cluster:monitor/"];
+    const LAST_PARTS: [&str; 6] = ["get", "analyze", "query", "simulate", "simulate_index", "execute"];
+    let has_context = ["scroll", "point_in_time"].iter().any(|kind| action.0.contains(kind));
+    let ends_as_read = action.0.rsplit_once('/').is_some_and(|(_, last)| LAST_PARTS.contains(&last));
+    !has_context && (ends_as_read || FAMILIES.iter().any(|family| action.0.starts_with(family)))
+}
 
 /// One entry of the route list. Every route must name its action.
 #[derive(Clone)]
@@ -79,8 +93,19 @@ fn served(methods: &[Method], handler: Handler) -> MethodRouter<RouteState> {
         let task = app.services.task_manager.begin(&call.context, CANCELLABLE.contains(&call.context.action.0));
         let counter = (call.context.action.0 == SEARCH).then(|| Arc::clone(&app.services.requests));
         let warnings = call.context.warnings.clone();
-        let answer = handler(app, call);
+        let action = call.context.action;
+        if call.body.len() >= HEAVY_BODY_BYTES && !WRITES.contains(&action.0) {
+            budget::mark_heavy();
+        }
+        let handled = handler(app, call);
         async move {
+            let answer = async move {
+                if is_read(action) {
+                    budget::serve_read(handled).await.map(Answer::repeatable)
+                } else {
+                    budget::serve_change(handled).await
+                }
+            };
             let _counted = counter.as_ref().map(|counter| counter.begin_search());
             tokio::select! {
                 answer = answer => Outcome(answer.map(|answer| answer.with_warnings(&warnings.take()))),

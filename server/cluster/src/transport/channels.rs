@@ -1,11 +1,11 @@
 //! gRPC connections and single calls, with their deadline, the caller's identity and the decoding of errors.
 
-use super::{CLUSTER_NAME_KEY, CLUSTER_UUID_KEY, MEMBER_KEY, MESSAGE_BYTES_MAX, status};
+use super::{BUDGETED_KEY, CLUSTER_NAME_KEY, CLUSTER_UUID_KEY, MEMBER_KEY, MESSAGE_BYTES_MAX, status};
 use hyper_util::rt::TokioIo;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::tls::{Dialer, Stream};
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 use tonic::metadata::MetadataValue;
 use tonic::transport::{Channel, Endpoint, Uri};
 
@@ -86,6 +86,10 @@ pub(super) fn request_of<Q>(message: Q, identity: &Identity, limit: Option<Durat
         if let Ok(value) = MetadataValue::try_from(value.as_str()) {
             request.metadata_mut().insert(key, value);
         }
+    }
+    budget::commit();
+    if budget::limits().is_some() {
+        request.metadata_mut().insert(BUDGETED_KEY, MetadataValue::from_static("1"));
     }
     if identity.is_member {
         request.metadata_mut().insert(MEMBER_KEY, MetadataValue::from_static("1"));

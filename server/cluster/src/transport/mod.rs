@@ -33,5 +33,7 @@ pub const CLUSTER_UUID_KEY: &str = "tandem-cluster-uuid";
 pub const CLUSTER_NAME_KEY: &str = "tandem-cluster-name";
 /// The metadata key by which a caller declares itself a member of the same cluster.
 pub const MEMBER_KEY: &str = "tandem-member";
+/// The metadata key that marks a call on behalf of a client's request. The called node gives such a call a budget.
+pub const BUDGETED_KEY: &str = "tandem-budgeted";
 /// The metadata key for the request's `X-Opaque-Id`.
 pub const OPAQUE_ID_KEY: &str = "tandem-opaque-id";

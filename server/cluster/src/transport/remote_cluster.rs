@@ -218,9 +218,10 @@ impl RemoteCluster {
         trusts_same && self.cluster_uuid == state.cluster_uuid
     }
 
-    /// Tries every address and logs the failures. Returns an error only if all addresses are REST ports, which can never work.
+    /// Tries the first addresses and logs the failures. Returns an error only if all are REST ports, which can never work.
     async fn test(self) -> Result<()> {
-        let (alias, addresses) = (&self.alias, &self.settings.addresses);
+        const TESTED_MAX: usize = 32;
+        let (alias, addresses) = (&self.alias, &self.settings.addresses[..self.settings.addresses.len().min(TESTED_MAX)]);
         let outcomes = futures::future::join_all(addresses.iter().map(|address| clock::timeout(TEST_LIMIT, self.open(address)))).await;
         let mut rest_ports = Vec::new();
         for (address, outcome) in addresses.iter().zip(outcomes) {

@@ -23,6 +23,11 @@ pub fn lease_now() -> Instant {
     now()
 }
 
+/// The CPU time that this thread has used.
+pub fn thread_cpu_time() -> Duration {
+    Duration::try_from(rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime)).unwrap_or_default()
+}
+
 /// The wall clock in epoch milliseconds. Safety must never depend on it.
 pub fn wall_millis() -> i64 {
     if let Some(world) = super::simulation::world() {

@@ -10,6 +10,7 @@
 pub mod clock;
 pub mod disk;
 pub mod fs;
+pub mod heap;
 pub mod http;
 pub mod machine;
 pub mod memory;

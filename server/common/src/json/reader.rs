@@ -2,6 +2,7 @@
 
 use super::tree::{Location, Node, NodeValue, line_column, location};
 use super::{DEPTH_MAX, too_deep};
+use crate::budget;
 use crate::error::{Error, Result};
 use std::borrow::Cow;
 use std::collections::HashSet;
@@ -123,6 +124,7 @@ impl<'a> OpenObject<'a> {
         if self.fields.len() < LINEAR_KEYS_MAX {
             return self.fields.iter().any(|(known, _)| *known == self.key);
         }
+        budget::tick();
         if self.seen.is_empty() {
             self.seen.extend(self.fields.iter().map(|(known, _)| known.to_string()));
         }
@@ -265,6 +267,7 @@ impl<'a> Reader<'a> {
                 let close = self.place();
                 match (outer, self.bytes.get(self.at)) {
                     (Open::Array(_), Some(b',')) => {
+                        budget::tick();
                         self.at += 1;
                         self.skip_blanks();
                         if self.at >= self.bytes.len() {
@@ -300,6 +303,7 @@ impl<'a> Reader<'a> {
     }
 
     fn enter(&mut self, depth: usize) -> Result<()> {
+        budget::tick();
         self.at += 1;
         if depth < DEPTH_MAX { Ok(()) } else { Err(too_deep(depth + 1)) }
     }

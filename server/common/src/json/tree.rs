@@ -3,6 +3,7 @@
 //! serde's `Value` loses both, and responses depend on them: errors give line and column, a keyword keeps `1.0` as sent, and duplicate keys
 //! are rejected.
 
+use crate::budget;
 use crate::error::{Error, Result};
 use serde_json::{Map, Number, Value};
 use std::borrow::Cow;
@@ -106,7 +107,7 @@ impl Node<'_> {
     /// Iterates over an object's fields, yielding `Err` at a syntax error. Empty for other values.
     pub fn fields(&self) -> impl Iterator<Item = Result<(&str, &Node<'_>)>> {
         let fields: &[_] = if let NodeValue::Object(fields) = &self.value { fields } else { &[] };
-        fields.iter().map(|(key, node)| node.unbroken().map(|node| (&**key, node)))
+        fields.iter().inspect(|_| budget::tick()).map(|(key, node)| node.unbroken().map(|node| (&**key, node)))
     }
 
     /// The value of an object's field.
@@ -118,7 +119,7 @@ impl Node<'_> {
     /// Iterates over an array's items, yielding `Err` at a syntax error. Empty for other values.
     pub fn items(&self) -> impl Iterator<Item = Result<&Node<'_>>> {
         let items: &[_] = if let NodeValue::Array(items) = &self.value { items } else { &[] };
-        items.iter().map(Node::unbroken)
+        items.iter().inspect(|_| budget::tick()).map(Node::unbroken)
     }
 
     /// Returns the node, or its syntax error if it is `Broken`.
@@ -161,6 +162,7 @@ impl Node<'_> {
         let mut open: Vec<Building<'_, '_>> = Vec::new();
         let mut node = self;
         loop {
+            budget::tick();
             let mut value = match &node.unbroken()?.value {
                 NodeValue::Null | NodeValue::Broken(_) => Value::Null,
                 NodeValue::Bool(flag) => Value::Bool(*flag),

@@ -6,6 +6,7 @@ use super::field_types::{
 use super::parameter_values::read_parameter;
 use super::rules::MappingRules;
 use super::{Dynamic, Nested, RootOptions, dynamic, star_tree, timestamp};
+use crate::budget;
 use crate::error::{Error, Result};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
@@ -256,6 +257,7 @@ impl ObjectDefinition {
 }
 
 fn parse_node(name: &str, path: &str, body: &Map<String, Value>, rules: &MappingRules) -> Result<NodeDefinition> {
+    budget::spend(16);
     let type_name = match body.get("type") {
         Some(value) => java_value(value),
         None if body.contains_key("properties") => "object".to_owned(),

@@ -4,6 +4,7 @@ use super::definition::{Definition, FieldDefinition, NodeDefinition, ObjectDefin
 use super::field_types::{Relations, Update, parameters, parent_id_path};
 use super::leaf::shown;
 use super::{FieldNode, FieldType, LeafField, Mapping, MappingRules, Node, ObjectNode, Resolved};
+use crate::budget;
 use crate::error::{Error, Result};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -280,6 +281,7 @@ fn merge_object(
         object.enabled = enabled;
     }
     for (name, child) in definition.children {
+        budget::spend(16);
         let path = join(path, &name);
         match (object.children.get_mut(&name), child) {
             (Some(Node::Object(known)), NodeDefinition::Object(new)) => {

@@ -13,7 +13,7 @@ use super::tokenizers;
 use serde_json::{Map, Value};
 use std::sync::Arc;
 use tandem_common::mapping::ANALYSIS_LANGUAGES;
-use tandem_common::{Error, Result, Settings};
+use tandem_common::{Error, Result, Settings, budget};
 
 /// A tokenizer, token filter or char filter in a request.
 #[derive(Clone, Debug, PartialEq)]
@@ -164,9 +164,11 @@ impl AnalyzerRegistry {
 fn tokens(analyzer: &Analyzer, request: &AnalyzeRequest, gap: usize) -> Result<Vec<Token>> {
     let (mut tokens, mut next_position, mut offset) = (Vec::new(), 0, 0);
     for text in &request.texts {
+        budget::spend(1 + analyzer.filters.len());
         let mut chain = Chain::new(analyzer, text, true);
         let mut word = Word::default();
         while chain.next(&mut word) {
+            budget::spend(1 + word.text.len() / 64);
             if tokens.len() >= request.token_count_max {
                 return Err(Error::IllegalState {
                     reason: format!(

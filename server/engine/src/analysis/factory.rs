@@ -11,7 +11,7 @@ use super::token::Word;
 use super::tokenizers::{self, Made};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use tandem_common::{Error, Result, Settings};
+use tandem_common::{Error, Result, Settings, budget};
 
 /// The default position gap between the values of a multi-valued field.
 pub(super) const POSITION_INCREMENT_GAP: usize = 100;
@@ -55,12 +55,13 @@ impl<'s> AnalyzerFactory<'s> {
 
     /// Returns the settings of one component.
     pub(super) fn section(&self, kind: &str, name: &str) -> Section<'s> {
+        budget::spend(64);
         Section::new(self.settings, format!("index.analysis.{kind}.{name}."), name, self.limits)
     }
 
     fn is_defined(&self, kind: &str, name: &str) -> bool {
         let prefix = format!("index.analysis.{kind}.{name}.");
-        self.settings.iter().any(|(key, _)| key.starts_with(&prefix))
+        self.settings.keys_under(&prefix).next().is_some()
     }
 
     /// Builds the named char filter; `None` if the name is unknown.

@@ -13,6 +13,7 @@ mod chain;
 mod char_filters;
 mod charset;
 mod components;
+mod cost;
 mod factory;
 mod filters;
 mod frequencies;

@@ -244,8 +244,7 @@ impl<'s> Section<'s> {
     }
 
     fn keys(&self) -> impl Iterator<Item = &'s str> {
-        let prefix = self.prefix;
-        self.settings.iter().filter_map(move |(key, _)| key.strip_prefix(prefix))
+        self.settings.keys_under(self.prefix)
     }
 
     fn text(&self, key: &str) -> Option<&'s str> {

@@ -1,5 +1,7 @@
 //! Tokens, as they pass through the filters and as an analyzer returns them.
 
+use tandem_common::budget;
+
 /// The type of a token, as `_analyze` shows it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TokenKind(&'static str);
@@ -114,6 +116,7 @@ impl Word {
 
     /// The same token with another text.
     pub(super) fn with_text(&self, text: impl Into<String>) -> Word {
+        budget::tick();
         Word { text: text.into(), ..self.clone_without_text() }
     }
 

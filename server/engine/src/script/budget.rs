@@ -43,6 +43,7 @@ impl Drop for Budget {
 
 /// Charges for work.
 pub(super) fn steps(count: usize) -> Flow<()> {
+    tandem_common::budget::spend(count);
     STEPS.set(STEPS.get().saturating_add(count));
     if STEPS.get() > STEPS_MAX {
         throw!(Limit, "The script has exceeded its limit of [{STEPS_MAX}] steps.");
@@ -52,6 +53,7 @@ pub(super) fn steps(count: usize) -> Flow<()> {
 
 /// Charges for memory.
 pub(super) fn bytes(count: usize) -> Flow<()> {
+    tandem_common::budget::spend(count / 64);
     BYTES.set(BYTES.get().saturating_add(count));
     if BYTES.get() > BYTES_MAX {
         throw!(Limit, "The script has exceeded its limit of [{BYTES_MAX}] bytes of memory.");

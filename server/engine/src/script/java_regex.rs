@@ -4,7 +4,7 @@
 //! counts as not matching.
 
 use regex::RegexBuilder;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 
 /// The limit on backtracking steps at one offset of a text.
 const BACKTRACK_STEPS_MAX: usize = 100_000;
@@ -102,6 +102,7 @@ impl JavaRegex {
 
     /// The first match at or after a byte.
     pub(crate) fn find_at(&self, text: &str, at: usize) -> Option<(usize, usize)> {
+        budget::spend(16);
         if at > text.len() {
             return None;
         }
@@ -118,6 +119,7 @@ impl JavaRegex {
 
     /// Like [`JavaRegex::groups_at`], but the outer `Option` is `None` if backtracking exceeds its limit.
     pub(crate) fn try_groups_at(&self, text: &str, at: usize) -> Option<Option<Groups>> {
+        budget::spend(16);
         Some(match self.program(text) {
             _ if at > text.len() => None,
             Program::Linear(regex) => {
@@ -160,6 +162,7 @@ impl JavaRegex {
         let group = |number: usize| groups.get(number).and_then(|(start, end)| text.get(start..end)).unwrap_or_default();
         let mut letters = replacement.chars().peekable();
         while let Some(letter) = letters.next() {
+            budget::tick();
             match letter {
                 '\\' => out.extend(letters.next()),
                 '$' => {

@@ -7,6 +7,7 @@ use fancy_regex::{Input, Regex};
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::time::Duration;
+use tandem_common::budget;
 use tandem_common::env::clock::{self, Instant};
 
 /// The time limit for a search in one text, as in OpenSearch's grok.
@@ -44,6 +45,7 @@ struct Watched<'a> {
 impl Watched<'_> {
     #[cold]
     fn check(&self) {
+        budget::checkpoint();
         self.work.set(0);
         match self.deadline.get() {
             None => self.deadline.set(Some(clock::now() + SEARCH_TIME_MAX)),

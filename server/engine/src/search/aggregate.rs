@@ -1,7 +1,7 @@
 //! Aggregations over the matches of a shard.
 
 use super::aggregations::{Aggregating, Held, Limits, Partial};
-use super::deadline::Cancellation;
+use super::deadline::Deadline;
 use super::filter::{Filter, NO_BLOCK, Order, SegmentContext};
 use super::matches::{Docs, Matches, each_block};
 use super::query::{Query, QueryContext, without_nested};
@@ -9,7 +9,7 @@ use super::sort_keys::index_error;
 use super::source::SearchSource;
 use crate::shard::columns::{BLOCK, places};
 use std::ops::{ControlFlow, Range};
-use tandem_common::{Error, Result};
+use tandem_common::Result;
 use tantivy::DocId;
 use tantivy::query::{EnableScoring, Query as IndexQuery};
 
@@ -22,43 +22,39 @@ pub(super) fn aggregate(
     query: &dyn IndexQuery,
     source: &SearchSource,
     limits: &Limits,
-    cancellation: &Cancellation,
+    deadline: &Deadline,
 ) -> Result<(Option<Vec<Partial>>, Held)> {
     let Some(aggregations) = &source.aggregations else { return Ok((None, Held::default())) };
     let mut aggregating = Aggregating::new(aggregations, context.clone(), limits.clone())?;
     let (looks_at_all, looks_at_matches) = aggregating.global_and_scoped();
     let with_scores = aggregating.needs_scores() || source.min_score.is_some();
-    if looks_at_all {
-        let of_alias = source.alias_filter.as_ref().unwrap_or(&Query::match_all()).build_on_shard(context)?;
-        let everything = Filter::of(context.shard, &*without_nested(context, of_alias))?;
-        filtered(context, &everything, &mut aggregating, true, cancellation)?;
-    }
-    if looks_at_matches && with_scores {
-        scored(context, query, source.min_score, &mut aggregating, cancellation)?;
-    } else if looks_at_matches {
-        filtered(context, &Filter::of(context.shard, query)?.cacheable(), &mut aggregating, false, cancellation)?;
-    }
-    let (found, held) = aggregating.finish()?;
+    let collected = deadline.attempt(|| {
+        if looks_at_all {
+            let of_alias = source.alias_filter.as_ref().unwrap_or(&Query::match_all()).build_on_shard(context)?;
+            let everything = Filter::of(context.shard, &*without_nested(context, of_alias))?;
+            filtered(context, &everything, &mut aggregating, true, deadline)?;
+        }
+        if looks_at_matches && with_scores {
+            scored(context, query, source.min_score, &mut aggregating, deadline)?;
+        } else if looks_at_matches {
+            filtered(context, &Filter::of(context.shard, query)?.cacheable(), &mut aggregating, false, deadline)?;
+        }
+        Ok(())
+    })?;
+    // Collectors that were stopped within a batch have counted documents that their sub-aggregations have not seen.
+    let is_torn = collected.is_none() && aggregating.is_within_batch;
+    let finished = if is_torn { None } else { deadline.attempt(|| aggregating.finish())? };
+    let (found, held) = finished.unwrap_or_else(|| (aggregations.nothing(), Held::default()));
     Ok((Some(found), held))
 }
 
-fn check(cancellation: &Cancellation) -> Result<()> {
-    if !cancellation.is_over() {
-        return Ok(());
-    }
-    Err(Error::TaskCancelled { reason: "nobody waits for the aggregations".to_owned() })
-}
-
 /// Feeds a filter's matches to the aggregations. Fully matching blocks are passed as doc id ranges.
-fn filtered(
-    context: &QueryContext<'_>,
-    filter: &Filter,
-    aggregating: &mut Aggregating<'_>,
-    all: bool,
-    cancellation: &Cancellation,
-) -> Result<()> {
+fn filtered(context: &QueryContext<'_>, filter: &Filter, aggregating: &mut Aggregating<'_>, all: bool, deadline: &Deadline) -> Result<()> {
     let mut docs: Vec<DocId> = Vec::with_capacity(BLOCK);
     for place in SegmentContext::all(context.shard) {
+        if deadline.ends() {
+            break;
+        }
         aggregating.open(place, all)?;
         let mut matches = filter.open(place, Order::Ascending)?;
         let documents = place.segment.max_doc();
@@ -69,7 +65,9 @@ fn filtered(
         let mut run: Range<DocId> = 0..0;
         let mut block = matches.next(0);
         while block != NO_BLOCK {
-            check(cancellation)?;
+            if deadline.ends() {
+                return Ok(());
+            }
             let bits = matches.block(block)?;
             let first = u32::try_from(block * BLOCK).unwrap_or(u32::MAX);
             let end = first.saturating_add(BLOCK as u32).min(documents);
@@ -98,14 +96,16 @@ fn scored(
     query: &dyn IndexQuery,
     min_score: Option<f32>,
     aggregating: &mut Aggregating<'_>,
-    cancellation: &Cancellation,
+    deadline: &Deadline,
 ) -> Result<()> {
     let weight = query.weight(EnableScoring::enabled_from_searcher(&context.shard.searcher)).map_err(index_error)?;
     let (mut good, mut scores) = (Vec::new(), Vec::new());
     for place in SegmentContext::all(context.shard) {
+        if deadline.ends() {
+            break;
+        }
         aggregating.open(place, false)?;
         each_block(&*weight, place.segment, true, &mut |matches| {
-            check(cancellation)?;
             match (min_score, &matches.docs) {
                 (Some(least), Docs::List(docs)) => {
                     good.clear();
@@ -118,7 +118,7 @@ fn scored(
                 }
                 _ => aggregating.collect(matches, false)?,
             }
-            Ok(ControlFlow::Continue(()))
+            Ok(if deadline.ends() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
         })?;
     }
     Ok(())

@@ -1,88 +1,59 @@
-//! Timeouts and cancellation of a search.
+//! The timeout of a query phase, and the results that are kept at it.
+//!
+//! Collectors ask between documents, and end by themselves. Work within one document or block, such as a script, is stopped by the
+//! request's budget instead, which unwinds to the collector. So no scorer ever gives a made-up answer, and every kept hit is a match.
 
-use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use tandem_common::env::clock;
+use tandem_common::{Result, budget};
 
-/// The clock is read once per this many checks.
-const CLOCK_INTERVAL: u32 = 8;
+/// The work on a block of documents, in ticks of the budget.
+const BLOCK_TICKS: usize = 256;
 
-/// The cancellation flag of a search, with an optional time limit on its current thread.
-#[derive(Clone, Debug, Default)]
-pub struct Cancellation {
-    is_over: std::sync::Arc<AtomicBool>,
-    until: Option<clock::Instant>,
+/// Ends the collectors of a search at its timeout. The default never does.
+#[derive(Debug, Default)]
+pub(super) struct Deadline {
+    has_timeout: bool,
+    is_over: AtomicBool,
 }
 
-impl Cancellation {
-    /// Creates a flag that cancels the search after `limit`.
-    pub fn within(limit: Duration) -> Self {
-        Cancellation { until: Some(clock::now() + limit), ..Cancellation::default() }
-    }
-
-    /// Cancels the search.
-    pub fn cancel(&self) {
-        self.is_over.store(true, Ordering::Relaxed);
-    }
-
-    /// Whether the search was cancelled, in which case its results are incomplete.
-    pub fn is_cancelled(&self) -> bool {
-        self.is_over.load(Ordering::Relaxed)
-    }
-
-    /// Whether the search is cancelled or past its time limit.
-    pub(super) fn is_over(&self) -> bool {
-        if self.until.is_some_and(|until| clock::now() >= until) {
-            self.cancel();
-        }
-        self.is_cancelled()
-    }
-}
-
-/// Stops a search that has timed out or is cancelled.
-pub(super) struct Deadline<'w> {
-    cancellation: &'w Cancellation,
-    deadline: Option<clock::Instant>,
-    asked: Cell<u32>,
-    is_over: Cell<bool>,
-}
-
-/// The part of a [`Deadline`] that can be sent to another thread.
-pub(super) struct SharedDeadline<'w> {
-    cancellation: &'w Cancellation,
-    deadline: Option<clock::Instant>,
-}
-
-impl<'w> SharedDeadline<'w> {
-    pub(super) fn deadline(&self) -> Deadline<'w> {
-        Deadline::new(self.cancellation, self.deadline)
-    }
-}
-
-impl<'w> Deadline<'w> {
-    pub(super) fn new(cancellation: &'w Cancellation, deadline: Option<clock::Instant>) -> Self {
-        Deadline { cancellation, deadline, asked: Cell::new(0), is_over: Cell::new(false) }
+impl Deadline {
+    /// Runs a phase. The result is `None` if it was stopped outside of every [`Deadline::attempt`].
+    pub(super) fn after<T>(timeout: Option<Duration>, phase: impl FnOnce(&Deadline) -> Result<T>) -> Result<Option<T>> {
+        let deadline = Deadline { has_timeout: timeout.is_some(), ..Deadline::default() };
+        budget::with_timeout(timeout, || phase(&deadline)).transpose()
     }
 
     /// Whether to stop. Call it once per block of documents.
     pub(super) fn ends(&self) -> bool {
-        let asked = self.asked.get();
-        self.asked.set(asked.wrapping_add(1));
-        if asked.is_multiple_of(CLOCK_INTERVAL) && !self.is_over.get() {
-            let is_late = self.deadline.is_some_and(|deadline| clock::now() >= deadline);
-            self.is_over.set(is_late || self.cancellation.is_over());
+        self.ends_after(BLOCK_TICKS)
+    }
+
+    /// Whether to stop. Call it once per document.
+    pub(super) fn ends_at_document(&self) -> bool {
+        self.ends_after(1)
+    }
+
+    #[inline]
+    fn ends_after(&self, ticks: usize) -> bool {
+        budget::spend(ticks);
+        if self.has_timeout && budget::is_late() {
+            self.is_over.store(true, Ordering::Relaxed);
         }
-        self.is_over.get()
+        self.was_over()
     }
 
-    /// Returns the value from which another thread creates its own `Deadline`.
-    pub(super) fn share(&self) -> SharedDeadline<'w> {
-        SharedDeadline { cancellation: self.cancellation, deadline: self.deadline }
+    /// Runs `work`. The result is `None` if the timeout has stopped it midway; its scorers and matchers must then not be used again.
+    pub(super) fn attempt<T>(&self, work: impl FnOnce() -> Result<T>) -> Result<Option<T>> {
+        let done = if self.has_timeout { budget::until_timeout(work) } else { Some(work()) };
+        if done.is_none() {
+            self.is_over.store(true, Ordering::Relaxed);
+        }
+        done.transpose()
     }
 
-    /// Whether a check has stopped the search.
+    /// Whether some work has ended at the timeout.
     pub(super) fn was_over(&self) -> bool {
-        self.is_over.get()
+        self.is_over.load(Ordering::Relaxed)
     }
 }

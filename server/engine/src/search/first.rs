@@ -17,7 +17,7 @@ use tantivy::DocId;
 ///
 /// # Errors
 /// The index cannot be read.
-pub(super) fn first_sequenced(segments: &mut [Segment<'_>], limit: usize, deadline: &Deadline<'_>) -> Result<Vec<Candidate>> {
+pub(super) fn first_sequenced(segments: &mut [Segment<'_>], limit: usize, deadline: &Deadline) -> Result<Vec<Candidate>> {
     let mut runs: Vec<(Run, bool, usize)> = Vec::new();
     for (at, segment) in segments.iter().enumerate() {
         let place = segment.place;
@@ -69,7 +69,7 @@ pub(super) fn first_sequenced(segments: &mut [Segment<'_>], limit: usize, deadli
 ///
 /// # Errors
 /// The index cannot be read.
-pub(super) fn sequenced_after(segments: &mut [Segment<'_>], after: i64, limit: usize, deadline: &Deadline<'_>) -> Result<Vec<Candidate>> {
+pub(super) fn sequenced_after(segments: &mut [Segment<'_>], after: i64, limit: usize, deadline: &Deadline) -> Result<Vec<Candidate>> {
     let after = tantivy::i64_to_u64(after);
     let lowest = |(bounds, _): (Option<(u64, u64)>, bool)| bounds.filter(|(_, high)| *high > after).map(|(low, _)| low);
     // Entries are the lowest sequence number, the segment, and the first block and length of a run of blocks.

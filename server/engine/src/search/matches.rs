@@ -2,7 +2,7 @@
 
 use super::sort_keys::index_error;
 use std::ops::{ControlFlow, Range};
-use tandem_common::Result;
+use tandem_common::{Result, budget};
 use tantivy::query::Weight;
 use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED};
 
@@ -41,6 +41,7 @@ pub(super) fn each_block(
     let (mut docs, mut scores) = (Vec::with_capacity(BLOCK), Vec::new());
     let mut doc = scorer.doc();
     while doc != TERMINATED {
+        budget::tick();
         if alive.is_none_or(|alive| alive.is_alive(doc)) {
             docs.push(doc);
             if with_scores {

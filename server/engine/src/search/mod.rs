@@ -3,7 +3,7 @@
 //! - *What it is*: [`query_phase`] finds the top documents of a shard, [`reduce`] merges those of several shards, [`fetch_phase`] loads
 //!   the hits.
 //! - *Types to know*: [`SearchSource`], [`Query`], [`QueryResult`], [`TopDoc`], [`Hit`], [`SourceFilter`].
-//! - **Invariants**: the phases are synchronous and run on the blocking pool; only [`reduce`] and searches that [`Cancellation`] keeps short
+//! - **Invariants**: the phases are synchronous and run on the blocking pool; only [`reduce`] and searches that a time slice keeps short
 //!   run inline. A [`TopDoc`] is valid only for the searcher that found it, so both phases use the same one. Ties are broken by shard,
 //!   then by index sort, then by sequence number.
 //! - *How it fails*: an invalid request body gives OpenSearch's parsing errors. A query that does not fit the mapping gives
@@ -63,14 +63,13 @@ pub use aggregations::{
     AggregationMemory, AggregationResult as AggregationAnswer, Aggregations, Held as HeldMemory, Limits as AggregationLimits,
     Partial as AggregationPartial, Rendered as RenderedAggregations, from_wire, to_wire,
 };
-pub use deadline::Cancellation;
 pub use explain::{describe_query, explain_document};
 pub use fetch::{Hit, HitFormat, HitOrigin, InnerHits, RenderedHit, fetch_phase};
 pub use fusion::Fusion;
 pub use highlight::Highlight;
 pub use index_sort::check_index_sort;
 pub use query::Query;
-pub use query_phase::{QueryResult, TopDoc, TotalRelation, count, query_phase, query_phase_cancellable};
+pub use query_phase::{QueryResult, TopDoc, TotalRelation, count, query_phase, query_phase_limited};
 pub use reduce::{Reduced, reduce};
 pub use resolved::{Lookup, Resolved};
 pub use restriction::Restriction;

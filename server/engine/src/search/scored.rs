@@ -81,13 +81,13 @@ pub(super) struct Scored<'p> {
     weight: Box<dyn Weight>,
     words: Option<Words>,
     pub(super) best: Best,
-    deadline: &'p Deadline<'p>,
+    deadline: &'p Deadline,
 }
 
 impl<'p> Scored<'p> {
     /// # Errors
     /// A query that does not fit the index.
-    pub(super) fn new(shard: &ShardSearcher, split: &'p SplitQuery, limit: usize, deadline: &'p Deadline<'p>) -> Result<Self> {
+    pub(super) fn new(shard: &ShardSearcher, split: &'p SplitQuery, limit: usize, deadline: &'p Deadline) -> Result<Self> {
         let scoring = EnableScoring::enabled_from_searcher(&shard.searcher);
         let weight = split.scored.weight(scoring).map_err(index_error)?;
         Ok(Scored { split, weight, words: Words::of(shard, &*split.scored)?, best: Best::new(limit), deadline })

@@ -78,7 +78,7 @@ impl Sorting<'_, '_> {
         context: &QueryContext<'_>,
         segments: &mut [filter::Segment<'_>],
         limit: usize,
-        deadline: &Deadline<'_>,
+        deadline: &Deadline,
     ) -> Result<Vec<Candidate>> {
         let are_rare = filter::are_rare(segments, None, RARE)?;
         let mut segments = segments.iter_mut().map(|segment| self.open(context, segment)).collect::<Result<Vec<_>>>()?;
@@ -96,7 +96,7 @@ impl Sorting<'_, '_> {
         &self,
         context: &QueryContext<'_>,
         segments: &mut [filter::Segment<'_>],
-        deadline: &Deadline<'_>,
+        deadline: &Deadline,
         open: impl Fn(SegmentContext<'_>) -> Result<C>,
     ) -> Result<Vec<Candidate>> {
         let (are_rare, mut found) = (filter::are_rare(segments, None, RARE)?, Vec::new());
@@ -112,12 +112,15 @@ impl Sorting<'_, '_> {
         segments: &mut [Segment<'_, '_>],
         are_rare: bool,
         mut best: impl SegmentCollector,
-        deadline: &Deadline<'_>,
+        deadline: &Deadline,
     ) -> Result<Vec<Candidate>> {
+        if deadline.was_over() {
+            return Ok(Vec::new());
+        }
         if !are_rare && segments.iter().all(|segment| self.blocks(segment).is_some()) {
-            self.best_first(segments, &mut best, deadline)?;
+            deadline.attempt(|| self.best_first(segments, &mut best, deadline))?;
         } else {
-            self.each(segments, &mut best, deadline)?;
+            deadline.attempt(|| self.each(segments, &mut best, deadline))?;
         }
         Ok(best.finish())
     }
@@ -135,7 +138,7 @@ impl Sorting<'_, '_> {
     }
 
     /// Visits every match.
-    fn each(&self, segments: &mut [Segment<'_, '_>], best: &mut impl SegmentCollector, deadline: &Deadline<'_>) -> Result<()> {
+    fn each(&self, segments: &mut [Segment<'_, '_>], best: &mut impl SegmentCollector, deadline: &Deadline) -> Result<()> {
         for segment in segments {
             let mut block = segment.found.matches()?.next(0);
             while block != NO_BLOCK && !deadline.ends() {
@@ -153,7 +156,7 @@ impl Sorting<'_, '_> {
         Ok(())
     }
 
-    fn best_first(&self, segments: &mut [Segment<'_, '_>], best: &mut impl SegmentCollector, deadline: &Deadline<'_>) -> Result<()> {
+    fn best_first(&self, segments: &mut [Segment<'_, '_>], best: &mut impl SegmentCollector, deadline: &Deadline) -> Result<()> {
         let mut groups = Vec::new();
         for (ord, segment) in (0..).zip(segments.iter()) {
             groups.extend(self.pending_blocks(segment, ord, Level::Group, (0..segment.block_count()).step_by(GROUP)));
@@ -189,7 +192,7 @@ impl Sorting<'_, '_> {
         mut queued: Vec<Reverse<PendingBlock>>,
         keys: &mut [u64; BLOCK],
         best: &mut impl SegmentCollector,
-        deadline: &Deadline<'_>,
+        deadline: &Deadline,
     ) -> Result<()> {
         queued.retain(|Reverse(promise)| promise.low <= best.worst_key());
         queued.sort_unstable_by_key(|Reverse(promise)| (promise.segment, promise.block));

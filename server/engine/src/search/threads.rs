@@ -13,6 +13,7 @@ use crate::shard::searcher::ShardSearcher;
 use std::ops::Range;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use tandem_common::budget::{self, Budget};
 use tandem_common::{Error, Result};
 use tantivy::query::{BooleanQuery, EnableScoring, Occur, PhraseQuery, Query as IndexQuery, TermQuery, Weight};
 use tantivy::schema::IndexRecordOption;
@@ -47,14 +48,15 @@ impl Searching {
 
     /// Runs `theirs` on the reserved thread while this one runs `mine`.
     pub(super) fn beside<T: Send>(self, mine: impl FnOnce() -> Result<T>, theirs: impl FnOnce() -> Result<T> + Send) -> Result<(T, T)> {
+        let budget = Budget::current();
         let (first, second) = std::thread::scope(|scope| {
             let other = std::thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, move || {
                 let _helper = self;
-                theirs()
+                budget.enter(theirs)
             });
             other.map(|other| (mine(), other.join()))
         })?;
-        Ok((first?, second.map_err(|_| Error::internal("a search ended in the middle"))??))
+        Ok((first?, second.map_err(budget::pass_on).map_err(|_| Error::internal("a search ended in the middle"))??))
     }
 }
 
@@ -88,7 +90,6 @@ pub(super) struct Scored {
     pub(super) total: u64,
     pub(super) max_score: Option<Score>,
     pub(super) best: Best,
-    pub(super) timed_out: bool,
 }
 
 impl Scored {
@@ -108,7 +109,7 @@ impl Scored {
 ///
 /// # Errors
 /// A query that does not fit the index, or an index that cannot be read.
-pub(super) fn score_all(shard: &ShardSearcher, query: &dyn IndexQuery, limit: usize, deadline: &Deadline<'_>) -> Result<Scored> {
+pub(super) fn score_all(shard: &ShardSearcher, query: &dyn IndexQuery, limit: usize, deadline: &Deadline) -> Result<Scored> {
     let query = &Unknown::of(shard, query)?;
     let documents: u32 = SegmentContext::all(shard).map(|place| place.segment.max_doc()).sum();
     let helper = if documents < LARGE { None } else { Searching::join() };
@@ -123,24 +124,22 @@ pub(super) fn score_all(shard: &ShardSearcher, query: &dyn IndexQuery, limit: us
         before += end;
     }
     let Some(helper) = helper else { return score_some(&mine, query, limit, deadline) };
-    let their_deadline = deadline.share();
-    let (mut first, second) = helper
-        .beside(|| score_some(&mine, query, limit, deadline), move || score_some(&theirs, query, limit, &their_deadline.deadline()))?;
+    let (mut first, second) =
+        helper.beside(|| score_some(&mine, query, limit, deadline), move || score_some(&theirs, query, limit, deadline))?;
     first.total += second.total;
     first.max_score = first.max_score.into_iter().chain(second.max_score).reduce(Score::max);
-    first.timed_out |= second.timed_out;
     second.best.into_candidates().into_iter().for_each(|candidate| first.best.offer(candidate));
     Ok(first)
 }
 
-fn score_some(parts: &[(SegmentContext<'_>, Range<DocId>)], query: &Unknown, limit: usize, deadline: &Deadline<'_>) -> Result<Scored> {
-    let mut found = Scored { total: 0, max_score: None, best: Best::new(limit), timed_out: false };
+fn score_some(parts: &[(SegmentContext<'_>, Range<DocId>)], query: &Unknown, limit: usize, deadline: &Deadline) -> Result<Scored> {
+    let mut found = Scored { total: 0, max_score: None, best: Best::new(limit) };
     for (place, docs) in parts.iter().filter(|(_, docs)| !docs.is_empty()) {
-        match &query.words {
-            Some(words) => score_among(&mut found, (*place, docs), &*query.weight, words, deadline)?,
-            None => score_each(&mut found, (*place, docs), &*query.weight, deadline)?,
-        }
-        if found.timed_out {
+        deadline.attempt(|| match &query.words {
+            Some(words) => score_among(&mut found, (*place, docs), &*query.weight, words, deadline),
+            None => score_each(&mut found, (*place, docs), &*query.weight, deadline),
+        })?;
+        if deadline.was_over() {
             break;
         }
     }
@@ -152,7 +151,7 @@ fn score_each(
     found: &mut Scored,
     (place, docs): (SegmentContext<'_>, &Range<DocId>),
     weight: &dyn Weight,
-    deadline: &Deadline<'_>,
+    deadline: &Deadline,
 ) -> Result<()> {
     let seq_nos = place.view.numbers(place.segment, "_seq_no")?;
     let alive = place.segment.alive_bitset();
@@ -162,8 +161,7 @@ fn score_each(
         if alive.is_none_or(|alive| alive.is_alive(doc)) {
             found.add(place, seq_nos.as_deref(), doc, scorer.score());
         }
-        if found.total.is_multiple_of(BLOCK as u64) && deadline.ends() {
-            found.timed_out = true;
+        if deadline.ends_at_document() {
             return Ok(());
         }
         doc = scorer.advance();
@@ -177,7 +175,7 @@ fn score_among(
     (place, docs): (SegmentContext<'_>, &Range<DocId>),
     weight: &dyn Weight,
     words: &Filter,
-    deadline: &Deadline<'_>,
+    deadline: &Deadline,
 ) -> Result<()> {
     let seq_nos = place.view.numbers(place.segment, "_seq_no")?;
     let mut matches = words.open(place, Order::Ascending)?;
@@ -185,11 +183,11 @@ fn score_among(
     let mut block = matches.next(docs.start as usize / BLOCK);
     while block != NO_BLOCK && block * BLOCK < docs.end as usize {
         if deadline.ends() {
-            found.timed_out = true;
             return Ok(());
         }
         let first = u32::try_from(block * BLOCK).unwrap_or(u32::MAX);
         for doc in places(&matches.block(block)?).map(|at| first + at as u32).filter(|doc| docs.contains(doc)) {
+            budget::tick();
             // The `danger` variants do not advance to the next match if `doc` does not match.
             let (reached, scorer) = match &mut scorer {
                 Some(scorer) => (DocSet::seek_danger(scorer, doc), scorer),

@@ -196,7 +196,7 @@ impl WordLists {
         best: &mut Best,
         sequence: &mut Sequence<'_>,
         admitted: &mut Admitted<'_>,
-        deadline: &Deadline<'_>,
+        deadline: &Deadline,
     ) -> Result<()> {
         let mut scores = vec![0.0; STRETCH];
         let mut wanted = best.score_wanted(sequence.lowest());

@@ -9,7 +9,7 @@ use std::borrow::Borrow;
 use std::time::Duration;
 use tandem_cluster::transport::ShardCalls;
 use tandem_common::json::to_bytes;
-use tandem_common::{Context, Error, NodeId, Result};
+use tandem_common::{Context, Error, NodeId, Result, budget};
 use tandem_proto::shard as wire;
 
 /// The timeout for requests that only read statistics.
@@ -50,7 +50,9 @@ pub(crate) fn ask<'a, Q: Question>(
         let calls = cluster.peers().shards(&node.transport_address);
         let sent =
             Q::send(&calls, wire::AskRequest { question: to_bytes(&question)?, user: String::new() }, limit.min(context.remaining()));
-        decode(&cluster.while_member(&node.transport_address, sent).await?.answer)
+        let answer = cluster.while_member(&node.transport_address, sent).await?.answer;
+        budget::adopt(answer.len());
+        decode(&answer)
     })
 }
 

@@ -78,7 +78,7 @@ impl IngestService {
         let Some(Ok(turn)) = clock::timeout(TURN_WAIT, Arc::clone(&self.turns).acquire_owned()).await else {
             return Err(Error::Rejected { reason: format!("all [{THREADS_MAX}] threads for pipelines are busy") });
         };
-        blocking::run_in(Lane::Express, move || {
+        blocking::run_stoppable(Lane::Express, move || {
             let _turn = turn;
             work()
         })

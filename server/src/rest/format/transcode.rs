@@ -4,6 +4,7 @@ use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::Value;
 use std::collections::HashMap;
+use tandem_common::budget;
 use tandem_common::json::{Node, NodeValue, is_whole};
 
 /// A JSON tree for CBOR or Smile. A number that they cannot hold is written as its text.
@@ -60,6 +61,7 @@ impl Serialize for Decoded {
 
 impl<'de> Deserialize<'de> for Decoded {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        budget::tick();
         deserializer.deserialize_any(Decoder)
     }
 }

@@ -10,7 +10,7 @@ use crate::rest::{App, Call};
 use http::Method;
 use serde_json::{Map, Value, json};
 use tandem_common::json::token_name;
-use tandem_common::{Action, Error, Result, units};
+use tandem_common::{Action, Error, Result, budget, units};
 use tandem_node::action::IndicesOptions;
 use tandem_node::action::read::point_in_time::{self, CreatePitRequest};
 use tandem_node::action::read::scroll;
@@ -44,7 +44,13 @@ async fn next_page(app: App, call: Call) -> Result<Answer> {
     }
     let id = id.ok_or_else(|| Error::invalid_request("scrollId is missing"))?;
     let format = ResponseFormat { phase_took: false, ..ResponseFormat::of(&app, &call.params)? };
-    Answer::ok(&Rendered::of(&scroll::execute(&app.services, &call.context, id, keep_alive).await?, format))
+    let page = async { Answer::ok(&Rendered::of(&scroll::execute(&app.services, &call.context, id.clone(), keep_alive).await?, format)) };
+    let answer = budget::guard(Box::pin(page)).await;
+    if answer.as_ref().is_err_and(|error| error.status() == 429) {
+        // The shards may have moved past the lost page, and a client that tries again would not notice.
+        scroll::clear(&app.services, &call.context, vec![id]).await.ok();
+    }
+    answer
 }
 
 async fn clear_scrolls(app: App, call: Call) -> Result<Answer> {

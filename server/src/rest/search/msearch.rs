@@ -12,7 +12,7 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 use tandem_common::env::clock;
 use tandem_common::mapping::field_types::date_math_names;
-use tandem_common::{Error, Result, json};
+use tandem_common::{Error, Result, budget, json};
 use tandem_node::action::read::msearch;
 use tandem_node::action::read::search::SearchRequest;
 
@@ -76,6 +76,7 @@ fn parse(app: &App, call: &mut Call, prepare: Option<Prepare<'_>>) -> Result<Vec
     let mut lines = text.strip_prefix(b"\n").unwrap_or(text).split(|byte| *byte == b'\n');
     let mut searches = Vec::new();
     while let (Some(header), Some(body)) = (lines.next(), lines.next()) {
+        budget::spend(64);
         let mut item = with_header(call, header)?;
         if body.trim_ascii().is_empty() {
             return Err(Error::Parsing { reason: "Expected [START_OBJECT] but found [null]".into(), position: Some((1, 0)), cause: None });

@@ -57,7 +57,9 @@ pub(in crate::rest) fn parse(call: &Call) -> Result<SearchRequest> {
     let source = source(call)?;
     at_least(params, "max_concurrent_shard_requests", 1, "maxConcurrentShardRequests must be >= 1")?;
     flag(params, "ccs_minimize_roundtrips")?;
-    params.time("cancel_after_time_interval")?;
+    // An explicit -1 overrides the cluster setting.
+    let never = params.get("cancel_after_time_interval").map(|_| Duration::MAX);
+    let cancel_after = params.time("cancel_after_time_interval")?.or(never);
     Ok(SearchRequest {
         indices: call.indices(IndicesOptions::default())?,
         source,
@@ -68,6 +70,7 @@ pub(in crate::rest) fn parse(call: &Call) -> Result<SearchRequest> {
         scroll: params.time("scroll")?,
         pre_filter_shard_size: at_least(params, "pre_filter_shard_size", 1, "preFilterShardSize must be >= 1")?,
         batched_reduce_size: at_least(params, "batched_reduce_size", 2, "batchedReduceSize must be >= 2")?,
+        cancel_after,
         pipeline: params.owned("search_pipeline"),
     })
 }

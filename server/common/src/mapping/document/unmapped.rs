@@ -1,6 +1,7 @@
 //! Handles the unmapped fields of a document.
 
 use super::{ObjectContext, Reader, UNKNOWN_OBJECT};
+use crate::budget;
 use crate::error::{Error, Result};
 use crate::json::{Node as Json, NodeValue};
 use crate::mapping::Dynamic;
@@ -40,6 +41,7 @@ impl Reader<'_> {
     }
 
     pub(super) fn unknown(&mut self, name: &str, value: &Json<'_>, place: ObjectContext<'_>, array_depth: usize) -> Result<()> {
+        budget::spend(16);
         match &value.value {
             NodeValue::Broken(_) => return Ok(()),
             NodeValue::Null if array_depth == 0 => return self.unknown_null(name, place),

@@ -36,10 +36,14 @@ settings! {
     IN_FLIGHT_LIMIT: String = "network.breaker.inflight_requests.limit", "25%", Memory;
     /// The memory for all aggregations of a node; further ones get 429.
     REQUEST_BREAKER_LIMIT: String = "indices.breaker.request.limit", "30%", Memory;
+    /// The heap size of a node above which requests that hold more than 1 MB get 429.
+    TOTAL_BREAKER_LIMIT: String = "indices.breaker.total.limit", "70%", Memory;
     /// The limit on aggregation buckets in one response.
     MAX_BUCKETS: usize = "search.max_buckets", "65535", int(0);
     /// The default timeout of a search; -1 for no timeout.
     DEFAULT_SEARCH_TIMEOUT: Option<Duration> = "search.default_search_timeout", "-1", Time;
+    /// The default of cancel_after_time_interval; -1 for never.
+    CANCEL_SEARCH_AFTER: Option<Duration> = "search.cancel_after_time_interval", "-1", Time;
     /// The default of allow_partial_search_results.
     DEFAULT_ALLOW_PARTIAL_RESULTS: bool = "search.default_allow_partial_results", "true", Bool;
     /// The limit on the clauses of a query.

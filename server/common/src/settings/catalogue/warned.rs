@@ -48,13 +48,11 @@ not_obeyed! {
     }
     "This limit is not enforced." {
         IndexDynamic: "index.query.max_nested_depth", "20", int(1);
-        ClusterDynamic: "search.cancel_after_time_interval", "-1", Time;
     }
-    "Only the limits of the request and in-flight circuit breakers can be set." {
+    "Only the limits of the total, request and in-flight circuit breakers can be set." {
         ClusterDynamic: "indices.breaker.fielddata.limit", "40%", Memory;
         ClusterDynamic: "indices.breaker.fielddata.overhead", "1.03", Float;
         ClusterDynamic: "indices.breaker.request.overhead", "1.0", Float;
-        ClusterDynamic: "indices.breaker.total.limit", "95%", Memory;
         ClusterDynamic: "network.breaker.inflight_requests.overhead", "2.0", Float;
         ClusterDynamic: "breaker.*.limit", "100%", Text;
         ClusterDynamic: "breaker.*.overhead", "2.0", Text;

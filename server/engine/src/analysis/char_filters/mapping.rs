@@ -3,12 +3,14 @@
 use super::{CharFilter, Corrections, Filtered};
 use crate::analysis::chain::utf16_length;
 use std::collections::HashMap;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 
 /// A trie of the replacements.
 #[derive(Debug, Default)]
 pub(super) struct Mapping {
     nodes: Vec<Node>,
+    /// The highest ratio of the length of a replacement to that of its match, and at least 1.
+    growth: f64,
 }
 
 #[derive(Debug, Default)]
@@ -23,7 +25,7 @@ impl Mapping {
     /// # Errors
     /// A rule has no `=>`, or two rules have the same left side.
     pub(super) fn new(rules: &[String]) -> Result<Mapping> {
-        let mut mapping = Mapping { nodes: vec![Node::default()] };
+        let mut mapping = Mapping { nodes: vec![Node::default()], growth: 1.0 };
         for rule in rules {
             // Split at the last arrow, as a greedy regular expression would.
             let Some((from, to)) = rule.rsplit_once("=>") else {
@@ -33,6 +35,7 @@ impl Mapping {
             if from.is_empty() {
                 return Err(Error::illegal_argument("cannot match the empty string"));
             }
+            mapping.growth = mapping.growth.max(to.len() as f64 / from.len() as f64);
             mapping.add(&from, to)?;
         }
         Ok(mapping)
@@ -41,6 +44,7 @@ impl Mapping {
     fn add(&mut self, from: &str, to: String) -> Result<()> {
         let mut at = 0;
         for letter in from.chars() {
+            budget::tick();
             let fresh = self.nodes.len();
             let Some(node) = self.nodes.get_mut(at) else { return Ok(()) };
             at = *node.next.entry(letter).or_insert(fresh);
@@ -62,6 +66,7 @@ impl Mapping {
     fn longest(&self, text: &str) -> Option<(usize, &str)> {
         let (mut node, mut best) = (self.nodes.first()?, None);
         for (byte, letter) in text.char_indices() {
+            budget::tick();
             let Some(next) = node.next.get(&letter).and_then(|next| self.nodes.get(*next)) else { break };
             node = next;
             if let Some(replacement) = &node.replacement {
@@ -103,6 +108,10 @@ fn unescape(text: &str) -> Result<String> {
 }
 
 impl CharFilter for Mapping {
+    fn growth(&self) -> f64 {
+        self.growth
+    }
+
     fn apply(&self, text: &str) -> Filtered {
         let (mut out, mut corrections) = (String::with_capacity(text.len()), Corrections::default());
         let (mut byte, mut written) = (0, 0);

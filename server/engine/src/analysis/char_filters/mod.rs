@@ -10,7 +10,7 @@ mod pattern_replace;
 
 use super::section::Section;
 use std::sync::Arc;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 
 /// The output of a char filter.
 #[derive(Debug)]
@@ -29,6 +29,7 @@ pub(super) struct Corrections {
 impl Corrections {
     /// Records the difference to the input offset from this output offset on. A later call for the same offset wins.
     fn add(&mut self, unit: usize, further: isize) {
+        budget::tick();
         match self.steps.last_mut() {
             Some(last) if last.0 == unit => last.1 = further,
             _ => self.steps.push((unit, further)),
@@ -51,6 +52,11 @@ impl Corrections {
 pub(super) trait CharFilter: Send + Sync + std::fmt::Debug {
     /// The changed text.
     fn apply(&self, text: &str) -> Filtered;
+
+    /// An upper bound on the factor by which a text grows.
+    fn growth(&self) -> f64 {
+        1.0
+    }
 }
 
 /// Removes the tags of a text and decodes its entities, as the filter `html_strip` does.

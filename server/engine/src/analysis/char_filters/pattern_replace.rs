@@ -31,6 +31,11 @@ impl PatternReplace {
 }
 
 impl CharFilter for PatternReplace {
+    fn growth(&self) -> f64 {
+        // The pattern may match before each character, and at the end.
+        (1 + 2 * self.replacement.len()) as f64
+    }
+
     fn apply(&self, text: &str) -> Filtered {
         let (mut out, mut corrections) = (String::with_capacity(text.len()), Corrections::default());
         let (mut at, mut copied, mut written, mut further) = (0, 0, 0_usize, 0_isize);

@@ -39,6 +39,10 @@ impl ConcatenateGraph {
 }
 
 impl ExpanderFactory for ConcatenateGraph {
+    fn growth(&self, _bytes: f64) -> f64 {
+        self.expansions_max.max(1) as f64
+    }
+
     fn start(&self) -> Box<dyn Expander + '_> {
         Box::new(Paths { settings: self, words: Vec::new() })
     }

@@ -3,6 +3,7 @@
 //! OpenSearch rejects the text if the script fails on a token. Here a failure counts as `false`.
 
 use crate::analysis::chain::{End, Expander, ExpanderFactory, Filter, Queue, run};
+use crate::analysis::cost::growth_of;
 use crate::analysis::token::Word;
 use crate::script::{Compiled, NoDocument, Runner, TokenView};
 
@@ -79,6 +80,10 @@ struct ConditionExpander<'a> {
 }
 
 impl ExpanderFactory for Condition {
+    fn growth(&self, bytes: f64) -> f64 {
+        growth_of(&self.filters, bytes)
+    }
+
     fn start(&self) -> Box<dyn Expander + '_> {
         let judge = ScriptEvaluator { script: self.script.runner(), places: 0 };
         Box::new(ConditionExpander { judge, filters: &self.filters, run: Vec::new(), empty: 0 })

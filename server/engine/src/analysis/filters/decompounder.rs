@@ -3,10 +3,11 @@
 use super::hyphenation::Hyphenator;
 use super::words::WordSet;
 use crate::analysis::chain::{Expander, ExpanderFactory, Queue};
+use crate::analysis::cost::growth_by;
 use crate::analysis::section::Section;
 use crate::analysis::token::Word;
 use crate::analysis::word_files::read_bytes;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 
 /// The settings of the filter. Sizes are in characters.
 #[derive(Debug)]
@@ -38,6 +39,11 @@ impl Decompounder {
 }
 
 impl ExpanderFactory for Decompounder {
+    fn growth(&self, bytes: f64) -> f64 {
+        let longest = bytes.min(self.subword_size_max as f64);
+        1.0 + growth_by(longest, longest)
+    }
+
     fn start(&self) -> Box<dyn Expander + '_> {
         Box::new(self)
     }
@@ -48,6 +54,7 @@ impl Expander for &Decompounder {
         let bounds: Vec<usize> = word.text.char_indices().map(|(at, _)| at).chain([word.text.len()]).collect();
         out.push_back(word.clone());
         for start in (0..bounds.len()).filter(|_| bounds.len() > self.word_size_min) {
+            budget::tick();
             let parts = (self.subword_size_min..=self.subword_size_max)
                 .map_while(|size| Some(&word.text[bounds[start]..*bounds.get(start + size)?]));
             let known: Vec<&str> = parts.filter(|part| self.words.contains(part)).collect();

@@ -1,6 +1,7 @@
 //! Token filters that split tokens into n-grams: `ngram`, `edge_ngram`.
 
 use crate::analysis::chain::{End, Expander, ExpanderFactory, Queue};
+use crate::analysis::cost::growth_by;
 use crate::analysis::token::Word;
 
 /// Emits n-grams of `min` to `max` characters.
@@ -21,6 +22,11 @@ struct GramsExpander {
 }
 
 impl ExpanderFactory for Grams {
+    fn growth(&self, bytes: f64) -> f64 {
+        let longest = bytes.min(self.max as f64);
+        1.0 + growth_by(longest + 1.0 - self.min as f64, longest)
+    }
+
     fn start(&self) -> Box<dyn Expander + '_> {
         Box::new(GramsExpander { grams: *self, increment: 0 })
     }

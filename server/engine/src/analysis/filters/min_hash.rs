@@ -26,6 +26,10 @@ struct MinHashExpander {
 }
 
 impl ExpanderFactory for MinHash {
+    fn growth(&self, bytes: f64) -> f64 {
+        (self.hashes as f64 * self.buckets as f64 * self.set_size as f64 / bytes).max(1.0)
+    }
+
     fn start(&self) -> Box<dyn Expander + '_> {
         Box::new(MinHashExpander { settings: *self, sets: vec![vec![BTreeSet::new(); self.buckets]; self.hashes], any: false, end: 0 })
     }

@@ -1,6 +1,7 @@
 //! `multiplexer`: runs each token through several filter chains, and emits all results at the same position.
 
 use crate::analysis::chain::{Expander, ExpanderFactory, Filter, Queue, run};
+use crate::analysis::cost::growth_of;
 use crate::analysis::token::Word;
 
 /// The filter chains. An empty chain emits the token unchanged.
@@ -12,6 +13,10 @@ pub(in crate::analysis) struct Multiplexer {
 struct MultiplexerExpander<'a>(&'a Multiplexer);
 
 impl ExpanderFactory for Multiplexer {
+    fn growth(&self, bytes: f64) -> f64 {
+        self.chains.iter().map(|chain| growth_of(chain, bytes)).sum()
+    }
+
     fn start(&self) -> Box<dyn Expander + '_> {
         Box::new(MultiplexerExpander(self))
     }

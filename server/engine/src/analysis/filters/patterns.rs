@@ -1,6 +1,7 @@
 //! Filters with regular expressions: `pattern_replace`, `pattern_capture`.
 
 use crate::analysis::chain::{Expander, ExpanderFactory, FilterOutcome, Queue, WordFilter};
+use crate::analysis::cost::growth_by;
 use crate::analysis::token::Word;
 use crate::script::java_regex::JavaRegex;
 
@@ -13,6 +14,10 @@ pub(in crate::analysis) struct PatternReplace {
 }
 
 impl WordFilter for PatternReplace {
+    fn growth(&self) -> f64 {
+        (1 + self.replacement.len()) as f64
+    }
+
     fn apply(&self, word: &mut Word) -> FilterOutcome {
         let text = std::mem::take(&mut word.text);
         let (mut out, mut at, mut copied) = (String::with_capacity(text.len()), 0, 0);
@@ -42,6 +47,11 @@ pub(in crate::analysis) struct PatternCapture {
 struct PatternCaptureExpander<'a>(&'a PatternCapture);
 
 impl ExpanderFactory for PatternCapture {
+    fn growth(&self, bytes: f64) -> f64 {
+        // A group that looks ahead may capture the rest of the token at every offset.
+        1.0 + growth_by(self.patterns.len() as f64, bytes)
+    }
+
     fn start(&self) -> Box<dyn Expander + '_> {
         Box::new(PatternCaptureExpander(self))
     }

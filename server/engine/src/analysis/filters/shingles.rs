@@ -2,6 +2,7 @@
 
 use super::words::WordSet;
 use crate::analysis::chain::{End, Expander, ExpanderFactory, Queue};
+use crate::analysis::cost::growth_by;
 use crate::analysis::token::{TokenKind, Word};
 use std::collections::VecDeque;
 
@@ -25,6 +26,11 @@ struct ShinglesExpander<'a> {
 }
 
 impl ExpanderFactory for Shingles {
+    fn growth(&self, _bytes: f64) -> f64 {
+        let longest = self.max as f64;
+        1.0 + growth_by(longest + 1.0 - self.min as f64, longest * (1 + self.separator.len() + self.filler.len()) as f64)
+    }
+
     fn start(&self) -> Box<dyn Expander + '_> {
         Box::new(ShinglesExpander { settings: self, window: VecDeque::new(), any_shingle: false })
     }

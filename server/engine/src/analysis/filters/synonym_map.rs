@@ -1,6 +1,8 @@
 //! The map from token sequences to their synonyms.
 
+use crate::analysis::cost::growth_by;
 use std::collections::HashMap;
+use tandem_common::budget;
 
 /// The synonyms of one token sequence.
 #[derive(Clone, Debug, Default)]
@@ -17,6 +19,8 @@ pub(super) struct SynonymMap {
     nodes: Vec<Node>,
     /// The length of the longest input, in tokens.
     pub(super) longest: usize,
+    /// The memory of the synonyms of the input that has most, as a multiple of that of one token.
+    pub(super) growth: f64,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -27,11 +31,12 @@ struct Node {
 
 impl SynonymMap {
     pub(super) fn new() -> SynonymMap {
-        SynonymMap { nodes: vec![Node::default()], longest: 0 }
+        SynonymMap { nodes: vec![Node::default()], longest: 0, growth: 0.0 }
     }
 
     /// Adds a rule; the same rule twice counts once.
     pub(super) fn add(&mut self, input: &[String], output: &[String], keeps_original: bool) {
+        budget::spend(64);
         let mut at = 0;
         for word in input {
             let fresh = self.nodes.len();
@@ -47,6 +52,7 @@ impl SynonymMap {
             synonyms.keeps_original |= keeps_original;
             if !synonyms.outputs.iter().any(|known| known == output) {
                 synonyms.outputs.push(output.to_vec());
+                self.growth = self.growth.max(synonyms.outputs.iter().flatten().map(|word| growth_by(1.0, word.len() as f64)).sum());
             }
         }
     }

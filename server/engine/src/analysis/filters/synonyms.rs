@@ -70,6 +70,10 @@ impl SynonymSettings {
 struct FlatSynonyms(Arc<SynonymMap>);
 
 impl ExpanderFactory for FlatSynonyms {
+    fn growth(&self, _bytes: f64) -> f64 {
+        1.0 + self.0.growth
+    }
+
     fn start(&self) -> Box<dyn Expander + '_> {
         Box::new(FlatExpander { map: &self.0, ahead: VecDeque::new(), skip: 0, keeps: false, future: VecDeque::new(), last: (0, 0) })
     }
@@ -163,6 +167,10 @@ impl Expander for FlatExpander<'_> {
 struct SynonymGraph(Arc<SynonymMap>);
 
 impl ExpanderFactory for SynonymGraph {
+    fn growth(&self, _bytes: f64) -> f64 {
+        1.0 + self.0.growth
+    }
+
     fn start(&self) -> Box<dyn Expander + '_> {
         Box::new(GraphExpander { map: &self.0, ahead: VecDeque::new(), last_node: None, next_node: 0 })
     }

@@ -2,6 +2,7 @@
 
 use super::runs::Group;
 use crate::analysis::chain::{Cut, Tokenizer};
+use crate::analysis::cost::growth_by;
 use crate::analysis::token::{TokenKind, Word};
 
 /// Emits n-grams of `min` to `max` characters.
@@ -36,6 +37,11 @@ struct GramsCut<'a> {
 }
 
 impl Tokenizer for Grams {
+    fn growth(&self, bytes: f64) -> f64 {
+        let longest = bytes.min(self.max as f64);
+        growth_by(longest + 1.0 - self.min as f64, longest)
+    }
+
     fn start(&self) -> Box<dyn Cut + '_> {
         Box::new(GramsCut { grams: self, start: 0, end: 0, length: 0, inside: false })
     }

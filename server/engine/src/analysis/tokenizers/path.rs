@@ -1,6 +1,7 @@
 //! `path_hierarchy`: `/a/b` gives `/a` and `/a/b`; in reverse `/a/b` and `a/b` and `b`.
 
 use crate::analysis::chain::{Cut, Tokenizer};
+use crate::analysis::cost::growth_by;
 use crate::analysis::token::{TokenKind, Word};
 
 /// Emits a path and each of its ancestors.
@@ -14,6 +15,10 @@ pub(in crate::analysis) struct PathHierarchy {
 }
 
 impl Tokenizer for PathHierarchy {
+    fn growth(&self, bytes: f64) -> f64 {
+        growth_by(1.0, bytes)
+    }
+
     fn start(&self) -> Box<dyn Cut + '_> {
         Box::new(PathCut { path: self, cuts: None, next: 0 })
     }

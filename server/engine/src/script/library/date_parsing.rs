@@ -37,7 +37,8 @@ pub(super) fn usual_formatter(class: &str) -> Formatter {
             ("MonthDay", Formatter::standard("--MM-dd")),
         ]
     });
-    USUAL.iter().find(|(known, _)| *known == class).unwrap_or(&USUAL[0]).1.clone()
+    let usual = tandem_common::budget::unstoppable(|| &*USUAL);
+    usual.iter().find(|(known, _)| *known == class).unwrap_or(&usual[0]).1.clone()
 }
 
 /// Parses as `DateTimeFormatter` does. The result is of the most exact class that the text has the fields for.

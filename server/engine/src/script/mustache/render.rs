@@ -122,6 +122,7 @@ impl<'a> Renderer<'a> {
     }
 
     fn spend(&self, steps: usize) -> Result<()> {
+        tandem_common::budget::spend(steps);
         if self.budget.steps.fetch_add(steps, Relaxed) + steps > STEPS_MAX {
             return Err(Error::illegal_argument(format!("rendering the template exceeds the limit of [{STEPS_MAX}] steps")));
         }

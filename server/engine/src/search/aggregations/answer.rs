@@ -4,6 +4,7 @@ use super::format::Format;
 use super::partial::Key;
 use serde_json::{Map, Value};
 use std::borrow::Cow;
+use tandem_common::budget;
 use tandem_common::mapping::field_types::DateRounding;
 
 /// The final result of one aggregation.
@@ -130,6 +131,7 @@ pub(super) enum Found {
 
 /// Resolves a path such as `inner>price.avg` in the results of one bucket.
 pub(super) fn number_at(answers: &[AggregationResult], path: &str) -> Found {
+    budget::spend(1 + answers.len() / 16);
     let (first, rest) = path.split_once('>').map_or((path, None), |(first, rest)| (first, Some(rest)));
     let exact = answers.iter().find(|answer| answer.name == first);
     let (answer, property) = match (exact, first.strip_suffix(']').and_then(|inner| inner.split_once('['))) {

@@ -13,8 +13,11 @@ use std::cell::Cell;
 use std::ops::Range;
 use std::rc::Rc;
 use std::sync::Arc;
-use tandem_common::Result;
+use tandem_common::{Result, budget};
 use tantivy::{DocId, Score};
+
+/// The work of one collector on a batch, in ticks of the budget.
+const BATCH_TICKS: usize = 64;
 
 /// For each document of a batch, the ordinal of its owning bucket in the parent aggregation.
 #[derive(Clone, Copy, Debug)]
@@ -103,6 +106,7 @@ pub(super) fn each_list(docs: Range<DocId>, take: &mut dyn FnMut(&[DocId]) -> Re
     let mut list = Vec::with_capacity(BLOCK);
     let mut from = docs.start;
     while from < docs.end {
+        budget::spend(BATCH_TICKS);
         // A list never crosses a doc values block boundary.
         let border = (from / BLOCK as DocId + 1).saturating_mul(BLOCK as DocId);
         let to = border.min(docs.end);
@@ -158,6 +162,7 @@ impl<'s> CollectorContext<'s> {
 
     /// Returns the context for the sub-aggregation `entry`.
     fn below(&self, entry: &'s Entry) -> CollectorContext<'s> {
+        budget::spend(BATCH_TICKS);
         let is_single = self.is_single && self.entry.is_none_or(|parent| parent.aggregation.sorts() == Sorts::Single);
         CollectorContext { name: &entry.name, parent: self.entry, entry: Some(entry), is_single, ..self.clone() }
     }
@@ -182,6 +187,10 @@ impl<'s> Subs<'s> {
         Ok(Subs { collectors: collectors.collect::<Result<_>>()?, memory: Arc::clone(&building.memory) })
     }
 
+    fn each(&mut self) -> impl Iterator<Item = &mut Box<dyn Collector + 's>> {
+        self.collectors.iter_mut().inspect(|_| budget::spend(BATCH_TICKS))
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.collectors.is_empty()
     }
@@ -194,11 +203,11 @@ impl<'s> Subs<'s> {
         if batch.docs.is_empty() {
             return Ok(());
         }
-        self.collectors.iter_mut().try_for_each(|collector| collector.collect(batch))
+        self.each().try_for_each(|collector| collector.collect(batch))
     }
 
     pub(super) fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
-        self.collectors.iter_mut().try_for_each(|collector| collector.collect_run(docs.clone(), owning))
+        self.each().try_for_each(|collector| collector.collect_run(docs.clone(), owning))
     }
 
     /// Builds a bucket with its sub-aggregation results.
@@ -236,6 +245,10 @@ impl Chosen {
     /// Adds the document at index `at` of `batch`.
     pub(super) fn push(&mut self, batch: &Batch<'_>, at: usize, bucket: u32) {
         let Some(doc) = batch.docs.get(at) else { return };
+        // A document in several buckets is repeated, at each level anew.
+        if self.docs.len() == self.docs.capacity() {
+            budget::tick();
+        }
         self.docs.push(*doc);
         self.owning.push(bucket);
         self.scores.extend(batch.scores.get(at));
@@ -263,6 +276,8 @@ pub(in crate::search) struct Aggregating<'s> {
     has_weights: bool,
     /// The `_doc_count` doc values of the current segment.
     doc_counts: Option<Arc<NumberColumn>>,
+    /// Set while the collectors work.
+    pub(in crate::search) is_within_batch: bool,
 }
 
 /// The field that makes a pre-aggregated document count as several.
@@ -273,6 +288,7 @@ impl<'s> Aggregating<'s> {
     /// Parameters that do not fit the mapping.
     pub(in crate::search) fn new(aggregations: &'s Aggregations, query: QueryContext<'s>, limits: Limits) -> Result<Self> {
         let tree = &*aggregations.tree;
+        tree.check_fixed_buckets(limits.buckets_max)?;
         // The column exists whenever the schema has the field, so check that it has values.
         let has_counts = |place: SegmentContext<'_>| {
             place.view.numbers(place.segment, DOC_COUNT).map(|column| column.is_some_and(|column| column.rows() > 0))
@@ -293,7 +309,7 @@ impl<'s> Aggregating<'s> {
         let collector = |entry: &'s Entry| Ok((entry.collector(building.below(entry))?, entry.aggregation.is_global()));
         let collectors = tree.entries.iter().map(collector).collect::<Result<_>>()?;
         let needs_scores = tree.needs_scores() || building.scripts_use_score.get();
-        Ok(Aggregating { needs_scores, collectors, memory, has_weights, doc_counts: None })
+        Ok(Aggregating { needs_scores, collectors, memory, has_weights, doc_counts: None, is_within_batch: false })
     }
 
     /// Whether any aggregation needs scores.
@@ -311,8 +327,11 @@ impl<'s> Aggregating<'s> {
         if self.has_weights {
             self.doc_counts = place.view.numbers(place.segment, DOC_COUNT)?;
         }
-        let asked = self.collectors.iter_mut().filter(|(_, is_global)| *is_global == all);
-        asked.into_iter().try_for_each(|(collector, _)| collector.open(place))
+        self.is_within_batch = true;
+        let mut asked = self.collectors.iter_mut().filter(|(_, is_global)| *is_global == all);
+        asked.try_for_each(|(collector, _)| collector.open(place))?;
+        self.is_within_batch = false;
+        Ok(())
     }
 
     /// Collects documents from the current segment. If `all` is set, they go to the `global` collectors and need not match the query.
@@ -330,7 +349,9 @@ impl<'s> Aggregating<'s> {
                 .collect(),
             _ => Vec::new(),
         };
+        self.is_within_batch = true;
         for (collector, _) in self.collectors.iter_mut().filter(|(_, is_global)| *is_global == all) {
+            budget::spend(BATCH_TICKS);
             match &matches.docs {
                 Docs::Run(docs) => collector.collect_run(docs.clone(), 0)?,
                 Docs::List(docs) => {
@@ -338,6 +359,7 @@ impl<'s> Aggregating<'s> {
                 }
             }
         }
+        self.is_within_batch = false;
         Ok(())
     }
 

@@ -3,7 +3,7 @@
 use crate::search::filter::SegmentContext;
 use crate::search::query::{Bits, Query, QueryContext};
 use crate::search::sort_keys::index_error;
-use tandem_common::Result;
+use tandem_common::{Result, budget};
 use tantivy::query::{EnableScoring, Weight};
 use tantivy::{DocId, DocSet as _, TERMINATED};
 
@@ -23,9 +23,11 @@ impl Filter {
     }
 
     pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+        budget::spend(64);
         self.matching = Bits::new(place.segment.max_doc(), false);
         let mut scorer = self.weight.scorer(place.segment, 1.0).map_err(index_error)?;
         while scorer.doc() != TERMINATED {
+            budget::tick();
             self.matching.set(scorer.doc(), true);
             scorer.advance();
         }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use tandem_common::settings::catalogue::{MAX_INNER_RESULT_WINDOW, MAX_REGEX_LENGTH};
-use tandem_common::{Error, Result, Settings};
+use tandem_common::{Error, Result, Settings, budget};
 
 /// The memory used by all aggregations on a node.
 #[derive(Debug, Default)]
@@ -23,7 +23,7 @@ impl AggregationMemory {
 #[derive(Clone, Debug)]
 pub struct Limits {
     /// `search.max_buckets`
-    buckets_max: usize,
+    pub(super) buckets_max: usize,
     /// `index.max_regex_length`
     pub(super) regex_length_max: usize,
     /// `index.max_inner_result_window`
@@ -97,6 +97,7 @@ impl Memory {
     /// # Errors
     /// `circuit_breaking_exception`
     pub(super) fn take(&self, bytes: usize) -> Result<()> {
+        budget::spend(4);
         let bytes = bytes as u64;
         let taken = self.taken.fetch_add(bytes, Ordering::Relaxed) + bytes;
         let reserved = self.reserved.load(Ordering::Relaxed);

@@ -15,10 +15,16 @@ use std::fmt::Debug;
 use std::sync::Arc;
 use tandem_common::json::{Node, parse_tree};
 use tandem_common::script::StoredScripts;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 
 /// How deep aggregations may nest, which bounds recursion.
 const DEPTH_MAX: usize = 100;
+
+/// Nested aggregations that are certain to make more buckets than this, and than `search.max_buckets`, are refused before they collect.
+/// Below it they fail at the limit, with the error that OpenSearch gives.
+const FIXED_BUCKETS_MAX: usize = 1 << 20;
+/// With more aggregations than this, the reduce may take too long for a network thread.
+const QUICK_AGGREGATIONS_MAX: usize = 8;
 
 /// How an aggregation can be used in a bucket `order`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -85,6 +91,11 @@ pub(in crate::search) trait Aggregation: Debug + Send + Sync {
         self.takes_subs() && self.sorts() != Sorts::Single
     }
 
+    /// Returns how many buckets there are whatever the documents, such as one for each range; 1 if that depends on them.
+    fn fixed_buckets(&self) -> usize {
+        1
+    }
+
     /// Returns `min_doc_count` if this is a histogram.
     fn histogram_min_doc_count(&self) -> Option<u64> {
         None
@@ -142,6 +153,7 @@ impl Reducing {
     /// # Errors
     /// `too_many_buckets_exception`
     pub(super) fn check_buckets(&self, count: usize) -> Result<()> {
+        budget::spend(8);
         let buckets = self.buckets.get().saturating_add(count);
         let limit = self.memory.buckets_max();
         if buckets > limit { Err(Error::TooManyBuckets { limit, buckets }) } else { Ok(()) }
@@ -213,6 +225,16 @@ impl Aggregations {
         self.tree.is_empty()
     }
 
+    /// Returns the results for a shard without matches.
+    pub(in crate::search) fn nothing(&self) -> Vec<Partial> {
+        self.tree.nothing()
+    }
+
+    /// Whether the reduce takes time in proportion to the results of the shards, and runs no script.
+    pub fn reduces_quickly(&self) -> bool {
+        self.tree.reduce_cost() <= QUICK_AGGREGATIONS_MAX
+    }
+
     /// Returns the original JSON.
     pub fn to_json(&self) -> Value {
         Value::clone(&self.json)
@@ -259,6 +281,7 @@ impl Tree {
     }
 
     fn read_one(&mut self, name: &str, node: &Node<'_>, depth: usize) -> Result<()> {
+        budget::spend(16);
         if !node.is_object() {
             let reason = format!("Aggregation definition for [{name} starts with a [{}], expected a [START_OBJECT].", node.kind_name());
             return Err(parsing_at(node.place, reason));
@@ -327,8 +350,31 @@ impl Tree {
         Ok(())
     }
 
+    /// Counts the aggregations at all levels. One that may run a script counts as too many.
+    fn reduce_cost(&self) -> usize {
+        let cost = |entry: &Entry| 1 + if entry.kind == "scripted_metric" { QUICK_AGGREGATIONS_MAX } else { entry.subs.reduce_cost() };
+        self.entries.iter().map(cost).sum::<usize>() + self.pipelines.len() * QUICK_AGGREGATIONS_MAX
+    }
+
+    /// Refuses nested aggregations whose fixed buckets multiply beyond all bounds.
+    pub(super) fn check_fixed_buckets(&self, buckets_max: usize) -> Result<()> {
+        if self.fixed_buckets() <= buckets_max.max(FIXED_BUCKETS_MAX) {
+            return Ok(());
+        }
+        Err(Error::illegal_argument(format!(
+            "The filters and ranges of the nested aggregations multiply to more than [{buckets_max}] buckets. This limit can be set by \
+             changing the [search.max_buckets] cluster level setting."
+        )))
+    }
+
+    /// Returns the highest product of fixed buckets along a path of the tree.
+    fn fixed_buckets(&self) -> usize {
+        self.entries.iter().map(|entry| entry.aggregation.fixed_buckets().saturating_mul(entry.subs.fixed_buckets())).max().unwrap_or(1)
+    }
+
     /// Whether this level has an aggregation or pipeline aggregation called `name`.
     pub(super) fn has(&self, name: &str) -> bool {
+        budget::spend(1 + self.entries.len() / 4);
         self.entries.iter().any(|entry| entry.name == name) || self.pipelines.iter().any(|entry| entry.name == name)
     }
 
@@ -353,6 +399,7 @@ impl Tree {
     /// The results have incompatible types.
     pub(super) fn merge(&self, into: &mut [Partial], other: Vec<Partial>) -> Result<()> {
         for (entry, (into, other)) in self.entries.iter().zip(into.iter_mut().zip(other)) {
+            budget::tick();
             match (&mut *into, other) {
                 (Partial::Buckets(buckets), Partial::Empty) => buckets.lists += 1,
                 (Partial::Empty, Partial::Buckets(mut buckets)) => {
@@ -377,18 +424,21 @@ impl Tree {
         // A node returns no results for aggregations that it does not know. Treat those as empty.
         let partials = partials.into_iter().chain(std::iter::repeat(Partial::Empty));
         for (entry, partial) in self.entries.iter().zip(partials) {
+            budget::spend(8);
             let mut body = entry.aggregation.finish(partial, &entry.subs, reducing)?;
             if let Body::Metric(metric) = &body {
                 reducing.take((metric.fields.len() + metric.numbers.len()) * NUMBER_BYTES)?;
             }
             if let Body::Buckets(buckets) = &mut body {
                 for inner in &entry.subs.pipelines {
+                    budget::spend(1 + buckets.rows.len());
                     inner.pipeline.within(&inner.name, inner.meta.as_ref(), buckets, reducing)?;
                 }
             }
             answers.push(AggregationResult { name: entry.name.clone(), meta: entry.meta.clone(), body });
         }
         for entry in &self.pipelines {
+            budget::spend(64);
             if let Some(body) = entry.pipeline.beside(&entry.name, &answers)? {
                 answers.push(AggregationResult { name: entry.name.clone(), meta: entry.meta.clone(), body });
             }

@@ -19,7 +19,7 @@ pub use requests::{describe_query, explain_document};
 use super::index_error;
 use super::query::{self, QueryContext};
 use crate::shard::searcher::ShardSearcher;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 use tantivy::query::{self as library, Bm25StatisticsProvider, EnableScoring, Query as IndexQuery};
 use tantivy::{DocId, DocSet, Score, SegmentReader};
 
@@ -101,6 +101,7 @@ pub(super) struct Explainer<'e> {
 
 impl<'e> Explainer<'e> {
     pub(super) fn explain(self, query: &dyn IndexQuery) -> Result<Explanation> {
+        budget::spend(64);
         explainable(query).map_or_else(|| self.by_weight(query), |query| Explain::explain(query, self))
     }
 

@@ -10,7 +10,7 @@ use tandem_common::json::{Node, NodeValue, parse_tree};
 use tandem_common::mapping::field_types::{DateFormat, GeoPoint, Moment, Rounding, parse_ip, print_ip, scaled};
 use tandem_common::mapping::geometry::{Geometry, GeometryOptions};
 use tandem_common::mapping::{FieldType, FieldValue, LeafField, Mapping};
-use tandem_common::{Error, Result, pattern};
+use tandem_common::{Error, Result, budget, pattern};
 use tantivy::tokenizer::TokenizerManager;
 
 /// The resolved `fields` of a search.
@@ -107,6 +107,7 @@ impl<'s> SourceField<'s> {
     }
 
     fn values(&self, root: &Node<'_>) -> Vec<Value> {
+        budget::spend(4);
         let field_type = self.leaf.field_type;
         let found: Vec<_> = self.paths.iter().map(|path| values_at(root, path)).collect();
         // As in OpenSearch, the target of `copy_to` has values only if it and all its origins are in the source.

@@ -36,13 +36,14 @@ use explanations::Explanations;
 use fields::SourceFields;
 use inner_hits::{InnerHitsBudget, InnerHitsFetcher};
 use serde_json::{Map, Value};
-use tandem_common::{Error, Result, Settings};
+use tandem_common::{Error, Result, Settings, budget};
 use tantivy::DocId;
 
 /// With at least this many hits, a second thread loads half of them. Low in tests, so that they use two threads too.
 const LARGE_PAGE: usize = if cfg!(test) { 4 } else { 500 };
 
-/// Loads the hits for `top_docs`, in the same order. `shard` and `now_millis` must be those used in the query phase.
+/// Loads the hits for `top_docs`, in the same order. `shard` and `now_millis` must be those used in the query phase. At the
+/// timeout of the search, only the first hits are returned.
 ///
 /// # Errors
 /// A top doc that is not in this searcher, an option that does not fit the mapping, or a script that fails.
@@ -53,18 +54,26 @@ pub fn fetch_phase(
     now_millis: i64,
     settings: &Settings,
 ) -> Result<Vec<Hit>> {
+    // A scroll would skip the missing hits. So would a background task or an older coordinating node, neither of which brings a budget.
+    let timeout = source.timeout.filter(|_| source.scroll.is_none() && budget::limits().is_some());
     let fetch = |top_docs: &[TopDoc]| {
         let context = QueryContext { search: Some(source), ..QueryContext::of(shard, settings, now_millis, source) };
         let windows = if source.explain && !source.rescore.is_empty() { rescore_windows(&context, source)? } else { Windows::new() };
-        Fetcher::new(context, source, Selector::of(source))?.fetch(top_docs, windows)
+        let mut fetcher = Fetcher::new(context, source, Selector::of(source))?;
+        if timeout.is_some() { fetcher.fetch_until_timeout(top_docs, windows) } else { fetcher.fetch(top_docs, windows) }
     };
     let _searching = Searching::begin();
-    let helper = if top_docs.len() >= LARGE_PAGE && source.has_light_fetch() { Searching::join() } else { None };
-    let Some(helper) = helper else { return fetch(top_docs) };
-    let (mine, theirs) = top_docs.split_at(top_docs.len() / 2);
-    let (mut hits, rest) = helper.beside(|| fetch(mine), || fetch(theirs))?;
-    hits.extend(rest);
-    Ok(hits)
+    let fetch_all = || -> Result<Vec<Hit>> {
+        let helper = if top_docs.len() >= LARGE_PAGE && source.has_light_fetch() { Searching::join() } else { None };
+        let Some(helper) = helper else { return fetch(top_docs) };
+        let (mine, theirs) = top_docs.split_at(top_docs.len() / 2);
+        let (mut hits, rest) = helper.beside(|| fetch(mine), || fetch(theirs))?;
+        if hits.len() == mine.len() {
+            hits.extend(rest);
+        }
+        Ok(hits)
+    };
+    budget::with_timeout(timeout, fetch_all).unwrap_or_else(|| Ok(Vec::new()))
 }
 
 /// Validates the options that OpenSearch checks before the query phase. They are rejected even if nothing matches.
@@ -158,6 +167,21 @@ impl<'s> Fetcher<'s> {
         self.fetch_within(top_docs, &mut InnerHitsBudget::default())
     }
 
+    /// Like [`Fetcher::fetch`], in batches of doubling size, so that the best hits are whole when the timeout stops it.
+    fn fetch_until_timeout(&mut self, top_docs: &[TopDoc], rescore_windows: Windows) -> Result<Vec<Hit>> {
+        self.rescore_windows = rescore_windows;
+        let (mut hits, mut inner_hits) = (Vec::with_capacity(top_docs.len()), InnerHitsBudget::default());
+        let first_batch = if self.source.has_light_fetch() { LARGE_PAGE } else { 1 };
+        let fetch = || -> Result<()> {
+            while let Some(batch) = top_docs[hits.len()..].chunks(hits.len().max(first_batch)).next() {
+                hits.extend(self.fetch_within(batch, &mut inner_hits)?);
+            }
+            Ok(())
+        };
+        budget::until_timeout(fetch).transpose()?;
+        Ok(hits)
+    }
+
     fn fetch_within(&mut self, top_docs: &[TopDoc], budget: &mut InnerHitsBudget) -> Result<Vec<Hit>> {
         let mut hits = vec![Hit::default(); top_docs.len()];
         // In index order, each compressed block of stored documents is read once.
@@ -175,6 +199,7 @@ impl<'s> Fetcher<'s> {
     }
 
     fn hit(&mut self, top_doc: &TopDoc) -> Result<Hit> {
+        budget::spend(64);
         let (source, place) = (self.source, segment_of(self.context.shard, top_doc.address())?);
         let is_identified = source.stored_fields != Some(StoredFields::None) || self.context.scope.is_some();
         let is_loaded = is_identified || self.highlighter.is_some();
@@ -214,6 +239,7 @@ impl<'s> Fetcher<'s> {
     fn fields(&mut self, place: SegmentContext<'_>, doc: DocId, document: &Document) -> Result<Map<String, Value>> {
         let mut fields = self.stored.in_scope(&document.source, self.context.scope);
         for field in &self.doc_values {
+            budget::tick();
             let values = field.values(place, if matches!(field.name, "_id" | "_seq_no") { document.root } else { doc })?;
             if !values.is_empty() {
                 // A field requested twice returns its values twice.

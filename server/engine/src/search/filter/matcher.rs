@@ -3,7 +3,7 @@
 use super::super::sort_keys::index_error;
 use crate::shard::columns::{BLOCK, BlockBits, CachedMatches};
 use std::sync::Arc;
-use tandem_common::Result;
+use tandem_common::{Result, budget};
 use tantivy::query::Scorer;
 use tantivy::{COLLECT_BLOCK_BUFFER_LEN, DocId, TERMINATED};
 
@@ -148,6 +148,7 @@ impl<'s> Every<'s> {
 impl Matcher for Every<'_> {
     fn keep(&mut self, block: usize, bits: &mut BlockBits) -> Result<()> {
         for part in &mut self.0 {
+            budget::spend(16);
             part.keep(block, bits)?;
             if is_empty(bits) {
                 break;
@@ -178,6 +179,7 @@ impl Matcher for Any<'_> {
     fn keep(&mut self, block: usize, bits: &mut BlockBits) -> Result<()> {
         let mut rest = *bits;
         for part in &mut self.0 {
+            budget::spend(16);
             let mut found = rest;
             part.keep(block, &mut found)?;
             rest.iter_mut().zip(found).for_each(|(rest, found)| *rest &= !found);
@@ -241,6 +243,7 @@ impl Scanned {
     /// Returns the next match that has not been added to a block yet.
     fn peek(&mut self) -> DocId {
         if self.pending.is_empty() {
+            budget::spend(COLLECT_BLOCK_BUFFER_LEN);
             self.pending = 0..self.scorer.fill_buffer(&mut self.buffer);
         }
         if self.pending.is_empty() { TERMINATED } else { self.buffer.get(self.pending.start).copied().unwrap_or(TERMINATED) }

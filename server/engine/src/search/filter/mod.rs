@@ -21,7 +21,7 @@ use postings::Postings;
 use std::net::Ipv6Addr;
 use std::ops::Bound;
 use std::sync::Arc;
-use tandem_common::Result;
+use tandem_common::{Result, budget};
 use tantivy::columnar::Cardinality;
 use tantivy::fastfield::AliveBitSet;
 use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, EnableScoring, Occur, Query as IndexQuery, TermQuery, Weight};
@@ -438,7 +438,7 @@ impl<'s> Segment<'s> {
 ///
 /// # Errors
 /// The index cannot be read.
-pub(super) fn count_matches(segments: &mut [Segment<'_>], limit: u64, deadline: &Deadline<'_>) -> Result<u64> {
+pub(super) fn count_matches(segments: &mut [Segment<'_>], limit: u64, deadline: &Deadline) -> Result<u64> {
     let mut by_size: Vec<&mut Segment<'_>> = segments.iter_mut().collect();
     // Largest segment first: it usually exceeds the limit on its own.
     by_size.sort_by_key(|segment| std::cmp::Reverse(segment.place.segment.max_doc()));
@@ -447,7 +447,7 @@ pub(super) fn count_matches(segments: &mut [Segment<'_>], limit: u64, deadline: 
         if total > limit || deadline.ends() {
             break;
         }
-        total += segment.matches()?.count(limit - total, deadline)?;
+        total += deadline.attempt(|| segment.matches()?.count(limit - total, deadline))?.unwrap_or(0);
     }
     Ok(total)
 }
@@ -502,6 +502,7 @@ impl Matches<'_> {
     /// # Errors
     /// The index cannot be read.
     pub(super) fn among(&mut self, block: usize, mut bits: BlockBits) -> Result<BlockBits> {
+        budget::spend(32);
         if let Some(known) = self.counted.get(block) {
             bits.iter_mut().zip(known).for_each(|(bits, known)| *bits &= known);
             return Ok(bits);
@@ -535,7 +536,7 @@ impl Matches<'_> {
     ///
     /// # Errors
     /// The index cannot be read.
-    fn count(&mut self, limit: u64, deadline: &Deadline<'_>) -> Result<u64> {
+    fn count(&mut self, limit: u64, deadline: &Deadline) -> Result<u64> {
         let least = u64::from(self.least());
         if least > limit || (self.alive.is_none() && self.matcher.least() == self.matcher.most()) {
             return Ok(least);

@@ -12,7 +12,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use tandem_common::mapping::LeafField;
 use tandem_common::settings::catalogue::MAX_ANALYZED_OFFSET;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
@@ -75,6 +75,7 @@ impl<'h> FieldHighlighter<'h> {
     }
 
     pub(super) fn fragments(&self, document: &Document<'_>) -> Result<Vec<String>> {
+        budget::spend(64);
         if self.options.no_match_size == 0 && !self.matchers.iter().any(Matcher::can_match) {
             return Ok(Vec::new());
         }

@@ -8,6 +8,7 @@ use super::text::{Mark, Text};
 use crate::search::query::SoughtKind;
 use std::cmp::Reverse;
 use std::ops::Range;
+use tandem_common::budget;
 use tandem_common::mapping::LeafField;
 
 /// An occurrence of a term or phrase. Offsets refer to all values joined by a one-character separator.
@@ -103,6 +104,7 @@ fn phrase_at<'t>(first: &'t Token, found: &Occurrences<'t>, positions: &[usize])
     let slop = if let SoughtKind::Phrase { slop, .. } = found.leaf.kind { slop } else { 0 };
     let mut phrase = vec![first];
     for slot in found.slots.iter().skip(1) {
+        budget::tick();
         let last = phrase.last()?.position;
         let next = positions.get(positions.partition_point(|position| *position <= last)).filter(|next| **next <= last + 1 + slop)?;
         phrase.push(*slot.get(slot.binary_search_by_key(next, |token| token.position).ok()?)?);
@@ -176,6 +178,7 @@ fn render(fragments: Vec<Fragment>, values: &[Text<'_>], starts: &[usize], optio
 
 /// Moves each end of `range` outwards to one of `boundary_chars`, if there is one within `boundary_max_scan`.
 fn widen_to_chars(text: &Text<'_>, range: Range<usize>, loaded_end: usize, options: &Options) -> Range<usize> {
+    budget::spend(options.boundary_max_scan.min(text.len()));
     let is_boundary = |offset: &usize| text.slice(*offset..offset + 2).starts_with(|letter| options.boundary_chars.contains(letter));
     let scan = options.boundary_max_scan;
     let start = (0..range.start).rev().take(scan).find(is_boundary).map(|boundary| boundary + 1);

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::rc::Rc;
 use std::sync::Arc;
+use tandem_common::budget;
 use tandem_common::mapping::{FieldType, LeafField};
 use tantivy::Term;
 
@@ -86,10 +87,12 @@ impl Matcher {
         let mut by_slot: BTreeMap<(usize, usize), Vec<&Token>> = BTreeMap::new();
         for token in tokens {
             for slot in self.by_term.get(&token.term).into_iter().flatten() {
+                budget::tick();
                 by_slot.entry(*slot).or_default().push(token);
             }
         }
         self.leaves.iter().enumerate().filter_map(move |(number, leaf)| {
+            budget::spend(1 + tokens.len());
             let slots: Vec<Vec<&Token>> = match &leaf.kind {
                 SoughtKind::Pattern(matches) => vec![tokens.iter().filter(|token| matches(&token.term)).collect()],
                 _ => (0..leaf.slots.len()).map(|slot| by_slot.remove(&(number, slot)).unwrap_or_default()).collect(),
@@ -123,6 +126,7 @@ impl<'o> Occurrences<'o> {
     pub(super) fn within(&self, ranges: &[Range<usize>]) -> Vec<&'o Token> {
         let mut within = Vec::new();
         for slot in &self.slots {
+            budget::spend(slot.len() + ranges.len());
             let mut ranges = ranges.iter().peekable();
             for token in slot {
                 while ranges.next_if(|range| range.end <= token.position).is_some() {}
@@ -146,6 +150,7 @@ pub(super) struct Spans<'o> {
 fn ordered_spans<'o>(slots: &[Vec<&'o Token>], slop: usize) -> Spans<'o> {
     let mut spans = Spans::default();
     for first in slots.first().into_iter().flatten() {
+        budget::spend(slots.len());
         let (known, mut end) = (spans.tokens.len(), first.position + 1);
         spans.tokens.push(*first);
         spans.tokens.extend(slots.iter().skip(1).map_while(|slot| {
@@ -169,6 +174,7 @@ fn unordered_spans<'o>(slots: &[Vec<&'o Token>], slop: usize) -> Spans<'o> {
     let mut cursors: Vec<(&[&Token], bool)> = slots.iter().map(|slot| (slot.as_slice(), false)).collect();
     let position = |cursor: &(&[&Token], bool)| cursor.0.first().map(|token| token.position);
     while let Some(start) = cursors.iter().map(position).min().flatten() {
+        budget::spend(cursors.len());
         let end = cursors.iter().filter_map(position).max().unwrap_or(start) + 1;
         if end - start <= slots.len() + slop {
             spans.ranges.push(start..end);

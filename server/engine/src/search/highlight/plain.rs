@@ -6,6 +6,7 @@ use super::request::Options;
 use super::text::{Mark, Text};
 use foldhash::{HashMap, HashSet};
 use std::ops::Range;
+use tandem_common::budget;
 
 /// How one term matches in a value.
 #[derive(Default)]
@@ -49,6 +50,7 @@ fn find_matches<'t>(matcher: &'t Matcher, tokens: &'t [Token]) -> HashMap<&'t st
         let ranges = matcher.spans(&found, tokens).map(|spans| spans.ranges);
         let mut seen = HashSet::default();
         for token in ranges.as_ref().map_or_else(|| found.slots.concat(), |ranges| found.within(ranges)) {
+            budget::tick();
             let boost = found.leaf.boost_of(&token.term);
             let term = terms.entry(&token.term).or_insert_with(|| TermMatches { boost, ..TermMatches::default() });
             term.positions.insert(token.position);

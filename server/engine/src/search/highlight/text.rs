@@ -3,6 +3,7 @@
 use super::request::Options;
 use std::borrow::Cow;
 use std::ops::Range;
+use tandem_common::budget;
 
 pub(super) struct Text<'t> {
     text: Cow<'t, str>,
@@ -57,6 +58,7 @@ impl<'t> Text<'t> {
         let mut done = range.start;
         let mut marks = marks.iter().peekable();
         while let Some(mark) = marks.next() {
+            budget::tick();
             let (start, mut end) = (mark.range.start.max(done), mark.range.end);
             while let Some(overlapping) = marks.next_if(|next| next.range.start < end) {
                 end = end.max(overlapping.range.end);

@@ -8,6 +8,7 @@ use super::text::{Mark, Text};
 use crate::search::query::SoughtKind;
 use std::collections::BTreeMap;
 use std::ops::Range;
+use tandem_common::budget;
 
 const K1: f32 = 1.2;
 const B: f32 = 0.75;
@@ -97,6 +98,7 @@ fn passages<'t>(field: &FieldHighlighter<'_>, values: &'t [Text<'t>], mut rest: 
     for (value, text) in values.iter().enumerate() {
         let mut cutter = Cutter::new(text);
         while let Some(start) = rest.first().filter(|first| first.token.value == value).map(|first| first.token.range.start) {
+            budget::spend(16);
             let range = match options.boundary_scanner {
                 _ if options.number_of_fragments == 0 || !field.leaf.field_type.is_text() => 0..text.len(),
                 Some(BoundaryScanner::Word) => cutter.words.before(start + 1)..cutter.words.after(start),

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::OnceLock;
 use tandem_common::json::Node;
 use tandem_common::mapping::LeafField;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 use tantivy::Term;
 use tantivy::schema::Field;
 
@@ -138,6 +138,7 @@ pub(super) fn check_expensive(context: &QueryContext<'_>) -> Result<()> {
 
 /// Returns the indexed terms within the edit distance of `word`, each with its similarity from 0 to 1, the most similar first.
 pub(super) fn near_terms(context: &QueryContext<'_>, field: Field, word: &str, options: &FuzzyOptions) -> Result<Vec<(f32, Term)>> {
+    budget::checkpoint();
     let automaton = Levenshtein::new(word, options)?;
     let mut near = BTreeSet::new();
     for segment in context.shard.searcher.segment_readers() {
@@ -196,6 +197,7 @@ impl tantivy_fst::Automaton for Levenshtein {
     }
 
     fn is_match(&self, (read, state): &Self::State) -> bool {
+        budget::tick();
         *read == self.prefix.len() && matches!(self.rest.distance(*state), Distance::Exact(_))
     }
 

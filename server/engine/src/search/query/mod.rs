@@ -103,7 +103,7 @@ use tandem_common::json::{Location, Node, parse_tree};
 use tandem_common::mapping::{DerivedFields, FieldType};
 use tandem_common::settings::catalogue::MAX_CLAUSE_COUNT;
 use tandem_common::settings::nearest;
-use tandem_common::{Error, Result, Settings};
+use tandem_common::{Error, Result, Settings, budget};
 use tantivy::Term;
 use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, Query as IndexQuery, TermQuery, TermSetQuery};
 use tantivy::schema::IndexRecordOption;
@@ -219,6 +219,7 @@ impl<'c> QueryContext<'c> {
 
     /// Adds `count` leaf clauses, and fails once the whole query exceeds the clause limit.
     fn count_leaves(&self, count: usize) -> Result<()> {
+        budget::tick();
         let leaves = self.leaves.count.get() + count;
         self.leaves.count.set(leaves);
         // Lucene checks before it increments, so it allows one clause more than the limit.
@@ -302,6 +303,7 @@ impl Query {
     }
 
     fn parse_at(node: &Node<'_>, depth: usize) -> Result<Query> {
+        budget::spend(4);
         if depth > DEPTH_MAX {
             return Err(Error::illegal_argument(format!(
                 "The nested depth of the query exceeds the maximum nested depth for queries set in [{DEPTH_MAX}]"
@@ -388,6 +390,7 @@ impl Query {
 
     /// Builds the tantivy query for one shard.
     pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+        budget::spend(16);
         if self.boost.is_infinite() {
             return Err(Error::illegal_argument("boost must be a positive float, got Infinity"));
         }

@@ -13,7 +13,7 @@ use crate::shard::searcher::ShardSearcher;
 use std::collections::HashMap;
 use std::sync::Arc;
 use tandem_common::json::Node;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 use tantivy::index::SegmentId;
 use tantivy::query::{BooleanQuery, EmptyScorer, EnableScoring, Explanation, Occur, Query as IndexQuery, Scorer, Weight};
 use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED, Term};
@@ -174,6 +174,7 @@ struct JoinScorer {
 
 impl DocSet for JoinScorer {
     fn advance(&mut self) -> DocId {
+        budget::tick();
         let mut first = self.inner.doc();
         // Matches that are not nested documents of this path are skipped.
         while first != TERMINATED && !self.objects.has(first) {

@@ -1,6 +1,7 @@
 //! Lucene's query syntax: `title:(quick OR "brown fox"~2) -tag:x* n:[1 TO 5}^2`.
 
 use super::query_tokens::{Token, tokens};
+use tandem_common::budget;
 
 /// How deep parentheses may nest, which bounds recursion.
 const DEPTH_MAX: usize = 50;
@@ -94,6 +95,7 @@ fn has_wildcard(token: Token<'_>) -> bool {
 fn unescaped(text: &str) -> Result<String, Syntax> {
     let (mut letters, mut units) = (text.chars(), Vec::with_capacity(text.len()));
     while let Some(mut letter) = letters.next() {
+        budget::tick();
         if letter == '\\' {
             letter = letters.next().ok_or_else(|| Syntax("Term can not end with escape character.".to_owned()))?;
             if letter == 'u' {
@@ -147,6 +149,7 @@ impl<'t> Parser<'t> {
         }
         let mut clauses = Vec::new();
         while clauses.is_empty() || self.peek(0).is_some_and(|token| token != Token::Close) {
+            budget::tick();
             let conjunction = self.take(|token| Some(token).filter(|token| matches!(token, Token::And | Token::Or) && !clauses.is_empty()));
             let modifier = self.take(|token| match token {
                 Token::Plus => Some(Occurs::Must),

@@ -1,5 +1,7 @@
 //! The tokens of Lucene's classic query syntax. As there, the longest token wins, and among equally long ones an operator.
 
+use tandem_common::budget;
+
 /// A token. Texts still have their backslashes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Token<'t> {
@@ -42,6 +44,7 @@ pub(super) enum Token<'t> {
 pub(super) fn tokens(text: &str) -> Result<Vec<(Token<'_>, usize)>, usize> {
     let (mut found, mut at, mut is_in_range) = (Vec::new(), 0, false);
     while let Some(first) = text[at..].chars().next() {
+        budget::tick();
         if is_whitespace(first) {
             at += first.len_utf8();
             continue;
@@ -123,6 +126,7 @@ fn comparison(text: &str, is_value: bool) -> Option<(Token<'_>, usize)> {
     let term = term_length(rest, |_| true).0;
     let mut length = term;
     while rest[length..].starts_with([':', '/']) {
+        budget::tick();
         length += 1 + term_length(&rest[length + 1..], |_| true).0;
     }
     (is_apart || length > term).then(|| (Token::Comparison(operator, &rest[..length]), start + length))
@@ -147,6 +151,7 @@ fn closing(text: &str, mark: char) -> Option<usize> {
 fn term_length(text: &str, allowed: fn(char) -> bool) -> (usize, bool) {
     let (mut letters, mut is_pattern) = (text.char_indices(), false);
     while let Some((at, letter)) = letters.next() {
+        budget::tick();
         let lacks_escaped = letter == '\\' && letters.next().is_none();
         if lacks_escaped || is_whitespace(letter) || "!():^[]\"{}~/".contains(letter) || !allowed(letter) {
             return (at, is_pattern);

@@ -2,7 +2,7 @@
 //!
 //! Invalid syntax is ignored or read as terms. Operators are left-associative: a change of operator groups everything before it.
 
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 
 /// How deep parentheses may nest, which bounds recursion.
 const DEPTH_MAX: usize = 50;
@@ -194,6 +194,7 @@ impl<L> Reader<'_, L> {
         }
         let mut level = Level { at: start, end, top: None, join: None, last_join: None, negations: 0 };
         while let Some(letter) = self.peek(&level) {
+            budget::tick();
             match letter {
                 '(' if self.flags.has(Flags::PRECEDENCE) => self.group(&mut level, depth)?,
                 ')' if self.flags.has(Flags::PRECEDENCE) => level.at += 1,
@@ -257,6 +258,7 @@ impl<L> Reader<'_, L> {
         level.at = start;
         let mut escaped = false;
         while let Some(letter) = self.peek(level) {
+            budget::tick();
             if !escaped {
                 if letter == '\\' && self.flags.has(Flags::ESCAPE) {
                     escaped = true;
@@ -299,6 +301,7 @@ impl<L> Reader<'_, L> {
         level.at += 1;
         let mut text = String::new();
         while let Some(letter) = self.peek(level).filter(|letter| !self.ends_token(*letter)) {
+            budget::tick();
             text.push(letter);
             level.at += 1;
         }
@@ -320,6 +323,7 @@ impl<L> Reader<'_, L> {
         let mut text = String::new();
         let (mut escaped, mut is_prefix, mut is_fuzzy) = (false, false, false);
         while let Some(letter) = self.peek(level) {
+            budget::tick();
             if !escaped {
                 if letter == '\\' && self.flags.has(Flags::ESCAPE) {
                     (escaped, is_prefix) = (true, false);

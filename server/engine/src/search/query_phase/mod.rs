@@ -20,8 +20,7 @@ pub(super) use result::{compare_top_docs, counted, sort_top_docs};
 
 use super::aggregate::aggregate;
 use super::aggregations::Limits;
-use super::deadline::{Cancellation, Deadline};
-use super::failure::Failure;
+use super::deadline::Deadline;
 use super::fetch::check_fetch;
 use super::filter::{Filter, Order, Segment, SegmentContext, count_matches};
 use super::index_sort::index_sort;
@@ -44,21 +43,41 @@ use tandem_common::{Error, Result, Settings};
 /// # Errors
 /// The result window is too large, or a query or a sort does not fit the mapping.
 pub fn query_phase(shard: &ShardSearcher, source: &SearchSource, now_millis: i64, settings: &Settings) -> Result<QueryResult> {
-    query_phase_cancellable(shard, source, now_millis, settings, (&Limits::without_memory_limit(), &Cancellation::default()))
+    query_phase_limited(shard, source, now_millis, settings, &Limits::without_memory_limit())
 }
 
-/// As `query_phase`, with aggregation limits and cancellation through `cancellation`. The result of a cancelled search must not be used.
+/// As `query_phase`, with aggregation limits.
 ///
 /// # Errors
 /// As [`query_phase`].
-pub fn query_phase_cancellable(
+pub fn query_phase_limited(
     shard: &ShardSearcher,
     source: &SearchSource,
     now_millis: i64,
     settings: &Settings,
-    (limits, cancellation): (&Limits, &Cancellation),
+    limits: &Limits,
 ) -> Result<QueryResult> {
     let _searching = Searching::begin();
+    if let Some(result) = Deadline::after(source.timeout, |deadline| run(shard, source, now_millis, settings, (limits, deadline)))? {
+        return Ok(result);
+    }
+    let aggregations = source.aggregations.as_ref().map(|aggregations| aggregations.nothing());
+    Ok(QueryResult { aggregations, subqueries: subsearches(source)?.iter().map(|_| Vec::new()).collect(), ..timed_out(source) })
+}
+
+/// The result of a search that has found nothing before its timeout.
+fn timed_out(source: &SearchSource) -> QueryResult {
+    let (total, relation) = counted(source.track_total_hits(), 0);
+    QueryResult { total, relation, timed_out: true, ..QueryResult::nothing() }
+}
+
+fn run(
+    shard: &ShardSearcher,
+    source: &SearchSource,
+    now_millis: i64,
+    settings: &Settings,
+    (limits, deadline): (&Limits, &Deadline),
+) -> Result<QueryResult> {
     source.check(settings)?;
     if source.profile && shard.is_restricted() {
         // The counts in a profile would include the hidden documents that were skipped.
@@ -67,43 +86,42 @@ pub fn query_phase_cancellable(
     let profile = Profile::new(source);
     let context = QueryContext {
         search: Some(source),
-        failure: Failure::watching(cancellation, source.timeout),
         profile: profile.aggregations.clone(),
         ..QueryContext::of(shard, settings, now_millis, source)
     };
-    let phase = QueryPhase { context, cancellation, profile };
+    let phase = QueryPhase { context, deadline, profile };
     let subsearches = subsearches(source)?;
     // The hybrid query itself is run only to count hits and to aggregate.
     let counting = (!subsearches.is_empty()).then(|| SearchSource { from: None, size: Some(0), min_score: None, ..source.clone() });
     let main = counting.as_ref().unwrap_or(source);
     let matching = phase.select(main, main.query.as_ref())?;
     check_fetch(&phase.context, source)?;
-    let (aggregations, held) = phase
-        .profile
-        .aggregating
-        .time(1, || aggregate(&phase.context, matching.query(), main, &limits.of_index(settings), cancellation))?;
-    let (mut result, _) = phase.rank(main, matching)?;
+    let (aggregations, held) =
+        phase.profile.aggregating.time(1, || aggregate(&phase.context, matching.query(), main, &limits.of_index(settings), deadline))?;
+    let rank = |source: &SearchSource, matching: Selection| {
+        let ranked = deadline.attempt(|| phase.rank(source, matching))?;
+        Ok::<_, Error>(ranked.map_or_else(|| timed_out(source), |(result, _)| result))
+    };
+    let mut result = rank(main, matching)?;
     for subsearch in &subsearches {
         subsearch.check(settings)?;
-        let (part, _) = phase.rank(subsearch, phase.select(subsearch, subsearch.query.as_ref())?)?;
-        result.timed_out |= part.timed_out;
-        result.subqueries.push(part.top_docs);
+        result.subqueries.push(rank(subsearch, phase.select(subsearch, subsearch.query.as_ref())?)?.top_docs);
     }
     let best_value = if source.size() > 0 { best_value(&phase.context, &source.sort)? } else { None };
     phase.context.failure.check()?;
-    result.timed_out |= phase.context.failure.has_timed_out();
+    result.timed_out = deadline.was_over();
     Ok(QueryResult { aggregations, held, best_value, profile: phase.profile.to_json(source), ..result })
 }
 
 /// Ranks the hits again to learn which of them were rescored. Only explanations need that, so top docs do not record it.
 pub(super) fn rescore_windows(context: &QueryContext<'_>, source: &SearchSource) -> Result<Windows> {
-    let phase = QueryPhase { context: context.clone(), cancellation: &Cancellation::default(), profile: Profile::default() };
+    let phase = QueryPhase { context: context.clone(), deadline: &Deadline::default(), profile: Profile::default() };
     Ok(phase.rank(source, phase.select(source, source.query.as_ref())?)?.1)
 }
 
 struct QueryPhase<'c> {
     context: QueryContext<'c>,
-    cancellation: &'c Cancellation,
+    deadline: &'c Deadline,
     profile: Profile,
 }
 
@@ -116,13 +134,13 @@ impl QueryPhase<'_> {
 
     /// Counts the hits among the `matching` documents and finds the best.
     fn rank(&self, source: &SearchSource, matching: Selection) -> Result<(QueryResult, Windows)> {
-        let QueryPhase { context, cancellation, profile } = self;
+        let QueryPhase { context, deadline, profile } = self;
         let selection = match &source.post_filter {
             Some(filter) => self.select(source, Some(&Query::filtered(source.query.as_ref(), filter)?))?,
             None => matching,
         };
         let (index_sort, rescoring) = (index_sort(context), Rescoring::new(context, &source.rescore)?);
-        let mut search = Search::new(context, source, &selection, &index_sort, cancellation)?;
+        let mut search = Search::new(context, source, &selection, &index_sort, deadline)?;
         let limit = source.from() + source.size();
         let (top_docs, groups) = profile.collecting.time(1, || match &source.collapse {
             Some(collapse) => CollapseField::resolve(context, collapse)?.top_groups(&mut search, limit),
@@ -181,7 +199,7 @@ pub fn count(shard: &ShardSearcher, query: Option<&Query>, now_millis: i64) -> R
     let settings = Settings::new();
     let context = QueryContext::new(shard, &settings, now_millis);
     let filter = Selection::new(&context, &SearchSource::default(), query)?.filter(shard)?;
-    let count = count_matches(&mut segments(shard, &filter, Order::Ascending), u64::MAX, &Deadline::new(&Cancellation::default(), None))?;
+    let count = count_matches(&mut segments(shard, &filter, Order::Ascending), u64::MAX, &Deadline::default())?;
     context.failure.check()?;
     Ok(count)
 }

@@ -4,7 +4,7 @@ use super::ranking::Ranking;
 use super::{QueryResult, Selection, TopDoc, counted, segments};
 use crate::search::collect::{Best, Candidate, SegmentCollector};
 use crate::search::constant::same_score;
-use crate::search::deadline::{Cancellation, Deadline};
+use crate::search::deadline::Deadline;
 use crate::search::filter::{Filter, Order, Segment, SegmentContext, count_matches};
 use crate::search::first::{first_sequenced, sequenced_after};
 use crate::search::key_reader::KeyReader;
@@ -15,9 +15,8 @@ use crate::search::sort_keys::index_error;
 use crate::search::sorted::Sorting;
 use crate::search::threads::score_all;
 use crate::search::{SearchSource, SortSpec, TrackTotalHits};
-use crate::shard::columns::{BLOCK, seq_no_of};
+use crate::shard::columns::seq_no_of;
 use tandem_common::Result;
-use tandem_common::env::clock;
 use tantivy::query::{EnableScoring, Weight};
 use tantivy::{DocSet, Score, TERMINATED};
 
@@ -40,7 +39,7 @@ pub(super) struct Search<'c> {
     total: u64,
     max_score: Option<Score>,
     ended: Option<Ended>,
-    deadline: Deadline<'c>,
+    deadline: &'c Deadline,
 }
 
 impl<'c> Search<'c> {
@@ -49,7 +48,7 @@ impl<'c> Search<'c> {
         source: &'c SearchSource,
         selection: &'c Selection,
         index_sort: &'c [SortSpec],
-        cancellation: &'c Cancellation,
+        deadline: &'c Deadline,
     ) -> Result<Self> {
         let mut ranking = Ranking::new(context, source)?;
         let uses_scores = source.track_scores || ranking.needs_scores();
@@ -62,7 +61,6 @@ impl<'c> Search<'c> {
         if let Some(last) = source.scroll.as_ref().and_then(|cursor| cursor.after.as_ref()) {
             ranking.resume(context, last)?;
         }
-        let deadline = Deadline::new(cancellation, source.timeout.map(|timeout| clock::now() + timeout));
         Ok(Search { context, source, selection, ranking, needs_scores, same_score, total: 0, max_score: None, ended: None, deadline })
     }
 
@@ -94,7 +92,7 @@ impl<'c> Search<'c> {
     /// As [`Search::scan`], but skips the blocks in which a collector would keep nothing.
     pub(super) fn sorted<C: SegmentCollector>(&mut self, open: impl Fn(SegmentContext<'_>) -> Result<C>) -> Result<Vec<TopDoc>> {
         let mut top_docs = self.with_same_score(self.same_score.unwrap_or_default(), Order::Any, |search, segments| {
-            search.sorting().collect_each(search.context, segments, &search.deadline, open)
+            search.sorting().collect_each(search.context, segments, search.deadline, open)
         })?;
         self.ranking.sort(&mut top_docs);
         Ok(top_docs)
@@ -107,7 +105,7 @@ impl<'c> Search<'c> {
             relation,
             max_score: self.max_score.filter(|_| self.source.shows_max_score()),
             top_docs: top_docs.into_iter().map(|top_doc| top_doc.trimmed_for(self.source)).collect(),
-            timed_out: self.ended == Some(Ended::TimedOut) || self.deadline.was_over(),
+            timed_out: self.deadline.was_over(),
             terminated_early: self.ended == Some(Ended::Enough),
             ..QueryResult::nothing()
         }
@@ -151,9 +149,10 @@ impl<'c> Search<'c> {
         let mut segments = segments(self.context.shard, &filter, order);
         // `max_score` is reported even past the last page, which requires knowing whether anything matches.
         if self.count_limit() > 0 || (self.needs_scores && self.source.search_after.is_some()) {
-            self.total = count_matches(&mut segments, self.count_limit(), &self.deadline)?;
+            self.total = count_matches(&mut segments, self.count_limit(), self.deadline)?;
         }
-        let mut candidates = find(self, &mut segments)?;
+        let found = if self.deadline.was_over() { None } else { self.deadline.attempt(|| find(self, &mut segments))? };
+        let mut candidates = found.unwrap_or_default();
         self.max_score = (self.total > 0 || !candidates.is_empty()).then_some(score);
         candidates.iter_mut().for_each(|candidate| candidate.score = score);
         let mut top_docs = Vec::with_capacity(candidates.len());
@@ -173,8 +172,8 @@ impl<'c> Search<'c> {
         let best = if filter.is_known() {
             self.pruned(&filter, limit)?
         } else {
-            let found = score_all(self.context.shard, self.selection.query(), limit, &self.deadline)?;
-            (self.total, self.ended) = (found.total, found.timed_out.then_some(Ended::TimedOut));
+            let found = score_all(self.context.shard, self.selection.query(), limit, self.deadline)?;
+            self.total = found.total;
             found.best
         };
         let candidates = best.into_candidates();
@@ -186,12 +185,15 @@ impl<'c> Search<'c> {
     fn pruned(&mut self, filter: &Filter, limit: usize) -> Result<Best> {
         let shard = self.context.shard;
         let mut segments = segments(shard, filter, Order::Ascending);
-        self.total = count_matches(&mut segments, self.count_limit(), &self.deadline)?;
+        self.total = count_matches(&mut segments, self.count_limit(), self.deadline)?;
+        if self.deadline.was_over() {
+            return Ok(Best::new(limit));
+        }
         let split = SplitQuery::of(shard, self.selection.query())?;
-        let mut scored = Scored::new(shard, &split, limit, &self.deadline)?;
+        let mut scored = Scored::new(shard, &split, limit, self.deadline)?;
         let filter_leads = split.filter_should_lead(&mut segments, (self.total <= self.count_limit()).then_some(self.total))?;
-        for segment in &mut segments {
-            if filter_leads { scored.among(segment)? } else { scored.leading(segment.place)? }
+        for segment in segments.iter_mut().take_while(|_| !self.deadline.was_over()) {
+            self.deadline.attempt(|| if filter_leads { scored.among(segment) } else { scored.leading(segment.place) })?;
         }
         Ok(scored.best)
     }
@@ -207,11 +209,13 @@ impl<'c> Search<'c> {
         let weight = self.selection.query().weight(scoring).map_err(index_error)?;
         let mut top_docs = Vec::new();
         for place in SegmentContext::all(self.context.shard) {
-            if self.ended.is_some() {
+            if self.ended.is_some() || self.deadline.was_over() {
                 break;
             }
             let (readers, mut collector) = (self.ranking.readers(self.context, place.segment)?, open(place)?);
-            self.ended = self.scan_segment(&*weight, place, &readers, &mut collector)?;
+            let deadline = self.deadline;
+            self.ended =
+                deadline.attempt(|| self.scan_segment(&*weight, place, &readers, &mut collector))?.unwrap_or(Some(Ended::TimedOut));
             top_docs.extend(collector.finish().iter().map(|candidate| TopDoc::of(candidate, &readers)));
         }
         self.ranking.sort(&mut top_docs);
@@ -234,7 +238,7 @@ impl<'c> Search<'c> {
             if doc == TERMINATED {
                 break;
             }
-            if (visited + 1).is_multiple_of(BLOCK) && self.deadline.ends() {
+            if self.deadline.ends_at_document() {
                 return Ok(Some(Ended::TimedOut));
             }
             if place.segment.is_deleted(doc) {

@@ -8,7 +8,7 @@ use super::{Correction, CorrectionEntry, Input, Suggested};
 use crate::analysis::TokenKind;
 use crate::search::query::QueryContext;
 use std::collections::{BTreeMap, HashSet};
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 
 /// The maximum total number of terms in the partial phrases scored for one suggestion. Bounds its time and memory.
 const SCORED_TERMS_MAX: usize = 10_000_000;
@@ -147,6 +147,7 @@ impl PathSearch<'_> {
     }
 
     fn extended(&mut self, mut path: Path, choice: usize) -> Result<Path> {
+        budget::spend(16);
         path.choices.push(choice);
         self.scored_terms += path.choices.len().max(10);
         if self.scored_terms > SCORED_TERMS_MAX {

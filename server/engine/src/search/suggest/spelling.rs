@@ -9,7 +9,7 @@ use crate::search::object_field::ObjectField;
 use crate::shard::searcher::ShardSearcher;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 use tantivy::query::FuzzyTermQuery;
 use tantivy::schema::Field;
 use tantivy::{InvertedIndexReader, Term};
@@ -174,6 +174,7 @@ impl Dictionary {
 
     /// Returns the best `size` corrections of `token`.
     pub(super) fn corrections(&self, token: &str, options: &SpellingOptions, size: usize) -> Result<Vec<Correction>> {
+        budget::checkpoint();
         let own = self.doc_freq(token)?;
         let is_correct = own > if options.mode == Mode::Missing { 0 } else { self.documents_for(options.max_term_freq).ceil() as u64 };
         if is_correct || !(options.min_word_length..=TOKEN_LENGTH_MAX).contains(&token.chars().count()) {

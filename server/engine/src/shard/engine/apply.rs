@@ -7,6 +7,7 @@ use crate::shard::operation::{LoggedKind, LoggedOperation};
 use crate::shard::planted::{self, Bug};
 use crate::shard::schema::DocumentMeta;
 use crate::shard::vectors::{VectorsPlugin, VectorsWriter};
+use tandem_common::env::heap;
 use tandem_common::mapping::{ParseMode, ParsedDocument};
 use tandem_common::planted::Bug as OfNode;
 use tandem_common::{Error, Result, SeqNo};
@@ -59,6 +60,7 @@ impl Engine {
     }
 
     fn add_document(&mut self, mut document: ParsedDocument, meta: DocumentMeta<'_>) -> Result<()> {
+        let heap_before = heap::of_thread();
         self.schema.analyze_values(&mut document, self.index.tokenizers(), &self.analysis);
         let (id, bytes) = (meta.id, meta.source.len());
         let documents = self.schema.documents(document, meta);
@@ -71,7 +73,8 @@ impl Engine {
             }
         };
         open.add(id, documents).map_err(failed)?;
-        self.unseen += bytes;
+        // Some analyzers make far more of a text than its size suggests.
+        self.unseen += bytes.max(usize::try_from(heap::of_thread().wrapping_sub(heap_before)).unwrap_or(0));
         if self.unseen >= BYTES_PER_LOOK {
             self.unseen = 0;
             if open.is_full() {

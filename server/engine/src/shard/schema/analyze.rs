@@ -4,6 +4,7 @@ use super::ShardSchema;
 use crate::analysis::AnalyzerRegistry;
 use smallvec::SmallVec;
 use std::collections::{HashMap, HashSet};
+use tandem_common::budget;
 use tandem_common::mapping::field_types::completion_entry;
 use tandem_common::mapping::{FieldType, FieldValue, IndexOptions, LeafField, LeafOptions, ParsedDocument, PositionedToken};
 use tantivy::tokenizer::TokenizerManager;
@@ -130,6 +131,7 @@ fn words_of(tokenizers: &TokenizerManager, analyzer: &str, text: &str) -> Vec<Po
     let mut stream = tokenizer.token_stream(text);
     let mut words = Vec::new();
     while stream.advance() {
+        budget::tick();
         let token = stream.token();
         words.push(PositionedToken { text: token.text.clone(), position: token.position, length: token.position_length });
     }

@@ -19,7 +19,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tandem_common::mapping::LeafField;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 use tantivy::schema::{Field, FieldEntry, Schema, SchemaBuilder, TextOptions};
 use tantivy::{DocAddress, DocId, SegmentReader};
 
@@ -148,6 +148,7 @@ impl ShardSearcher {
     /// # Errors
     /// The index cannot be read, or the document is hidden.
     pub(crate) fn stored(&self, address: DocAddress) -> Result<StoredDocument> {
+        budget::spend(64);
         if self.hides(self.searcher.segment_reader(address.segment_ord), address.doc_id) {
             return Err(Error::internal("a hidden document cannot be loaded"));
         }

@@ -444,7 +444,7 @@ impl IndexShard {
     /// Parses the document of a write with the current mapping. Does no I/O.
     ///
     /// # Errors
-    /// The document does not fit the mapping, or is too large for the translog.
+    /// The document does not fit the mapping, or is too large for the translog or for the budget of its request.
     pub fn parse(&self, operation: WriteOperation) -> Result<ParsedOperation> {
         let mapping = self.inner.mapping.load();
         let document = match &operation.kind {
@@ -453,6 +453,7 @@ impl IndexShard {
                 let limits = self.inner.settings.load().document_limits;
                 let parsed = mapping.parse_document_within(&operation.id, source, ParseMode::Strict, limits);
                 let parsed = parsed.and_then(|parsed| parsed.check_routing(operation.routing.as_deref()).map(|()| parsed));
+                let parsed = parsed.and_then(|parsed| self.inner.analysis.check_cost(&mapping, &parsed).map(|()| parsed));
                 let parsed = parsed.and_then(|parsed| self.inner.analysis.check_frequencies(&mapping, &parsed).map(|()| parsed));
                 Some(parsed.inspect_err(|_| {
                     self.inner.counters.rejected_documents.fetch_add(1, Ordering::Relaxed);

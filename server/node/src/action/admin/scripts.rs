@@ -5,6 +5,7 @@ use super::publish::publish;
 use crate::action::Services;
 use tandem_cluster::Command;
 use tandem_cluster::command::{DeleteScript, PutScript};
+use tandem_common::blocking::Lane;
 use tandem_common::script::{StoredScript, StoredScripts};
 use tandem_common::settings::catalogue::SCRIPT_MAX_BYTES;
 use tandem_common::{Context, Error, Result, blocking};
@@ -33,7 +34,8 @@ pub struct PutScriptRequest {
 #[tandem_common::boxed]
 pub async fn put(services: &Services, context: &Context, request: PutScriptRequest) -> Result<Acknowledged> {
     let bytes_max = SCRIPT_MAX_BYTES.get(&services.cluster_settings());
-    let PutScriptRequest { id, script, .. } = blocking::run(move || validate(&request, bytes_max).map(|()| request)).await?;
+    let PutScriptRequest { id, script, .. } =
+        blocking::run_stoppable(Lane::Short, move || validate(&request, bytes_max).map(|()| request)).await?;
     publish(services, context, Command::PutScript(PutScript { id, script })).await
 }
 

@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_cluster::IndexMetadata;
 use tandem_cluster::state::IndexState;
+use tandem_common::blocking::Lane;
 use tandem_common::env::clock;
 use tandem_common::mapping::{FieldCapability, Mapping};
 use tandem_common::security::Restrictions;
@@ -88,7 +89,7 @@ pub async fn execute(services: &Services, context: &Context, request: FieldCapsR
         }
     }
     if request.include_unmapped {
-        return blocking::run(move || Ok(response.with_unmapped())).await;
+        return blocking::run_stoppable(Lane::Short, move || Ok(response.with_unmapped())).await;
     }
     Ok(response)
 }
@@ -114,7 +115,7 @@ pub(super) async fn in_cluster(services: &Services, context: &Context, request: 
         let rules = access::restrictions(services, context, &index)?;
         described.push((index, rules));
     }
-    blocking::run(move || FieldCapsResponse::of(&described, &request.fields)).await
+    blocking::run_stoppable(Lane::Short, move || FieldCapsResponse::of(&described, &request.fields)).await
 }
 
 /// Asks a shard whether a query may match in it.

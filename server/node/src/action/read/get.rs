@@ -13,7 +13,7 @@ use std::time::Duration;
 use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::env::clock;
 use tandem_common::planted::{self, Bug};
-use tandem_common::{Context, Error, IndexUuid, PrimaryTerm, Result, SeqNo, blocking};
+use tandem_common::{Context, Error, IndexUuid, PrimaryTerm, Result, SeqNo, blocking, budget};
 use tandem_engine::search::{Restriction, SourceFilter, StoredValues};
 use tandem_engine::shard::{GetResult, IndexShard};
 use tandem_proto::shard as wire;
@@ -269,6 +269,7 @@ async fn get_remote(
     };
     let calls = services.cluster.peers().shards(address);
     let answer = services.cluster.while_member(address, calls.get(message, context.remaining())).await?;
+    budget::adopt(answer.found.as_ref().and_then(|found| found.source.as_ref()).map_or(0, Bytes::len));
     Ok(answer.found.map(|found| GetResult {
         version: found.version,
         seq_no: SeqNo(found.seq_no),

@@ -14,10 +14,10 @@ use tandem_common::settings::Definition;
 use tandem_common::settings::catalogue::{
     MAX_DOCVALUE_FIELDS, MAX_INNER_RESULT_WINDOW, MAX_TERMS_COUNT, QUERY_DEFAULT_FIELD, QUERY_STRING_LENIENT, REQUEST_CACHE_ENABLE,
 };
-use tandem_common::{Checkpoint, Error, NodeId, Result, Settings, blocking};
+use tandem_common::{Checkpoint, Error, NodeId, Result, Settings, blocking, budget};
 use tandem_engine::search::{
-    AggregationLimits, Awaited, Cancellation, HeldMemory, Hit, QueryResult, Restriction, SearchSource, Suggested, fetch_phase,
-    query_phase_cancellable, reduce, suggest, to_wire,
+    AggregationLimits, Awaited, HeldMemory, Hit, QueryResult, Restriction, SearchSource, Suggested, fetch_phase, query_phase_limited,
+    reduce, suggest, to_wire,
 };
 use tandem_engine::shard::{IndexShard, ShardSearcher};
 
@@ -105,13 +105,13 @@ impl LocalQuery {
         // Restricting a new searcher takes a pass over the shard.
         let Some(light) = light.filter(|_| self.restriction.is_none()) else { return self.run_on_blocking_pool(awaited).await };
         let kind = light::kind_of(self.shard.shard_id(), &self.source);
-        if light.expects(kind) && self.is_promptly_cancellable() && !simulation::is_active() {
-            let wanted = Cancellation::within(light::LIMIT);
-            let queried = blocking::here(|| self.search(&wanted, awaited));
-            if !wanted.is_cancelled() {
-                queried.iter().for_each(|queried| light.took(kind, queried.took));
-                return queried;
-            }
+        if light.expects(kind)
+            && self.is_promptly_cancellable()
+            && !simulation::is_active()
+            && let Some(queried) = budget::within(light::LIMIT, || blocking::here(|| self.search(awaited)))
+        {
+            queried.iter().for_each(|queried| light.took(kind, queried.took));
+            return queried;
         }
         let queried = self.run_on_blocking_pool(awaited).await?;
         light.took(kind, queried.took);
@@ -120,21 +120,19 @@ impl LocalQuery {
 
     /// Returns whether the search reacts to cancellation promptly.
     fn is_promptly_cancellable(&self) -> bool {
-        light::is_bounded(&self.source)
+        // A search can name a derived field of the mapping wherever it names a field, and then runs its script.
+        let index = self.state.indices.get(&self.shard.shard_id().index);
+        index.is_some_and(|index| index.mapping.derived().is_empty())
+            && light::is_bounded(&self.source)
             && (self.source.aggregations.is_none() || self.shard.searcher().documents() <= AGGREGATED_DOCUMENTS_MAX)
     }
 
     /// Runs the query on the blocking pool.
     async fn run_on_blocking_pool(self, awaited: usize) -> Result<QueriedHere> {
-        // If the client disconnects or the task is cancelled, dropping this guard cancels the search.
-        let waiting = Waiting::default();
-        let wanted = Arc::clone(&waiting.0);
-        let queried = blocking::run_in(Lane::Requests, move || self.search(&wanted, awaited)).await;
-        drop(waiting);
-        queried
+        blocking::run_in(Lane::Requests, move || self.search(awaited)).await
     }
 
-    fn search(&self, wanted: &Cancellation, awaited: usize) -> Result<QueriedHere> {
+    fn search(&self, awaited: usize) -> Result<QueriedHere> {
         let Self { shard, source, settings, now_millis, .. } = self;
         let _running = shard.running_query();
         let began = clock::now();
@@ -145,15 +143,13 @@ impl LocalQuery {
         }
         let mut result = match source.is_only_suggest() {
             true => QueryResult::nothing(),
-            false => {
-                self.cached(&searcher, || query_phase_cancellable(&searcher, source, *now_millis, settings, (&self.limits, wanted)))?
-            }
+            false => self.cached(&searcher, || query_phase_limited(&searcher, source, *now_millis, settings, &self.limits))?,
         };
-        if wanted.is_cancelled() {
-            return Err(Error::TaskCancelled { reason: "nobody waits for the search".to_owned() });
-        }
+        budget::end_slice();
         let suggesting = (!source.suggest.is_empty()).then(clock::now);
-        let suggested = suggest(&searcher, source, *now_millis, settings)?;
+        let suggested = budget::with_timeout(source.timeout, || suggest(&searcher, source, *now_millis, settings)).transpose()?;
+        result.timed_out |= suggested.is_none();
+        let suggested = suggested.unwrap_or_default();
         let queried = clock::now();
         if let Some(suggesting) = suggesting {
             shard.count_suggest(queried.saturating_duration_since(suggesting));
@@ -205,16 +201,6 @@ impl LocalQuery {
             self.shard.request_cache().keep(searcher, key, kept, bytes);
         }
         Ok(found)
-    }
-}
-
-/// A guard that cancels the search on drop.
-#[derive(Default)]
-struct Waiting(Arc<Cancellation>);
-
-impl Drop for Waiting {
-    fn drop(&mut self) {
-        self.0.cancel();
     }
 }
 

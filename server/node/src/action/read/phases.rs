@@ -15,7 +15,7 @@ use tandem_common::blocking::Lane;
 use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
 use tandem_common::json::to_bytes;
-use tandem_common::{Checkpoint, Context, Error, IndexUuid, NodeId, Result, blocking};
+use tandem_common::{Checkpoint, Context, Error, IndexUuid, NodeId, Result, blocking, budget};
 use tandem_engine::search::{Hit, QueryResult, Restriction, SearchSource, Suggested, TopDoc, fetch_phase, from_wire, to_wire};
 use tandem_engine::shard::{IndexShard, ShardSearcher};
 use tandem_proto::shard as wire;
@@ -138,6 +138,7 @@ async fn query(
     };
     let calls = services.cluster.peers().shards(address);
     let answer = services.cluster.while_member(address, calls.query(request, context.remaining())).await?;
+    budget::adopt(answer.result.len() + answer.aggregations.len());
     let (mut result, suggested, checkpoint, awaited): Answered = decode(&answer.result)?;
     if source.aggregations.is_some() {
         if answer.aggregations.is_empty() {
@@ -163,6 +164,7 @@ pub(super) async fn fetch(
         Snapshot::There { calls, context_id } => {
             let request = wire::FetchRequest { context_id, top_docs: to_bytes(&top_docs)?, source: to_bytes(&**source)?, now_millis };
             let fetched = services.cluster.while_member(calls.address(), calls.fetch(request, context.remaining())).await?;
+            budget::adopt(fetched.hits.len());
             decode(&fetched.hits)
         }
         Snapshot::Reader(reader) => {

@@ -17,7 +17,7 @@ use tandem_cluster::{ClusterState, IndexMetadata, index_names};
 use tandem_common::context::ACKNOWLEDGE_TIMEOUT;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{APPEND_ONLY, AUTO_CREATE_INDEX};
-use tandem_common::{Context, Error, Result, ids, pattern};
+use tandem_common::{Context, Error, Result, budget, ids, pattern};
 use tandem_engine::shard::Condition;
 
 /// A bulk request. Items for the same document apply in order.
@@ -87,6 +87,8 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
     let began = clock::now();
     let conditions = validate(&services.cluster.state(), &request.items)?;
     resolve::refuse_read_only(&services.cluster.state())?;
+    // From here on each item has an outcome of its own, and a lack of memory fails only those that are not sequenced yet.
+    budget::commit();
     let mut batch = Batch { writes: request.items, conditions, settled: BTreeMap::new() };
     let mut permissions = Permissions::new(services, context);
     permissions.check(&mut batch);

@@ -17,6 +17,7 @@ use crate::action::{RefreshPolicy, Services, ShardsHeader};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_cluster::{ClusterState, IndexMetadata};
+use tandem_common::budget::{self, Budget, Limits};
 use tandem_common::env::clock;
 use tandem_common::mapping::FieldType;
 use tandem_common::planted::{self, Bug};
@@ -28,6 +29,8 @@ use tandem_engine::shard::{Condition, IndexShard, ParsedOperation, WriteKind, Wr
 
 /// Runs with more documents than this are parsed on the blocking pool.
 const PARSE_INLINE_MAX: usize = 8;
+/// So are runs with a document of more bytes than this.
+const PARSE_INLINE_BYTES_MAX: usize = 256 << 10;
 /// The maximum rounds of dynamic mapping updates before a document fails. Concurrent mapping changes can require several.
 const MAPPING_ROUNDS_MAX: usize = 8;
 
@@ -242,7 +245,8 @@ impl Writer<'_> {
         let failed = |error| Box::new((position, Err(error)));
         let found = self.shard.get(&item.id, true, self.context.deadline).await.map_err(failed)?;
         let planner = Planner { index: &self.index, shard: self.number, item: &item, scripts: &self.scripts };
-        match planner.plan(body, found).await.map_err(failed)? {
+        let planned = budget::guard(Box::pin(planner.plan(body, found))).await;
+        match planned.map_err(failed)? {
             Planned::Noop { found, shown } => Err(Box::new((position, Ok(self.noop(&item, found, shown))))),
             Planned::Write { mut kind, condition, routing, shown } => {
                 if let (true, WriteKind::Index { source } | WriteKind::Create { source }) = (self.pipes_updates, &mut kind) {
@@ -300,7 +304,7 @@ impl Writer<'_> {
         }
         let slow = SlowWrites::begin(&self.index, self.number, &operations);
         let _running = self.shard.running_writes(&operations);
-        let mut parsed = parse_all(&self.shard, operations).await;
+        let mut parsed = parse_all(&self.shard, operations, self.services.background_limits()).await;
         if self.fixed_mapping {
             for outcome in parsed.iter_mut().filter(|outcome| outcome.as_ref().is_ok_and(|parsed| parsed.dynamic_update().is_some())) {
                 *outcome = Err(permissions::mapping_refusal());
@@ -488,7 +492,7 @@ async fn map_fields(
             let slot = &mut parsed[position];
             let Ok(operation) = std::mem::replace(slot, Err(Error::internal("taken"))) else { continue };
             let refused = operation.dynamic_update().and_then(|update| added.iter().find(|(body, _)| body == update));
-            let parsed_again = shard.parse(operation.into_operation());
+            let parsed_again = parse(shard, operation.into_operation(), services.background_limits());
             *slot = match (refused, parsed_again) {
                 // If another document has mapped some of the fields meanwhile, the rest is a new update, which may succeed.
                 (Some((body, error)), Ok(still)) if still.dynamic_update() == Some(body) => Err(error.clone()),
@@ -520,17 +524,32 @@ async fn check_percolator_fields(
     }
     let (count, shard, settings) = (parsed.len(), Arc::clone(shard), index.settings.clone());
     let scripts = Arc::clone(&services.cluster.state().scripts);
-    let checked = blocking::run(move || check_stored_queries(&shard, &settings, &scripts, &mut parsed).map(|()| parsed)).await;
+    let check = move || check_stored_queries(&shard, &settings, &scripts, &mut parsed).map(|()| parsed);
+    let checked = blocking::run_stoppable(blocking::Lane::Short, check).await;
     checked.unwrap_or_else(|error| (0..count).map(|_| Err(error.clone())).collect())
 }
 
-async fn parse_all(shard: &Arc<IndexShard>, operations: Vec<WriteOperation>) -> Vec<Result<ParsedOperation>> {
-    if operations.len() <= PARSE_INLINE_MAX {
-        return operations.into_iter().map(|operation| shard.parse(operation)).collect();
+/// Parses a document within the budget of its request, or within `limits` if it comes from a background task. This is the last step at which
+/// a write can be refused for its memory: no copy has it yet.
+fn parse(shard: &IndexShard, operation: WriteOperation, limits: Limits) -> Result<ParsedOperation> {
+    let guarded = || budget::guarded(|| shard.parse(operation));
+    if budget::limits().is_some() { guarded() } else { Budget::new(limits).enter(guarded) }
+}
+
+async fn parse_all(shard: &Arc<IndexShard>, operations: Vec<WriteOperation>, limits: Limits) -> Vec<Result<ParsedOperation>> {
+    let is_small = |operation: &WriteOperation| match &operation.kind {
+        WriteKind::Index { source } | WriteKind::Create { source } | WriteKind::IndexNew { source } => {
+            source.len() <= PARSE_INLINE_BYTES_MAX
+        }
+        WriteKind::Delete => true,
+    };
+    if operations.len() <= PARSE_INLINE_MAX && operations.iter().all(is_small) {
+        return operations.into_iter().map(|operation| parse(shard, operation, limits)).collect();
     }
     let count = operations.len();
     let worker = Arc::clone(shard);
-    let parsed = blocking::run(move || Ok(operations.into_iter().map(|operation| worker.parse(operation)).collect::<Vec<_>>())).await;
+    let parse_each = move || Ok(operations.into_iter().map(|operation| parse(&worker, operation, limits)).collect::<Vec<_>>());
+    let parsed = blocking::run(parse_each).await;
     parsed.unwrap_or_else(|error| (0..count).map(|_| Err(error.clone())).collect())
 }
 

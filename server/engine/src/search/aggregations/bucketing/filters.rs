@@ -11,7 +11,7 @@ use crate::search::filter::SegmentContext;
 use crate::search::query::{Query, parsing_at};
 use serde_json::Map;
 use tandem_common::json::NodeValue;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 
 /// The default `other_bucket_key`.
 const OTHER_DEFAULT: &str = "_other_";
@@ -71,6 +71,10 @@ impl FiltersAggregation {
 }
 
 impl Aggregation for FiltersAggregation {
+    fn fixed_buckets(&self) -> usize {
+        self.names().count()
+    }
+
     fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let filters = self.filters.iter().map(|(_, query)| Filter::new(query, &building.query));
         Ok(Box::new(FiltersCollector {
@@ -116,6 +120,7 @@ impl Collector for FiltersCollector<'_> {
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         self.chosen.clear();
         for (at, doc) in batch.docs.iter().enumerate() {
+            budget::spend(1 + self.filters.len() / 16);
             let owning = batch.owning.of(at);
             let mut is_in_any = false;
             for (number, filter) in (0..).zip(&self.filters) {

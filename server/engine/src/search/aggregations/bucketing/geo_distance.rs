@@ -120,6 +120,10 @@ fn plane_distance(a: GeoPoint, b: GeoPoint) -> f64 {
 }
 
 impl Aggregation for GeoDistanceAggregation {
+    fn fixed_buckets(&self) -> usize {
+        self.ranges.len()
+    }
+
     fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         if self.ranges.is_empty() {
             return Err(Error::illegal_argument(format!("No [ranges] specified for the [{}] aggregation", self.name)));

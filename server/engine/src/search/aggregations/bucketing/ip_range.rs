@@ -90,6 +90,10 @@ impl IpRangeAggregation {
 }
 
 impl Aggregation for IpRangeAggregation {
+    fn fixed_buckets(&self) -> usize {
+        self.ranges.len()
+    }
+
     fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         if self.ranges.is_empty() {
             return Err(Error::illegal_argument(format!("No [ranges] specified for the [{}] aggregation", self.name)));

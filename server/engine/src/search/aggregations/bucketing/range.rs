@@ -89,6 +89,10 @@ fn read(params: &Params<'_>, node: &Node<'_>) -> Result<Interval> {
 }
 
 impl Aggregation for RangeAggregation {
+    fn fixed_buckets(&self) -> usize {
+        self.ranges.len()
+    }
+
     fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         if self.ranges.is_empty() {
             return Err(Error::illegal_argument(format!("No [ranges] specified for the [{}] aggregation", self.name)));

@@ -20,9 +20,10 @@ use super::tree::{Entry, PipelineEntry, Reducing, Tree};
 use crate::script::DecimalFormat;
 use crate::search::query::parsing_at;
 use serde_json::Value;
+use std::collections::HashSet;
 use std::fmt::Debug;
 use tandem_common::json::NodeValue;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 
 /// One kind of pipeline aggregation with its parameters.
 pub(in crate::search) trait Pipeline: Debug + Send + Sync {
@@ -143,15 +144,20 @@ pub(super) fn simple(typed: &'static str, value: f64, format: Option<&DecimalFor
 /// A dependency cycle.
 pub(super) fn in_order(mut left: Vec<PipelineEntry>, aggregations: &[&str]) -> Result<Vec<PipelineEntry>> {
     let mut ordered: Vec<PipelineEntry> = Vec::with_capacity(left.len());
+    let aggregations: HashSet<&str> = aggregations.iter().copied().collect();
+    let mut awaited: HashSet<String> = left.iter().map(|entry| entry.name.clone()).collect();
     while !left.is_empty() {
         let is_ready = |entry: &PipelineEntry| {
+            budget::tick();
             let firsts = entry.pipeline.paths().into_iter().map(first_name);
-            firsts.into_iter().all(|first| !left.iter().any(|other| other.name == first) || aggregations.contains(&first))
+            firsts.into_iter().all(|first| !awaited.contains(first) || aggregations.contains(first))
         };
         let Some(at) = left.iter().position(is_ready) else {
             let name = left.first().map_or("", |entry| &*entry.name);
             return Err(Error::invalid_request(format!("Cyclical dependency found with pipeline aggregator [{name}]")));
         };
+        budget::spend(left.len() / 16);
+        awaited.remove(&left[at].name);
         ordered.push(left.remove(at));
     }
     Ok(ordered)

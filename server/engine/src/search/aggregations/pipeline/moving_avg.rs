@@ -168,7 +168,7 @@ impl Pipeline for MovingAverage {
         vec![&self.path]
     }
 
-    fn within(&self, name: &str, meta: Option<&Value>, buckets: &mut BucketList, _reducing: &Reducing) -> Result<()> {
+    fn within(&self, name: &str, meta: Option<&Value>, buckets: &mut BucketList, reducing: &Reducing) -> Result<()> {
         let add = |row: &mut Row, value: f64| {
             let body = Body::Metric(simple("simple_value", value, self.format.as_ref()));
             row.subs.push(AggregationResult { name: name.to_owned(), meta: meta.cloned(), body });
@@ -198,6 +198,7 @@ impl Pipeline for MovingAverage {
         let interval = if buckets.dates.is_some() { 0.0 } else { interval(&buckets.rows)? };
         for (at, value) in (last + 1..).zip(model.forecast(self.last(&values), self.predictions)) {
             if buckets.rows.len() <= at {
+                reducing.add_buckets(1)?;
                 let key = buckets.rows.last().and_then(|row| row.key.number()).unwrap_or_default();
                 buckets.rows.push(buckets.dates.as_ref().map_or_else(|| empty_row(key + interval), |dates| dates.row_after(key as i64)));
             }

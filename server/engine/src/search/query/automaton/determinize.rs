@@ -5,7 +5,7 @@
 
 use super::expression::{Expression, LETTER_MAX};
 use std::rc::Rc;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 
 /// The state from which no accepting state can be reached.
 pub(super) const DEAD: u32 = 0;
@@ -110,6 +110,7 @@ struct Nfa {
 
 impl Nfa {
     fn spend(&mut self, steps: usize) -> Result<()> {
+        budget::spend(steps);
         self.steps += steps;
         if self.steps > STEPS_MAX { Err(too_complex(&format!("{STEPS_MAX} steps"))) } else { Ok(()) }
     }

@@ -19,7 +19,7 @@ pub(in crate::search) use syntax::RegexpFlags;
 use determinize::{DEAD, Dfa, determinize};
 use std::fmt;
 use std::hash::BuildHasher;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 
 /// Bounds the memory for parsing a pattern.
 const PATTERN_BYTES_MAX: usize = 1 << 17;
@@ -105,6 +105,7 @@ impl tantivy_fst::Automaton for TermAutomaton {
     }
 
     fn is_match(&self, at: &ByteState) -> bool {
+        budget::tick();
         at.missing_bytes == 0 && self.dfa.accepts(at.state)
     }
 

@@ -7,7 +7,7 @@ use crate::search::query::{Built, constant};
 use crate::shard::searcher::ShardSearcher;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
-use tandem_common::Result;
+use tandem_common::{Result, budget};
 use tantivy::query::doc_predicate_query::{DocPredicateQuery, FunctionPredicate};
 use tantivy::query::{AutomatonWeight, EnableScoring, Query as IndexQuery, Weight};
 use tantivy::schema::Field;
@@ -86,6 +86,7 @@ pub(in crate::search::query) fn column_query(path: &str, fits: impl Fn(&[u8]) ->
         if let Some(column) = &column {
             let mut terms = column.dictionary().stream()?;
             while terms.advance() {
+                budget::tick();
                 fitting.push(fits(terms.key()));
             }
         }

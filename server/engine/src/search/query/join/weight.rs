@@ -13,7 +13,7 @@ use crate::shard::columns::{BLOCK, places};
 use crate::shard::searcher::ShardSearcher;
 use std::ops::RangeInclusive;
 use std::sync::{Arc, OnceLock};
-use tandem_common::Result;
+use tandem_common::{Result, budget};
 use tantivy::query::{BooleanQuery, EmptyScorer, EnableScoring, Explanation, Query as IndexQuery, Scorer, Weight};
 use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED, TantivyError};
 
@@ -121,6 +121,7 @@ struct JoinScorer {
 impl JoinScorer {
     /// Advances from the current candidate, `doc`, to the first that matches.
     fn settle(&mut self, mut doc: DocId) -> DocId {
+        budget::tick();
         while doc != TERMINATED {
             if let Some(score) = self.ordinals.of(doc).and_then(|ordinal| *self.scores.get(ordinal)?) {
                 self.score = score * self.boost;

@@ -6,7 +6,7 @@ use super::postings::UnionPostings;
 use super::source::{Operator, Source, Span};
 use crate::script::{NoDocument, Runner, Value};
 use crate::search::failure::Failure;
-use tandem_common::Result;
+use tandem_common::{Result, budget};
 use tantivy::{DocId, TERMINATED, Term};
 
 pub(super) struct Matcher {
@@ -79,6 +79,7 @@ impl Matcher {
     pub(super) fn find(&mut self, read: &mut impl FnMut(usize, &mut Vec<Span>), out: &mut Vec<Span>) {
         out.clear();
         for (number, (input, list)) in self.inputs.iter_mut().zip(&mut self.lists).enumerate() {
+            budget::spend(1 + list.spans.len());
             input.find(read, &mut list.spans);
             list.at = 0;
             if list.spans.is_empty() && number < self.required.len() {

@@ -3,6 +3,7 @@
 use super::source::Span;
 use smallvec::SmallVec;
 use std::cmp::Reverse;
+use tandem_common::budget;
 
 /// The maximum number of start positions that a leading `span_gap` tries before a span, regardless of the slop.
 const LEADING_STARTS_MAX: i64 = 1_024;
@@ -56,6 +57,7 @@ pub(super) fn any_of(lists: &[List], out: &mut Vec<Span>) {
 /// Extends a match from `end` with the nearest span of each list, skipping the gap before it. Returns the new end and the number of
 /// uncovered positions.
 fn chain(lists: &mut [List], gaps: &[i64], mut end: i64) -> Option<(i64, i64)> {
+    budget::spend(1 + lists.len());
     let mut slack = 0;
     for (number, list) in lists.iter_mut().enumerate() {
         let from = end + gaps.get(number).unwrap_or(&0);
@@ -115,6 +117,7 @@ fn windows(lists: &mut [List], order: impl Fn(&Span) -> (i64, i64), mut visit: i
         }
     }
     while let Some(&((start, _), number)) = heap.first() {
+        budget::tick();
         visit(Span { start, end, slack: end - start - covered });
         let list = &mut lists[number];
         covered -= list.covered();

@@ -6,6 +6,7 @@
 
 use super::operators::List;
 use super::source::{Source, Span};
+use tandem_common::budget;
 
 pub(super) struct PhraseMatcher {
     offsets: Vec<i64>,
@@ -18,7 +19,7 @@ pub(super) struct PhraseMatcher {
 
 impl PhraseMatcher {
     pub(super) fn new(slots: &[Source], offsets: &[usize], slop: u32) -> Self {
-        let later = |slot: usize| slot + 1..slots.len();
+        let later = |slot: usize| (slot + 1..slots.len()).inspect(|_| budget::tick());
         let share_some = |one: &Source, other: &Source| one != other && one.own_terms().iter().any(|term| other.own_terms().contains(term));
         let pairs = (0..slots.len()).flat_map(|slot| later(slot).map(move |other| (slot, other)));
         PhraseMatcher {
@@ -35,6 +36,7 @@ impl PhraseMatcher {
         }
         let (Some((first, others)), Some(last_offset)) = (lists.split_first_mut(), self.offsets.last()) else { return };
         for head in &first.spans {
+            budget::spend(self.offsets.len());
             let origin = head.start - self.offsets[0];
             let mut slots = others.iter_mut().zip(&self.offsets[1..]);
             if slots.all(|(list, offset)| list.seek(origin + offset).is_some_and(|span| span.start == origin + offset)) {
@@ -53,6 +55,7 @@ impl PhraseMatcher {
             // While this slot has the lowest start, advancing it only narrows the same match.
             let mut best: Option<Span> = None;
             while has_more && start(lists, first) <= second_start {
+                budget::spend(self.offsets.len());
                 let slack = slots().map(|slot| start(lists, slot)).fold(second_start, i64::max) - start(lists, first);
                 if slack <= best.map_or(self.slop, |best| best.slack) {
                     let around = |all: Span, one: Span| Span { start: all.start.min(one.start), end: all.end.max(one.end), slack };
@@ -68,6 +71,7 @@ impl PhraseMatcher {
     /// After `slot` has advanced, advances slots until no two use the same occurrence. Returns `None` if a slot runs out of positions.
     fn separate(&self, lists: &mut [List], mut slot: usize) -> Option<()> {
         loop {
+            budget::spend(1 + self.rivals.len());
             let taken = lists[slot].current()?;
             if let Some(repeat) = self.repeats[slot] {
                 lists[repeat].seek(taken.end)?;

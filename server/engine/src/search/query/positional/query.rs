@@ -13,8 +13,8 @@ use crate::shard::searcher::ShardSearcher;
 use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
-use tandem_common::Result;
 use tandem_common::mapping::LeafField;
+use tandem_common::{Result, budget};
 use tantivy::fastfield::AliveBitSet;
 use tantivy::fieldnorm::FieldNormReader;
 use tantivy::query::{EnableScoring, Explanation, Query as IndexQuery, Scorer, Weight};
@@ -198,6 +198,7 @@ struct PositionalScorer {
 impl PositionalScorer {
     fn find_from(&mut self, mut target: DocId) -> DocId {
         while target < TERMINATED {
+            budget::tick();
             let candidate = self.matcher.candidate(&mut self.postings, target);
             if candidate == target && self.visible.as_ref().is_none_or(|visible| visible.is_alive(target)) {
                 let mut read =

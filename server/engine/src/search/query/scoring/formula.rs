@@ -8,7 +8,7 @@ use crate::search::scripts::Evaluate;
 use crate::shard::searcher::ShardSearcher;
 use std::fmt::Debug;
 use std::sync::Arc;
-use tandem_common::Result;
+use tandem_common::{Result, budget};
 use tantivy::fastfield::AliveBitSet;
 use tantivy::query::{EmptyScorer, EnableScoring, Query as IndexQuery, Scorer, Weight};
 use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED, Term};
@@ -84,6 +84,7 @@ impl FormulaQuery {
 
 impl IndexQuery for FormulaQuery {
     fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
+        budget::spend(64);
         let inner = with_guards(&*self.inner, self.guards.iter());
         if !scoring.is_scoring_enabled() && self.min_score.is_none() {
             return inner.weight(scoring);
@@ -179,8 +180,8 @@ impl FormulaScorer {
     /// Moves to the first match at or after `doc`, the current document of the inner scorer.
     fn settle(&mut self, mut doc: DocId) -> DocId {
         loop {
-            let stops = self.failure.is_recorded() || (doc != TERMINATED && self.failure.times_out());
-            (self.doc, self.score) = (if stops { TERMINATED } else { doc }, None);
+            budget::spend(4);
+            (self.doc, self.score) = (if self.failure.is_recorded() { TERMINATED } else { doc }, None);
             if self.doc == TERMINATED || self.min_score.is_none_or(|minimum| self.score() >= minimum) {
                 return self.doc;
             }

@@ -9,6 +9,7 @@ use super::msearch;
 use super::search::{Hit, SearchRequest};
 use crate::action::Services;
 use bytes::Bytes;
+use tandem_common::blocking::Lane;
 use tandem_common::{Context, Result, blocking};
 
 /// A ranking evaluation.
@@ -45,7 +46,7 @@ pub struct RatedHits {
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: RankEvalRequest) -> Result<RankEvalResponse> {
     let (RankEvalRequest { search, body }, state) = (request, services.cluster.state());
-    let spec = blocking::run(move || body::parse(&body, &state.scripts)).await?;
+    let spec = blocking::run_stoppable(Lane::Short, move || body::parse(&body, &state.scripts)).await?;
     let searches =
         spec.requests.iter().map(|rated| rated.source.clone().map(|source| SearchRequest { source, ..search.clone() })).collect();
     let responses = msearch::execute(services, context, searches, Some(spec.concurrent_max)).await;

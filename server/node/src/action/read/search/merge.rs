@@ -6,7 +6,7 @@ use crate::action::read::phases::{self, Found, Snapshot};
 use crate::action::{Services, ShardsHeader};
 use std::sync::Arc;
 use tandem_common::error::ShardFailure;
-use tandem_common::{Context, Error, NodeId, Result};
+use tandem_common::{Context, Error, NodeId, Result, budget};
 use tandem_engine::search::{
     Hit, HitOrigin, QueryResult, SearchSource, TopDoc, check_sort_types, compare_shards, reduce, reduce_suggestions,
 };
@@ -87,15 +87,21 @@ impl Merge<'_> {
             suggested.push(found.suggested);
         }
         let suggested = reduce_suggestions(&source.suggest, suggested).map_err(reduce_failure)?;
-        self.aggregate(&mut results, &mut response).map_err(reduce_failure)?;
+        if source.aggregations.as_ref().is_some_and(|aggregations| !aggregations.reduces_quickly()) {
+            budget::move_to_pool().await;
+        }
+        let aggregated = budget::with_timeout(source.timeout, || self.aggregate(&mut results, &mut response));
+        let is_late = aggregated.transpose().map_err(reduce_failure)?.is_none();
         let reduced = reduce(results, source);
-        response.timed_out = reduced.timed_out;
+        response.timed_out = reduced.timed_out || is_late;
         response.terminated_early = (source.terminate_after != 0).then_some(reduced.terminated_early);
         response.total = reduced.total.map(|value| TotalHits { value, relation: reduced.relation });
         response.max_score = if targets.is_empty() { Some(0.0) } else { reduced.max_score };
         let (page, mut top_docs) = (reduced.top_docs.len(), reduced.top_docs);
         top_docs.extend(suggestions::top_docs(&suggested));
         let (mut hits, failures) = self.fetch(targets, top_docs, page).await;
+        // A shard that has not failed leaves hits out only at the timeout.
+        response.timed_out |= failures.is_empty() && hits.iter().any(Option::is_none);
         response.suggestions = suggestions::entries(&source.suggest, suggested, &mut hits.split_off(page).into_iter());
         response.hits = hits.into_iter().flatten().collect();
         Ok(Merged { response, failures, needs_all_shards: self.needs_all_shards() })

@@ -30,8 +30,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
-use tandem_common::settings::catalogue::DEFAULT_SEARCH_TIMEOUT;
-use tandem_common::{Context, Result};
+use tandem_common::settings::catalogue::{CANCEL_SEARCH_AFTER, DEFAULT_SEARCH_TIMEOUT};
+use tandem_common::{Context, Result, budget};
 use tandem_engine::search::{ScrollCursor, TrackTotalHits};
 
 /// Runs a search.
@@ -40,6 +40,16 @@ use tandem_engine::search::{ScrollCursor, TrackTotalHits};
 /// A bad query (`search_phase_execution_exception` when the shards refuse it), no such index.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: SearchRequest) -> Result<SearchResponse> {
+    let interval = request.cancel_after.or_else(|| CANCEL_SEARCH_AFTER.get(&services.cluster_settings()));
+    let search = with_pipeline(services, context, request);
+    match interval {
+        Some(interval) => budget::cancel_after(interval, search).await,
+        None => search.await,
+    }
+}
+
+#[tandem_common::boxed]
+async fn with_pipeline(services: &Services, context: &Context, request: SearchRequest) -> Result<SearchResponse> {
     let began = clock::now();
     let mut request = request;
     request.validate()?;

@@ -39,6 +39,8 @@ pub struct SearchRequest {
     pub pre_filter_shard_size: Option<usize>,
     /// The number of shard results in one of the reported reduce phases.
     pub batched_reduce_size: Option<usize>,
+    /// The time after which the search is cancelled; `None` follows the cluster setting.
+    pub cancel_after: Option<Duration>,
     /// The `search_pipeline` parameter.
     pub pipeline: Option<String>,
 }

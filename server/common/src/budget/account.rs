@@ -1,0 +1,78 @@
+//! The memory that one request holds.
+//!
+//! The allocator does not know who owns a block. So a request is charged for what its threads allocate, less what they free, and memory
+//! that it hands to others, such as a cache or a shard, stays on its account. That error is capped by the size of the whole heap.
+
+use crate::env::heap;
+use crate::error::{Error, Result};
+use crate::settings::catalogue::{SINGLE_REQUEST_LIMIT, TOTAL_BREAKER_LIMIT};
+use crate::units::format_bytes;
+use std::sync::atomic::{AtomicBool, AtomicIsize, Ordering};
+
+/// A request that holds less is served even by a node that is short of memory, so that operators can reach it.
+const SMALL_BYTES: u64 = 1 << 20;
+
+/// The memory limits for a request, in bytes.
+#[derive(Clone, Copy, Debug)]
+pub struct Limits {
+    /// What the request may hold.
+    pub request: u64,
+    /// The size of the process's heap above which the request may hold only a little.
+    pub total: u64,
+}
+
+#[derive(Debug)]
+pub(super) struct Account {
+    pub(super) limits: Limits,
+    bytes: AtomicIsize,
+    /// Whether the request's own steps are too long for a network thread.
+    pub(super) is_heavy: AtomicBool,
+}
+
+impl Account {
+    pub(super) fn new(limits: Limits) -> Self {
+        Self { limits, bytes: AtomicIsize::new(0), is_heavy: AtomicBool::new(false) }
+    }
+
+    pub(super) fn add(&self, bytes: isize) {
+        self.bytes.fetch_add(bytes, Ordering::Relaxed);
+    }
+
+    pub(super) fn held(&self) -> u64 {
+        (self.bytes.load(Ordering::Relaxed).max(0) as u64).min(heap::used())
+    }
+
+    /// Checks that the request may hold what it has, and `more`.
+    pub(super) fn check(&self, more: u64) -> Result<()> {
+        let (held, all) = (self.held().saturating_add(more), heap::used().saturating_add(more));
+        if held > self.limits.request {
+            return Err(too_large("request", held, self.limits.request, SINGLE_REQUEST_LIMIT.key));
+        }
+        if held > SMALL_BYTES && all > self.limits.total {
+            return Err(too_large("parent", all, self.limits.total, TOTAL_BREAKER_LIMIT.key));
+        }
+        Ok(())
+    }
+}
+
+impl Limits {
+    /// Checks that the responses that clients have not read yet, with these `bytes` in all, leave half of the total to other work.
+    ///
+    /// # Errors
+    /// `circuit_breaking_exception`
+    pub fn check_unsent(&self, bytes: u64) -> Result<()> {
+        let limit = self.total / 2;
+        if bytes > limit { Err(too_large("unsent_responses", bytes, limit, TOTAL_BREAKER_LIMIT.key)) } else { Ok(()) }
+    }
+}
+
+fn too_large(breaker: &str, wanted: u64, limit: u64, setting: &str) -> Error {
+    let with_unit = |bytes: u64| format!("{bytes}/{}", format_bytes(bytes));
+    let reason = format!(
+        "[{breaker}] Data too large, data for [<http_request>] would be [{}], which is larger than the limit of [{}]. This limit can be \
+         set by changing the [{setting}] setting.",
+        with_unit(wanted),
+        with_unit(limit),
+    );
+    Error::CircuitBreaking { reason, bytes_wanted: wanted, bytes_limit: limit }
+}
