@@ -10,5 +10,5 @@ mod path;
 mod run;
 
 pub use expect::Expect;
-pub use file::{Difference, Scenario, ScenarioFile, Step, load, load_all};
+pub use file::{Body, Difference, Scenario, ScenarioFile, Step, load, load_all};
 pub use run::{Outcome, Runner, Server, Tally};

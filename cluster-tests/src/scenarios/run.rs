@@ -97,11 +97,40 @@ impl Runner {
         }
     }
 
-    fn take(&self, step: &Step, variables: &mut Variables) -> Result<(), String> {
-        let client = match (&self.follower, step.on_follower) {
+    /// Runs a scenario up to the step at `position`, in which the steps of `before` count, and hands the request of that step to `instead`.
+    /// Then it cleans up, with the deletions of the remaining steps.
+    ///
+    /// # Errors
+    /// An earlier step fails.
+    pub fn interrupt(
+        &self,
+        file: &ScenarioFile,
+        scenario: &Scenario,
+        position: usize,
+        instead: impl FnOnce(Request),
+    ) -> Result<(), String> {
+        let mut variables: Variables = self.follower.iter().map(|(_, seed)| ("leader_seed".to_owned(), json!(seed))).collect();
+        let steps: Vec<&Step> = file.before.iter().chain(&scenario.steps).collect();
+        let reached = self.clean(file).and_then(|()| steps[..position].iter().try_for_each(|step| self.take(step, &mut variables)));
+        let taken = reached.and_then(|()| build(steps[position], &variables)).map(instead);
+        for step in steps[position + 1..].iter().filter(|step| step.method == "DELETE") {
+            // What `instead` has left may differ from what these steps expect.
+            if let Ok(request) = build(step, &variables) {
+                self.client_of(step).send(&request).ok();
+            }
+        }
+        taken.and(self.clean(file))
+    }
+
+    fn client_of(&self, step: &Step) -> &Client {
+        match (&self.follower, step.on_follower) {
             (Some((follower, _)), true) => follower,
             _ => &self.leader,
-        };
+        }
+    }
+
+    fn take(&self, step: &Step, variables: &mut Variables) -> Result<(), String> {
+        let client = self.client_of(step);
         let request = build(step, variables)?;
         let deadline = step.within_seconds.map(|seconds| Instant::now() + Duration::from_secs(seconds));
         loop {

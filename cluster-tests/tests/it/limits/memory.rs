@@ -1,0 +1,164 @@
+//! A request that needs more memory than its budget gets 429, and the node stays within its memory.
+
+use super::{limits_for, peak_bytes, post, post_json};
+use crate::NODE;
+use flate2::{Compression, write::GzEncoder};
+use serde_json::{Map, Value, json};
+use std::io::{Read as _, Write as _};
+use std::net::TcpStream;
+use std::time::Duration;
+use tandem_cluster_tests::client::Request;
+use tandem_cluster_tests::cluster::TestCluster;
+use tandem_cluster_tests::process::{TestNode, eventually};
+
+/// The memory of the machine. It is small, so that a build without optimisation fills it quickly.
+const MEGABYTES: u64 = 200;
+/// On so small a machine, what the node needs for itself and what is on its way between nodes counts for much. Each request here would take
+/// several times as much without a budget.
+const PEAK_MEGABYTES_MAX: u64 = 300;
+const REQUEST_LIMIT: &str = "[indices.breaker.single_request.limit]";
+
+fn small_node(name: &str) -> TestNode {
+    TestNode::start_with(NODE, name, &limits_for(MEGABYTES).iter().map(String::as_str).collect::<Vec<_>>())
+}
+
+fn assert_within_memory(node: &TestNode, what: &str) {
+    let peak = peak_bytes(node) >> 20;
+    assert!(peak < PEAK_MEGABYTES_MAX, "{what}: the node has taken {peak} MB");
+}
+
+fn assert_refused(node: &TestNode, what: &str, request: &Request) {
+    let response = node.client().send(request).unwrap();
+    assert!(response.status == 429 && response.text().contains(REQUEST_LIMIT), "{what}: {response}");
+    assert_within_memory(node, what);
+}
+
+/// The C library keeps freed memory for the thread that had it, so each peak is measured in a new process.
+fn assert_refused_afresh(node: &mut TestNode, what: &str, request: &Request) {
+    node.kill();
+    node.restart();
+    assert_refused(node, what, request);
+}
+
+/// Creates the index `big` of one shard, with a document of 880 kB.
+fn index_big_document(node: &TestNode) {
+    let mappings = json!({"enabled": false});
+    node.must(200, "PUT", "/big", Some(&json!({"settings": {"number_of_replicas": 0}, "mappings": mappings})));
+    node.must(201, "PUT", "/big/_doc/1?refresh=true", Some(&json!({"t": "x".repeat(880_000)})));
+}
+
+fn get_big_document(times: usize) -> Request {
+    post_json("/big/_mget", &json!({"ids": vec!["1"; times]}))
+}
+
+#[test]
+fn small_requests_for_huge_responses_are_refused() {
+    let mut node = small_node("responses");
+    index_big_document(&node);
+    assert_refused(&node, "mget", &get_big_document(2_000));
+
+    node.bulk("many", &(0..200).map(|n| format!("{{\"index\":{{}}}}\n{{\"n\":{}}}\n", n * 250)).collect::<String>()).unwrap();
+    node.must(200, "POST", "/many/_refresh", None);
+    let script = "String s = 'x'; for (int i = 0; i < 23; i++) { s += s } return s";
+    let search = json!({"size": 1_000, "script_fields": {"s": {"script": {"source": script}}}});
+    assert_refused_afresh(&mut node, "script field", &post_json("/many/_search", &search));
+
+    let metrics: Map<String, Value> = (0..300).map(|n| (format!("m{n}"), json!({"extended_stats": {"field": "n"}}))).collect();
+    let histogram = json!({"histogram": {"field": "n", "interval": 1}, "aggs": metrics});
+    let search = json!({"size": 0, "query": {"terms": {"n": [0, 49_750]}}, "aggs": {"h": histogram}});
+    assert_refused_afresh(&mut node, "empty buckets", &post_json("/many/_search", &search));
+
+    let filter = json!({"type": "mapping", "mappings": [format!("a => {}", "a".repeat(100))]});
+    let analyze = json!({"tokenizer": "keyword", "char_filter": vec![filter; 6], "text": "a"});
+    assert_refused_afresh(&mut node, "character filters", &post_json("/_analyze", &analyze));
+
+    // Nothing stays charged.
+    assert_eq!(node.client().send(&get_big_document(10)).unwrap().status, 200);
+}
+
+#[test]
+fn small_bodies_that_unfold_are_refused() {
+    let mut node = small_node("bodies");
+    let numbers = format!("[{}1]", "1,".repeat(5_000_000));
+    let mut packed = GzEncoder::new(Vec::new(), Compression::fast());
+    write!(packed, r#"{{"query":{{"terms":{{"n":{numbers}}}}}}}"#).unwrap();
+    let mut search = post("/_search", "application/json", packed.finish().unwrap());
+    search.headers.push(("Content-Encoding".to_owned(), "gzip".to_owned()));
+    assert_refused(&node, "gzip", &search);
+
+    let yaml = format!("a: &a {}\nb: [{}]\n", "x".repeat(100_000), "*a,".repeat(20_000));
+    assert_refused_afresh(&mut node, "YAML anchors", &post("/_search", "application/yaml", yaml));
+    let body = format!(r#"{{"n":{numbers}}}"#);
+    assert_refused_afresh(&mut node, "a document", &post("/d/_doc/1", "application/json", body.as_str()));
+    assert_refused_afresh(&mut node, "a template", &post("/_index_template/t", "application/json", body));
+}
+
+#[test]
+fn a_document_whose_tokens_do_not_fit_fails_alone_and_on_every_copy() {
+    let limits = limits_for(MEGABYTES);
+    let cluster = TestCluster::start_with(NODE, "tokens", 2, &limits.iter().map(String::as_str).collect::<Vec<_>>());
+    let analysis = json!({"analyzer": {"paths": {"tokenizer": "path_hierarchy"}}});
+    let index = json!({"settings": {"analysis": analysis}, "mappings": {"properties": {"p": {"type": "text", "analyzer": "paths"}}}});
+    cluster.nodes[0].must(200, "PUT", "/paths", Some(&index));
+    cluster.wait_for_green();
+    let item = |path: &str| format!("{{\"index\":{{}}}}\n{{\"p\":\"{path}\"}}\n");
+    let lines = [item("/a/b"), item(&"/a".repeat(100_000)), item(&"/a".repeat(1_000))].concat();
+    for node in &cluster.nodes {
+        let items = node.bulk("paths", &lines).unwrap();
+        assert_eq!(items.iter().map(|item| item["index"]["status"].as_u64().unwrap()).collect::<Vec<_>>(), [201, 429, 201]);
+        assert!(items[1].to_string().contains(REQUEST_LIMIT), "{}", items[1]);
+    }
+    cluster.nodes[0].must(200, "POST", "/paths/_refresh", None);
+    for node in &cluster.nodes {
+        assert_eq!(node.must(200, "GET", "/paths/_count?preference=_local", None)["count"], 4);
+        assert_within_memory(node, "paths");
+    }
+
+    // Documents that arrive from another node count too.
+    index_big_document(&cluster.nodes[0]);
+    assert_refused(&cluster.nodes[1 - cluster.primary_of("big", 0)], "remote mget", &get_big_document(2_000));
+}
+
+#[test]
+fn clients_that_do_not_read_leave_memory_for_others() {
+    let node = small_node("unread");
+    index_big_document(&node);
+    let address = node.url().trim_start_matches("http://").to_owned();
+    let mut statuses = Vec::new();
+    let mut unread = Vec::new();
+    for _ in 0..14 {
+        let (mut stream, mut start) = (TcpStream::connect(&address).unwrap(), [0; 12]);
+        stream.write_all(&get_big_document(10).message(&address)).unwrap();
+        stream.read_exact(&mut start).unwrap();
+        statuses.push(String::from_utf8_lossy(&start[9..]).into_owned());
+        unread.push(stream);
+    }
+    assert_eq!((statuses[0].as_str(), statuses[13].as_str()), ("200", "429"), "{statuses:?}");
+    assert_within_memory(&node, "unread responses");
+    node.must(201, "PUT", "/big/_doc/2", Some(&json!({"t": "x".repeat(2_000_000)})));
+    drop(unread);
+    eventually(Duration::from_secs(60), "the memory is free again", || node.client().send(&get_big_document(10)).unwrap().status == 200);
+}
+
+#[test]
+fn a_node_that_is_short_of_memory_refuses_large_requests_but_not_background_work() {
+    let cluster = TestCluster::start(NODE, "short", 2);
+    index_big_document(&cluster.nodes[0]);
+    let (node, holder) = (&cluster.nodes[1 - cluster.primary_of("big", 0)], &cluster.nodes[cluster.primary_of("big", 0)]);
+    for id in 2..=6 {
+        node.must(201, "PUT", &format!("/big/_doc/{id}?refresh=true"), Some(&json!({"t": "x".repeat(880_000)})));
+    }
+    node.must(200, "PUT", "/copy", Some(&json!({"mappings": {"enabled": false}})));
+    let scroll = json!({"scroll": "1m", "scroll_id": holder.must(200, "GET", "/big/_search?scroll=1m&size=3", None)["_scroll_id"]});
+    let limit = |value: Value| json!({"persistent": {"indices.breaker.total.limit": value}});
+    node.must(200, "PUT", "/_cluster/settings", Some(&limit(json!("1b"))));
+    for asked in [node, holder] {
+        assert!(asked.must(429, "GET", "/big/_search", None).to_string().contains("[indices.breaker.total.limit]"));
+    }
+    holder.must(429, "POST", "/_search/scroll", Some(&scroll));
+    let copied = node.must(200, "POST", "/_reindex", Some(&json!({"source": {"index": "big"}, "dest": {"index": "copy"}})));
+    assert_eq!((&copied["created"], &copied["failures"]), (&json!(6), &json!([])), "{copied}");
+    node.must(200, "PUT", "/_cluster/settings", Some(&limit(Value::Null)));
+    // A scroll that has lost a page does not go on as if it had not.
+    holder.must(404, "POST", "/_search/scroll", Some(&scroll));
+}

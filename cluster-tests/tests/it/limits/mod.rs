@@ -1,0 +1,58 @@
+//! No request ends a node or keeps it busy. Work is measured in CPU time, so that a loaded machine does not change a verdict.
+
+mod inflation;
+mod memory;
+mod samples;
+mod stopping;
+
+use serde_json::Value;
+use std::time::Duration;
+use tandem_cluster_tests::client::Request;
+use tandem_cluster_tests::process::TestNode;
+
+/// The unit of CPU times in `/proc`, which Linux fixes for programs.
+const CLOCK_TICK: Duration = Duration::from_millis(10);
+
+fn proc_file(node: &TestNode, name: &str) -> String {
+    let path = format!("/proc/{}/{name}", node.process_id().unwrap());
+    std::fs::read_to_string(path).unwrap_or_else(|error| panic!("the node is gone: {error}\n{}", node.log()))
+}
+
+/// Returns the CPU time that the node has used.
+fn cpu_time(node: &TestNode) -> Duration {
+    let stat = proc_file(node, "stat");
+    let user_and_system = stat.rsplit_once(')').unwrap().1.split_whitespace().skip(11).take(2);
+    CLOCK_TICK * user_and_system.map(|ticks| ticks.parse::<u32>().unwrap()).sum::<u32>()
+}
+
+/// Returns the most resident memory that the node has had, without the pages of files.
+fn peak_bytes(node: &TestNode) -> u64 {
+    let status = proc_file(node, "status");
+    let bytes = |key: &str| {
+        let line = status.lines().find_map(|line| line.strip_prefix(key)).unwrap_or_else(|| panic!("the node has ended\n{}", node.log()));
+        line.trim().trim_end_matches(" kB").trim().parse::<u64>().unwrap() << 10
+    };
+    bytes("VmHWM:").saturating_sub(bytes("RssFile:"))
+}
+
+/// Returns the memory limits that a node has by default on a machine of this size.
+fn limits_for(megabytes: u64) -> Vec<String> {
+    let shares = [
+        ("indices.breaker.total.limit", 70),
+        ("indices.breaker.single_request.limit", 40),
+        ("indices.breaker.request.limit", 30),
+        ("network.breaker.inflight_requests.limit", 25),
+        ("indexing_pressure.memory.limit", 10),
+        ("indices.memory.index_buffer_size", 10),
+    ];
+    shares.iter().map(|(key, percent)| format!("{key}={}kb", (megabytes << 10) * percent / 100)).collect()
+}
+
+fn post(target: &str, content_type: &str, body: impl Into<Vec<u8>>) -> Request {
+    let headers = vec![("Content-Type".to_owned(), content_type.to_owned())];
+    Request { method: "POST".into(), target: target.into(), headers, body: Some(body.into()), chunked: false }
+}
+
+fn post_json(target: &str, body: &Value) -> Request {
+    post(target, "application/json", body.to_string())
+}
