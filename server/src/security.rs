@@ -1,6 +1,7 @@
 //! Decides whether a node is open or secured, and obtains the certificates of a secured node.
 
 use crate::addresses::PortAddresses;
+use crate::invitation::{self, Inviter};
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,6 +11,7 @@ use tandem_common::env::{clock, net};
 use tandem_common::settings::catalogue::{DUAL_MODE, HTTP_TLS, SECURITY_DISABLED, SSL_ONLY};
 use tandem_common::tls::{Authority, Folder, JoinToken, Options, Port, Tls};
 use tandem_common::{Error, Result, blocking};
+use tandem_node::action::security::given_password;
 
 /// How long a node with a join token waits for the node that issued the token.
 const ENROLMENT_WAIT: Duration = Duration::from_secs(60);
@@ -49,11 +51,12 @@ fn decide(facts: Facts) -> Decision {
     }
 }
 
-/// Returns the configuration to open the node with. For a secured node it includes TLS and requires sign-in.
+/// Returns the configuration to open the node with. For a secured node it includes TLS and requires sign-in. A node that begins a
+/// cluster may also invite the others.
 ///
 /// # Errors
 /// The node would be open beyond loopback without `--insecure`; its certificates are missing or invalid.
-pub(crate) async fn prepare(mut config: Config, http: &PortAddresses, transport: &PortAddresses) -> Result<Config> {
+pub(crate) async fn prepare(mut config: Config, http: &PortAddresses, transport: &PortAddresses) -> Result<(Config, Option<Arc<Inviter>>)> {
     let bound = [http.bound, transport.bound];
     let folder = Folder::of(&config.data_path());
     let exposed = bound.iter().find(|address| !address.ip().is_loopback());
@@ -76,7 +79,7 @@ pub(crate) async fn prepare(mut config: Config, http: &PortAddresses, transport:
         }
         Decision::Open => {
             stay_open(&config, &folder, facts)?;
-            return Ok(config);
+            return Ok((config, None));
         }
         Decision::Secured => {}
     }
@@ -88,7 +91,9 @@ pub(crate) async fn prepare(mut config: Config, http: &PortAddresses, transport:
     options.hosts.extend(own_hosts(&config, [http, transport]));
     options.hosts.sort();
     options.hosts.dedup();
-    let authority = if options.needs_authority() { Some(authority(&config, &folder, &transport.published).await?) } else { None };
+    let mut inviter = None;
+    let authority =
+        if options.needs_authority() { Some(authority(&config, &folder, &transport.published, &mut inviter).await?) } else { None };
     let is_alone = config.is_single_node();
     let tls = blocking::run(move || {
         // This comes first, so that a start that fails on its certificates leaves the directory unchanged.
@@ -117,7 +122,7 @@ pub(crate) async fn prepare(mut config: Config, http: &PortAddresses, transport:
     } else {
         config.require_sign_in();
     }
-    Ok(config)
+    Ok((config, inviter))
 }
 
 fn stay_open(config: &Config, folder: &Folder, facts: Facts) -> Result<()> {
@@ -149,8 +154,8 @@ fn own_hosts(config: &Config, addresses: [&PortAddresses; 2]) -> Vec<String> {
     hosts
 }
 
-/// Reads, fetches or creates the certificate authority of the cluster.
-async fn authority(config: &Config, folder: &Folder, address: &str) -> Result<Authority> {
+/// Reads, fetches or creates the certificate authority of the cluster. Sets `inviter` if other nodes are to get it for the first password.
+async fn authority(config: &Config, folder: &Folder, address: &str, inviter: &mut Option<Arc<Inviter>>) -> Result<Authority> {
     let reader = folder.clone();
     let stored = blocking::run(move || reader.authority()).await?;
     let token = config.join_token.as_ref();
@@ -164,13 +169,26 @@ async fn authority(config: &Config, folder: &Folder, address: &str) -> Result<Au
     let advice = "Run `tandem certs token` on a secured node of its cluster, and start this one with --join-token";
     let (initial_nodes, name) = (config.initial_cluster_manager_nodes(), config.node_name().unwrap_or_default());
     let begins = tandem_cluster::is_first_initial_node(&initial_nodes, &name, address).await;
+    let is_forming = !folder.is_used() && !config.is_single_node() && initial_nodes.len() > 1;
+    let password = if is_forming { given_password(&config.settings())? } else { None };
     let reason = match (folder.is_used(), folder.is_secured()) {
         (true, true) => format!("this node is secured, but [{}] is missing. {advice}", folder.authority_file().display()),
         _ if config.is_single_node() => return Authority::generate(),
         (true, false) => {
             format!("this node has no certificates. {advice}; on the first node run `tandem certs init --used secure` instead")
         }
-        (false, _) if begins => return Authority::generate(),
+        (false, _) if begins => {
+            let authority = Authority::generate()?;
+            *inviter = password.map(|password| Arc::new(Inviter::new(config, password, authority.clone())));
+            return Ok(authority);
+        }
+        (false, _) if password.is_some() => {
+            tracing::info!("asking the node that begins the cluster for a join token, with the first password");
+            match invitation::ask(config, &password.unwrap_or_default()).await {
+                Ok(token) => return enrol(config, &token).await,
+                Err(error) => format!("this node has no certificates, and got none for the first password: {error}. {advice}"),
+            }
+        }
         (false, _) => format!(
             "this node has no certificates. {advice}; or, to join an open cluster, start it with --insecure. The first of \
              [cluster.initial_cluster_manager_nodes] makes the certificates of a new cluster. For Compose, see docs/containers.md"

@@ -2,6 +2,7 @@
 
 use super::{answer, context_of};
 use crate::identity::Peer;
+use crate::invitation::{self, Inviter};
 use std::net::IpAddr;
 use std::sync::Arc;
 use tandem_common::Action;
@@ -18,6 +19,7 @@ pub(super) const MESSAGE_BYTES_MAX: usize = 64 << 10;
 /// Serves callers that have a secret instead of a certificate.
 pub(super) struct EnrolmentHandlers {
     pub(super) services: CcrServices,
+    pub(super) inviter: Option<Arc<Inviter>>,
 }
 
 type RpcResult<T> = Result<Response<T>, Status>;
@@ -27,6 +29,15 @@ impl Enrolment for EnrolmentHandlers {
     async fn enrol(&self, request: Request<wire::EnrolRequest>) -> RpcResult<wire::EnrolResponse> {
         let (_context, address) = (context_of(&request, Action("internal:security/enrol"))?, address_of(&request));
         audited(address, certificates::answer_enrol(&self.services, request.into_inner()).await)
+    }
+
+    async fn invite(&self, request: Request<wire::InviteRequest>) -> RpcResult<wire::InviteResponse> {
+        let (_context, address) = (context_of(&request, Action("internal:security/invite"))?, address_of(&request));
+        let outcome = match &self.inviter {
+            Some(inviter) => inviter.answer(request.into_inner()).await,
+            None => Err(invitation::closed()),
+        };
+        audited(address, outcome)
     }
 
     async fn pair(&self, request: Request<wire::PairMessage>) -> RpcResult<wire::PairMessage> {

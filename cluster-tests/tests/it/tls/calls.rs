@@ -29,7 +29,7 @@ enum Rank {
 /// The lowest rank that may make each call.
 const ROWS: [(&str, Rank, &str); 6] = [
     ("tandem.cluster.Cluster", Rank::Node, "Discover Join Submit Raft Lease Watch"),
-    ("tandem.cluster.Enrolment", Rank::Stranger, "Enrol Pair"),
+    ("tandem.cluster.Enrolment", Rank::Stranger, "Enrol Invite Pair"),
     ("tandem.shard.Shard", Rank::Node, "Write Match Replicate PlanRecovery Refresh Get Query Fetch AskReplication Ask Read AskContexts"),
     ("tandem.shard.RemoteSearch", Rank::Remote, "Ask"),
     (
@@ -132,6 +132,8 @@ async fn each_call_is_open_only_to_its_intended_callers() {
     for (who, rank, certificate, uuid) in callers {
         let channel = connect(&node, rank, certificate.as_ref()).await;
         for (path, needed) in &calls {
+            // A connection allows only two of the calls that are open to strangers.
+            let channel = if *needed == Rank::Stranger { connect(&node, rank, certificate.as_ref()).await } else { channel.clone() };
             assert_eq!(is_authorized(&channel, path, uuid).await, rank >= *needed, "{path} by: {who}");
         }
     }

@@ -43,6 +43,29 @@ fn a_node_joins_by_a_token_that_works_once() {
 }
 
 #[test]
+fn the_initial_nodes_join_by_their_first_password_until_the_cluster_is_complete() {
+    let initial = "cluster.initial_cluster_manager_nodes=a,b";
+    let mut first = TestNode::new(NODE, "tokens", "a", vec![initial.to_owned()]);
+    first.secure();
+    first.spawn();
+    let without_token = || {
+        let mut node = joiner(&first, "b", "");
+        node.configure([initial.to_owned()]);
+        node
+    };
+    let mut stranger = without_token();
+    stranger.set_variable("OPENSEARCH_INITIAL_ADMIN_PASSWORD", "Another-Otter-52-lamp");
+    refuses(&mut stranger, "has another first password");
+
+    let mut second = without_token();
+    second.restart();
+    first.must(200, "GET", "/_cluster/health?wait_for_nodes=2", None);
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    let late = runtime.block_on(tandem_cluster::transport::enrolment::invite(&first.seed(), Default::default()));
+    assert_eq!(late.unwrap_err().status(), 403);
+}
+
+#[test]
 fn the_command_line_needs_no_options_on_the_host_of_a_node_and_stays_secured() {
     let mut node = TestNode::new(NODE, "local", "a", Vec::new());
     tandem(&node, &["certs", "init"]).unwrap();

@@ -8,7 +8,7 @@ use tandem_proto::cluster as wire;
 use tandem_proto::cluster::enrolment_client::EnrolmentClient;
 use tonic::transport::Channel;
 
-/// The timeout of either call. A node closes the connection of an untrusted caller shortly after this.
+/// The timeout of each call. A node closes the connection of an untrusted caller shortly after this.
 pub const LIMIT: Duration = Duration::from_secs(8);
 
 type Client = EnrolmentClient<Channel>;
@@ -23,6 +23,16 @@ pub async fn enrol(address: &str, token: &JoinToken) -> Result<Authority> {
     let (request, nobody) = (wire::EnrolRequest { secret: token.secret.clone() }, Identity::default());
     let answer = unary(channel, address, &nobody, LIMIT, request, async |mut client: Client, request| client.enrol(request).await).await?;
     Authority::of(Issued { certificate: answer.certificate, key: answer.key })
+}
+
+/// Asks for a join token without authenticating the server. Only a server that knows the password can seal one.
+///
+/// # Errors
+/// The node cannot be reached, or does not invite.
+#[tandem_common::boxed]
+pub async fn invite(address: &str, request: wire::InviteRequest) -> Result<wire::InviteResponse> {
+    let (channel, nobody) = (connect(address, None, Dialer::Pairing(String::new())).await?, Identity::default());
+    unary(channel, address, &nobody, LIMIT, request, async |mut client: Client, request| client.invite(request).await).await
 }
 
 /// Sends a pairing offer to `address` without authenticating the server. The caller must check the proof in the response.

@@ -188,7 +188,10 @@ fn seed(settings: &Settings, folder: &Path) -> Result<Seed> {
 }
 
 /// Returns the first password from the environment or from a file, if there is one.
-fn given_password(settings: &Settings) -> Result<Option<String>> {
+///
+/// # Errors
+/// The file cannot be read, or the password is too weak.
+pub fn given_password(settings: &Settings) -> Result<Option<String>> {
     let variable = |name: String| std::env::var(&name).ok().filter(|value| !value.is_empty()).map(|value| (value, name));
     let file = VARIABLES.iter().find_map(|name| variable(format!("{name}_FILE"))).map(|(path, _)| path);
     let file = INITIAL_ADMIN_PASSWORD_FILE.explicit(settings).or(file).filter(|path| !path.is_empty()).map(PathBuf::from);

@@ -16,6 +16,7 @@ mod shape;
 pub mod tokens;
 pub mod transfer;
 
+pub use bootstrap::given_password;
 pub(crate) use bootstrap::open;
 pub use entries::Kind;
 
