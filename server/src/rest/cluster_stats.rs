@@ -152,7 +152,7 @@ fn nodes_json(answers: &[NodeStatsResult], state: &ClusterState) -> Value {
             "max_uptime_in_millis": known.iter().map(|figures| figures.uptime_millis).max().unwrap_or(0),
             "versions": [{
                 "version": version, "vm_name": "Tandem", "vm_version": version, "vm_vendor": "Tandem", "bundled_jdk": false,
-                "using_bundled_jdk": null, "count": nodes,
+                "using_bundled_jdk": false, "count": nodes,
             }],
             "mem": {
                 "heap_used_in_bytes": sum(&|figures| figures.machine.resident),

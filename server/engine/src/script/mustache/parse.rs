@@ -79,7 +79,8 @@ impl<'a> Parser<'a> {
 
 fn section_or_function(name: &str, parts: Vec<Part>) -> Result<Part, String> {
     let argument = |function: &str| match parts.as_slice() {
-        [Part::Text(name)] => Ok(name.trim().to_owned()),
+        // OpenSearch's documentation also writes the identifier as a variable.
+        [Part::Text(name) | Part::Variable(name)] => Ok(name.trim().to_owned()),
         _ => Err(format!("Mustache function [{function}] must contain one and only one identifier")),
     };
     if let Some(delimiter) = name.strip_prefix("join delimiter='").and_then(|rest| rest.strip_suffix('\'')) {

@@ -95,10 +95,13 @@ pub async fn execute(services: &Services, context: &Context, request: CreateInde
         None => state.global_blocks(),
     };
     resolve::refuse_blocked(&name, blocks)?;
-    // Clients that create an index unless it exists look for this error, whatever else is wrong with the body.
-    let command = new.on_templates(&state).map_err(|error| match state.indices.get(&name) {
-        Some(index) => Error::ResourceAlreadyExists { index: name.clone(), uuid: index.uuid.clone() },
-        None => error,
+    // As in OpenSearch, a name that is taken is reported after invalid settings, and before anything else that is wrong with the body.
+    let command = new.on_templates(&state).or_else(|error| {
+        if state.indices.contains_key(&name) {
+            settings::check_create(&Settings::from_json(Parts::of(new.body)?.settings)?.with_index_prefix())?;
+            index_names::refuse_taken(&state, &name)?;
+        }
+        Err(error)
     })?;
     context.warnings.extend(warnings(&command.settings));
     let uuid = command.uuid.clone();

@@ -171,8 +171,8 @@ pub(super) fn finish_terms(
 ) -> Result<BucketList> {
     buckets.list.retain(|bucket| bucket.doc_count >= thresholds.min_doc_count);
     let others = order.apply(&mut buckets.list, thresholds.size, subs) + buckets.others;
-    // A single shard result is exact: no other shard can add to the terms it omitted.
-    let error = if buckets.lists <= 1 { Some(0) } else { buckets.error };
+    // A single shard result is exact: no other shard can add to the terms it omitted. OpenSearch still reports an unknown error as such.
+    let error = if buckets.lists <= 1 { buckets.error.map(|_| 0) } else { buckets.error };
     reducing.add_buckets(buckets.list.len())?;
     let mut rows = Vec::with_capacity(buckets.list.len());
     for bucket in buckets.list {
