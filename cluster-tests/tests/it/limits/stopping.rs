@@ -133,3 +133,12 @@ fn buckets_that_multiply_are_refused_before_they_are_collected() {
         assert!(refused.status == 400 && refused.text().contains("[search.max_buckets]"), "{refused}");
     }
 }
+
+#[test]
+fn a_very_long_word_is_indexed_in_linear_time() {
+    let node = TestNode::start(NODE, "word");
+    let before = cpu_time(&node);
+    node.must(201, "PUT", "/w/_doc/1?refresh=true", Some(&json!({"t": "a".repeat(1 << 20)})));
+    let used = cpu_time(&node) - before;
+    assert!(used < Duration::from_secs(5), "{used:?}");
+}

@@ -6,6 +6,7 @@
 use super::unicode_classes::{Class, class_of, joins_nothing};
 use crate::analysis::chain::{Cut, Tokenizer};
 use crate::analysis::token::{TokenKind, Word};
+use tandem_common::budget;
 
 /// The longest token of the tokenizers that have a limit, in UTF-16 units.
 pub(in crate::analysis) const TOKEN_LENGTH_MAX: usize = 255;
@@ -61,12 +62,15 @@ pub(super) fn next_word(text: &str, mut at: usize, length_max: usize) -> Option<
         while bytes.get(at).is_some_and(|byte| joins_nothing(*byte)) {
             at += 1;
         }
-        if let Some((end, kind)) = ascii_word(bytes, at)
+        // Two bytes after a token decide whether it ends. Scanning further would read a long word once for each of its pieces.
+        let near = &bytes[..bytes.len().min(at.saturating_add(length_max).saturating_add(2))];
+        if let Some((end, kind)) = ascii_word(near, at)
             && end - at <= length_max
         {
             return Some((at, end, kind));
         }
         let (class, after) = class_at(text, at)?;
+        budget::spend(4);
         let seen = window(text, at, length_max);
         let mut found = word_at(seen, at, class, after);
         // A UTF-16 unit takes at least one byte, so the byte length shows that most tokens are short enough.
