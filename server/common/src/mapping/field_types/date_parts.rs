@@ -48,7 +48,7 @@ pub struct Parts {
     /// The zone or the offset.
     pub zone: Option<TimeZone>,
     /// The offset of a text that names a zone after it. It decides, since a zone has two offsets in the hour that is repeated.
-    pub(super) offset: Option<TimeZone>,
+    pub offset: Option<TimeZone>,
 }
 
 /// Why the fields are not a valid date.

@@ -82,6 +82,8 @@ fn resolve(formatter: &Formatter, mut parts: DateParts, text: &str) -> Flow<Time
         slot.get_or_insert(value.saturating_mul(scale));
     }
     let names = if formatter.is_rfc_1123() { "" } else { text };
+    // Without both, the parts resolve to the local time.
+    parts.offset = None;
     let named = parts.zone.take().map(|rules| zone_of(&rules, names)).transpose()?;
     let (kind, weekday) = (kind_of(&parts), parts.weekday);
     if kind == TimeKind::MonthDay {
@@ -160,6 +162,7 @@ fn zone_of(rules: &jiff::tz::TimeZone, text: &str) -> Flow<Zone> {
 pub(super) fn parse_date(formatter: &Formatter, text: &str) -> Flow<Time> {
     budget::steps(100 + formatter.source.len() * 64)?;
     let resolve = |mut parts: DateParts| -> Flow<Time> {
+        parts.offset = None;
         let zone = parts.zone.take().map(|rules| zone_of(&rules, text)).transpose()?.or(formatter.zone).unwrap_or(Zone::UTC);
         if formatter.resolver == Resolver::Strict {
             parts.hour_of_half = parts.hour_of_half.map(|hour| if hour == 0 { 12 } else { hour });
