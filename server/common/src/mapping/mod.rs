@@ -379,7 +379,9 @@ impl Mapping {
     }
 
     fn enclosing_field<'p>(&self, path: &'p str, field_type: FieldType) -> Option<(u32, &LeafField, &'p str)> {
-        path.match_indices('.').find_map(|(at, _)| {
+        // Nothing is mapped below a name that is not. Without this, a name of many parts takes quadratic time.
+        let mut mapped = path.match_indices('.').take_while(|(at, _)| self.resolve(&path[..*at]).is_some());
+        mapped.find_map(|(at, _)| {
             let (number, leaf) = self.field(path.get(..at)?)?;
             (leaf.field_type == field_type).then_some((number, leaf, path.get(at + 1..)?))
         })
