@@ -13,6 +13,16 @@ scenarios:
         status: 200
         match: {'': {mapping-a: {mappings: {properties: {k: {type: keyword}, n: {type: long}, o: {properties: {x: {type: long}, y: {type: boolean}}}, t: {type: text, fields: {raw: {type: keyword}}}}}}}}
 
+  - name: a search knows a field as soon as it is acknowledged, and shows no document early
+    steps:
+      - {do: PUT /mapping-b, body: {settings: {refresh_interval: -1, number_of_replicas: 0}}, status: 200}
+      - {do: PUT /mapping-b/_doc/1?refresh=true, body: {a: 1}, status: 201}
+      - {do: PUT /mapping-b/_mapping, body: {properties: {n: {type: long}, inner: {type: nested}}}, status: 200}
+      - {do: GET /mapping-b/_search, body: {sort: [n]}, status: 200, match: {hits.total.value: 1}}
+      - {do: GET /mapping-b/_count, body: {query: {nested: {path: inner, query: {match_all: {}}}}}, status: 200, match: {count: 0}}
+      - {do: PUT /mapping-b/_doc/2, body: {b: 1}, status: 201}
+      - {do: GET /mapping-b/_count, status: 200, match: {count: 1}}
+
   - name: the same mapping again changes nothing, and POST is as good as PUT
     steps:
       - {do: POST /mapping-a/_mapping, body: {properties: {k: {type: keyword}}}, status: 200, match: {acknowledged: true}}

@@ -349,11 +349,11 @@ impl IndexShard {
     }
 
     /// Marks the start of a search. Unless `refresh_interval` is set, a search-idle shard refreshes less often, so its first search
-    /// waits for a refresh, for a limited time.
+    /// waits for a refresh, for a limited time. So does the first search after a change of the mapping.
     #[tandem_common::boxed]
     pub async fn begin_search(&self) {
         let inner = &self.inner;
-        if inner.note_search() {
+        if inner.note_search() || inner.owes_mapping() {
             let shown = clock::timeout(FIRST_SEARCH_WAIT, inner.catch_up(inner.global())).await;
             if !matches!(shown, Some(Ok(()))) {
                 tracing::debug!(shard = %inner.shard, ?shown, "a search shows what was refreshed before");
@@ -451,6 +451,14 @@ impl Inner {
             self.work.index_wake.notify_one();
         }
         was_idle && settings.refresh_interval == RefreshInterval::Adaptive
+    }
+
+    /// Whether the searcher lacks a change of the mapping, which only a refresh brings. Where refreshes are turned off, it must not show
+    /// documents on the way.
+    fn owes_mapping(&self) -> bool {
+        let searcher = self.searcher.load();
+        searcher.schema.mapping().version < self.mapping.load().version
+            && (self.settings.load().refresh_interval != RefreshInterval::Never || searcher.checkpoint >= self.global())
     }
 
     /// Returns an error if the shard has failed or is closed.

@@ -100,7 +100,7 @@ impl LocalQuery {
             None => 0,
         };
         if self.searcher.is_none() {
-            self.shard.begin_search().await;
+            shards::begin_search(&self.state, &self.shard).await;
         }
         // Restricting a new searcher takes a pass over the shard.
         let Some(light) = light.filter(|_| self.restriction.is_none()) else { return self.run_on_blocking_pool(awaited).await };

@@ -110,7 +110,7 @@ impl Question for ReadQuestion {
             let (_, handler) = READS.iter().find(|(name, _)| *name == self.name).ok_or_else(unknown)?;
             let settings = super::shards::index_settings(services, &self.index)?;
             let shard = services.indices.serving(context, &(self.index, self.shard)).await?;
-            shard.begin_search().await;
+            super::shards::begin_search(&services.cluster.state(), &shard).await;
             let searcher = super::shards::searcher(&services.cluster.state(), &shard);
             blocking::run_in(Lane::Requests, move || match &self.restriction {
                 Some(restriction) => handler(&self.read, &restriction.apply(&searcher, &settings)?, &settings),

@@ -131,6 +131,19 @@ pub(super) fn index_settings(services: &Services, uuid: &IndexUuid) -> Result<Ar
     settings.ok_or_else(|| Error::ShardNotReady { reason: format!("the index [{uuid}] is not known here") })
 }
 
+/// Lets the searcher of a shard catch up. A mapping is acknowledged once it is in the cluster state, which may be before the shard has it.
+pub(super) async fn begin_search(state: &ClusterState, shard: &IndexShard) {
+    let id = shard.shard_id();
+    let index = state.indices.get(&id.index).filter(|index| index.uuid == id.index_uuid);
+    // A follower may have to be reopened first, for the analyzers that came with the mapping.
+    if let Some(index) =
+        index.filter(|index| index.mapping.version > shard.mapping().version && !state.replications.contains_key(&index.name))
+    {
+        shard.set_mapping(Arc::clone(&index.mapping));
+    }
+    shard.begin_search().await;
+}
+
 /// Returns the current searcher of a shard, with the aliases and the derived fields of its index.
 pub(super) fn searcher(state: &ClusterState, shard: &IndexShard) -> ShardSearcher {
     let mut searcher = shard.searcher();

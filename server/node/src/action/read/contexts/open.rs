@@ -197,7 +197,7 @@ impl OpenShard {
         if let Some(awaited) = &self.awaited {
             local_query::show(&shard, awaited).await?;
         }
-        shard.begin_search().await;
+        shards::begin_search(&services.cluster.state(), &shard).await;
         let mut searcher = shards::searcher(&services.cluster.state(), &shard);
         if let Some(cluster) = &self.cluster {
             searcher.shard.index = format!("{cluster}:{}", searcher.shard.index);
