@@ -186,3 +186,19 @@ fn a_withdrawn_role_pauses_with_the_reason_and_nothing_more_arrives() {
     one.must(200, "POST", &format!("{CCR}/follower-index1/_stop"), Some(&json!({})));
     assert_eq!(leader.must(200, "GET", &format!("{CCR}/_followers"), None), json!({"indices": {}}));
 }
+
+#[test]
+fn a_follower_does_not_join_the_alias_of_another_team() {
+    let Clusters { leader, follower, one } = &Clusters::start("aliases");
+    follower.must(200, "PUT", "/payroll", Some(&json!({"aliases": {"salaries": {}}})));
+    for alias in ["salaries", "own"] {
+        leader.must(200, "PUT", &format!("/leader-index/_alias/{alias}"), None);
+    }
+    one.must(200, "PUT", &format!("{CCR}/follower-index1-b/_start"), Some(&start("valid", "valid")));
+    for index in ["follower-index1", "follower-index1-b"] {
+        let aliases = || follower.must(200, "GET", &format!("/{index}/_alias"), None)[index]["aliases"].clone();
+        eventually(LIMIT, "the own alias has arrived", || aliases().get("own").is_some());
+        assert_eq!(aliases().get("salaries"), None, "{index}");
+    }
+    follower.must(201, "PUT", "/salaries/_doc/1", Some(&json!({})));
+}

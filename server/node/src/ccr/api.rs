@@ -111,8 +111,9 @@ pub(super) async fn ask_leader(
     let remote = services.remotes.get(&state, alias)?;
     let (role, user) = (roles::leader_role(request.roles.as_ref()), roles::user_of(context)?);
     let answer = remote.describe_index(wire::DescribeIndexRequest { index: leader.to_owned(), role, user }, ASK_LIMIT).await?;
-    let described = leader::metadata_of(&answer)?;
+    let mut described = leader::metadata_of(&answer)?;
     check_leader(&state, alias, leader, &answer, &described, request)?;
+    roles::drop_foreign_aliases(services, request.roles.as_ref(), &request.follower_index, &mut described);
     Ok((answer, described))
 }
 

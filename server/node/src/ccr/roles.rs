@@ -5,6 +5,7 @@ use crate::action::access::{ANY_ACTION, Caller, REPLICATION_USER};
 use crate::indices::history::guard::VALIDATE;
 use bytes::Bytes;
 use std::collections::BTreeSet;
+use tandem_cluster::IndexMetadata;
 use tandem_cluster::state::UseRoles;
 use tandem_cluster::state::standby::holds_saved_objects;
 use tandem_common::json::to_bytes;
@@ -66,6 +67,19 @@ pub(super) fn require_changes(services: &Services, roles: Option<&UseRoles>, fol
     let follower = state.indices.get(follower).map_or(follower, |index| index.wanted_name());
     let context = Context::background(tandem_common::Action(CHANGES));
     follower_role(services, &context, roles).map_or(Ok(()), |role| role.require_whole(&[CHANGES], follower))
+}
+
+/// Removes the aliases of a leader index through which its follower would join the indices of others: those that the follower role
+/// cannot replicate to.
+pub(super) fn drop_foreign_aliases(services: &Services, roles: Option<&UseRoles>, follower: &str, leader: &mut IndexMetadata) {
+    let context = Context::background(tandem_common::Action(CHANGES));
+    let Some(Caller { state, grants, .. }) = follower_role(services, &context, roles) else { return };
+    leader.aliases.retain(|alias, _| {
+        let holders = state.alias(alias);
+        holders.iter().any(|index| index.name == follower)
+            || holders.iter().all(|index| grants.allows(&state, CHANGES, &index.name))
+            || grants.allows(&state, "indices:admin/aliases", alias)
+    });
 }
 
 /// Requires that the follower role may store the leader's definitions.

@@ -275,7 +275,10 @@ impl ShardTask {
         if have >= batch.mapping_version && !settings {
             return Ok(());
         }
-        let leader = self.describe_announced(&entry, batch).await?;
+        let mut leader = self.describe_announced(&entry, batch).await?;
+        if entry.taken.is_none() {
+            roles::drop_foreign_aliases(&self.services, entry.roles.as_ref(), &self.index, &mut leader);
+        }
         let context = Context::background(ACTION);
         if metadata::hold_back(&self.services, &context, &self.index, &leader).await? {
             return Ok(());
