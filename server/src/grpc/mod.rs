@@ -20,7 +20,7 @@ use crate::invitation::Inviter;
 use gate::{Gate, OpenTo};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_cluster::transport::{BUDGETED_KEY, MESSAGE_BYTES_MAX, OPAQUE_ID_KEY, status};
+use tandem_cluster::transport::{BATCH_KEY, BUDGETED_KEY, MESSAGE_BYTES_MAX, OPAQUE_ID_KEY, status};
 use tandem_common::budget::{self, Budget};
 use tandem_common::env::net::TcpListener;
 use tandem_common::tasks::CancellationToken;
@@ -106,8 +106,11 @@ fn context_of<T>(request: &Request<T>, action: Action) -> Result<Context, Status
     Ok(Context { opaque_id: text(OPAQUE_ID_KEY), ..Context::with_timeout(subject.clone(), action, limit) })
 }
 
-/// Returns a budget if the call is for a client's request. Background tasks, such as a reindex, are not limited on any node.
+/// Returns a budget if the call is for a client's request, or for a batch of a reindex. Other background tasks are not limited on any node.
 fn budget_of<T>(request: &Request<T>, services: &CcrServices) -> Budget {
+    if request.metadata().contains_key(BATCH_KEY) {
+        return Budget::new(services.background_limits());
+    }
     if request.metadata().contains_key(BUDGETED_KEY) { services.budget() } else { Budget::default() }
 }
 

@@ -77,6 +77,20 @@ fn small_requests_for_huge_responses_are_refused() {
 }
 
 #[test]
+fn a_batch_of_a_reindex_holds_no_more_than_a_request() {
+    let node = small_node("batches");
+    node.must(200, "PUT", "/copy", Some(&json!({"mappings": {"enabled": false}})));
+    node.bulk("many", &"{\"index\":{}}\n{}\n".repeat(100)).unwrap();
+    node.must(200, "POST", "/many/_refresh", None);
+    let script = "String s = 'x'; for (int i = 0; i < 22; i++) { s += s } ctx._source.s = s";
+    let reindex = |source: Value| json!({"source": source, "dest": {"index": "copy"}, "script": {"source": script}});
+    assert_refused(&node, "a script", &post_json("/_reindex", &reindex(json!({"index": "many"}))));
+    let mut few = reindex(json!({"index": "many", "size": 1}));
+    few["max_docs"] = json!(2);
+    assert_eq!(node.must(200, "POST", "/_reindex", Some(&few))["created"], 2);
+}
+
+#[test]
 fn small_bodies_that_unfold_are_refused() {
     let mut node = small_node("bodies");
     let numbers = format!("[{}1]", "1,".repeat(5_000_000));

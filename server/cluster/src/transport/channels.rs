@@ -1,6 +1,6 @@
 //! gRPC connections and single calls, with their deadline, the caller's identity and the decoding of errors.
 
-use super::{BUDGETED_KEY, CLUSTER_NAME_KEY, CLUSTER_UUID_KEY, MEMBER_KEY, MESSAGE_BYTES_MAX, status};
+use super::{BATCH_KEY, BUDGETED_KEY, CLUSTER_NAME_KEY, CLUSTER_UUID_KEY, MEMBER_KEY, MESSAGE_BYTES_MAX, status};
 use hyper_util::rt::TokioIo;
 use std::time::Duration;
 use tandem_common::env::clock;
@@ -88,8 +88,8 @@ pub(super) fn request_of<Q>(message: Q, identity: &Identity, limit: Option<Durat
         }
     }
     budget::commit();
-    if budget::limits().is_some() {
-        request.metadata_mut().insert(BUDGETED_KEY, MetadataValue::from_static("1"));
+    if let Some(limits) = budget::limits() {
+        request.metadata_mut().insert(if limits.total == u64::MAX { BATCH_KEY } else { BUDGETED_KEY }, MetadataValue::from_static("1"));
     }
     if identity.is_member {
         request.metadata_mut().insert(MEMBER_KEY, MetadataValue::from_static("1"));

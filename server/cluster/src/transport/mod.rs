@@ -35,5 +35,7 @@ pub const CLUSTER_NAME_KEY: &str = "tandem-cluster-name";
 pub const MEMBER_KEY: &str = "tandem-member";
 /// The metadata key that marks a call on behalf of a client's request. The called node gives such a call a budget.
 pub const BUDGETED_KEY: &str = "tandem-budgeted";
+/// The same for a batch of a background task, which a busy node does not refuse.
+pub const BATCH_KEY: &str = "tandem-batch";
 /// The metadata key for the request's `X-Opaque-Id`.
 pub const OPAQUE_ID_KEY: &str = "tandem-opaque-id";

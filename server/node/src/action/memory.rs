@@ -144,8 +144,8 @@ impl Services {
         Budget::new(Limits { total: changed.unwrap_or(shared.budget_limits.total), ..shared.budget_limits })
     }
 
-    /// Returns the limits for one document of a background task. They refuse only what could never be indexed, however busy the node is.
-    pub(super) fn background_limits(&self) -> Limits {
+    /// Returns the limits for one document or batch of a background task. They refuse only what could never fit, however busy the node is.
+    pub fn background_limits(&self) -> Limits {
         Limits { total: u64::MAX, ..self.memory.shared.budget_limits }
     }
 

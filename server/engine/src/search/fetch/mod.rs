@@ -54,7 +54,7 @@ pub fn fetch_phase(
     now_millis: i64,
     settings: &Settings,
 ) -> Result<Vec<Hit>> {
-    // A scroll would skip the missing hits. So would a background task or an older coordinating node, neither of which brings a budget.
+    // A scroll would skip the missing hits. So would an older coordinating node, which brings no budget.
     let timeout = source.timeout.filter(|_| source.scroll.is_none() && budget::limits().is_some());
     let fetch = |top_docs: &[TopDoc]| {
         let context = QueryContext { search: Some(source), ..QueryContext::of(shard, settings, now_millis, source) };

@@ -97,7 +97,9 @@ impl Source {
 
     /// Whether the request may be sent again without a page getting lost unnoticed.
     pub(super) fn may_repeat(&self, error: &Error) -> bool {
-        error.status() == 429 || matches!(self, Source::Remote(remote) if remote.may_repeat(error))
+        // A page that exceeded its budget was stopped halfway, and would not fit next time either.
+        let is_rejected = error.status() == 429 && !is_over_budget(error);
+        is_rejected || matches!(self, Source::Remote(remote) if remote.may_repeat(error))
     }
 
     /// Frees the scroll. If that fails, the scroll expires.
@@ -114,6 +116,10 @@ impl Source {
             tracing::debug!(%error, "the scroll of a task was not freed");
         }
     }
+}
+
+fn is_over_budget(error: &Error) -> bool {
+    matches!(error, Error::CircuitBreaking { .. }) || error.cause().is_some_and(is_over_budget)
 }
 
 fn step(context: &Context, action: &'static str) -> Context {

@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::blocking::Lane;
+use tandem_common::budget::{self, Budget};
 use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{REINDEX_RETRY_BACKOFF, REINDEX_RETRY_COUNT};
@@ -92,7 +93,10 @@ impl<'a> Worker<'a> {
         let (mut last_batch, mut is_first) = ((clock::now(), 0), true);
         loop {
             let planned = job.progress.time_for(last_batch.1);
-            let Some(mut page) = self.next_page(source, keep_alive.saturating_add(planned)).await? else { return Ok(()) };
+            // A batch may hold as much as a request. A busy node does not refuse it, since that would end the task.
+            let budget = Budget::new(job.services.background_limits());
+            let page = budget.clone().count(Box::pin(self.next_page(source, keep_alive.saturating_add(planned))));
+            let Some(mut page) = page.await? else { return Ok(()) };
             if std::mem::take(&mut is_first) {
                 self.count(|counts| counts.total = page.total.min(self.max_docs));
             }
@@ -108,7 +112,7 @@ impl<'a> Worker<'a> {
             let wanted = self.max_docs.saturating_sub(self.count(|counts| counts.batches += 1).succeeded());
             page.documents.truncate(usize::try_from(wanted).unwrap_or(usize::MAX));
             last_batch = (clock::now(), page.documents.len());
-            self.write_page(page.documents).await?;
+            self.write_page(page.documents, budget).await?;
             if !self.ended.failures.is_empty() || self.count(|_| {}).succeeded() >= self.max_docs {
                 return Ok(());
             }
@@ -127,7 +131,7 @@ impl<'a> Worker<'a> {
             let page = tokio::select! {
                 biased;
                 () = self.cancelled.cancelled() => return Ok(None),
-                page = source.next(services, context, keep_alive) => page,
+                page = budget::guard(Box::pin(source.next(services, context, keep_alive))) => page,
             };
             match page {
                 Err(error) if retries.left > 0 && source.may_repeat(&error) => self.count(|counts| counts.search_retries += 1),
@@ -137,11 +141,11 @@ impl<'a> Worker<'a> {
         }
     }
 
-    async fn write_page(&mut self, found: Vec<Found>) -> Result<()> {
+    async fn write_page(&mut self, found: Vec<Found>, budget: Budget) -> Result<()> {
         let Job { services, context, request, .. } = self.job;
         let (shared, stored, cancelled) = (Arc::clone(request), Arc::clone(&services.cluster.state().scripts), self.cancelled.clone());
-        let (writes, found) =
-            blocking::run_in(Lane::Requests, move || Ok((documents::writes(&shared, &stored, &found, &cancelled)?, found))).await?;
+        let scripted = blocking::run_in(Lane::Requests, move || Ok((documents::writes(&shared, &stored, &found, &cancelled)?, found)));
+        let (writes, found) = budget.count(Box::pin(scripted)).await?;
         if request.remote.is_none() {
             let read = found.iter().map(|found| found.index.as_str()).collect();
             let stores = writes.iter().flatten().filter(|write| documents::source_bytes(write) > 0);
