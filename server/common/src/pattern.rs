@@ -1,10 +1,27 @@
 //! Wildcard patterns, in which `*` matches any sequence of characters, as in index names, source filters and `filter_path`.
 
 use crate::budget;
+use crate::error::{Error, Result};
+
+/// The limits of a regular expression. The libraries cannot be stopped while they compile one, which takes some hundred bytes for each byte
+/// and, with look-around, time that grows with the square of the groups.
+const REGEX_BYTES_MAX: usize = 1 << 20;
+const REGEX_GROUPS_MAX: usize = 10_000;
+
+/// Refuses a regular expression of a request that is too large to compile. Background work, such as opening a shard, is exempt.
+///
+/// # Errors
+/// `illegal_argument_exception`
+pub fn check_regex_size(regex: &str) -> Result<()> {
+    if budget::limits().is_none() || (regex.len() <= REGEX_BYTES_MAX && regex.matches('(').count() <= REGEX_GROUPS_MAX) {
+        return Ok(());
+    }
+    Err(Error::illegal_argument(format!("a regular expression may have [{REGEX_BYTES_MAX}] bytes and [{REGEX_GROUPS_MAX}] groups")))
+}
 
 /// Whether `text` matches `pattern`, in which `*` matches zero or more characters.
 pub fn matches(pattern: &str, text: &str) -> bool {
-    budget::tick();
+    budget::spend(1 + pattern.len() / 256);
     let mut parts = pattern.split('*');
     let Some(mut rest) = parts.next().and_then(|first| text.strip_prefix(first)) else { return false };
     let mut parts: Vec<&str> = parts.collect();

@@ -2,7 +2,7 @@
 //!
 //! A check runs a fixed share of the cases. Whether a case is in it depends only on its name, so a new route or scenario adds cases and
 //! displaces none. `TANDEM_INFLATION_ONE_IN` and `TANDEM_INFLATION_SEED` choose another share, `TANDEM_INFLATION_ONLY` the cases whose names
-//! contain a text, and `TANDEM_INFLATION_BYTES` another size.
+//! contain a text, `TANDEM_INFLATION_BYTES` another size, and `TANDEM_INFLATION_PROGRAM` another build of the node.
 
 use super::samples::{Case, Sample, samples};
 use super::{cpu_time, limits_for, peak_bytes};
@@ -40,7 +40,8 @@ impl Nodes {
     fn start() -> Self {
         let limits = limits_for(MEGABYTES);
         let limits: Vec<&str> = limits.iter().map(String::as_str).collect();
-        Nodes(["inflated-leader", "inflated-follower"].map(|name| TestNode::start_with(NODE, name, &limits)))
+        let program = variable("PROGRAM", NODE.to_owned());
+        Nodes(["inflated-leader", "inflated-follower"].map(|name| TestNode::start_with(&program, name, &limits)))
     }
 
     fn runner(&self) -> Runner {

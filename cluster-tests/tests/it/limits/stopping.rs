@@ -142,3 +142,19 @@ fn a_very_long_word_is_indexed_in_linear_time() {
     let used = cpu_time(&node) - before;
     assert!(used < Duration::from_secs(5), "{used:?}");
 }
+
+#[test]
+fn work_that_grows_faster_than_its_request_is_quick_or_refused() {
+    let node = TestNode::start(NODE, "quadratic");
+    let rule = (0..400).map(|n| format!("w{n}")).collect::<Vec<_>>().join(",");
+    let synonyms = json!({"tokenizer": "standard", "filter": [{"type": "synonym", "synonyms": [rule]}], "text": "x"});
+    let look_aheads = json!({"tokenizer": {"type": "pattern", "pattern": "(?=a)".repeat(50_000)}, "text": "a"});
+    let siblings: serde_json::Map<String, Value> = (0..20_001).map(|n| (n.to_string(), json!({"global": {}}))).collect();
+    for (status, target, body) in
+        [(200, "/_analyze", synonyms), (400, "/_analyze", look_aheads), (400, "/_search", json!({"aggs": siblings}))]
+    {
+        let before = cpu_time(&node);
+        node.must(status, "POST", target, Some(&body));
+        assert!(cpu_time(&node) - before < 4 * AFTERMATH_MAX, "{target} {status}: {:?}", cpu_time(&node) - before);
+    }
+}

@@ -177,7 +177,8 @@ fn template_fits(body: &Map<String, Value>, name: &str, path: &str, guess: Guess
         };
         let matches = |pattern: &String| {
             if regex {
-                Regex::new(&format!("^(?:{pattern})$")).is_ok_and(|regex| regex.is_match(text))
+                pattern::check_regex_size(pattern).is_ok()
+                    && Regex::new(&format!("^(?:{pattern})$")).is_ok_and(|regex| regex.is_match(text))
             } else {
                 pattern::matches(pattern, text)
             }

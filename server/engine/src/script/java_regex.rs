@@ -4,6 +4,7 @@
 //! counts as not matching.
 
 use regex::RegexBuilder;
+use tandem_common::pattern::check_regex_size;
 use tandem_common::{Error, Result, budget};
 
 /// The limit on backtracking steps at one offset of a text.
@@ -65,6 +66,7 @@ impl JavaRegex {
     /// # Errors
     /// The expression is invalid or too large.
     pub(crate) fn new(pattern: &str, flags: &str) -> Result<JavaRegex> {
+        check_regex_size(pattern)?;
         let flags = Flags::parse(flags)?;
         let mut switches = String::new();
         let all =

@@ -1,6 +1,7 @@
 //! The map from token sequences to their synonyms.
 
 use crate::analysis::cost::growth_by;
+use indexmap::IndexSet;
 use std::collections::HashMap;
 use tandem_common::budget;
 
@@ -8,9 +9,11 @@ use tandem_common::budget;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Synonyms {
     /// Each synonym is a token sequence itself. They are in the order of the rules.
-    pub(super) outputs: Vec<Vec<String>>,
+    pub(super) outputs: IndexSet<Vec<String>>,
     /// Whether the original tokens are kept.
     pub(super) keeps_original: bool,
+    /// Their memory, as a multiple of that of one token.
+    growth: f64,
 }
 
 /// A trie of token sequences.
@@ -50,9 +53,9 @@ impl SynonymMap {
         if let Some(node) = self.nodes.get_mut(at) {
             let synonyms = node.synonyms.get_or_insert_default();
             synonyms.keeps_original |= keeps_original;
-            if !synonyms.outputs.iter().any(|known| known == output) {
-                synonyms.outputs.push(output.to_vec());
-                self.growth = self.growth.max(synonyms.outputs.iter().flatten().map(|word| growth_by(1.0, word.len() as f64)).sum());
+            if synonyms.outputs.insert(output.to_vec()) {
+                synonyms.growth += output.iter().map(|word| growth_by(1.0, word.len() as f64)).sum::<f64>();
+                self.growth = self.growth.max(synonyms.growth);
             }
         }
     }

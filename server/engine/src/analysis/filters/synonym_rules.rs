@@ -135,8 +135,8 @@ mod tests {
         assert!(!read_solr("a => b => c", true, &words, &mut map));
         assert!(!read_solr("a => ", true, &words, &mut map));
         let found = map.longest_match(["i", "pod", "x"].into_iter()).unwrap();
-        assert_eq!((found.0, &found.1.outputs, found.1.keeps_original), (2, &vec![vec!["ipod".to_owned()]], false));
-        assert_eq!(map.longest_match(["a,b"].into_iter()).unwrap().1.outputs, [["c"]]);
+        assert_eq!((found.0, Vec::from_iter(&found.1.outputs), found.1.keeps_original), (2, vec![&vec!["ipod".to_owned()]], false));
+        assert_eq!(Vec::from_iter(map.longest_match(["a,b"].into_iter()).unwrap().1.outputs.clone()), [["c"]]);
     }
 
     #[test]
@@ -144,7 +144,7 @@ mod tests {
         let lines = ["s(1,1,'abstain',v,1,0).", "s(1,2,'refrain',v,1,0).", "s(2,1,'o''clock',n,1,0)."].map(str::to_owned);
         let mut map = SynonymMap::new();
         assert!(read_wordnet(&lines, true, false, &words, &mut map));
-        assert_eq!(map.longest_match(["refrain"].into_iter()).unwrap().1.outputs, [["abstain"]]);
+        assert_eq!(Vec::from_iter(map.longest_match(["refrain"].into_iter()).unwrap().1.outputs.clone()), [["abstain"]]);
         assert!(!read_wordnet(&["x".to_owned()], true, false, &words, &mut map));
     }
 }

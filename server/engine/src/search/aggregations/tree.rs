@@ -19,6 +19,8 @@ use tandem_common::{Error, Result, budget};
 
 /// How deep aggregations may nest, which bounds recursion.
 const DEPTH_MAX: usize = 100;
+/// The aggregations of one level. They find each other by a scan of their names.
+const SIBLINGS_MAX: usize = 20_000;
 
 /// Nested aggregations that are certain to make more buckets than this, and than `search.max_buckets`, are refused before they collect.
 /// Below it they fail at the limit, with the error that OpenSearch gives.
@@ -273,6 +275,9 @@ impl Tree {
         for field in node.fields() {
             let (name, definition) = field?;
             check_name(name, definition)?;
+            if tree.entries.len() + tree.pipelines.len() >= SIBLINGS_MAX {
+                return Err(Error::illegal_argument(format!("there are more than [{SIBLINGS_MAX}] aggregations on one level")));
+            }
             tree.read_one(name, definition, depth)?;
         }
         let names: Vec<&str> = tree.entries.iter().map(|entry| &*entry.name).collect();

@@ -204,7 +204,7 @@ pub(super) fn normalized_for(context: &QueryContext<'_>, field: &str, analyzer: 
 
 /// Returns the fields whose path matches a `*` pattern.
 pub(super) fn fields_matching<'m>(mapping: &'m Mapping, pattern: &str) -> impl Iterator<Item = &'m LeafField> {
-    let regex = regex::Regex::new(&format!("^{}$", regex::escape(pattern).replace("\\*", ".*"))).ok();
-    let matching = mapping.leaves().iter().filter(move |leaf| regex.as_ref().is_some_and(|regex| regex.is_match(&leaf.path)));
+    let pattern = pattern.to_owned();
+    let matching = mapping.leaves().iter().filter(move |leaf| tandem_common::pattern::matches(&pattern, &leaf.path));
     matching.filter_map(|leaf| mapping.resolve_alias(leaf))
 }

@@ -63,6 +63,7 @@ pub(super) struct Renaming(Option<(Regex, String)>);
 impl Renaming {
     pub(super) fn new(rule: Option<&(String, String)>) -> Result<Self> {
         let Some((pattern, replacement)) = rule else { return Ok(Self(None)) };
+        pattern::check_regex_size(pattern)?;
         let regex = Regex::new(pattern).map_err(|error| Error::named("pattern_syntax_exception", 400, format!("{error}\n{pattern}")))?;
         let replacement = translated(replacement, &regex)?;
         Ok(Self(Some((regex, replacement))))

@@ -11,6 +11,7 @@ use expand::{Expanded, Kind};
 use fancy_regex::{Regex, RegexBuilder};
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
+use tandem_common::pattern::check_regex_size;
 use tandem_common::{Error, Result};
 use tandem_engine::script::Value;
 use tandem_engine::script::watchdog::{SEARCH_TIME_MAX, watched_search};
@@ -58,6 +59,7 @@ struct Grok {
 impl Grok {
     fn new(patterns: &[String], own: &BTreeMap<String, String>) -> Result<Grok, String> {
         let Expanded { expression, captures, alternatives } = expand::expand(patterns, own, grok_patterns())?;
+        check_regex_size(&expression).map_err(|error| error.to_string())?;
         let mut builder = RegexBuilder::new(&expression);
         builder.oniguruma_mode(true).multi_line(true).backtrack_limit(BACKTRACK_STEPS_MAX).delegate_size_limit(SIZE_BYTES_MAX);
         let regex = builder.build().map_err(|error| error.to_string())?;
