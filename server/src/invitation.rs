@@ -4,6 +4,7 @@
 //! The token is sealed with the agreed key. Only the process that made the certificate authority invites, and only until its cluster is
 //! complete.
 
+use crate::security::{ENROLMENT_PAUSE, ENROLMENT_WAIT};
 use futures::FutureExt as _;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use spake2::{Ed25519Group, Identity, Password, Spake2};
@@ -24,9 +25,6 @@ const OPEN_FOR: Duration = Duration::from_secs(3_600);
 /// How many calls it answers, and so how many passwords can be guessed.
 const CALLS_MAX: u32 = 20;
 const TOKEN_LIFETIME: Duration = Duration::from_secs(120);
-/// How long a node waits for an invitation.
-const WAIT: Duration = Duration::from_secs(60);
-const PAUSE: Duration = Duration::from_millis(250);
 
 /// The side of the node that begins the cluster.
 pub(crate) struct Inviter {
@@ -85,7 +83,7 @@ pub(crate) fn closed() -> Error {
 /// # Errors
 /// None does in time, or it has another password.
 pub(crate) async fn ask(config: &Config, password: &str) -> Result<JoinToken> {
-    let (identity, deadline) = (Identity::new(config.cluster_name().as_bytes()), clock::now() + WAIT);
+    let (identity, deadline) = (Identity::new(config.cluster_name().as_bytes()), clock::now() + ENROLMENT_WAIT);
     let attempts: Vec<_> = config.seed_hosts().iter().map(|host| ask_one(with_port(host), password, &identity, deadline).boxed()).collect();
     if attempts.is_empty() {
         return Err(Error::illegal_argument("there are no seed hosts"));
@@ -100,7 +98,7 @@ async fn ask_one(address: String, password: &str, identity: &Identity, deadline:
         match enrolment::invite(&address, wire::InviteRequest { spake2: spake2.into() }).await {
             Ok(answer) => return Ok(open(exchange, &answer, &address)),
             Err(error) if clock::now() >= deadline => return Err(error),
-            Err(_) => clock::sleep(PAUSE).await,
+            Err(_) => clock::sleep(ENROLMENT_PAUSE).await,
         }
     }
 }

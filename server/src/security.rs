@@ -14,8 +14,8 @@ use tandem_common::{Error, Result, blocking};
 use tandem_node::action::security::given_password;
 
 /// How long a node with a join token waits for the node that issued the token.
-const ENROLMENT_WAIT: Duration = Duration::from_secs(60);
-const ENROLMENT_PAUSE: Duration = Duration::from_millis(500);
+pub(crate) const ENROLMENT_WAIT: Duration = Duration::from_secs(60);
+pub(crate) const ENROLMENT_PAUSE: Duration = Duration::from_millis(500);
 
 /// The inputs of the decision.
 #[derive(Clone, Copy, Debug, Default)]
@@ -91,9 +91,10 @@ pub(crate) async fn prepare(mut config: Config, http: &PortAddresses, transport:
     options.hosts.extend(own_hosts(&config, [http, transport]));
     options.hosts.sort();
     options.hosts.dedup();
-    let mut inviter = None;
-    let authority =
-        if options.needs_authority() { Some(authority(&config, &folder, &transport.published, &mut inviter).await?) } else { None };
+    let (authority, inviter) = match options.needs_authority() {
+        true => authority(&config, &folder, &transport.published).await.map(|(authority, inviter)| (Some(authority), inviter))?,
+        false => (None, None),
+    };
     let is_alone = config.is_single_node();
     let tls = blocking::run(move || {
         // This comes first, so that a start that fails on its certificates leaves the directory unchanged.
@@ -154,17 +155,17 @@ fn own_hosts(config: &Config, addresses: [&PortAddresses; 2]) -> Vec<String> {
     hosts
 }
 
-/// Reads, fetches or creates the certificate authority of the cluster. Sets `inviter` if other nodes are to get it for the first password.
-async fn authority(config: &Config, folder: &Folder, address: &str, inviter: &mut Option<Arc<Inviter>>) -> Result<Authority> {
+/// Reads, fetches or creates the certificate authority of the cluster. An inviter hands it to nodes that know the first password.
+async fn authority(config: &Config, folder: &Folder, address: &str) -> Result<(Authority, Option<Arc<Inviter>>)> {
     let reader = folder.clone();
     let stored = blocking::run(move || reader.authority()).await?;
     let token = config.join_token.as_ref();
     // A token for the stored authority was already used, and is only left over in the environment.
     if let Some(stored) = stored.filter(|stored| token.is_none_or(|token| token.fingerprint == stored.fingerprint())) {
-        return Ok(stored);
+        return Ok((stored, None));
     }
     if let Some(token) = token {
-        return enrol(config, token).await;
+        return Ok((enrol(config, token).await?, None));
     }
     let advice = "Run `tandem certs token` on a secured node of its cluster, and start this one with --join-token";
     let (initial_nodes, name) = (config.initial_cluster_manager_nodes(), config.node_name().unwrap_or_default());
@@ -173,19 +174,19 @@ async fn authority(config: &Config, folder: &Folder, address: &str, inviter: &mu
     let password = if is_forming { given_password(&config.settings())? } else { None };
     let reason = match (folder.is_used(), folder.is_secured()) {
         (true, true) => format!("this node is secured, but [{}] is missing. {advice}", folder.authority_file().display()),
-        _ if config.is_single_node() => return Authority::generate(),
+        _ if config.is_single_node() => return Ok((Authority::generate()?, None)),
         (true, false) => {
             format!("this node has no certificates. {advice}; on the first node run `tandem certs init --used secure` instead")
         }
         (false, _) if begins => {
             let authority = Authority::generate()?;
-            *inviter = password.map(|password| Arc::new(Inviter::new(config, password, authority.clone())));
-            return Ok(authority);
+            let inviter = password.map(|password| Arc::new(Inviter::new(config, password, authority.clone())));
+            return Ok((authority, inviter));
         }
-        (false, _) if password.is_some() => {
+        (false, _) if let Some(password) = &password => {
             tracing::info!("asking the node that begins the cluster for a join token, with the first password");
-            match invitation::ask(config, &password.unwrap_or_default()).await {
-                Ok(token) => return enrol(config, &token).await,
+            match invitation::ask(config, password).await {
+                Ok(token) => return Ok((enrol(config, &token).await?, None)),
                 Err(error) => format!("this node has no certificates, and got none for the first password: {error}. {advice}"),
             }
         }

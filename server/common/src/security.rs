@@ -5,6 +5,9 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
+/// The prefix of the attributes that the security document gives a user.
+pub const INTERNAL_ATTRIBUTES: &str = "attr.internal.";
+
 /// An authenticated user. It holds no secret, and may be stored with a background task that runs on the user's behalf.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct User {

@@ -47,10 +47,14 @@ enum Content {
 }
 
 impl Answer {
+    fn new(status: u16, content: Content) -> Self {
+        Self { status, content, headers: Vec::new(), pretty_by_default: false, is_repeatable: false }
+    }
+
     /// JSON with a status.
     pub(crate) fn json(status: u16, body: &impl Serialize) -> Result<Self> {
         let bytes = render::json(body).map_err(|error| Error::internal(format!("an answer cannot be written as JSON: {error}")))?;
-        Ok(Self { status, content: Content::Json(bytes), headers: Vec::new(), pretty_by_default: false, is_repeatable: false })
+        Ok(Self::new(status, Content::Json(bytes)))
     }
 
     /// JSON with status 200.
@@ -60,17 +64,17 @@ impl Answer {
 
     /// Text with status 200.
     pub(crate) fn text(text: impl Into<String>) -> Self {
-        Self { status: 200, content: Content::Text(text.into()), headers: Vec::new(), pretty_by_default: false, is_repeatable: false }
+        Self::new(200, Content::Text(text.into()))
     }
 
     /// Text of another media type than `text/plain`, with status 200.
     pub(crate) fn typed(text: impl Into<String>, content_type: &'static str) -> Self {
-        Self { content: Content::Typed(text.into(), content_type), ..Self::text("") }
+        Self::new(200, Content::Typed(text.into(), content_type))
     }
 
     /// A gzipped file with status 200. It is decompressed for a client that does not accept gzip.
     pub(crate) fn gzipped(bytes: &'static [u8], content_type: &'static str) -> Self {
-        Self { content: Content::Gzipped(bytes, content_type), ..Self::text("") }
+        Self::new(200, Content::Gzipped(bytes, content_type))
     }
 
     /// Text with any status.
@@ -81,14 +85,14 @@ impl Answer {
     /// `{"error": text}`, optionally with the status in the body. Used for requests that are rejected before a handler runs.
     pub(crate) fn refusal(status: u16, text: String, with_status: bool) -> Self {
         let body = if with_status { json!({"error": text, "status": status}) } else { json!({"error": text}) };
-        Self { status, content: Content::Json(render::compact(&body)), headers: Vec::new(), pretty_by_default: false, is_repeatable: false }
+        Self::new(status, Content::Json(render::compact(&body)))
     }
 
     /// An error response for a protocol-level failure that has no `Error` variant.
     pub(crate) fn failure(status: u16, kind: &str, reason: &str) -> Self {
         let one = json!({"type": kind, "reason": reason});
         let body = json!({"error": {"root_cause": [one], "type": kind, "reason": reason}, "status": status});
-        Self { status, content: Content::Json(render::compact(&body)), headers: Vec::new(), pretty_by_default: false, is_repeatable: false }
+        Self::new(status, Content::Json(render::compact(&body)))
     }
 
     /// `{"acknowledged": …}`.
@@ -207,13 +211,7 @@ async fn written(outcome: Result<Answer>, view: &View) -> Result<Response<Full<B
             tracing::warn!(error_type = error.type_name(), %error, "request failed");
         }
         let body = render::compact(&errors::body(&error, view.error_trace));
-        let answer = Answer {
-            status: error.status(),
-            content: Content::Json(body),
-            headers: Vec::new(),
-            pretty_by_default: false,
-            is_repeatable: false,
-        };
+        let answer = Answer::new(error.status(), Content::Json(body));
         // `Retry-After` makes bulk clients back off.
         if matches!(error.status(), 429 | 503) { answer.with_header(http::header::RETRY_AFTER, "1") } else { answer }
     });

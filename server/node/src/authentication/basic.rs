@@ -20,7 +20,7 @@ use tandem_cluster::state::standby::OWN_ADMINISTRATOR;
 use tandem_cluster::{ClusterService, Command};
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::env::rng;
-use tandem_common::security::{Account, User};
+use tandem_common::security::{Account, INTERNAL_ATTRIBUTES, User};
 use tandem_common::settings::catalogue::SIGN_IN_BACKOFF_MAX;
 use tandem_common::{Action, Context, Settings, Tasks};
 
@@ -258,7 +258,7 @@ pub(crate) fn internal_user(name: &str, user: &InternalUser) -> User {
         name: name.to_owned(),
         backend_roles: user.backend_roles.iter().cloned().collect(),
         roles: user.roles.iter().cloned().collect(),
-        attributes: user.attributes.iter().map(|(key, value)| (format!("attr.internal.{key}"), value.clone())).collect(),
+        attributes: user.attributes.iter().map(|(key, value)| (format!("{INTERNAL_ATTRIBUTES}{key}"), value.clone())).collect(),
         account: Some(Box::new(Account { cluster: String::new(), backend_roles: user.backend_roles.iter().cloned().collect() })),
         ..User::default()
     }

@@ -2,10 +2,7 @@
 
 use tandem_cluster::ClusterState;
 use tandem_common::env::clock;
-use tandem_common::security::{User, UserKind};
-
-/// The prefix of the attributes that the security document gives a user.
-const INTERNAL: &str = "attr.internal.";
+use tandem_common::security::{INTERNAL_ATTRIBUTES, User, UserKind};
 
 /// Returns the user as it would sign in now, or `None` if it was deleted. Of an external user only what it brought is known.
 pub(super) fn current(state: &ClusterState, user: &User) -> Option<User> {
@@ -15,8 +12,8 @@ pub(super) fn current(state: &ClusterState, user: &User) -> Option<User> {
     let stored = document.users.get(&user.name)?;
     now.roles = stored.roles.iter().cloned().collect();
     now.backend_roles = user.backend_roles.difference(&account.backend_roles).chain(&stored.backend_roles).cloned().collect();
-    now.attributes.retain(|name, _| !name.starts_with(INTERNAL));
-    now.attributes.extend(stored.attributes.iter().map(|(name, value)| (format!("{INTERNAL}{name}"), value.clone())));
+    now.attributes.retain(|name, _| !name.starts_with(INTERNAL_ATTRIBUTES));
+    now.attributes.extend(stored.attributes.iter().map(|(name, value)| (format!("{INTERNAL_ATTRIBUTES}{name}"), value.clone())));
     Some(now)
 }
 

@@ -49,13 +49,13 @@ struct Cache {
 impl Authorizer {
     /// Returns what a user may do now. Without a security document only the built-in roles exist.
     pub fn grants(&self, state: &ClusterState, settings: &Settings, user: &User) -> Arc<Grants> {
-        let document = state.security.as_ref();
+        let (document, is_expired) = (state.security.as_ref(), has_expired(state, user));
         let compiled = {
             let mut cache = self.cache.lock();
             cache.take_if(|cache| !cache.compiled.is_of(document));
             let cache = cache
                 .get_or_insert_with(|| Cache { compiled: Arc::new(Compiled::new(document, settings)), users: LruCache::new(USERS_MAX) });
-            if has_expired(state, user) {
+            if is_expired {
                 return Arc::new(cache.compiled.no_grants(user, "has expired"));
             }
             if let Some(grants) = cache.users.get(user) {

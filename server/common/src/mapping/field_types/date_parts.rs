@@ -48,7 +48,7 @@ pub struct Parts {
     /// The zone or the offset.
     pub zone: Option<TimeZone>,
     /// The offset of a text that names a zone after it. It decides, since a zone has two offsets in the hour that is repeated.
-    pub offset: Option<TimeZone>,
+    pub(super) offset: Option<TimeZone>,
 }
 
 /// Why the fields are not a valid date.
@@ -86,6 +86,11 @@ fn valid_day(year: i64, month: i64, day: i64) -> Result<i64, String> {
 }
 
 impl Parts {
+    /// Removes and returns the zone and the offset before it, so that the rest resolves to the local time.
+    pub fn take_zone(&mut self) -> (Option<TimeZone>, Option<TimeZone>) {
+        (self.zone.take(), self.offset.take())
+    }
+
     /// Resolves the fields to an instant. Absent fields take their lowest or highest value, depending on the rounding.
     ///
     /// # Errors

@@ -82,9 +82,8 @@ fn resolve(formatter: &Formatter, mut parts: DateParts, text: &str) -> Flow<Time
         slot.get_or_insert(value.saturating_mul(scale));
     }
     let names = if formatter.is_rfc_1123() { "" } else { text };
-    // Without both, the parts resolve to the local time.
-    parts.offset = None;
-    let named = parts.zone.take().map(|rules| zone_of(&rules, names)).transpose()?;
+    let (rules, offset) = parts.take_zone();
+    let named = rules.map(|rules| zone_of(&rules, names)).transpose()?;
     let (kind, weekday) = (kind_of(&parts), parts.weekday);
     if kind == TimeKind::MonthDay {
         // A leap year has every day.
@@ -102,10 +101,7 @@ fn resolve(formatter: &Formatter, mut parts: DateParts, text: &str) -> Flow<Time
     let placed = Time::of_local(TimeKind::Zoned, local, zone)?;
     Ok(match (zone.region_id(), formatter.zone) {
         // An offset before the region tells the instant, and which of two it is in an overlap.
-        (Some(_), _) if let Some((start, _)) = text.rsplit_once('[') => {
-            let offset = read(formatter, start).and_then(|parts| parts.zone).map(|rules| zone_of(&rules, start)).transpose()?;
-            Time::of_local(TimeKind::Zoned, local, offset.unwrap_or(zone))?.in_zone(zone)
-        }
+        (Some(_), _) if let Some(offset) = offset => Time::of_local(TimeKind::Zoned, local, zone_of(&offset, "")?)?.in_zone(zone),
         (None, Some(preferred)) => placed.in_zone(preferred),
         _ => placed,
     })
@@ -162,8 +158,7 @@ fn zone_of(rules: &jiff::tz::TimeZone, text: &str) -> Flow<Zone> {
 pub(super) fn parse_date(formatter: &Formatter, text: &str) -> Flow<Time> {
     budget::steps(100 + formatter.source.len() * 64)?;
     let resolve = |mut parts: DateParts| -> Flow<Time> {
-        parts.offset = None;
-        let zone = parts.zone.take().map(|rules| zone_of(&rules, text)).transpose()?.or(formatter.zone).unwrap_or(Zone::UTC);
+        let zone = parts.take_zone().0.map(|rules| zone_of(&rules, text)).transpose()?.or(formatter.zone).unwrap_or(Zone::UTC);
         if formatter.resolver == Resolver::Strict {
             parts.hour_of_half = parts.hour_of_half.map(|hour| if hour == 0 { 12 } else { hour });
         }
