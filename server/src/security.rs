@@ -60,9 +60,18 @@ pub(crate) async fn prepare(mut config: Config, http: &PortAddresses, transport:
     let bound = [http.bound, transport.bound];
     let folder = Folder::of(&config.data_path());
     let exposed = bound.iter().find(|address| !address.ip().is_loopback());
+    // Here `--insecure` allows the plain HTTP that the configuration asks for. It must not also take away the password.
+    let has_plain_password = exposed.is_some()
+        && !folder.is_used()
+        && HTTP_TLS.explicit(&config) == Some(false)
+        && !matches!(given_password(&config.settings()), Ok(None));
     let facts = Facts {
         disabled: SECURITY_DISABLED.explicit(&config),
-        is_asked_for: SSL_ONLY.get(&config) || Options::are_given(&config) || config.join_token.is_some() || folder.is_secured(),
+        is_asked_for: has_plain_password
+            || SSL_ONLY.get(&config)
+            || Options::are_given(&config)
+            || config.join_token.is_some()
+            || folder.is_secured(),
         is_exposed: exposed.is_some(),
         may_be_open: config.insecure || folder.stays_open(),
         is_used: folder.is_used(),
@@ -85,7 +94,10 @@ pub(crate) async fn prepare(mut config: Config, http: &PortAddresses, transport:
     }
     let mut options = Options::of(&config)?;
     if !options.is_https && !bound[0].ip().is_loopback() && !config.insecure {
-        let reason = format!("passwords would reach [{}] without TLS. Set [{HTTP_TLS}] to true, or start with --insecure", bound[0]);
+        let reason = format!(
+            "passwords would reach [{}] without TLS. Set [{HTTP_TLS}] to true, or start with --insecure and [{SECURITY_DISABLED}] set to false",
+            bound[0]
+        );
         return Err(Error::IllegalState { reason });
     }
     options.hosts.extend(own_hosts(&config, [http, transport]));

@@ -5,9 +5,9 @@ use serde_json::{Value, json};
 use std::fs::File;
 use std::process::{Child, Command};
 use std::time::Duration;
-use tandem_cluster_tests::client::Client;
+use tandem_cluster_tests::client::{Client, Request};
 use tandem_cluster_tests::network::Network;
-use tandem_cluster_tests::process::{Placement, eventually};
+use tandem_cluster_tests::process::{ADMIN_PASSWORD, Placement, TestNode, eventually};
 use tandem_cluster_tests::rolling::restart_behind_balancer;
 
 const LIMIT: Duration = Duration::from_secs(60);
@@ -150,4 +150,18 @@ fn nodes_wait_for_dns_to_have_their_names_and_say_what_they_wait_for() {
     eventually(LIMIT, "the third has started with its old address in DNS", || machines.log(2).contains("not discovered yet"));
     machines.update_dns();
     machines.wait_for_cluster(&[machines.addresses[0].as_str(), &machines.addresses[1], "cedar"]);
+}
+
+#[test]
+fn a_node_that_may_use_plain_http_keeps_its_first_password() {
+    let network = Network::create(1).unwrap_or_else(|error| panic!("network namespaces cannot be made here: {error}"));
+    let mut node = TestNode::new(NODE, "plain", "plain-1", vec!["plugins.security.ssl.http.enabled=false".to_owned()]);
+    node.put(network.place(0));
+    node.set_variable("OPENSEARCH_INITIAL_ADMIN_PASSWORD", ADMIN_PASSWORD);
+    node.spawn();
+    eventually(LIMIT, "admin signs in", || {
+        node.client_as("admin", ADMIN_PASSWORD).json("GET", "/", None).is_ok_and(|(status, _)| status == 200)
+    });
+    let request = Request { method: "GET".into(), target: "/".into(), ..Request::default() };
+    assert_eq!(node.anonymous().send(&request).unwrap().status, 401);
 }
