@@ -7,6 +7,7 @@
 //! - *How it fails*: a copy that cannot be opened is reported as failed; other copies are not affected.
 //! - *How it is tested*: the reconcile decision by a table, the rest through the REST API.
 
+mod analyzers;
 pub mod copies;
 mod delay;
 pub mod generations;
@@ -54,6 +55,7 @@ pub struct IndicesService {
     buffer: IndexBuffer,
     /// The replication streams from the local primaries to their replicas.
     streams: Mutex<copies::Streams>,
+    analyzers: analyzers::SharedAnalyzers,
     /// Set at shutdown. No reconcile step starts afterwards.
     closing: AtomicBool,
 }
@@ -134,6 +136,7 @@ impl IndicesService {
             deltas: history::deltas::pinned_deltas(),
             leader_reads: history::reads::LeaderReads::default(),
             streams: Mutex::default(),
+            analyzers: analyzers::SharedAnalyzers::default(),
             closing: AtomicBool::new(false),
         })
     }

@@ -24,7 +24,6 @@ use tandem_common::env::{clock, fs};
 use tandem_common::planted::{self, Bug};
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Action, AllocationId, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SessionId, Tasks, blocking};
-use tandem_engine::analysis::AnalyzerRegistry;
 use tandem_engine::shard::{IndexShard, OpenShard};
 
 /// The minimum number of replayed operations that makes a flush worth its fsyncs.
@@ -581,7 +580,7 @@ pub(super) fn open_shard(indices: &IndicesService, key: &ShardKey, index: &Index
         shard: index.shard_id(key.1),
         path: indices.shard_folder(key),
         mapping: Arc::clone(&index.mapping),
-        analysis: Arc::new(AnalyzerRegistry::new(&index.settings)?),
+        analysis: indices.analyzers.of(index)?,
         settings: Arc::clone(&index.settings),
         tasks: indices.tasks.clone(),
         buffer: indices.buffer.clone(),
