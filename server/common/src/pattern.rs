@@ -13,6 +13,7 @@ const REGEX_GROUPS_MAX: usize = 10_000;
 /// # Errors
 /// `illegal_argument_exception`
 pub fn check_regex_size(regex: &str) -> Result<()> {
+    budget::checkpoint();
     if budget::limits().is_none() || (regex.len() <= REGEX_BYTES_MAX && regex.matches('(').count() <= REGEX_GROUPS_MAX) {
         return Ok(());
     }
@@ -36,30 +37,17 @@ pub fn matches(pattern: &str, text: &str) -> bool {
 }
 
 /// Whether some name matches both patterns.
-pub fn overlap(one: &str, other: &str) -> bool {
-    let (one, other): (Vec<char>, Vec<char>) = (one.chars().collect(), other.chars().collect());
-    // `reached[j]`: whether some string matches both `one[i..]` and `other[j..]`. It is filled from the end.
-    let mut reached = vec![false; other.len() + 1];
-    for i in (0..=one.len()).rev() {
-        let below = reached.clone();
-        for j in (0..=other.len()).rev() {
-            let right = reached.get(j + 1).copied().unwrap_or(false);
-            let (down, diagonal) = (below.get(j).copied().unwrap_or(false), below.get(j + 1).copied().unwrap_or(false));
-            let common = match (one.get(i), other.get(j)) {
-                (None, None) => true,
-                // A `*` matches nothing, or one more character of the other pattern.
-                (Some('*'), Some(_)) | (Some(_), Some('*')) => down || right,
-                (Some('*'), None) => down,
-                (None, Some('*')) => right,
-                (Some(a), Some(b)) => a == b && diagonal,
-                (Some(_), None) | (None, Some(_)) => false,
-            };
-            if let Some(slot) = reached.get_mut(j) {
-                *slot = common;
-            }
+pub fn overlap<'p>(one: &'p str, other: &'p str) -> bool {
+    budget::spend(1 + (one.len() + other.len()) / 256);
+    let ends = |pattern: &'p str| Some((pattern.split_once('*')?.0, pattern.rsplit_once('*')?.1));
+    match (ends(one), ends(other)) {
+        (None, _) => matches(other, one),
+        (_, None) => matches(one, other),
+        // A name can have the inner parts of both, one after the other.
+        (Some((start, end)), Some((other_start, other_end))) => {
+            (start.starts_with(other_start) || other_start.starts_with(start)) && (end.ends_with(other_end) || other_end.ends_with(end))
         }
     }
-    reached.first().copied().unwrap_or(false)
 }
 
 #[cfg(test)]

@@ -89,6 +89,7 @@ impl Mapping {
         }
         let mut added = Vec::new();
         for path in field.options().relations.parents().map(|parent| parent_id_path(&field.path, parent)) {
+            budget::spend(1 + self.leaves.len() / 16);
             if self.resolve_in_tree(&path).is_some() {
                 return defined_twice(&path);
             }

@@ -20,7 +20,7 @@ use std::sync::{Arc, LazyLock};
 use tandem_common::mapping::field_types::split_typed_analyzer;
 use tandem_common::mapping::{ANALYSIS_LANGUAGES, ANALYZERS_ADDED, ANALYZERS_BUILT_IN, Mapping};
 use tandem_common::settings::catalogue::{INDEX_ANALYSIS, MAX_NGRAM_DIFF, MAX_SHINGLE_DIFF};
-use tandem_common::{Error, Result, Settings};
+use tandem_common::{Error, Result, Settings, budget};
 use tantivy::tokenizer::{TextAnalyzer, TokenizerManager};
 
 /// The analyzers, normalizers and similarities of an index.
@@ -36,7 +36,9 @@ pub struct AnalyzerRegistry {
 }
 
 /// The built-in analyzers and normalizers, shared by all indices.
-static BUILT_IN: LazyLock<AnalyzerRegistry> = LazyLock::new(|| {
+static BUILT_IN: LazyLock<AnalyzerRegistry> = LazyLock::new(|| budget::unstoppable(built_ins));
+
+fn built_ins() -> AnalyzerRegistry {
     let settings = Settings::new();
     let section = Section::new(&settings, String::new(), "", Limits::of(&settings));
     let mut analyzers = BTreeMap::new();
@@ -56,7 +58,7 @@ static BUILT_IN: LazyLock<AnalyzerRegistry> = LazyLock::new(|| {
         with_frequencies: BTreeSet::new(),
         settings: Arc::new(settings),
     }
-});
+}
 
 impl Default for AnalyzerRegistry {
     /// Returns a registry with only the built-ins.

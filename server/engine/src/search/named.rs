@@ -3,7 +3,7 @@
 use super::fetch::{DocScorer, Hit};
 use super::query::{Query, QueryContext};
 use super::query_phase::TopDoc;
-use tandem_common::Result;
+use tandem_common::{Result, budget};
 
 /// The named queries of a search. If several share a name, the last one wins.
 pub(super) struct NamedQueries<'s>(Vec<(&'s str, DocScorer<'s>)>);
@@ -25,6 +25,7 @@ impl<'s> NamedQueries<'s> {
         if let Some(name) = query.name() {
             let open =
                 if context.search.is_some_and(|search| search.named_queries_score) { DocScorer::scoring } else { DocScorer::matching };
+            budget::spend(1 + self.0.len() / 16);
             self.0.retain(|(earlier, _)| *earlier != name);
             self.0.push((name, open(context.shard, &*query.build(&context.separate(scope))?)?));
         }
@@ -36,6 +37,7 @@ impl<'s> NamedQueries<'s> {
         let docs: Vec<_> = top_docs.iter().map(TopDoc::address).collect();
         for (name, scorer) in &self.0 {
             for (hit, score) in hits.iter_mut().zip(scorer.scores(&docs)?) {
+                budget::tick();
                 hit.matched_queries.extend(score.map(|score| ((*name).to_owned(), score)));
             }
         }

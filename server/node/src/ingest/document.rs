@@ -206,6 +206,7 @@ impl Document {
         let is_list = known.list_length().is_some();
         let list = if is_list { known } else { Value::list(vec![known])? };
         for value in values {
+            tandem_common::budget::spend(if duplicates == Duplicates::Keep { 1 } else { list.list_length().unwrap_or(1) });
             if duplicates == Duplicates::Keep || !list.has_item(&value) {
                 self.charge(value.estimated_bytes()?)?;
                 list.push_item(value)?;

@@ -15,6 +15,8 @@ use tandem_engine::script::Value;
 
 /// After this time in one pipeline, no further processor starts on a document.
 const DOCUMENT_TIME_MAX: Duration = Duration::from_secs(30);
+/// Loops and pipelines that call each other can multiply the processors that run on a document.
+const STEPS_MAX: usize = 5_000_000;
 /// The keys of `_ingest` that a failure handler sees.
 const FAILURE_KEYS: [&str; 4] = ["on_failure_message", "on_failure_processor_type", "on_failure_processor_tag", "on_failure_pipeline"];
 
@@ -41,6 +43,7 @@ pub struct Execution<'a> {
     stack: Vec<Arc<Pipeline>>,
     depth: usize,
     deadline: Instant,
+    steps: usize,
     /// Whether a limit was exceeded. Failure handlers cannot catch that.
     is_spent: bool,
 }
@@ -60,7 +63,7 @@ impl<'a> Execution<'a> {
     /// Prepares to run the pipelines of a cluster state.
     pub fn new(service: &'a IngestService, state: &'a ClusterState) -> Self {
         let (known, stack, deadline) = (BTreeMap::new(), Vec::new(), clock::now());
-        Self { service, state, known, is_simulated: false, trace: None, stack, depth: 0, deadline, is_spent: false }
+        Self { service, state, known, is_simulated: false, trace: None, stack, depth: 0, deadline, steps: 0, is_spent: false }
     }
 
     /// Runs a stored pipeline.
@@ -76,7 +79,7 @@ impl<'a> Execution<'a> {
     }
 
     pub(super) fn run_compiled(&mut self, pipeline: Arc<Pipeline>, document: &mut Document) -> Result<Verdict> {
-        (self.deadline, self.is_spent) = (clock::now() + DOCUMENT_TIME_MAX, false);
+        (self.deadline, self.steps, self.is_spent) = (clock::now() + DOCUMENT_TIME_MAX, 0, false);
         self.pipeline(pipeline, document).map_err(|failure| failure.error)
     }
 
@@ -220,11 +223,14 @@ impl<'a> Execution<'a> {
     }
 
     fn check_limits(&mut self, document: &mut Document) -> Result<()> {
+        self.steps += 1;
         let checked = if self.depth > NESTING_MAX {
             Err(Error::illegal_argument(format!("processors and pipelines are nested more than [{NESTING_MAX}] levels deep")))
         } else if clock::now() > self.deadline {
             let limit = units::format_time(DOCUMENT_TIME_MAX);
             Err(Error::illegal_argument(format!("the processors of the document have exceeded their time limit of [{limit}]")))
+        } else if self.steps > STEPS_MAX {
+            Err(Error::illegal_argument(format!("more than [{STEPS_MAX}] processors have run on the document")))
         } else if self.is_spent {
             Err(Error::illegal_argument("the processors of the document have exceeded a limit"))
         } else {

@@ -9,6 +9,7 @@ use super::date_parts::{InvalidDate, Parts};
 use super::date_pattern::Pattern;
 use super::date_printing::Zone;
 use super::moment::{Moment, print_instant};
+use crate::budget;
 use crate::error::{Error, Result};
 use crate::locale::Locale;
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
@@ -114,6 +115,7 @@ impl DateFormat {
     pub fn new(format: &str) -> Result<Self> {
         let mut alternatives = Vec::new();
         for name in format.split("||") {
+            budget::tick();
             let older = current_format_name(name);
             let name = older.as_deref().unwrap_or(name);
             let invalid = |reason: String| Error::IllegalArgument {

@@ -4,6 +4,7 @@ use super::date::{LENIENT_YEAR_DIGITS_MAX, Scanner};
 use super::date_lenient;
 use super::date_parts::Parts;
 use super::date_zones::{short_offset, zone_name};
+use crate::budget;
 use crate::locale::{Locale, Names, TextStyle};
 use std::borrow::Cow;
 
@@ -153,6 +154,7 @@ impl Pattern {
         let mut letters = pattern.chars().peekable();
         let mut open: Vec<Vec<Piece>> = vec![Vec::new()];
         while let Some(letter) = letters.next() {
+            budget::tick();
             let piece = match letter {
                 '\'' => Piece::Literal(
                     quoted(&mut letters).ok_or_else(|| format!("Pattern ends with an incomplete string literal: {pattern}"))?,

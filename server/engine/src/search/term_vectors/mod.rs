@@ -18,7 +18,7 @@ use serde_json::{Map, Value, json};
 use statistics::FieldStatistics;
 use std::collections::BTreeMap;
 use tandem_common::mapping::ParseMode;
-use tandem_common::{Result, SeqNo, pattern};
+use tandem_common::{Result, SeqNo, budget, pattern};
 use terms::{Occurrence, Terms};
 
 /// The options of a term vectors request.
@@ -124,6 +124,7 @@ fn render_field(terms: &Terms, statistics: &FieldStatistics<'_>, options: &TermV
     let scores = options.filter.as_ref().map(|filter| best_terms(terms, statistics, filter)).transpose()?;
     let mut rendered = Map::new();
     for (term, occurrences) in terms.iter().filter(|(term, _)| scores.as_ref().is_none_or(|scores| scores.contains_key(term))) {
+        budget::tick();
         let mut entry = match if options.term_statistics { statistics.doc_freq(term)? } else { 0 } {
             0 => json!({}),
             doc_freq => json!({"doc_freq": doc_freq, "ttf": statistics.total_term_freq(term)?}),
@@ -143,6 +144,7 @@ fn render_field(terms: &Terms, statistics: &FieldStatistics<'_>, options: &TermV
 }
 
 fn render_token(occurrence: &Occurrence, options: &TermVectorOptions) -> Value {
+    budget::tick();
     let mut token = if options.positions { json!({"position": occurrence.position}) } else { json!({}) };
     if options.offsets {
         token["start_offset"] = occurrence.start.into();
