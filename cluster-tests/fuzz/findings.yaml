@@ -1,0 +1,2 @@
+# Inputs that have made a parser panic, abort or hang, by target.
+{}

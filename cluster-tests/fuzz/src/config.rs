@@ -1,0 +1,12 @@
+//! The target for the two readers of a configuration file. Loading a whole configuration would also open files and resolve hosts.
+
+#[path = "../../../server/common/src/config/lines.rs"]
+#[allow(dead_code, reason = "only its parser is used")]
+mod lines;
+#[path = "../../../server/common/src/config/yaml.rs"]
+mod yaml;
+
+pub(crate) fn parse(input: &[u8]) {
+    let text = String::from_utf8_lossy(input);
+    let _ = (yaml::parse(&text), lines::parse(&text));
+}
