@@ -14,7 +14,7 @@ const LIMIT_BYTES: usize = 64 << 20;
 const LONG: Duration = Duration::from_secs(180);
 
 fn three_nodes(name: &str, links: Shape) -> TestCluster {
-    TestCluster::start_as(NODE, name, 3, &Plan { links: Some(links), ..Plan::default() })
+    TestCluster::start_as(NODE, name, 3, &Plan { links: Some(links), settings: &["http.max_validation_time=-1"], ..Plan::default() })
 }
 
 /// Stores user metadata of this size in the cluster state. Returns the status and the error.

@@ -10,6 +10,7 @@ use http::{Method, Uri};
 use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::sync::Arc;
+use tandem_common::settings::catalogue::MAX_VALIDATION_TIME;
 use tandem_common::{Action, Error, Result, budget};
 
 const SEARCH: &str = "indices:data/read/search";
@@ -96,6 +97,8 @@ fn served(methods: &[Method], handler: Handler) -> MethodRouter<RouteState> {
         let action = call.context.action;
         if call.body.len() >= HEAVY_BODY_BYTES && !WRITES.contains(&action.0) {
             budget::mark_heavy();
+            let changes_metadata = !is_read(action) && !action.0.starts_with("indices:data/");
+            MAX_VALIDATION_TIME.get(&app.services.settings).filter(|_| changes_metadata).into_iter().for_each(budget::limit_validation);
         }
         let handled = handler(app, call);
         async move {

@@ -19,7 +19,9 @@ const PEAK_MEGABYTES_MAX: u64 = 300;
 const REQUEST_LIMIT: &str = "[indices.breaker.single_request.limit]";
 
 fn small_node(name: &str) -> TestNode {
-    TestNode::start_with(NODE, name, &limits_for(MEGABYTES).iter().map(String::as_str).collect::<Vec<_>>())
+    let limits = limits_for(MEGABYTES);
+    let settings: Vec<&str> = limits.iter().map(String::as_str).chain(["http.max_validation_time=-1"]).collect();
+    TestNode::start_with(NODE, name, &settings)
 }
 
 fn assert_within_memory(node: &TestNode, what: &str) {
@@ -72,6 +74,9 @@ fn small_requests_for_huge_responses_are_refused() {
     let analyze = json!({"tokenizer": "keyword", "char_filter": vec![filter; 6], "text": "a"});
     assert_refused_afresh(&mut node, "character filters", &post_json("/_analyze", &analyze));
 
+    let search = json!({"size": 200, "query": {"match_all": {"_name": "x".repeat(4_000_000)}}});
+    assert_refused_afresh(&mut node, "a named query", &post_json("/many/_search", &search));
+
     // Nothing stays charged.
     assert_eq!(node.client().send(&get_big_document(10)).unwrap().status, 200);
 }
@@ -105,6 +110,25 @@ fn small_bodies_that_unfold_are_refused() {
     let body = format!(r#"{{"n":{numbers}}}"#);
     assert_refused_afresh(&mut node, "a document", &post("/d/_doc/1", "application/json", body.as_str()));
     assert_refused_afresh(&mut node, "a template", &post("/_index_template/t", "application/json", body));
+}
+
+#[test]
+fn a_change_that_unfolds_when_it_is_applied_is_not_committed() {
+    let mut node = small_node("changes");
+    node.must(200, "PUT", "/m", None);
+    let format = json!({"properties": {"d": {"type": "date", "format": "-".repeat(8_000_000)}}});
+    assert_refused(&node, "a date format", &post_json("/m/_mapping", &format));
+    let dotted: Map<String, Value> = (0..20_000).map(|n| (format!("{n}{}", ".a".repeat(18)), json!({"type": "ip"}))).collect();
+    assert_refused_afresh(&mut node, "dotted names", &post_json("/m/_mapping", &json!({"properties": dotted})));
+}
+
+#[test]
+fn the_shards_of_an_index_share_their_analyzers() {
+    let node = small_node("analyzers");
+    let synonyms = json!({"type": "synonym", "synonyms": [(0..400).map(|n| format!("w{n}")).collect::<Vec<_>>().join(",")]});
+    let analysis = json!({"filter": {"s": synonyms}, "analyzer": {"default": {"tokenizer": "standard", "filter": ["s"]}}});
+    node.must(200, "PUT", "/s", Some(&json!({"settings": {"number_of_shards": 24, "number_of_replicas": 0, "analysis": analysis}})));
+    assert_within_memory(&node, "synonyms");
 }
 
 #[test]

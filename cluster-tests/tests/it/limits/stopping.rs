@@ -158,3 +158,12 @@ fn work_that_grows_faster_than_its_request_is_quick_or_refused() {
         assert!(cpu_time(&node) - before < 4 * AFTERMATH_MAX, "{target} {status}: {:?}", cpu_time(&node) - before);
     }
 }
+
+#[test]
+fn the_validation_of_a_large_change_ends_at_its_limit() {
+    let node = TestNode::start_with(NODE, "validation", &["http.max_validation_time=500ms"]);
+    let grok = json!({"grok": {"field": "a", "patterns": ["%{IPV4:address} %{NUMBER:status}"]}});
+    let refused = node.must(400, "PUT", "/_ingest/pipeline/p", Some(&json!({"processors": vec![grok; 5_000]})));
+    assert!(refused.to_string().contains("[http.max_validation_time]"), "{refused}");
+    node.must(404, "GET", "/_ingest/pipeline/p", None);
+}

@@ -6,6 +6,7 @@
 use super::{ClusterService, RETRY_PAUSE, confirmed, guarded, limits, timed_out};
 use crate::command::Command;
 use crate::command::chunk::{CHUNK_BYTES, Chunk};
+use crate::facts::Facts;
 use crate::raft::{Submission, not_discovered};
 use crate::state::ClusterState;
 use bytes::Bytes;
@@ -17,12 +18,14 @@ use tandem_common::blocking::Lane;
 use tandem_common::env::{clock, rng};
 use tandem_common::json::to_bytes;
 use tandem_common::planted::{self, Bug};
-use tandem_common::{Context, Error, Result, Tasks, blocking};
+use tandem_common::{Context, Error, Result, Tasks, blocking, budget};
 use tandem_proto::cluster as wire;
 use tokio::sync::{mpsc, oneshot};
 
 /// How many changes may wait; more are refused with 429.
 pub(super) const QUEUE_MAX: usize = 10_000;
+/// A client's change of this size is [rehearsed](rehearse).
+const REHEARSED_BYTES_MIN: usize = 64 << 10;
 /// The maximum number of changes in one log entry.
 const BATCH_MAX: usize = 256;
 /// The timeout for forwarding a batch to the cluster manager, after which the batch is resent.
@@ -41,6 +44,17 @@ pub(super) struct Waiting {
     answer: oneshot::Sender<Result<u64>>,
 }
 
+/// Applies a command to a copy of the state, within the budget of its request. Once it is committed, every node must apply it whatever that
+/// costs, and again after a restart.
+async fn rehearse(command: Command, state: Arc<ClusterState>) -> Result<Command> {
+    let apply = move || {
+        // The command's own errors are for the real state to decide.
+        command.apply(&mut ClusterState::clone(&state), &mut Facts::new(0, clock::wall_millis())).ok();
+        Ok(command)
+    };
+    blocking::run_stoppable(Lane::Short, apply).await
+}
+
 impl ClusterService {
     /// Submits a command and returns the cluster state once this node has applied it.
     ///
@@ -56,6 +70,8 @@ impl ClusterService {
         }
         let awaited = confirmed::Change::of(self.state(), context, &command);
         let (command, json) = blocking::run_in(Lane::Express, move || to_bytes(&command).map(|json| (command, json))).await?;
+        let is_rehearsed = json.len() >= REHEARSED_BYTES_MIN && budget::limits().is_some();
+        let command = if is_rehearsed { rehearse(command, self.state()).await? } else { command };
         let applied = async {
             let version = self.commit(rng::next_u64(), command, &json)?.await?;
             let mut states = self.watch();

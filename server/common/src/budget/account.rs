@@ -1,13 +1,15 @@
-//! The memory that one request holds.
+//! The memory that one request holds, and the CPU time that its validation has taken.
 //!
 //! The allocator does not know who owns a block. So a request is charged for what its threads allocate, less what they free, and memory
 //! that it hands to others, such as a cache or a shard, stays on its account. That error is capped by the size of the whole heap.
 
-use crate::env::heap;
+use crate::env::{heap, resident};
 use crate::error::{Error, Result};
-use crate::settings::catalogue::{SINGLE_REQUEST_LIMIT, TOTAL_BREAKER_LIMIT};
-use crate::units::format_bytes;
-use std::sync::atomic::{AtomicBool, AtomicIsize, Ordering};
+use crate::settings::catalogue::{MAX_VALIDATION_TIME, SINGLE_REQUEST_LIMIT, TOTAL_BREAKER_LIMIT};
+use crate::units::{format_bytes, format_time};
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, AtomicIsize, AtomicU64, Ordering};
+use std::time::Duration;
 
 /// A request that holds less is served even by a node that is short of memory, so that operators can reach it.
 const SMALL_BYTES: u64 = 1 << 20;
@@ -19,6 +21,8 @@ pub struct Limits {
     pub request: u64,
     /// The size of the process's heap above which the request may hold only a little.
     pub total: u64,
+    /// The same for the resident memory of the process.
+    pub resident: u64,
 }
 
 #[derive(Debug)]
@@ -27,11 +31,19 @@ pub(super) struct Account {
     bytes: AtomicIsize,
     /// Whether the request's own steps are too long for a network thread.
     pub(super) is_heavy: AtomicBool,
+    pub(super) validation_max: OnceLock<Duration>,
+    validation_micros: AtomicU64,
 }
 
 impl Account {
     pub(super) fn new(limits: Limits) -> Self {
-        Self { limits, bytes: AtomicIsize::new(0), is_heavy: AtomicBool::new(false) }
+        Self {
+            limits,
+            bytes: AtomicIsize::new(0),
+            is_heavy: AtomicBool::new(false),
+            validation_max: OnceLock::new(),
+            validation_micros: AtomicU64::new(0),
+        }
     }
 
     pub(super) fn add(&self, bytes: isize) {
@@ -48,10 +60,27 @@ impl Account {
         if held > self.limits.request {
             return Err(too_large("request", held, self.limits.request, SINGLE_REQUEST_LIMIT.key));
         }
-        if held > SMALL_BYTES && all > self.limits.total {
+        if held <= SMALL_BYTES {
+            return Ok(());
+        }
+        if all > self.limits.total {
             return Err(too_large("parent", all, self.limits.total, TOTAL_BREAKER_LIMIT.key));
         }
-        Ok(())
+        let real = resident::bytes(self.limits.resident).saturating_add(more);
+        if real > self.limits.resident { Err(too_large("parent", real, self.limits.resident, TOTAL_BREAKER_LIMIT.key)) } else { Ok(()) }
+    }
+
+    /// Adds CPU time to that of the validation, and checks the sum against `limit`.
+    pub(super) fn spend(&self, more: Duration, limit: Duration) -> Result<()> {
+        let before = self.validation_micros.fetch_add(more.as_micros() as u64, Ordering::Relaxed);
+        if Duration::from_micros(before) + more <= limit {
+            return Ok(());
+        }
+        Err(Error::illegal_argument(format!(
+            "the validation of the request takes more than [{}] of CPU time. This limit can be set by changing the [{MAX_VALIDATION_TIME}] \
+             setting.",
+            format_time(limit)
+        )))
     }
 }
 
@@ -75,4 +104,17 @@ fn too_large(breaker: &str, wanted: u64, limit: u64, setting: &str) -> Error {
         with_unit(limit),
     );
     Error::CircuitBreaking { reason, bytes_wanted: wanted, bytes_limit: limit }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn resident_memory_counts_although_the_heap_is_small() {
+        let account = |resident| Account::new(Limits { request: u64::MAX, total: u64::MAX, resident });
+        assert!(account(u64::MAX).check(2 * SMALL_BYTES).is_ok());
+        assert!(account(1).check(SMALL_BYTES).is_ok());
+        assert!(matches!(account(1).check(2 * SMALL_BYTES), Err(Error::CircuitBreaking { .. })));
+    }
 }

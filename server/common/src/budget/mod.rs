@@ -15,10 +15,10 @@ mod requests;
 mod time;
 
 pub use account::Limits;
-pub use requests::{cancel_after, guard, mark_heavy, move_to_pool, serve_change, serve_read};
+pub use requests::{cancel_after, guard, limit_validation, mark_heavy, move_to_pool, serve_change, serve_read};
 pub use time::{end_slice, is_late, until_timeout, with_timeout, within};
 
-use crate::env::heap;
+use crate::env::{clock, heap};
 use crate::error::{Error, Result};
 use account::Account;
 use std::any::Any;
@@ -71,6 +71,8 @@ struct Current {
     charged_at: isize,
     /// The thread's CPU time when it noticed the timeout.
     late_since: Option<Duration>,
+    /// The thread's CPU time at its last check, during a validation that has a limit.
+    validated_until: Option<Duration>,
 }
 
 impl Current {
@@ -82,10 +84,18 @@ impl Current {
         }
     }
 
+    fn charge_validation(&mut self, last_check: Option<Duration>) -> Result<()> {
+        let Some(account) = &self.budget.account else { return Ok(()) };
+        let Some(limit) = account.validation_max.get() else { return Ok(()) };
+        let now = *self.validated_until.insert(clock::thread_cpu_time());
+        last_check.map_or(Ok(()), |last| account.spend(now.saturating_sub(last), *limit))
+    }
+
     fn reason_to_stop(&mut self) -> Option<Stop> {
+        let last_check = self.validated_until.take();
         if self.budget.stops != Stops::Never {
             self.charge();
-            if let Err(error) = self.budget.may_go_on() {
+            if let Err(error) = self.budget.may_go_on().and_then(|()| self.charge_validation(last_check)) {
                 return Some(Stop::Failed(error));
             }
         }
@@ -137,7 +147,7 @@ impl Outer {
     fn swap(&mut self) {
         CURRENT.with_borrow_mut(|current| {
             current.charge();
-            current.late_since = None;
+            (current.late_since, current.validated_until) = (None, None);
             std::mem::swap(&mut current.budget, &mut self.0);
         });
     }

@@ -56,6 +56,11 @@ pub fn mark_heavy() {
     with_account(|account| account.is_heavy.store(true, Ordering::Relaxed));
 }
 
+/// Limits the CPU time of the current request while it can be stopped. For a change, that is while it is validated.
+pub fn limit_validation(cpu_time: Duration) {
+    with_account(|account| *account.validation_max.get_or_init(|| cpu_time));
+}
+
 /// Continues a read on the blocking pool: see [`mark_heavy`].
 pub async fn move_to_pool() {
     mark_heavy();

@@ -5,7 +5,7 @@
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
-use std::sync::atomic::{AtomicIsize, Ordering};
+use std::sync::atomic::{AtomicIsize, AtomicU64, Ordering};
 
 /// How far a thread's count may be ahead of the shared one, or behind it.
 const STEP: usize = 256 << 10;
@@ -16,6 +16,8 @@ const NO_ROOM: usize = usize::MAX / 2;
 const HUGE_BYTES: usize = 32 << 20;
 
 static USED: AtomicIsize = AtomicIsize::new(0);
+/// The growth that threads have reported, whatever was freed in between.
+static GROWN: AtomicU64 = AtomicU64::new(0);
 
 thread_local! {
     /// [`STEP`] less the growth that this thread has not reported.
@@ -27,6 +29,11 @@ thread_local! {
 /// Returns the bytes that this process has allocated and not freed.
 pub fn used() -> u64 {
     USED.load(Ordering::Relaxed).max(0) as u64
+}
+
+/// Whether the heap has grown by `bytes` since this last returned true.
+pub(super) fn has_grown_by(bytes: u64) -> bool {
+    GROWN.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |grown| (grown >= bytes).then_some(0)).is_ok()
 }
 
 /// Returns the bytes that this thread has allocated, less those that it has freed. Only differences have a meaning.
@@ -57,6 +64,7 @@ fn report(bytes: isize) {
         ROOM.set(NO_ROOM);
     }
     if grown > 0 {
+        GROWN.fetch_add(grown as u64, Ordering::Relaxed);
         crate::budget::check_at_next_tick();
     }
 }

@@ -16,7 +16,7 @@ pub fn use_ordinary_pages() {
 /// The memory that this process may use: the machine's total memory, or the cgroup limit if that is lower.
 pub fn total() -> u64 {
     let text = |path: &str| std::fs::read_to_string(path).unwrap_or_default();
-    let machine = total_of(&text("/proc/meminfo")).unwrap_or(ASSUMED_BYTES);
+    let machine = bytes_in(&text("/proc/meminfo"), "MemTotal:").unwrap_or(ASSUMED_BYTES);
     cgroup_limit(&text("/proc/self/cgroup"), Path::new("/sys/fs/cgroup")).map_or(machine, |limit| limit.min(machine))
 }
 
@@ -32,9 +32,9 @@ fn cgroup_limit(membership: &str, mount: &Path) -> Option<u64> {
     files.filter_map(|file| std::fs::read_to_string(file).ok()?.trim().parse().ok()).min()
 }
 
-/// Parses the total memory from the text of `/proc/meminfo`.
-fn total_of(meminfo: &str) -> Option<u64> {
-    let line = meminfo.lines().find_map(|line| line.strip_prefix("MemTotal:"))?;
+/// Parses a line of a file such as `/proc/meminfo`.
+pub(super) fn bytes_in(text: &str, key: &str) -> Option<u64> {
+    let line = text.lines().find_map(|line| line.strip_prefix(key))?;
     line.trim().strip_suffix("kB")?.trim().parse::<u64>().ok()?.checked_mul(1024)
 }
 
@@ -59,8 +59,8 @@ mod tests {
 
     #[test]
     fn the_kernel_says_how_much_memory_there_is() {
-        assert_eq!(total_of("MemTotal:       16384 kB\nMemFree:        1 kB\n"), Some(16 << 20));
-        assert_eq!(total_of("MemFree: 1 kB"), None);
+        assert_eq!(bytes_in("MemTotal:       16384 kB\nMemFree:        1 kB\n", "MemTotal:"), Some(16 << 20));
+        assert_eq!(bytes_in("MemFree: 1 kB", "MemTotal:"), None);
         assert!(total() > 1 << 20);
     }
 }

@@ -15,6 +15,7 @@ pub mod http;
 pub mod machine;
 pub mod memory;
 pub mod net;
+pub mod resident;
 pub mod rng;
 pub mod simulation;
 pub mod user;

@@ -111,7 +111,8 @@ impl RequestMemory {
         let (in_flight_limit, writes_limit) = (limit(IN_FLIGHT_LIMIT)?, limit(INDEXING_PRESSURE_LIMIT)?);
         let (in_flight, writes) = (Account::default(), Account::default());
         let (aggregations_limit, aggregations) = (limit(REQUEST_BREAKER_LIMIT)?, Arc::default());
-        let budget_limits = Limits { request: limit(SINGLE_REQUEST_LIMIT)?, total: limit(TOTAL_BREAKER_LIMIT)? };
+        let heap = limit(TOTAL_BREAKER_LIMIT)?;
+        let budget_limits = Limits { request: limit(SINGLE_REQUEST_LIMIT)?, total: heap, resident: resident_limit(heap, total) };
         let shared = Shared { budget_limits, total, in_flight_limit, writes_limit, in_flight, writes, aggregations_limit, aggregations };
         Ok(Self { shared: Arc::new(shared) })
     }
@@ -141,10 +142,11 @@ impl Services {
         let (state, shared) = (self.cluster.state(), &self.memory.shared);
         let changed = TOTAL_BREAKER_LIMIT.explicit_text(&state);
         let changed = changed.and_then(|text| units::parse_memory(text, TOTAL_BREAKER_LIMIT.key, shared.total).ok());
-        Budget::new(Limits { total: changed.unwrap_or(shared.budget_limits.total), ..shared.budget_limits })
+        let total = changed.unwrap_or(shared.budget_limits.total);
+        Budget::new(Limits { total, resident: resident_limit(total, shared.total), ..shared.budget_limits })
     }
 
-    /// Returns the limits for one document or batch of a background task. They refuse only what could never fit, however busy the node is.
+    /// Returns the limits for one document or batch of a background task. A busy node refuses it only when the kernel is about to end it.
     pub fn background_limits(&self) -> Limits {
         Limits { total: u64::MAX, ..self.memory.shared.budget_limits }
     }
@@ -249,6 +251,11 @@ impl Drop for Permit {
     fn drop(&mut self) {
         self.shrink(self.bytes);
     }
+}
+
+/// Leaves a fifth of the memory for the kernel's buffers, mapped files, and what is allocated between two checks.
+fn resident_limit(heap_limit: u64, memory: u64) -> u64 {
+    heap_limit.max(memory / 5 * 4)
 }
 
 fn circuit_breaking(wanted: u64, limit: u64) -> Error {

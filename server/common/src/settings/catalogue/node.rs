@@ -48,6 +48,8 @@ settings! {
     HTTP_PORT: String = "http.port", "9200", Text;
     /// The largest request body, counted after decompression.
     MAX_CONTENT_LENGTH: i64 = "http.max_content_length", "100mb", Bytes;
+    /// The CPU time for validating a mapping, template, pipeline or other change of over 256 kB; -1 for no limit.
+    MAX_VALIDATION_TIME: Option<Duration> = "http.max_validation_time", "4s", Time;
     /// The largest size of a request line with its headers.
     MAX_HEADER_SIZE: i64 = "http.max_header_size", "16kb", Bytes;
     /// Further host names or patterns under which the node answers. Unset, only a new open node on loopback refuses foreign names.
