@@ -4,8 +4,8 @@ use bytes::Bytes;
 use std::sync::atomic::{AtomicU64, Ordering};
 use tandem_common::{Result, budget};
 
-/// Smaller responses mostly fit into the buffers of the kernel.
-const COUNTED_FROM_BYTES: usize = 256 << 10;
+/// Smaller responses fit into the buffer of a socket, even if its client takes nothing.
+const COUNTED_FROM_BYTES: usize = 16 << 10;
 
 static UNSENT_BYTES: AtomicU64 = AtomicU64::new(0);
 
