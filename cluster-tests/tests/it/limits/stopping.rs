@@ -167,3 +167,12 @@ fn the_validation_of_a_large_change_ends_at_its_limit() {
     assert!(refused.to_string().contains("[http.max_validation_time]"), "{refused}");
     node.must(404, "GET", "/_ingest/pipeline/p", None);
 }
+
+#[test]
+fn the_largest_numbers_overflow_no_aggregation() {
+    let node = node_with_documents("numbers");
+    let percentiles = json!({"percentiles": {"field": "n", "tdigest": {"compression": i64::MAX}}});
+    for aggregation in [percentiles, json!({"significant_text": {"field": "t", "size": i64::MAX}})] {
+        node.must(200, "POST", "/s/_search", Some(&json!({"size": 0, "query": {"term": {"n": 1}}, "aggs": {"a": aggregation}})));
+    }
+}

@@ -86,7 +86,8 @@ impl Significance {
         let shard_size = whole(params, "shard_size", |size| {
             (size <= 0).then(|| format!("[shardSize] must be greater than  0. Found [{size}] in [{name}]"))
         })?;
-        let shard_size = shard_size.map_or_else(|| 2 * shard_size_of(size), |size| usize::try_from(size).unwrap_or(usize::MAX));
+        let shard_size =
+            shard_size.map_or_else(|| shard_size_of(size).saturating_mul(2), |size| usize::try_from(size).unwrap_or(usize::MAX));
         let background = match params.object("background_filter")? {
             Some(node) => Some(Query::read(node).map_err(|cause| params.failed("background_filter", node, cause))?),
             None => None,

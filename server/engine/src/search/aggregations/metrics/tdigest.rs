@@ -37,7 +37,7 @@ impl TDigest {
         if self.waiting.is_empty() && self.waiting.capacity() == 0 {
             self.waiting.reserve(16);
         }
-        if self.waiting.len() + self.centroids.len() + 1 >= 5 * self.size() {
+        if self.waiting.len() + self.centroids.len() + 1 >= self.size().saturating_mul(5) {
             // While values are being added, twice as many centroids are kept.
             self.merge_waiting(2.0 * self.compression);
         }
