@@ -1,2 +1,3 @@
 # Inputs that have made a parser panic, abort or hang, by target.
-{}
+grok:
+  - '(?<=x{,2147483647})y'

@@ -5,9 +5,9 @@
 mod expand;
 
 use crate::lines;
-use fancy_regex::RegexBuilder;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
+use tandem_engine::script::backtracking;
 use tandem_engine::script::watchdog::watched_search;
 
 /// Compiling a longer expression would spend the run in the regex library.
@@ -21,7 +21,8 @@ pub(crate) fn parse(input: &[u8]) {
     let patterns = if second.is_empty() { vec![pattern] } else { vec![pattern, second] };
     let Ok(expanded) = expand::expand(&patterns, &BTreeMap::from([("OWN".to_owned(), own)]), &LIBRARY) else { return };
     if expanded.expression.len() <= COMPILED_BYTES_MAX
-        && let Ok(regex) = RegexBuilder::new(&expanded.expression).oniguruma_mode(true).multi_line(true).build()
+        && let Ok(mut builder) = backtracking::builder(&expanded.expression)
+        && let Ok(regex) = builder.oniguruma_mode(true).multi_line(true).build()
     {
         let _ = watched_search(&regex, &text, 0);
     }

@@ -74,6 +74,9 @@ fn small_requests_for_huge_responses_are_refused() {
     let analyze = json!({"tokenizer": "keyword", "char_filter": vec![filter; 6], "text": "a"});
     assert_refused_afresh(&mut node, "character filters", &post_json("/_analyze", &analyze));
 
+    let analyze = json!({"tokenizer": {"type": "pattern", "pattern": r"(?=\p{L}{200})".repeat(300)}, "text": "a"});
+    assert_refused(&node, "look-aheads", &post_json("/_analyze", &analyze));
+
     let search = json!({"size": 200, "query": {"match_all": {"_name": "x".repeat(4_000_000)}}});
     assert_refused_afresh(&mut node, "a named query", &post_json("/many/_search", &search));
 

@@ -3,14 +3,13 @@
 //! Most expressions run in linear time. Those with lookaround or backreferences use backtracking with a step limit, beyond which a text
 //! counts as not matching.
 
+use super::backtracking::{self, AUTOMATON_BYTES_MAX};
 use regex::RegexBuilder;
 use tandem_common::pattern::check_regex_size;
 use tandem_common::{Error, Result, budget};
 
 /// The limit on backtracking steps at one offset of a text.
 const BACKTRACK_STEPS_MAX: usize = 100_000;
-/// The largest compiled expression, in bytes.
-const SIZE_BYTES_MAX: usize = 32 << 20;
 
 /// Java's `$` outside multiline mode: the end of the text, or the place before its last line terminator.
 const END_BEFORE_TERMINATOR: &str = r"(?:\z|(?=(?:\r\n|[\r\x{85}\x{2028}\x{2029}])\z)|(?<!\r)(?=\n\z))";
@@ -36,9 +35,8 @@ pub(crate) enum Program {
 impl Program {
     /// `full` is the translation of `pattern`.
     fn new(pattern: &str, full: &str) -> Result<Program> {
-        RegexBuilder::new(full).size_limit(SIZE_BYTES_MAX).build().map(Program::Linear).or_else(|linear| {
-            let mut builder = fancy_regex::RegexBuilder::new(full);
-            let built = builder.backtrack_limit(BACKTRACK_STEPS_MAX).delegate_size_limit(SIZE_BYTES_MAX).build();
+        RegexBuilder::new(full).size_limit(AUTOMATON_BYTES_MAX).build().map(Program::Linear).or_else(|linear| {
+            let built = backtracking::builder(full)?.backtrack_limit(BACKTRACK_STEPS_MAX).build();
             built.map(|regex| Program::Backtracking(Box::new(regex))).map_err(|_| syntax_error(pattern, &linear))
         })
     }

@@ -8,6 +8,7 @@
 //! - *How it fails*: with a `script_exception` that points into the source.
 //! - *How it is tested*: a table of scripts with the results and errors of OpenSearch's `_scripts/painless/_execute`.
 
+pub mod backtracking;
 mod budget;
 mod cache;
 mod compiler;

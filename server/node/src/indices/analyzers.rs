@@ -8,9 +8,12 @@ use tandem_common::settings::catalogue::INDEX_ANALYSIS;
 use tandem_common::{IndexUuid, Result, Settings};
 use tandem_engine::analysis::AnalyzerRegistry;
 
-/// The analyzers that open shards use, with the settings that they were built from.
+/// Analyzers, with the settings that they were built from.
+type Built = (Arc<Settings>, Weak<AnalyzerRegistry>);
+
+/// The analyzers that open shards use.
 #[derive(Default)]
-pub(super) struct SharedAnalyzers(Mutex<BTreeMap<IndexUuid, (Arc<Settings>, Weak<AnalyzerRegistry>)>>);
+pub(super) struct SharedAnalyzers(Mutex<BTreeMap<IndexUuid, Built>>);
 
 impl SharedAnalyzers {
     pub(super) fn of(&self, index: &IndexMetadata) -> Result<Arc<AnalyzerRegistry>> {

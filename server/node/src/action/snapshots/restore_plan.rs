@@ -12,6 +12,7 @@ use tandem_common::settings::catalogue::{
     NUMBER_OF_SHARDS, VERIFIED_BEFORE_CLOSE, find,
 };
 use tandem_common::{Error, Result, SettingScope, Settings, pattern};
+use tandem_engine::script::backtracking;
 
 /// The longest replacement. A name has at most 255 bytes, and each of them could be replaced.
 const REPLACEMENT_BYTES_MAX: usize = 1_024;
@@ -63,8 +64,9 @@ pub(super) struct Renaming(Option<(Regex, String)>);
 impl Renaming {
     pub(super) fn new(rule: Option<&(String, String)>) -> Result<Self> {
         let Some((pattern, replacement)) = rule else { return Ok(Self(None)) };
-        pattern::check_regex_size(pattern)?;
-        let regex = Regex::new(pattern).map_err(|error| Error::named("pattern_syntax_exception", 400, format!("{error}\n{pattern}")))?;
+        let regex = backtracking::builder(pattern)?
+            .build()
+            .map_err(|error| Error::named("pattern_syntax_exception", 400, format!("{error}\n{pattern}")))?;
         let replacement = translated(replacement, &regex)?;
         Ok(Self(Some((regex, replacement))))
     }

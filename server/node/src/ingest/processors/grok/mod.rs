@@ -8,13 +8,12 @@ use super::{Change, Field, change, convert, fail};
 use crate::ingest::Document;
 use crate::ingest::config::{Config, plain_text};
 use expand::{Expanded, Kind};
-use fancy_regex::{Regex, RegexBuilder};
+use fancy_regex::Regex;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
-use tandem_common::pattern::check_regex_size;
 use tandem_common::{Error, Result};
-use tandem_engine::script::Value;
 use tandem_engine::script::watchdog::{SEARCH_TIME_MAX, watched_search};
+use tandem_engine::script::{Value, backtracking};
 
 /// The backtracking limit. The watchdog usually ends a search first, but it does not see steps that read no text.
 const BACKTRACK_STEPS_MAX: usize = 50_000_000;
@@ -59,8 +58,7 @@ struct Grok {
 impl Grok {
     fn new(patterns: &[String], own: &BTreeMap<String, String>) -> Result<Grok, String> {
         let Expanded { expression, captures, alternatives } = expand::expand(patterns, own, grok_patterns())?;
-        check_regex_size(&expression).map_err(|error| error.to_string())?;
-        let mut builder = RegexBuilder::new(&expression);
+        let mut builder = backtracking::builder(&expression).map_err(|error| error.to_string())?;
         builder.oniguruma_mode(true).multi_line(true).backtrack_limit(BACKTRACK_STEPS_MAX).delegate_size_limit(SIZE_BYTES_MAX);
         let regex = builder.build().map_err(|error| error.to_string())?;
         let mut fields: indexmap::IndexMap<String, Vec<(usize, Kind)>> = indexmap::IndexMap::new();
