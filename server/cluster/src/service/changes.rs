@@ -44,6 +44,19 @@ pub(super) struct Waiting {
     answer: oneshot::Sender<Result<u64>>,
 }
 
+/// Whether a command holds definitions as a client has written them. Others, such as a promotion, must pass even on a busy node.
+fn is_written_by_client(command: &Command) -> bool {
+    matches!(
+        command,
+        Command::CreateIndex(_)
+            | Command::PutMapping(_)
+            | Command::PutTemplate(_)
+            | Command::UpdateAliases(_)
+            | Command::UpdateClusterSettings(_)
+            | Command::UpdateIndexSettings(_)
+    )
+}
+
 /// Applies a command to a copy of the state, within the budget of its request. Once it is committed, every node must apply it whatever that
 /// costs, and again after a restart.
 async fn rehearse(command: Command, state: Arc<ClusterState>) -> Result<Command> {
@@ -70,7 +83,7 @@ impl ClusterService {
         }
         let awaited = confirmed::Change::of(self.state(), context, &command);
         let (command, json) = blocking::run_in(Lane::Express, move || to_bytes(&command).map(|json| (command, json))).await?;
-        let is_rehearsed = json.len() >= REHEARSED_BYTES_MIN && budget::limits().is_some();
+        let is_rehearsed = json.len() >= REHEARSED_BYTES_MIN && budget::limits().is_some() && is_written_by_client(&command);
         let command = if is_rehearsed { rehearse(command, self.state()).await? } else { command };
         let applied = async {
             let version = self.commit(rng::next_u64(), command, &json)?.await?;
