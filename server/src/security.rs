@@ -60,11 +60,10 @@ pub(crate) async fn prepare(mut config: Config, http: &PortAddresses, transport:
     let bound = [http.bound, transport.bound];
     let folder = Folder::of(&config.data_path());
     let exposed = bound.iter().find(|address| !address.ip().is_loopback());
+    // Only a new node looks at the first password here. A refused one stops the start where it is needed.
+    let password = if folder.is_used() { Ok(None) } else { given_password(&config.settings()) };
     // Here `--insecure` allows the plain HTTP that the configuration asks for. It must not also take away the password.
-    let has_plain_password = exposed.is_some()
-        && !folder.is_used()
-        && HTTP_TLS.explicit(&config) == Some(false)
-        && !matches!(given_password(&config.settings()), Ok(None));
+    let has_plain_password = exposed.is_some() && HTTP_TLS.explicit(&config) == Some(false) && !matches!(password, Ok(None));
     let facts = Facts {
         disabled: SECURITY_DISABLED.explicit(&config),
         is_asked_for: has_plain_password
@@ -104,7 +103,7 @@ pub(crate) async fn prepare(mut config: Config, http: &PortAddresses, transport:
     options.hosts.sort();
     options.hosts.dedup();
     let (authority, inviter) = match options.needs_authority() {
-        true => authority(&config, &folder, &transport.published).await.map(|(authority, inviter)| (Some(authority), inviter))?,
+        true => authority(&config, &folder, &transport.published, password).await.map(|(authority, inviter)| (Some(authority), inviter))?,
         false => (None, None),
     };
     let is_alone = config.is_single_node();
@@ -168,7 +167,12 @@ fn own_hosts(config: &Config, addresses: [&PortAddresses; 2]) -> Vec<String> {
 }
 
 /// Reads, fetches or creates the certificate authority of the cluster. An inviter hands it to nodes that know the first password.
-async fn authority(config: &Config, folder: &Folder, address: &str) -> Result<(Authority, Option<Arc<Inviter>>)> {
+async fn authority(
+    config: &Config,
+    folder: &Folder,
+    address: &str,
+    password: Result<Option<String>>,
+) -> Result<(Authority, Option<Arc<Inviter>>)> {
     let reader = folder.clone();
     let stored = blocking::run(move || reader.authority()).await?;
     let token = config.join_token.as_ref();
@@ -183,7 +187,7 @@ async fn authority(config: &Config, folder: &Folder, address: &str) -> Result<(A
     let (initial_nodes, name) = (config.initial_cluster_manager_nodes(), config.node_name().unwrap_or_default());
     let begins = tandem_cluster::is_first_initial_node(&initial_nodes, &name, address).await;
     let is_forming = !folder.is_used() && !config.is_single_node() && initial_nodes.len() > 1;
-    let password = if is_forming { given_password(&config.settings())? } else { None };
+    let password = if is_forming { password? } else { None };
     let reason = match (folder.is_used(), folder.is_secured()) {
         (true, true) => format!("this node is secured, but [{}] is missing. {advice}", folder.authority_file().display()),
         _ if config.is_single_node() => return Ok((Authority::generate()?, None)),
