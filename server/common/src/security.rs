@@ -26,6 +26,9 @@ pub struct User {
     /// Set for an internal user, whose roles are then looked up anew at each check.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub account: Option<Box<Account>>,
+    /// The tenant of Dashboards that the request names. Only requests about indices have it, so it is never stored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub requested_tenant: Option<String>,
 }
 
 /// The entry of a security document that a [`User`] has signed in with.

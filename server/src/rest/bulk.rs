@@ -15,6 +15,7 @@ use tandem_common::json::{NodeValue, parse_partial, token_name};
 use tandem_common::mapping::field_types::date_math_names;
 use tandem_common::{Action, Error, Result};
 use tandem_engine::search::SourceFilter;
+use tandem_node::action::tenants;
 use tandem_node::action::write::bulk::{self, BulkItemResponse, BulkRequest};
 use tandem_node::action::write::versioning::{VersionType, Versioning};
 use tandem_node::action::write::{DocumentAction, DocumentWrite, UpdateBody};
@@ -44,7 +45,9 @@ async fn bulk(app: App, mut call: Call) -> Result<Answer> {
         require_alias: call.params.bool("require_alias", false)?,
         source_filter: call.source_filter()?,
     };
-    let request = BulkRequest { items: parse(&body, &defaults)?, refresh: call.refresh()?, wait_for_active_shards: call.active_shards()? };
+    let mut request =
+        BulkRequest { items: parse(&body, &defaults)?, refresh: call.refresh()?, wait_for_active_shards: call.active_shards()? };
+    tenants::redirect(&app.services, &call.context, request.items.iter_mut().map(|item| &mut item.index))?;
     let written = bulk::execute(&app.services, &call.context, request).await?;
     let items: Vec<ItemJson<'_>> = written.items.iter().map(ItemJson::of).collect::<Result<_>>()?;
     let errors = written.items.iter().any(|item| item.outcome.is_err());
@@ -121,6 +124,12 @@ struct Defaults {
 /// # Errors
 /// A malformed action line, a missing last newline.
 fn parse(body: &Bytes, defaults: &Defaults) -> Result<Vec<DocumentWrite>> {
+    if body.trim_ascii_start().strip_prefix(b"[").is_some_and(|inside| inside.trim_ascii_start().starts_with(b"{")) {
+        return Err(Error::illegal_argument(
+            "Malformed action/metadata line [1], expected START_OBJECT but found [START_ARRAY]: the body is a JSON array, but a bulk \
+             request has each action and each document on a line of its own. [tandem load] takes arrays",
+        ));
+    }
     let mut items = Vec::new();
     let mut lines = Lines { body, at: 0, number: 0 };
     while let Some(line) = lines.next()? {

@@ -5,6 +5,7 @@ use super::guard::{self, GuardedRequest, Scope, Verdict};
 use super::params::{Params, decode, split_list};
 use super::respond::Outcome;
 use super::routes::RouteState;
+use super::security::requested_tenant;
 use axum::extract::{FromRequest, OriginalUri, Request};
 use bytes::Bytes;
 use http::header::CONTENT_TYPE;
@@ -17,7 +18,7 @@ use tandem_common::mapping::field_types::date_math_names;
 use tandem_common::{Context, Error, Result, Subject, json};
 use tandem_engine::search::SourceFilter;
 use tandem_node::action::memory::Permit;
-use tandem_node::action::{IndexNames, IndicesOptions, RefreshPolicy};
+use tandem_node::action::{IndexNames, IndicesOptions, RefreshPolicy, tenants};
 
 /// The cap on request timeouts. Clients send huge values to mean "forever".
 pub(super) const TIMEOUT_MAX: Duration = Duration::from_secs(24 * 3600);
@@ -42,6 +43,9 @@ pub(crate) const OPEN_AND_CLOSED_TO_CHANGE: IndicesOptions = IndicesOptions { al
 
 /// The minimum time allowed for a write, however short its `timeout`. That parameter only limits the wait for active shards.
 const WRITE_TIME_MIN: Duration = Duration::from_secs(1);
+
+/// The actions whose `{index}` is only the default of their items. Their handlers take the items to their tenant.
+const WITH_ITEMS: [&str; 3] = ["indices:data/write/bulk", "indices:data/read/mget", "indices:data/read/msearch"];
 
 /// One request.
 #[derive(Debug)]
@@ -98,9 +102,16 @@ impl Call {
         let text = |name: &str| head.headers.get(name).and_then(|value| value.to_str().ok()).map(str::to_owned);
         let usual = if at.params.contains(&CLUSTER_MANAGER) { ACKNOWLEDGE_TIMEOUT } else { DEFAULT_TIMEOUT };
         let timeout = params.time("timeout")?.unwrap_or(usual).min(TIMEOUT_MAX);
+        let subject = match requested_tenant(&head.headers).filter(|_| tenants::applies_to(at.action)) {
+            Some(tenant) => tenants::with_tenant(subject, &tenant),
+            None => subject,
+        };
         let mut context = Context { opaque_id: text("x-opaque-id"), ..Context::with_timeout(subject, at.action, timeout) };
         context.followers = follower_waits(at, &params)?;
-        let (values, accept) = (values(at.path, uri.path())?, text("accept"));
+        let (mut values, accept) = (values(at.path, uri.path())?, text("accept"));
+        if tenants::applies_to(at.action) && !WITH_ITEMS.iter().any(|action| at.action.0.starts_with(action)) {
+            tenants::redirect(&at.app.services, &context, values.get_mut("index"))?;
+        }
         let index = values.get("index").map_or("", String::as_str);
         let scope = match guard::check(GuardedRequest { at, context: &context, params: &params, index, accept: accept.as_deref() })? {
             Verdict::Pass(scope) => scope,

@@ -17,6 +17,7 @@ use tandem_common::{Action, Error, Result, budget};
 use tandem_engine::search::SourceFilter;
 use tandem_node::action::read::get::{self, GetRequest, GetResponse};
 use tandem_node::action::read::mget;
+use tandem_node::action::tenants;
 use tandem_node::action::write::versioning::VersionType;
 
 const READ: &[Method] = &[Method::GET, Method::HEAD];
@@ -124,7 +125,8 @@ async fn multi_get(app: App, call: Call) -> Result<Answer> {
         let reason = format!("unexpected token [{}], expected [START_OBJECT]", token_name(&body));
         return Err(Error::Parsing { reason, position: Some((1, 1)), cause: None });
     }
-    let requests = multi_get_requests(&call, &fields::of_object(&call.body, "multi get")?)?;
+    let mut requests = multi_get_requests(&call, &fields::of_object(&call.body, "multi get")?)?;
+    tenants::redirect(&app.services, &call.context, requests.iter_mut().map(|request| &mut request.index))?;
     let asked: Vec<(String, String)> = requests.iter().map(|request| (request.index.clone(), request.id.clone())).collect();
     let got = mget::execute(&app.services, &call.context, requests).await?;
     let shown: Vec<Box<RawValue>> = got.iter().zip(&asked).map(|(one, (index, id))| shown(one, index, id)).collect::<Result<_>>()?;

@@ -8,6 +8,7 @@ mod matrix;
 mod names;
 mod replication;
 mod revoked;
+mod tenants;
 
 use serde_json::{Value, json};
 use std::time::Duration;

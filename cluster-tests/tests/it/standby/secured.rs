@@ -174,3 +174,38 @@ fn a_leader_that_is_replaced_becomes_the_standby_without_a_person() {
         promote(standby);
     }
 }
+
+#[test]
+fn after_a_failover_dashboards_finds_its_tenants_and_channels() {
+    const BOBS: &str = ".kibana_97717_bob";
+    let [mut east, west] = start(TestNode::secure);
+    pair(&east, &west);
+    allow(&east, &west);
+    put(&west, &format!("{API}/tenancy/config"), &json!({"multitenancy_enabled": false}));
+    for name in ["ann", "bob"] {
+        put_user(&east, name, "kibana_user");
+    }
+    let private = |node: &TestNode, name| node.client_as(name, PASSWORD).with_header("securitytenant", "__user__");
+    private(&east, "bob").must(201, "PUT", "/.kibana/_doc/old", Some(&json!({})));
+    let mut group = under(FOLLOWER_ROLE, "east");
+    group["pattern"] = json!(".kibana*");
+    west.must(200, "PUT", GROUP, Some(&group));
+    let (first, second) = (format!("{BOBS}_1"), format!("{BOBS}_2"));
+    protected(&east, &west, &[&first]);
+
+    // A migration moves the alias.
+    put(&east, &format!("/{second}/_doc/new"), &json!({}));
+    let moved = json!([{"remove": {"index": first, "alias": BOBS}}, {"add": {"index": second, "alias": BOBS}}]);
+    east.must(200, "POST", "/_aliases", Some(&json!({"actions": moved})));
+    let channel = json!({"config_id": "team", "config": {"name": "n", "config_type": "slack", "slack": {"url": "http://127.0.0.1:1/"}}});
+    east.must(200, "POST", "/_plugins/_notifications/configs", Some(&channel));
+    refused(&west, 403, "DELETE /_plugins/_notifications/configs/team", &Value::Null, "the standby of [east]");
+    protected(&east, &west, &[&first, &second]);
+    east.kill();
+    promote(&west);
+
+    private(&west, "bob").must(200, "PUT", "/.kibana/_doc/new", Some(&json!({})));
+    assert_eq!(status(&private(&west, "ann"), &format!("/{BOBS}/_doc/new")), 403);
+    private(&west, "ann").must(201, "PUT", "/.kibana/_doc/new", Some(&json!({})));
+    west.must(200, "GET", "/_plugins/_notifications/configs/team", None);
+}

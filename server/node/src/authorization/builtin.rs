@@ -1,6 +1,7 @@
 //! The built-in roles and action groups. Their names and contents are those of OpenSearch's security plugin, with this server's own
 //! replication actions added.
 
+use serde_json::json;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 use tandem_cluster::state::security::{ActionGroup, Flags, IndexPermission, Role, RoleMapping};
@@ -82,7 +83,11 @@ const ROLES: &[BuiltinRole] = &[
         &[],
     ),
     ("point_in_time_full_access", "", &[("*", "manage_point_in_time")]),
-    ("index_management_full_access", "cluster:admin/opendistro/ism/*", &[("*", "indices:admin/opensearch/ism/*")]),
+    (
+        "index_management_full_access",
+        "cluster:admin/opendistro/ism/* cluster:admin/opensearch/notifications/feature/publish",
+        &[("*", "indices:admin/opensearch/ism/*")],
+    ),
     (
         "index_management_read_access",
         "cluster:admin/opendistro/ism/policy/get cluster:admin/opendistro/ism/policy/search cluster:admin/opendistro/ism/managedindex/explain",
@@ -132,7 +137,9 @@ pub fn builtin_roles() -> &'static BTreeMap<String, Role> {
         };
         let role = |&(name, cluster, indices): &BuiltinRole| {
             let index_permissions = indices.iter().map(permission).collect();
-            (name.to_owned(), Role { cluster_permissions: listed(cluster), index_permissions, flags: RESERVED, ..Role::default() })
+            let all_tenants = (name == "all_access").then(|| json!({"tenant_patterns": ["*"], "allowed_actions": ["kibana_all_write"]}));
+            let (cluster_permissions, tenant_permissions) = (listed(cluster), all_tenants.into_iter().collect());
+            (name.to_owned(), Role { cluster_permissions, index_permissions, tenant_permissions, description: None, flags: RESERVED })
         };
         ROLES.iter().map(role).collect()
     });

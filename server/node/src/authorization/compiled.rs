@@ -4,6 +4,8 @@ use super::attributes::Attributes;
 use super::builtin::{builtin_action_groups, builtin_roles};
 use super::grants::{Grant, Grants, Options};
 use super::pattern::{Pattern, Patterns};
+use super::tenants::{self, TenantPermission, Tenants};
+use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_cluster::state::security::{IndexPermission, Role, RoleMapping, SecurityDocument};
@@ -29,6 +31,7 @@ pub(super) struct Compiled {
 struct CompiledRole {
     cluster: Arc<Patterns>,
     entries: Vec<Entry>,
+    tenants: Vec<TenantPermission>,
 }
 
 /// One entry of `index_permissions`.
@@ -120,16 +123,26 @@ impl Compiled {
         let holder = if user.kind == UserKind::Injected {
             format!("associated roles [{}]", joined(&roles))
         } else {
-            format!("User [name={}, backend_roles=[{}], requestedTenant=null]", user.name, joined(&user.backend_roles))
+            let tenant = user.requested_tenant.as_deref().unwrap_or("null");
+            format!("User [name={}, backend_roles=[{}], requestedTenant={tenant}]", user.name, joined(&user.backend_roles))
         };
         let cluster = held.iter().map(|role| Arc::clone(&role.cluster)).collect();
-        Grants { holder, roles, cluster, entries, options: Arc::clone(&self.options) }
+        let permissions: Vec<&TenantPermission> = held.iter().flat_map(|role| &role.tenants).collect();
+        let tenants = self.document.as_ref().and_then(|document| Tenants::of(document, attributes, &permissions));
+        Grants { holder, roles, cluster, entries, tenants, options: Arc::clone(&self.options) }
     }
 
     /// Returns the grants of a user that is gone. `fate` says why, for error messages.
     pub(super) fn no_grants(&self, user: &User, fate: &str) -> Grants {
         let holder = format!("User [name={}], which {fate}", user.name);
-        Grants { holder, roles: BTreeSet::new(), cluster: Vec::new(), entries: Vec::new(), options: Arc::clone(&self.options) }
+        Grants {
+            holder,
+            roles: BTreeSet::new(),
+            cluster: Vec::new(),
+            entries: Vec::new(),
+            tenants: None,
+            options: Arc::clone(&self.options),
+        }
     }
 }
 
@@ -164,11 +177,25 @@ fn compile(document: &SecurityDocument, role: &Role) -> CompiledRole {
             source: Arc::new(permission.clone()),
         }
     };
-    CompiledRole { cluster: expand(document, &role.cluster_permissions), entries: role.index_permissions.iter().map(entry).collect() }
+    let tenant = |permission: &Value| {
+        let texts =
+            |key: &str| permission[key].as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect::<Vec<_>>();
+        let writes = actions_of(document, &texts("allowed_actions")).iter().any(|action| *action == tenants::WRITE);
+        TenantPermission { patterns: texts("tenant_patterns"), writes }
+    };
+    CompiledRole {
+        cluster: expand(document, &role.cluster_permissions),
+        entries: role.index_permissions.iter().map(entry).collect(),
+        tenants: role.tenant_permissions.iter().map(tenant).collect(),
+    }
+}
+
+fn expand(document: &SecurityDocument, names: &[String]) -> Arc<Patterns> {
+    Arc::new(Patterns::of(actions_of(document, names)))
 }
 
 /// Expands action groups into their actions. Groups may refer to each other cyclically.
-fn expand(document: &SecurityDocument, names: &[String]) -> Arc<Patterns> {
+fn actions_of<'a>(document: &'a SecurityDocument, names: &'a [String]) -> Vec<&'a String> {
     let (mut waiting, mut seen, mut actions) = (names.iter().collect::<Vec<_>>(), BTreeSet::new(), Vec::new());
     while let Some(name) = waiting.pop() {
         if !seen.insert(name) {
@@ -179,5 +206,5 @@ fn expand(document: &SecurityDocument, names: &[String]) -> Arc<Patterns> {
             None => actions.push(name),
         }
     }
-    Arc::new(Patterns::of(actions))
+    actions
 }

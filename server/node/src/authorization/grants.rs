@@ -1,8 +1,10 @@
 //! The effective permissions of one user.
 
 use super::pattern::Patterns;
+use super::tenants::Tenants;
 use serde_json::Value;
 use std::collections::BTreeSet;
+use std::ops::Bound;
 use std::sync::Arc;
 use tandem_cluster::index_names::write_index;
 use tandem_cluster::state::security::IndexPermission;
@@ -30,6 +32,7 @@ pub struct Grants {
     pub(super) roles: BTreeSet<String>,
     pub(super) cluster: Vec<Arc<Patterns>>,
     pub(super) entries: Vec<Grant>,
+    pub(super) tenants: Option<Tenants>,
     pub(super) options: Arc<Options>,
 }
 
@@ -79,6 +82,11 @@ impl Grants {
         &self.roles
     }
 
+    /// The user's tenants; `None` if tenants are off, or the user is Dashboards itself.
+    pub fn tenants(&self) -> Option<&Tenants> {
+        self.tenants.as_ref()
+    }
+
     /// Returns the 403 for these missing actions.
     pub fn refusal(&self, actions: &[&str]) -> Error {
         Error::named("security_exception", 403, format!("no permissions for [{}] and {}", actions.join(", "), self.holder))
@@ -121,16 +129,41 @@ impl Grants {
         let is_blocked = self.options.blocks_writes
             && action.starts_with("indices:data/write/")
             && self.restricts(state, write_index(state, name).map_or(name, |index| index.name.as_str()));
-        !is_blocked && !self.is_private(state, action, name) && self.holds(state, name, &|entry| entry.permits(action))
+        let is_granted = || self.tenants.as_ref().is_some_and(|tenants| tenants.grant(action, name)) && self.is_own_tenant(state, name);
+        !is_blocked && !self.is_private(state, action, name) && (is_granted() || self.holds(state, name, &|entry| entry.permits(action)))
     }
 
-    /// Whether an action on a name would expose the saved objects of other users, which requires unlimited permissions. Other actions treat
-    /// that index as an ordinary one, so that a role that monitors or maintains `*` keeps working.
+    /// Whether a name of the selected tenant leads only to indices of that tenant, and to no system index.
+    fn is_own_tenant(&self, state: &ClusterState, name: &str) -> bool {
+        let is_own = |name: &str| !self.is_closed(name) && self.tenants.as_ref().is_some_and(|tenants| tenants.is_selected(name));
+        is_own(name) && (state.indices.contains_key(name) || state.alias(name).iter().all(|index| is_own(&index.name)))
+    }
+
+    /// Whether an action on an index or alias would show or change the saved objects of others, which requires unlimited permissions. Other
+    /// actions treat those indices as ordinary ones, so that a role that monitors or maintains `*` keeps working.
     pub fn is_private(&self, state: &ClusterState, action: &str, name: &str) -> bool {
-        let is_alias = || state.indices.get(SAVED_OBJECTS_INDEX).is_some_and(|index| index.aliases.contains_key(name));
-        (name == SAVED_OBJECTS_INDEX || is_alias())
-            && DOCUMENT_ACTIONS.iter().any(|prefix| action.starts_with(prefix))
+        let is_alias = |index: &Arc<IndexMetadata>| index.aliases.contains_key(name) && self.forbids(action, &index.name);
+        (self.forbids(action, name) || (!state.indices.contains_key(name) && self.with_saved_objects(state).any(is_alias)))
             && !self.is_unlimited()
+    }
+
+    /// Iterates over the indices of which [`Self::is_private`] holds.
+    pub fn private_indices<'a>(&'a self, state: &'a ClusterState, action: &'a str) -> impl Iterator<Item = &'a Arc<IndexMetadata>> {
+        self.with_saved_objects(state).filter(move |index| self.forbids(action, &index.name) && !self.is_unlimited())
+    }
+
+    fn forbids(&self, action: &str, name: &str) -> bool {
+        (name == SAVED_OBJECTS_INDEX && DOCUMENT_ACTIONS.iter().any(|prefix| action.starts_with(prefix)))
+            || self.tenants.as_ref().is_some_and(|tenants| tenants.forbid(action, name))
+    }
+
+    /// Iterates over the index of the console and those that may belong to tenants.
+    fn with_saved_objects<'a>(&'a self, state: &'a ClusterState) -> impl Iterator<Item = &'a Arc<IndexMetadata>> {
+        let of_tenants = self.tenants.iter().map(Tenants::index).flat_map(move |prefix| {
+            let from_prefix = state.indices.range::<str, _>((Bound::Included(prefix), Bound::Unbounded));
+            from_prefix.take_while(move |(name, _)| name.starts_with(prefix)).map(|(_, index)| index)
+        });
+        state.indices.get(SAVED_OBJECTS_INDEX).into_iter().chain(of_tenants)
     }
 
     /// Whether the user has some permission on every index, and no rule hides documents or fields from it.
@@ -184,7 +217,7 @@ impl Grants {
     pub fn restricts(&self, state: &ClusterState, name: &str) -> bool {
         match state.indices.get(name) {
             Some(index) => !matches!(self.restrictions(index), Ok(None)),
-            None => self.may_restrict(name),
+            None => self.may_restrict(name) && !self.tenants.as_ref().is_some_and(|tenants| tenants.is_selected(name)),
         }
     }
 
@@ -193,7 +226,7 @@ impl Grants {
     /// # Errors
     /// A rule names an attribute that the user lacks.
     pub fn restrictions(&self, index: &IndexMetadata) -> Result<Option<Restrictions>> {
-        if !self.entries.iter().any(Grant::restricts) {
+        if !self.entries.iter().any(Grant::restricts) || self.tenants.as_ref().is_some_and(|tenants| tenants.is_selected(&index.name)) {
             return Ok(None);
         }
         // If a rule's index pattern cannot be resolved, it is unknown which indices the rule applies to.

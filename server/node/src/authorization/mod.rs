@@ -2,7 +2,7 @@
 //!
 //! - *What it is*: the security document and the built-in roles, compiled into what each user may do.
 //! - *Types to know*: [`Authorizer`], which caches the grants of each user, and [`Grants`], which checks permissions.
-//! - **Invariants**: only allowing rules exist, and what cannot be evaluated allows nothing. The value of an attribute is never read as a
+//! - **Invariants**: roles have only allowing rules, and what cannot be evaluated allows nothing. The value of an attribute is never read as a
 //!   pattern or as a query. Nothing here waits or audits.
 //! - *How it fails*: with `security_exception`.
 //! - *How it is tested*: by tables, and through REST in `cluster-tests`.
@@ -13,6 +13,7 @@ mod compiled;
 mod current;
 mod grants;
 mod pattern;
+mod tenants;
 #[cfg(test)]
 pub(crate) mod tests;
 mod validate;
@@ -20,6 +21,7 @@ mod validate;
 pub use builtin::{builtin_action_groups, builtin_role_mappings, builtin_roles};
 pub use grants::{ANY_ACTION, Grants};
 pub use tandem_cluster::state::standby::SAVED_OBJECTS_INDEX;
+pub use tenants::Tenants;
 pub use validate::{validate_role, validate_role_mapping};
 
 use compiled::Compiled;

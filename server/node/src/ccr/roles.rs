@@ -74,10 +74,12 @@ pub(super) fn require_changes(services: &Services, roles: Option<&UseRoles>, fol
 pub(super) fn drop_foreign_aliases(services: &Services, roles: Option<&UseRoles>, follower: &str, leader: &mut IndexMetadata) {
     let context = Context::background(tandem_common::Action(CHANGES));
     let Some(Caller { state, grants, .. }) = follower_role(services, &context, roles) else { return };
+    // Dashboards moves the alias of a tenant to a new index when it migrates, and no follower role reaches the old one.
+    let is_carried = |name: &str| holds_saved_objects(follower) && holds_saved_objects(name) && state.is_standby_member(name);
     leader.aliases.retain(|alias, _| {
         let holders = state.alias(alias);
         holders.iter().any(|index| index.name == follower)
-            || holders.iter().all(|index| grants.allows(&state, CHANGES, &index.name))
+            || holders.iter().all(|index| is_carried(&index.name) || grants.allows(&state, CHANGES, &index.name))
             || grants.allows(&state, "indices:admin/aliases", alias)
     });
 }

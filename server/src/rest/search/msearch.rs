@@ -15,6 +15,7 @@ use tandem_common::mapping::field_types::date_math_names;
 use tandem_common::{Error, Result, budget, json};
 use tandem_node::action::read::msearch;
 use tandem_node::action::read::search::SearchRequest;
+use tandem_node::action::tenants;
 
 pub(in crate::rest) const MSEARCH: &[&[&str]] = &[
     INDICES,
@@ -51,7 +52,11 @@ struct Responses {
 pub(in crate::rest) async fn msearch_with(app: App, mut call: Call, prepare: Option<Prepare<'_>>) -> Result<Answer> {
     let began = clock::now();
     let max_concurrent = request::at_least(&call.params, "max_concurrent_searches", 1, "maxConcurrentSearchRequests must be positive")?;
-    let (requests, formats): (Vec<_>, Vec<_>) = parse(&app, &mut call, prepare)?.into_iter().unzip();
+    let (mut requests, formats): (Vec<_>, Vec<_>) = parse(&app, &mut call, prepare)?.into_iter().unzip();
+    // A search without names is one of all indices.
+    if requests.iter().flatten().all(|request| !request.indices.names.is_empty()) {
+        tenants::redirect(&app.services, &call.context, requests.iter_mut().flatten().flat_map(|request| &mut request.indices.names))?;
+    }
     let mut outcomes = msearch::stream(&app.services, &call.context, requests, max_concurrent).zip(futures::stream::iter(formats));
     let mut responses = Vec::new();
     while let Some((outcome, format)) = outcomes.next().await {

@@ -1,13 +1,15 @@
 //! The routes of the security API that require an authorized role. They share one handler, so that none can omit the check.
 
 use super::{Answer, App, Call, Route, body, both, enter, message, render, replied};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use http::Method;
 use serde_json::{Value, json};
 use tandem_common::{Action, Result};
 use tandem_node::action::Services;
 use tandem_node::action::security::configs::{self, Config};
 use tandem_node::action::security::transfer::{self, Run};
-use tandem_node::action::security::{Kind, Refusal, flush_cache, resources, tokens};
+use tandem_node::action::security::{Kind, Refusal, flush_cache, resources, service_accounts, tenancy, tokens};
 
 const GET: &[Method] = &[Method::GET];
 const PUT: &[Method] = &[Method::PUT];
@@ -17,6 +19,7 @@ const PATCH: &[Method] = &[Method::PATCH];
 
 /// A change always waits for the nodes, so `wait_for_completion` has no effect.
 const PARAMS: &[&[&str]] = &[&["wait_for_completion"]];
+const USERS_PARAMS: &[&[&str]] = &[&["wait_for_completion", "filterBy"]];
 const IMPORT_PARAMS: &[&[&str]] = &[&["dry_run", "timeout"]];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -24,6 +27,8 @@ enum Endpoint {
     Entries(Kind),
     Config(Config),
     Listeners,
+    Tenancy,
+    AuthToken,
     Tokens,
     Cache,
     Import,
@@ -43,6 +48,8 @@ impl Endpoint {
             Endpoint::Config(Config::SignIn) => ("CONFIG", "security:api/securityconfig"),
             Endpoint::Config(Config::Audit) => ("AUDIT", "security:api/audit"),
             Endpoint::Listeners => ("RATELIMITERS", "security:api/authfailurelisteners"),
+            Endpoint::Tenancy => ("TENANTS", "security:api/tenancy"),
+            Endpoint::AuthToken => ("INTERNALUSERS", "security:api/internalusers"),
             Endpoint::Tokens => ("APITOKENS", "security:api/apitokens"),
             Endpoint::Cache => ("CACHE", "security:api/cache"),
             Endpoint::Import => ("CONFIG", "security:api/import"),
@@ -61,7 +68,11 @@ macro_rules! collection {
 pub(super) fn routes() -> Vec<Route> {
     let mut routes = Vec::new();
     let mut add = |endpoint: Endpoint, paths: [&'static str; 2], all_methods: &[&'static [Method]]| {
-        let params = if endpoint == Endpoint::Import { IMPORT_PARAMS } else { PARAMS };
+        let params = match endpoint {
+            Endpoint::Import => IMPORT_PARAMS,
+            Endpoint::Entries(Kind::Users) => USERS_PARAMS,
+            _ => PARAMS,
+        };
         for path in paths {
             for &methods in all_methods {
                 let handler = move |app: App, call: Call| handle(app, call, endpoint, methods[0].as_str());
@@ -88,6 +99,9 @@ pub(super) fn routes() -> Vec<Route> {
     add(Endpoint::Config(Config::Audit), both!("api/audit/config"), &[PUT]);
     add(Endpoint::Listeners, both!("api/authfailurelisteners"), &[GET]);
     add(Endpoint::Listeners, both!("api/authfailurelisteners/{name}"), &[PUT, DELETE]);
+    add(Endpoint::Tenancy, both!("api/tenancy/config"), &[GET, PUT]);
+    add(Endpoint::AuthToken, both!("api/internalusers/{name}/authtoken"), &[POST]);
+    add(Endpoint::AuthToken, both!("api/user/{name}/authtoken"), &[POST]);
     add(Endpoint::Tokens, both!("api/apitokens"), &[GET, POST]);
     add(Endpoint::Tokens, both!("api/apitokens/{name}"), &[DELETE]);
     add(Endpoint::Cache, both!("api/cache"), &[DELETE, GET, PUT, POST]);
@@ -109,7 +123,11 @@ async fn serve(services: &Services, call: &Call, endpoint: Endpoint, method: &st
     let (context, name, named) = (&call.context, call.value("name"), call.values.get("name").cloned());
     let shown = |body: Value| -> Result<Answer, Refusal> { Ok(Answer::ok(&body)?) };
     match (endpoint, method) {
-        (Endpoint::Entries(kind), "GET") => shown(resources::get(services, context, kind, named.as_deref())?.into()),
+        (Endpoint::Entries(kind), "GET") => {
+            let mut entries = resources::get(services, context, kind, named.as_deref())?;
+            service_accounts::filter(&mut entries, call.params.get("filterBy").unwrap_or_default());
+            shown(entries.into())
+        }
         (Endpoint::Entries(kind), "PUT") => replied(resources::put(services, context, kind, name, body(call)?).await?),
         (Endpoint::Entries(kind), "DELETE") => replied(resources::delete(services, context, kind, name).await?),
         (Endpoint::Entries(kind), "PATCH") => replied(resources::patch(services, context, kind, named, body(call)?).await?),
@@ -122,6 +140,14 @@ async fn serve(services: &Services, call: &Call, endpoint: Endpoint, method: &st
         (Endpoint::Listeners, "GET") => shown(configs::listeners(services)?),
         (Endpoint::Listeners, "PUT") => replied(configs::set_listener(services, context, name, Some(body(call)?)).await?),
         (Endpoint::Listeners, "DELETE") => replied(configs::set_listener(services, context, name, None).await?),
+        (Endpoint::Tenancy, "GET") => shown(tenancy::get(services)?),
+        (Endpoint::Tenancy, "PUT") => shown(tenancy::put(services, context, body(call)?).await?),
+        (Endpoint::AuthToken, "POST") => {
+            let password = service_accounts::issue_password(services, context, name).await?;
+            let text = format!("'{name}' authtoken generated Basic auth token with user={name}, password={password}");
+            let authorization = format!("Basic {}", STANDARD.encode(format!("{name}:{password}")));
+            shown(json!({"status": "OK", "message": text, "authorization": authorization}))
+        }
         (Endpoint::Tokens, "GET") => shown(tokens::list(services)?.into()),
         (Endpoint::Tokens, "POST") => {
             let (id, token) = tokens::create(services, context, body(call)?).await?;

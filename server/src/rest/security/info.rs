@@ -4,16 +4,16 @@ use super::sign_in::Connection;
 use super::{Answer, App, Call, Route, body, both, render, replied};
 use http::Method;
 use serde_json::{Value, json};
+use tandem_cluster::ClusterState;
+use tandem_cluster::state::security::tenancy::Tenancy;
 use tandem_common::security::User;
 use tandem_common::settings::catalogue::{RESTAPI_PASSWORD_MESSAGE, RESTAPI_PASSWORD_REGEX};
 use tandem_common::{Action, Result};
-use tandem_node::action::security::account;
 use tandem_node::action::security::caller::{Caller, audit_refusal};
+use tandem_node::action::security::{account, tenancy};
 
 const GET: &[Method] = &[Method::GET];
 const READ: &[Method] = &[Method::GET, Method::POST];
-/// The user that Dashboards itself signs in as, unless the configuration names another.
-const DASHBOARDS_USER: &str = "kibanaserver";
 
 pub(super) fn routes() -> Vec<Route> {
     let mut routes = Vec::new();
@@ -33,16 +33,17 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 async fn auth_info(app: App, call: Call) -> Result<Answer> {
-    let (Caller { user, roles }, connection) = (Caller::of(&app.services, &call.context)?, Connection::current());
+    let (caller, connection) = (Caller::of(&app.services, &call.context)?, Connection::current());
+    let Caller { user, roles } = &caller;
     Answer::ok(&json!({
-        "user": described(&user, &connection),
+        "user": described(user, &connection),
         "user_name": user.name,
         "user_requested_tenant": connection.tenant,
         "remote_address": user.address.map(|address| std::net::SocketAddr::new(address, connection.port).to_string()),
         "backend_roles": user.backend_roles,
         "custom_attribute_names": user.attributes.keys().collect::<Vec<_>>(),
         "roles": roles,
-        "tenants": tenants(&user),
+        "tenants": caller.tenants(&app.services),
         "principal": connection.certificate,
         "peer_certificates": if connection.certificate.is_some() { "1" } else { "0" },
         "sso_logout_url": null,
@@ -50,8 +51,9 @@ async fn auth_info(app: App, call: Call) -> Result<Answer> {
 }
 
 async fn get_account(app: App, call: Call) -> Result<Answer> {
-    let Caller { user, roles } = Caller::of(&app.services, &call.context)?;
-    let flags = account::internal_flags(&app.services, &user);
+    let caller = Caller::of(&app.services, &call.context)?;
+    let Caller { user, roles } = &caller;
+    let flags = account::internal_flags(&app.services, user);
     Answer::ok(&json!({
         "user_name": user.name,
         "is_reserved": flags.as_ref().is_some_and(|flags| flags.reserved),
@@ -60,7 +62,7 @@ async fn get_account(app: App, call: Call) -> Result<Answer> {
         "user_requested_tenant": Connection::current().tenant,
         "backend_roles": user.backend_roles,
         "custom_attribute_names": user.attributes.keys().collect::<Vec<_>>(),
-        "tenants": tenants(&user),
+        "tenants": caller.tenants(&app.services),
         "roles": roles,
     }))
 }
@@ -86,18 +88,20 @@ async fn permissions(app: App, call: Call) -> Result<Answer> {
 
 async fn dashboards_info(app: App, call: Call) -> Result<Answer> {
     let (caller, settings) = (Caller::of(&app.services, &call.context)?, &app.services.settings);
+    let state = app.services.cluster.state();
+    let tenancy = tenancy_of(&state);
     let rule = "Password should be at least 12 characters long, or 8 with three of lower case, upper case, digits and signs.";
     Answer::ok(&json!({
         "user_name": caller.user.name,
         "not_fail_on_forbidden_enabled": true,
-        "opensearch_dashboards_mt_enabled": false,
-        "opensearch_dashboards_index": configured(&app, "/kibana/index", json!(".kibana")),
-        "opensearch_dashboards_server_user": configured(&app, "/kibana/server_username", json!(DASHBOARDS_USER)),
-        "multitenancy_enabled": false,
+        "opensearch_dashboards_mt_enabled": tenancy.is_on(),
+        "opensearch_dashboards_index": tenancy.index(),
+        "opensearch_dashboards_server_user": tenancy.server_user(),
+        "multitenancy_enabled": tenancy.is_on(),
         "preferred_tenants": [],
-        "private_tenant_enabled": true,
-        "default_tenant": "",
-        "sign_in_options": configured(&app, "/kibana/sign_in_options", json!([])),
+        "private_tenant_enabled": tenancy.has_private_tenants(),
+        "default_tenant": tenancy.default_tenant(),
+        "sign_in_options": tenancy.sign_in_options(),
         "password_validation_error_message": RESTAPI_PASSWORD_MESSAGE.explicit(settings).unwrap_or_else(|| rule.to_owned()),
         "password_validation_regex": RESTAPI_PASSWORD_REGEX.explicit(settings).unwrap_or_else(|| ".{8,}".to_owned()),
         "resource_sharing_enabled": false,
@@ -106,12 +110,11 @@ async fn dashboards_info(app: App, call: Call) -> Result<Answer> {
     }))
 }
 
-/// No index belongs to a tenant.
 async fn tenant_info(app: App, call: Call) -> Result<Answer> {
     let caller = Caller::of(&app.services, &call.context)?;
-    let is_dashboards = configured(&app, "/kibana/server_username", json!(DASHBOARDS_USER)) == caller.user.name.as_str();
+    let is_dashboards = tenancy_of(&app.services.cluster.state()).server_user() == caller.user.name;
     if is_dashboards || caller.has_api_access(&app.services.settings) {
-        return Answer::ok(&json!({}));
+        return Answer::ok(&tenancy::indices(&app.services));
     }
     audit_refusal(&app.services, &call.context);
     Ok(Answer::plain(403, ""))
@@ -138,9 +141,8 @@ fn described(user: &User, connection: &Connection) -> String {
     format!("User [name={}, backend_roles=[{roles}], requestedTenant={}]", user.name, connection.tenant.as_deref().unwrap_or("null"))
 }
 
-/// Everybody has the global tenant and a private one, since tenants have no effect.
-fn tenants(user: &User) -> Value {
-    json!({"global_tenant": true, user.name.as_str(): true})
+fn tenancy_of(state: &ClusterState) -> Tenancy<'_> {
+    Tenancy::of(state.security.as_ref().map_or(&Value::Null, |document| &document.config))
 }
 
 /// Returns a value of the sign-in configuration.

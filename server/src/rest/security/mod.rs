@@ -7,7 +7,7 @@ mod api;
 mod info;
 mod sign_in;
 
-pub(super) use sign_in::{Door, sign_in};
+pub(super) use sign_in::{Door, requested_tenant, sign_in};
 
 use super::respond::Answer;
 use super::routes::Route;

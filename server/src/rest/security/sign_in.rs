@@ -2,9 +2,9 @@
 
 use super::Answer;
 use crate::rest::params::Params;
-use http::Method;
 use http::header::{RETRY_AFTER, WWW_AUTHENTICATE};
 use http::request::Parts;
+use http::{HeaderMap, Method};
 use std::net::{IpAddr, SocketAddr};
 use tandem_common::tls::PeerCertificate;
 use tandem_node::action::Services;
@@ -49,7 +49,7 @@ impl Door<'_> {
         below_security(self.path).map(|_| Connection {
             port: self.head.extensions.get::<SocketAddr>().map_or(0, SocketAddr::port),
             certificate: self.certificate().map(str::to_owned),
-            tenant: self.header("securitytenant").or_else(|| self.header("security_tenant")).map(str::to_owned),
+            tenant: requested_tenant(&self.head.headers),
         })
     }
 
@@ -61,6 +61,13 @@ impl Door<'_> {
             || matches!(below_security(self.path), Some("health" | "whoami"))
             || crate::rest::console::is_open(self.path)
     }
+}
+
+/// Returns the tenant of Dashboards that a request names.
+pub(in crate::rest) fn requested_tenant(headers: &HeaderMap) -> Option<String> {
+    let bytes = headers.get("securitytenant").or_else(|| headers.get("security_tenant"))?.as_bytes();
+    // Node.js, and so Dashboards, writes headers in Latin-1.
+    Some(String::from_utf8(bytes.to_vec()).unwrap_or_else(|_| bytes.iter().copied().map(char::from).collect()))
 }
 
 fn below_security(path: &str) -> Option<&str> {

@@ -1,6 +1,7 @@
 //! The security document: users, roles, role mappings, action groups and the sign-in configuration.
 
 mod change;
+pub mod tenancy;
 
 pub use change::Change;
 
@@ -27,7 +28,7 @@ pub struct SecurityDocument {
     pub api_tokens: BTreeMap<String, ApiToken>,
     /// Named lists of certificate subjects that count as nodes or remote clusters.
     pub nodes_dn: BTreeMap<String, Vec<String>>,
-    /// Tenants, which are stored and have no effect.
+    /// The tenants of Dashboards, besides the global and the private ones.
     pub tenants: BTreeMap<String, Value>,
     /// The `dynamic` section of `config.yml`.
     pub config: Value,
@@ -77,6 +78,27 @@ pub struct InternalUser {
     pub flags: Flags,
 }
 
+impl InternalUser {
+    /// Whether it is a service account, whose password only the cluster generates.
+    pub fn is_service(&self) -> bool {
+        self.has("service", "true")
+    }
+
+    /// Whether it is a service account that may get a password.
+    pub fn is_enabled_service(&self) -> bool {
+        self.is_service() && self.has("enabled", "true")
+    }
+
+    /// Whether it is a service account that may not sign in.
+    pub fn is_disabled_service(&self) -> bool {
+        self.is_service() && self.has("enabled", "false")
+    }
+
+    fn has(&self, attribute: &str, value: &str) -> bool {
+        self.attributes.get(attribute).is_some_and(|given| given.eq_ignore_ascii_case(value))
+    }
+}
+
 /// A role.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -85,7 +107,7 @@ pub struct Role {
     pub cluster_permissions: Vec<String>,
     /// What the role may do with indices.
     pub index_permissions: Vec<IndexPermission>,
-    /// Stored, without effect.
+    /// Objects with `tenant_patterns` and `allowed_actions`.
     pub tenant_permissions: Vec<Value>,
     /// A human-readable description.
     pub description: Option<String>,

@@ -5,7 +5,7 @@
 
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, IndicesOptions};
-use crate::authorization::{Grants, SAVED_OBJECTS_INDEX};
+use crate::authorization::Grants;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_cluster::{ClusterState, IndexMetadata};
@@ -60,9 +60,11 @@ fn local<'a>(parts: &[(Kind, &'a str)]) -> Vec<&'a str> {
 
 /// Whether the user's patterns cover every wildcard, whatever it matches now or later.
 fn is_covered(state: &ClusterState, grants: &Grants, action: &str, parts: &[(Kind, &str)], options: IndicesOptions) -> bool {
-    let private = state.indices.get(SAVED_OBJECTS_INDEX).filter(|index| grants.is_private(state, action, &index.name));
     let may_match_private = |part: &str| {
-        private.is_some_and(|index| options.expand_hidden || part.starts_with('.') || !index.is_hidden() || !index.aliases.is_empty())
+        let is_matched = |index: &Arc<IndexMetadata>| matches(part, &index.name) || index.aliases.keys().any(|alias| matches(part, alias));
+        let is_shown =
+            |index: &Arc<IndexMetadata>| options.expand_hidden || part.starts_with('.') || !index.is_hidden() || !index.aliases.is_empty();
+        grants.private_indices(state, action).any(|index| is_matched(index) && is_shown(index))
     };
     let mut wildcards = parts.iter().filter(|(kind, _)| *kind == Kind::Wildcard).peekable();
     wildcards.peek().is_none()
@@ -104,7 +106,9 @@ pub(super) fn allows_all(state: &ClusterState, grants: &Grants, action: &str, na
 pub(super) fn allows_read(state: &ClusterState, grants: &Grants, action: &str, names: &IndexNames) -> bool {
     parts(names).into_iter().all(|(kind, part)| match kind {
         Kind::Name if !names.options.ignore_unavailable => grants.allows(state, action, part),
-        Kind::Name | Kind::Wildcard => grants.allows_somewhere(action),
+        // A tenant is allowed without an index permission.
+        Kind::Name => grants.allows_somewhere(action) || grants.allows(state, action, part),
+        Kind::Wildcard => grants.allows_somewhere(action),
         Kind::Exclusion => true,
         Kind::Remote => allows_remote(grants, action, part),
     })

@@ -154,6 +154,17 @@ pub fn require_alias_name(services: &Services, context: &Context, alias: &str) -
     require_index(services, context, &["indices:admin/aliases"], alias)
 }
 
+/// Requires that an action on a name touches no saved objects of others. For requests that need no index permission on that name.
+///
+/// # Errors
+/// `security_exception`.
+pub fn refuse_private(services: &Services, context: &Context, action: &str, name: &str) -> Result<()> {
+    match Caller::of(services, context) {
+        Some(caller) if caller.grants.is_private(&caller.state, action, name) => caller.require(&[action], &[name.to_owned()]),
+        _ => Ok(()),
+    }
+}
+
 /// Requires index permissions on everything that an expression matches. For changes.
 ///
 /// # Errors

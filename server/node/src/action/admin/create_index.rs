@@ -1,7 +1,7 @@
 //! `indices:admin/create`.
 
 use super::{aliases, template_body, templates};
-use crate::action::{Services, access, resolve};
+use crate::action::{Services, access, resolve, tenants};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use tandem_cluster::command::CreateIndex;
@@ -89,6 +89,9 @@ pub async fn execute(services: &Services, context: &Context, request: CreateInde
     index_names::validate(&name)?;
     let new = NewIndex { name: &name, provided_name: &request.index, body: &request.body };
     new.require_aliases(services, context)?;
+    if tenants::is_selected(services, context, &request.index) {
+        return Box::pin(tenants::create_index(services, context, &request)).await;
+    }
     let state = services.cluster.state();
     let blocks = match state.indices.get(&name) {
         Some(index) => state.metadata_blocks(index),
@@ -103,6 +106,7 @@ pub async fn execute(services: &Services, context: &Context, request: CreateInde
         }
         Err(error)
     })?;
+    super::dictionaries::check(services, context, &command.settings, &command.mapping.to_json()).await?;
     context.warnings.extend(warnings(&command.settings));
     let uuid = command.uuid.clone();
     let state = services.cluster.submit(context, Command::CreateIndex(command)).await?;
@@ -229,8 +233,13 @@ impl NewIndex<'_> {
         // Validate again: a stored template may predate a validation rule.
         settings::check_create(&layers.settings)?;
         check_routing_shards(&layers.settings)?;
-        AnalyzerRegistry::new(&layers.settings)?;
+        let analyzers = AnalyzerRegistry::new(&layers.settings)?;
         let mapping = templates::mapping_of(&layers, parts.mappings)?;
+        analyzers.check_mapping(&mapping)?;
+        // What comes only from templates is not refused, so that those of earlier releases keep working.
+        if own.has_below("index.analysis") || parts.mappings.is_object() {
+            analyzers.check_updateable(&mapping)?;
+        }
         // An index sort that comes only from a template is not validated, so that stored templates keep working.
         if own.has_below("index.sort") {
             check_index_sort(&layers.settings, &mapping)?;

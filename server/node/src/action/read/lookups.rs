@@ -3,6 +3,7 @@
 use super::get::{self, GetRequest};
 use super::{permission, shards};
 use crate::action::resolve::{self, Purpose};
+use crate::action::vectors::VectorQueries;
 use crate::action::{IndexNames, Services};
 use serde_json::Value;
 use std::sync::Arc;
@@ -38,6 +39,7 @@ pub(super) async fn resolve_in(
     filters: &[Value],
     source: &mut SearchSource,
 ) -> Result<()> {
+    VectorQueries::count(services, searched, source);
     let mut lookups = Vec::new();
     source.visit_queries(&mut |query: &Query| lookups.extend(query.lookups()));
     filters.iter().chain(source.sort_filters()).for_each(|filter| of_query(filter, &mut lookups));

@@ -15,6 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::Command;
 use tandem_cluster::command::security::SecurityCommand;
+use tandem_cluster::state::security::tenancy::{self, Tenancy};
 use tandem_cluster::state::security::{Flags, InternalUser, SecurityDocument};
 use tandem_common::env::{clock, fs, user};
 use tandem_common::settings::catalogue::{DATA_PATH, INITIAL_ADMIN_PASSWORD_FILE, SECURITY_DISABLED};
@@ -110,7 +111,14 @@ async fn propose(services: &Services, slot: &mut Option<Seed>) -> Result<Option<
     if let Some(password) = seed.generated_password.clone() {
         blocking::run(move || Ok(tls::write_secret(&file, format!("{password}\n").as_bytes())?)).await?;
     }
-    let command = Command::Security(Box::new(SecurityCommand::Initialize(Box::new(seed.document.clone()))));
+    let mut first = seed.document.clone();
+    // As in OpenSearch, a new cluster has tenants unless its files say otherwise. An older node would not keep them apart.
+    if services.cluster.state().feature_level >= 8 && Tenancy::of(&first.config).written() != Some(false) {
+        tenancy::switch_on(&mut first.config);
+    } else {
+        tenancy::switch_off(&mut first.config);
+    }
+    let command = Command::Security(Box::new(SecurityCommand::Initialize(Box::new(first))));
     Ok(services.cluster.submit(&context, command).await?.security.clone())
 }
 

@@ -6,6 +6,7 @@ use crate::authorization::builtin_action_groups;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_cluster::state::security::SecurityDocument;
+use tandem_cluster::state::security::tenancy::GLOBAL_TENANT;
 use tandem_common::security::{User, UserKind};
 use tandem_common::settings::catalogue::{RESTAPI_ADMIN_ENABLED, RESTAPI_ENDPOINTS_DISABLED, RESTAPI_ROLES_ENABLED};
 use tandem_common::{Context, Error, Result, Settings, Subject};
@@ -51,6 +52,15 @@ impl Caller {
     pub fn of(services: &Services, context: &Context) -> Result<Self> {
         let Subject::User(user) = &context.subject else { return Err(Error::named("security_exception", 403, "No user specified.")) };
         Ok(Self { user: Arc::clone(user), roles: access::roles_of(services, user) })
+    }
+
+    /// Returns whether each of the user's tenants is writable, by its name. While tenants are off, everybody has the global one and a
+    /// private one, which are the same.
+    pub fn tenants(&self, services: &Services) -> BTreeMap<String, bool> {
+        match services.authorizer.grants(&services.cluster.state(), &services.settings, &self.user).tenants() {
+            Some(tenants) => tenants.by_name().clone(),
+            None => [(GLOBAL_TENANT.to_owned(), true), (self.user.name.clone(), true)].into(),
+        }
     }
 
     /// Whether the user may use the API at all. A token never may, or it could create access that outlasts its expiry.

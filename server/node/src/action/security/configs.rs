@@ -5,13 +5,14 @@ use super::edit::{Edited, Mode, edit};
 use super::resources::{Patch, patched};
 use super::shape::Shape::{Flag, Integer, Map, Object, Text, Texts};
 use super::shape::{self, Fields};
-use super::{Refusal, Reply, document};
+use super::{Refusal, Reply, document, tenancy};
 use crate::action::Services;
 use crate::authentication::config::SignInConfig;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::sync::Arc;
 use tandem_cluster::state::security::SecurityDocument;
+use tandem_cluster::state::security::tenancy::switch_off;
 use tandem_common::Context;
 use tandem_common::settings::catalogue::RESTAPI_CONFIG_MODIFICATION;
 
@@ -26,8 +27,8 @@ const DYNAMIC: Fields = &[
     (LISTENERS, Map),
     ("api_tokens", Object(&[("enabled", Flag), ("max_tokens", Integer), ("max_duration_seconds", Integer)])),
     ("on_behalf_of", Map),
-    // The rest is stored without effect.
     ("kibana", Map),
+    // The rest is stored without effect.
     ("do_not_fail_on_forbidden", Flag),
     ("do_not_fail_on_forbidden_empty", Flag),
     ("privileges_evaluation_type", Text),
@@ -80,7 +81,11 @@ impl Config {
     /// Returns the value of the key `config`, with its secrets.
     pub(super) fn get(self, document: &SecurityDocument) -> Value {
         match self {
-            Config::SignIn => json!({"dynamic": document.config}),
+            Config::SignIn => {
+                let mut written = document.config.clone();
+                switch_off(&mut written);
+                json!({"dynamic": written})
+            }
             Config::Audit => document.audit.clone(),
         }
     }
@@ -105,8 +110,9 @@ impl Config {
             let reasons: String = parsed.unusable.iter().flat_map(|reason| [" ", reason.as_str()]).collect();
             return Err(Refusal::bad(format!("Nobody could sign in: no domain of [authc] can be used.{reasons}")));
         }
+        let note = tenancy::carry_over(&document.config, &mut dynamic);
         document.config = dynamic;
-        Ok((parsed.unusable, parsed.remarks))
+        Ok((parsed.unusable, parsed.remarks.into_iter().chain(note).collect()))
     }
 
     fn shown(self, document: &SecurityDocument) -> Value {

@@ -1,19 +1,19 @@
 //! The named entries of the security document in OpenSearch's JSON, which the API and the YAML files share.
 
-use super::Refusal;
 use super::shape::Shape::{Flag, Map, Objects, Text, Texts};
 use super::shape::{self, Fields, items, texts};
+use super::{Refusal, service_accounts};
 use crate::authentication::passwords;
 use crate::authorization::{builtin_action_groups, builtin_roles, validate_role, validate_role_mapping};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
+use tandem_cluster::state::security::tenancy::{GLOBAL_TENANT, alias_of};
 use tandem_cluster::state::security::{ActionGroup, Flags, IndexPermission, InternalUser, Role, RoleMapping, SecurityDocument};
 use tandem_common::Settings;
 
 const NAME_BYTES_MAX: usize = 256;
 /// The maximum number of entries of one kind.
 const ENTRIES_MAX: usize = 100_000;
-const GLOBAL_TENANT: &str = "global_tenant";
 
 const COMMON: Fields = &[("description", Text), ("reserved", Flag), ("hidden", Flag), ("static", Flag)];
 const USER: Fields =
@@ -205,6 +205,10 @@ impl Kind {
                 insert(&mut document.action_groups, name, ActionGroup { allowed_actions, kind, description, flags })
             }
             Kind::Tenants => {
+                let (alias, is_new) = (alias_of("", name), !document.tenants.contains_key(name));
+                if let Some(other) = document.tenants.keys().find(|other| is_new && alias_of("", other) == alias) {
+                    return Err(Refusal::bad(format!("'{name}' would share its index with the tenant '{other}'.")));
+                }
                 insert(&mut document.tenants, name, json!({"reserved": flags.reserved, "hidden": flags.hidden, "description": description}))
             }
             Kind::NodesDn => insert(&mut document.nodes_dn, name, list("nodes_dn")),
@@ -233,13 +237,16 @@ fn insert<T>(entries: &mut BTreeMap<String, T>, name: &str, entry: T) -> Result<
 
 /// Returns the hash of the body's `password`, else its `hash`, else the hash that the user has.
 pub(super) fn hash_of(settings: &Settings, name: &str, body: &Value, existing: Option<&InternalUser>) -> Result<String, Refusal> {
-    if let Some(password) = body["password"].as_str() {
+    // Dashboards sends an empty password for a service account.
+    if let Some(password) = body["password"].as_str().filter(|password| !password.is_empty() || !service_accounts::is_service(body)) {
         passwords::check_new(settings, name, password).map_err(Refusal::body)?;
         return Ok(passwords::hash(password)?);
     }
     match (body["hash"].as_str().filter(|hash| !hash.is_empty()), existing) {
         (Some(hash), _) => passwords::check_hash(hash).map(|()| hash.to_owned()).map_err(Refusal::body),
         (None, Some(user)) => Ok(user.hash.clone()),
+        // Nobody knows this password. The account is of use once it has been issued one.
+        (None, None) if service_accounts::is_service(body) => Ok(passwords::hash(&passwords::generate())?),
         (None, None) => Err(Refusal::bad("Please specify either 'hash' or 'password' when creating a new internal user.")),
     }
 }

@@ -12,7 +12,9 @@ mod entries;
 pub mod files;
 pub mod reset;
 pub mod resources;
+pub mod service_accounts;
 mod shape;
+pub mod tenancy;
 pub mod tokens;
 pub mod transfer;
 

@@ -3,7 +3,7 @@
 use super::caller::Caller;
 use super::edit::{Edited, Mode, edit};
 use super::shape::{invalid, texts};
-use super::{Kind, Refusal, Reply, document};
+use super::{Kind, Refusal, Reply, document, service_accounts};
 use crate::action::Services;
 use serde_json::{Map, Value};
 use std::sync::Arc;
@@ -71,6 +71,11 @@ pub async fn patch(services: &Services, context: &Context, kind: Kind, name: Opt
     Ok(patched(&edited, message))
 }
 
+/// Requires that an entry exists, and that the caller may change it.
+pub(super) fn require_changeable(services: &Services, context: &Context, kind: Kind, name: &str) -> Result<(), Refusal> {
+    View::of(services, context, kind)?.changeable(&*document(services)?, kind, name)?.map(drop).ok_or_else(|| kind.not_found(name))
+}
+
 /// Returns the reply to a patch.
 pub(super) fn patched(edited: &Edited, message: String) -> Reply {
     if edited.changes.is_empty() { Reply::ok("No updates required") } else { Reply::ok(message) }
@@ -126,6 +131,9 @@ impl View {
             if *fields.entry(flag).or_insert(Value::Bool(was)) != was && (flag == "static" || !self.is_admin) {
                 return Err(invalid(&[("invalid_keys", [flag].as_slice())]));
             }
+        }
+        if self.kind == Kind::Users {
+            service_accounts::refuse_credentials(name, &body)?;
         }
         self.kind.put(document, &self.settings, name, &body)?;
         self.check_references(document, name, &before, &body)?;

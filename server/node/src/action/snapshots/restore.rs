@@ -82,6 +82,11 @@ pub async fn execute(services: &Services, context: &Context, request: RestoreReq
     if RESTORE_CHECKS_TARGETS.get(&services.settings) {
         targets.keys().try_for_each(|name| access::require_index(services, context, &TARGET_ACTIONS, name))?;
     }
+    for (name, selected) in &targets {
+        // Under another name, the saved objects of a tenant would be open to whoever has that name.
+        access::refuse_private(services, context, "indices:data/read/search", &selected.name)?;
+        access::refuse_private(services, context, "indices:data/write/index", name)?;
+    }
     context.warnings.extend(warnings(&request.index_settings));
     let mut indices = Vec::new();
     for (name, selected) in &targets {
@@ -91,6 +96,8 @@ pub async fn execute(services: &Services, context: &Context, request: RestoreReq
     if RESTORE_CHECKS_TARGETS.get(&services.settings) {
         indices.iter().try_for_each(|index| check_other_names(services, context, &state, index))?;
     }
+    let mut aliases = indices.iter().flat_map(|index| index.aliases.keys());
+    aliases.try_for_each(|alias| access::refuse_private(services, context, "indices:admin/aliases", alias))?;
     let global_state = match request.include_global_state && manifest.header.include_global_state {
         true => Some(repository.require(&layout::global_key(&manifest.header.uuid)).await?),
         false => None,

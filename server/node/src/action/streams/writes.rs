@@ -4,7 +4,7 @@ use super::data_streams;
 use crate::action::Services;
 use crate::action::admin::create_index::{self, CreateIndexRequest};
 use crate::action::write::{DocumentAction, DocumentWrite};
-use tandem_cluster::ClusterState;
+use tandem_cluster::{ClusterState, index_names};
 use tandem_common::{Context, Error, Result, Settings};
 
 /// Auto-creates the target of a write as a data stream or an index, depending on its template. Tolerates a concurrent creation.
@@ -25,8 +25,7 @@ pub async fn auto_create(services: &Services, context: &Context, name: &str) -> 
         other => return other,
     }
     // The error may arrive before this node has applied the other request's change.
-    let is_known = |state: &ClusterState| state.indices.contains_key(name) || state.data_streams.contains_key(name);
-    services.cluster.wait_for(context, |state| is_known(state).then_some(())).await;
+    services.cluster.wait_for(context, |state| index_names::exists(state, name).then_some(())).await;
     Ok(())
 }
 

@@ -8,7 +8,7 @@ use super::shard_bulk::{Outcome, ShardBulk, ShardItem};
 use super::validation::validate;
 use super::versioning::VersionType;
 use super::{DocumentAction, DocumentWrite, WriteResponse, forward, pipelines, route};
-use crate::action::{RefreshPolicy, Services, access, resolve, streams};
+use crate::action::{RefreshPolicy, Services, access, resolve, streams, tenants};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -209,7 +209,7 @@ pub(super) async fn auto_create(services: &Services, context: &Context, name: &s
 /// Requires that the settings and the caller's permissions let a write create an index of this name.
 pub(super) fn require_auto_create(services: &Services, context: &Context, name: &str) -> Result<()> {
     index_names::validate(name)?;
-    if !auto_create_allowed(AUTO_CREATE_INDEX.text(&services.cluster_settings()), name) {
+    if !auto_create_allowed(AUTO_CREATE_INDEX.text(&services.cluster_settings()), name) && !tenants::is_selected(services, context, name) {
         return Err(Error::IndexNotFoundForWrite { index: name.to_owned() });
     }
     access::require_index(services, context, &["indices:admin/create"], name)
