@@ -106,3 +106,37 @@ fn a_restored_index_is_not_deleted_again_and_a_data_stream_keeps_the_policy_that
     // The pass that has attached that policy has seen the restored index too.
     assert_eq!(node.must(200, "GET", "/_plugins/_ism/explain/old-1", None)["old-1"]["tandem"]["matching_policy"], "p");
 }
+
+#[test]
+fn a_shrink_gathers_the_shards_and_spreads_them_again() {
+    let cluster = TestCluster::start_with(NODE, "lifecycle-shrink", 3, &[OFTEN]);
+    let node = cluster.any();
+    node.must(200, "PUT", "/wide", Some(&json!({"settings": {"number_of_shards": 4, "number_of_replicas": 1}})));
+    node.bulk("wide", &"{\"index\":{}}\n{}\n".repeat(40)).unwrap();
+    cluster.wait_for_green();
+    put_policy(node, "none", &json!([{"name": "all", "actions": [{"shrink": {"max_shard_size": "1gb"}}]}]));
+    node.must(200, "POST", "/_plugins/_ism/add/wide", Some(&json!({"policy_id": "p"})));
+    eventually(LIMIT, "the policy ends", || node.must(200, "GET", "/_plugins/_ism/explain/wide", None)["wide"]["policy_completed"] == true);
+    cluster.wait_for_green();
+    node.must(200, "POST", "/wide_shrunken/_refresh", None);
+    assert_eq!(node.must(200, "GET", "/wide_shrunken/_count", None)["count"], 40);
+    let settings = node.must(200, "GET", "/wide*/_settings?flat_settings=true", None);
+    assert_eq!(settings["wide_shrunken"]["settings"]["index.number_of_shards"], "1");
+    assert!(!["blocks.write", "require._id"].iter().any(|key| settings.to_string().contains(key)), "{settings}");
+}
+
+/// It waits for the next full minute, so it runs only with `TANDEM_ROUNDS=full`.
+#[test]
+fn a_cron_transition_is_taken_at_its_time() {
+    if !std::env::var("TANDEM_ROUNDS").is_ok_and(|rounds| rounds == "full") {
+        return;
+    }
+    let node = TestNode::start_with(NODE, "lifecycle-cron", &[OFTEN]);
+    let conditions = json!({"cron": {"cron": {"expression": "* * * * *", "timezone": "Europe/Berlin"}}});
+    put_policy(&node, "a", &json!([{"name": "early", "transitions": [{"state_name": "due", "conditions": conditions}]}, {"name": "due"}]));
+    let created = || node.must(200, "GET", "/a", None)["a"]["settings"]["index"]["creation_date"].as_str().unwrap().parse::<i64>().unwrap();
+    let state = || node.must(200, "GET", "/_plugins/_ism/explain/a", None)["a"]["state"].take();
+    node.must(200, "PUT", "/a", None);
+    eventually(LIMIT * 2, "the transition is taken", || state()["name"] == "due");
+    assert!(state()["start_time"].as_i64().unwrap() / 60_000 > created() / 60_000);
+}

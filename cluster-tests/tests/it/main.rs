@@ -4,6 +4,7 @@
 
 mod abuse;
 mod access;
+mod aggregations;
 mod ccr;
 mod ccr_cluster;
 mod cli;
@@ -21,6 +22,7 @@ mod groups;
 mod hostile;
 mod ingest;
 mod joining;
+mod languages;
 mod lead;
 mod lifecycle;
 mod limits;
@@ -29,6 +31,7 @@ mod members;
 mod metadata;
 mod missing_copies;
 mod nesting;
+mod notifications;
 mod openapi;
 mod process;
 mod raft;

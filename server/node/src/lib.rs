@@ -97,6 +97,7 @@ impl Node {
         let repositories = Arc::new(snapshots::Repositories::new(Arc::clone(&settings)));
         let indices =
             IndicesService::new(data.join("indices"), cluster.clone(), remotes.clone(), tasks.clone(), buffer, Arc::clone(&repositories));
+        tasks.spawn("file-copies", Arc::clone(&indices).follow_file_copies());
         let memory = RequestMemory::new(&settings)?;
         let services = ServiceParts {
             cluster,
@@ -154,6 +155,7 @@ impl Node {
             action::snapshots::start(&services);
             action::security::start(&services);
             action::certificates::start(&services);
+            action::notifications::events::start(&services);
             lifecycle::start(&services);
             ccr::lead::start(&services);
             ccr::operations::start(&services);

@@ -22,6 +22,7 @@ pub mod lead;
 mod leader_metadata;
 pub mod lifecycle;
 mod nodes;
+pub mod notifications;
 pub mod operations;
 mod put_mapping;
 mod replicas;
@@ -171,6 +172,8 @@ pub enum Command {
     RestoreRetired(RestoreRetired),
     /// Changes a switchover, a failback or a rejoin.
     Operation(Box<operations::OperationCommand>),
+    /// Changes notification channels.
+    Channel(Box<notifications::ChannelCommand>),
     /// A part of another command, which is too large for one log entry.
     Chunk(Chunk),
 }
@@ -211,6 +214,7 @@ impl Command {
             Command::Workload(command) => ("NORMAL", command.source()),
             Command::Lifecycle(command) => ("NORMAL", command.source()),
             Command::Trust(command) => ("NORMAL", command.source()),
+            Command::Channel(_) => ("NORMAL", "notification-channels".into()),
             Command::Chunk(_) => ("NORMAL", "chunk of a large change".into()),
             Command::UpdateDisks(_) => ("HIGH", "disk-threshold-monitor".into()),
             Command::StartReplication(_)
@@ -297,6 +301,7 @@ impl Command {
             Command::Lead(command) => command.apply(state, facts),
             Command::RestoreRetired(command) => command.apply(state, facts),
             Command::Operation(command) => command.apply(state, facts),
+            Command::Channel(command) => command.apply(state),
             Command::Chunk(_) => Err(Error::internal("a chunk cannot be applied by itself")),
         }
     }

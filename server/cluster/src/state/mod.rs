@@ -14,6 +14,7 @@ pub mod health;
 mod index;
 pub mod lead;
 pub mod lifecycle;
+pub mod notifications;
 pub mod operations;
 mod persistent_task;
 mod replication;
@@ -135,6 +136,9 @@ pub struct ClusterState {
     /// The workload groups, by name.
     #[serde(default)]
     pub workload_groups: BTreeMap<String, Arc<workload::WorkloadGroup>>,
+    /// The notification channels, by id. They hold secrets.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub notification_channels: BTreeMap<String, Arc<notifications::Channel>>,
     /// The analysis files that this cluster has taken as a standby.
     #[serde(default, skip_serializing_if = "standby::AnalysisFiles::is_empty")]
     pub analysis_files: Arc<standby::AnalysisFiles>,
@@ -153,7 +157,7 @@ pub struct VotingExclusion {
 }
 
 /// The feature level of this build. `docs/upgrades.md` lists what each level added.
-pub const FEATURE_LEVEL: u32 = 7;
+pub const FEATURE_LEVEL: u32 = 8;
 
 /// How long a node may serve writes after the cluster manager last confirmed it.
 pub(crate) const NODE_LEASE: std::time::Duration = std::time::Duration::from_secs(10);

@@ -1,7 +1,7 @@
-//! The HTTP client for servers that are not nodes: object stores, `url` repositories, reindex from remote, OpenID providers.
+//! The HTTP client for servers that are not nodes: object stores, `url` repositories, reindex from remote, OpenID providers, webhooks.
 
 use crate::tls::Trust;
-use crate::{Error, Result};
+use crate::{Error, Result, pattern};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use std::sync::Arc;
@@ -18,6 +18,23 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 pub fn client(trusted_pem: Option<&[u8]>) -> Result<reqwest::ClientBuilder> {
     let builder = reqwest::Client::builder().tls_backend_preconfigured(tls_config(trusted_pem)?);
     Ok(builder.redirect(reqwest::redirect::Policy::none()).no_proxy().connect_timeout(CONNECT_TIMEOUT))
+}
+
+/// Returns the `host:port` that a request to `url` connects to.
+pub fn address(url: &reqwest::Url) -> String {
+    format!("{}:{}", url.host_str().unwrap_or_default(), url.port_or_known_default().unwrap_or_default())
+}
+
+/// Requires that a request to `url` connects to an address in `allowlist`, the patterns of the setting `key`.
+///
+/// # Errors
+/// `illegal_argument_exception`.
+pub fn require_allowed(url: &reqwest::Url, allowlist: &[String], key: &str) -> Result<()> {
+    let address = address(url);
+    if allowlist.iter().any(|allowed| pattern::matches(&allowed.to_lowercase(), &address)) {
+        return Ok(());
+    }
+    Err(Error::illegal_argument(format!("[{address}] not allowlisted in {key}")))
 }
 
 /// The TLS configuration of [`client`], for other protocols.

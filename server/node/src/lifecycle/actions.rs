@@ -1,5 +1,6 @@
 //! Executes the actions of policies. Each action first checks whether it can run and still needs to, which makes it idempotent.
 
+use super::notification::{ACTION_TITLE, Notification};
 use super::policy::{Action, ActionKind};
 use super::submit;
 use crate::action::admin::aliases::{self, AliasAction};
@@ -44,6 +45,7 @@ pub(super) struct Attempt<'a> {
     /// Has the permissions of the policy's user.
     pub(super) context: Context,
     pub(super) index: &'a IndexMetadata,
+    pub(super) policy_id: &'a str,
     pub(super) action: &'a Action,
     /// The state that the action must persist.
     pub(super) progress: Progress,
@@ -71,7 +73,7 @@ impl Attempt<'_> {
                 self.waiting("Index had snapshot in progress")
             }
             ActionKind::Delete if is_follower && self.written_stream().is_some() => self.waiting("Pending rollover of the leader index"),
-            ActionKind::WriteBlock(_) | ActionKind::ForceMerge(_) | ActionKind::Alias(_) if is_follower => {
+            ActionKind::WriteBlock(_) | ActionKind::ForceMerge(_) | ActionKind::Alias(_) | ActionKind::Shrink(_) if is_follower => {
                 Readiness::Done(format!("Skipped {} on a follower index", action.name))
             }
             ActionKind::StopReplication if !is_follower => Readiness::Done("The index is not a follower".into()),
@@ -80,6 +82,7 @@ impl Attempt<'_> {
                 if self.permit.is_some() { Readiness::Ready } else { self.waiting("Waiting for other force merges") }
             }
             ActionKind::Snapshot { repository, name } => self.snapshot_readiness(repository, name).await?,
+            ActionKind::Shrink(shrink) => self.shrink_readiness(shrink)?,
             _ => Readiness::Ready,
         })
     }
@@ -106,6 +109,8 @@ impl Attempt<'_> {
                 ccr::api::stop(services, &self.permitted("indices:admin/plugins/replication/index/stop")?, &self.index.name).await?;
                 "Successfully stopped replication"
             }
+            ActionKind::Notification(notification) => self.notify(notification).await?,
+            ActionKind::Shrink(shrink) => return Box::pin(self.shrink(shrink)).await,
             ActionKind::Snapshot { repository, .. } => return self.start_snapshot(repository).await,
         };
         Ok(Readiness::Done(done.to_owned()))
@@ -116,7 +121,7 @@ impl Attempt<'_> {
     }
 
     /// Checks the user's permission on the index, and returns the context to act in.
-    fn permitted(&self, action: &str) -> Result<Context> {
+    pub(super) fn permitted(&self, action: &str) -> Result<Context> {
         access::require_index(self.services, &self.context, &[action], &self.index.name)?;
         // Most actions address the index by name, which may now belong to another index.
         if self.services.cluster.state().index_by_uuid(&self.index.uuid).is_none() {
@@ -146,7 +151,7 @@ impl Attempt<'_> {
     }
 
     /// A follower's own settings are overrides of its leader's.
-    async fn update_settings(&self, changes: &Settings) -> Result<()> {
+    pub(super) async fn update_settings(&self, changes: &Settings) -> Result<()> {
         let context = self.permitted(UPDATE_SETTINGS)?;
         let Some(entry) = self.leader() else {
             return put_settings::execute(self.services, &context, self.names(), changes.to_flat_json(), false).await.map(drop);
@@ -178,6 +183,13 @@ impl Attempt<'_> {
             indices.push(self.index.name.clone());
         }
         aliases::update(self.services, &self.context, &actions).await.map(drop)
+    }
+
+    /// The one action that is not idempotent: a new cluster manager may send the message again.
+    async fn notify(&self, notification: &Notification) -> Result<&'static str> {
+        let message = notification.message(ACTION_TITLE, self.index, self.policy_id, &self.progress);
+        let answer = Box::pin(notification.recipient.send(self.services, &self.context, &message)).await?;
+        Ok(if answer.is_some() { "Successfully sent notification" } else { "Skipped the notification of a muted channel" })
     }
 
     fn snapshot_name(&mut self) -> Option<&mut Option<String>> {

@@ -2,6 +2,7 @@
 
 use crate::action::Services;
 use crate::action::questions::figures;
+use crate::action::snapshots::policies::Schedule;
 use serde_json::{Value, json};
 use std::time::Duration;
 use tandem_cluster::IndexMetadata;
@@ -18,6 +19,8 @@ pub(super) enum Measure {
     Size,
     PrimaryShardSize,
     NoAlias,
+    /// The time since the index began to wait for a transition.
+    Cron,
 }
 
 impl Measure {
@@ -30,6 +33,7 @@ impl Measure {
             Self::Size => "min_size",
             Self::PrimaryShardSize => "min_primary_shard_size",
             Self::NoAlias => "no_alias",
+            Self::Cron => "cron",
         }
     }
 
@@ -38,7 +42,7 @@ impl Measure {
     }
 
     fn is_age(self) -> bool {
-        matches!(self, Self::IndexAge | Self::RolloverAge | Self::StateAge)
+        matches!(self, Self::IndexAge | Self::RolloverAge | Self::StateAge | Self::Cron)
     }
 }
 
@@ -47,6 +51,8 @@ pub(super) struct Condition {
     pub(super) measure: Measure,
     /// Milliseconds, documents or bytes; for `no_alias`, 1 or 0.
     pub(super) threshold: u64,
+    /// For `cron`, which has no fixed threshold.
+    pub(super) schedule: Option<Schedule>,
     /// The threshold as written in the policy.
     pub(super) written: Value,
 }
@@ -91,6 +97,7 @@ impl Condition {
             Measure::IndexAge => age(index.creation_date),
             Measure::RolloverAge => age(index.rollover_info.values().map(|rollover| rollover.time).min().or(progress.rolled_over_at)?),
             Measure::StateAge => age(progress.state.as_ref()?.1),
+            Measure::Cron => age(progress.action.as_ref()?.start_time),
             Measure::Documents => primaries.documents,
             Measure::Size => primaries.bytes,
             Measure::PrimaryShardSize => primaries.largest_bytes,
@@ -98,14 +105,21 @@ impl Condition {
         })
     }
 
+    /// For `cron`, the time from the start of the wait to the first firing after it.
+    fn threshold(&self, observed: &Observed<'_>) -> u64 {
+        let Some((schedule, action)) = self.schedule.as_ref().zip(observed.progress.action.as_ref()) else { return self.threshold };
+        schedule.next(action.start_time).map_or(u64::MAX, |firing| firing.abs_diff(action.start_time))
+    }
+
     pub(super) fn holds(&self, observed: &Observed<'_>) -> bool {
-        let holds = |current| if self.measure == Measure::NoAlias { current == self.threshold } else { current >= self.threshold };
+        let threshold = self.threshold(observed);
+        let holds = |current| if self.measure == Measure::NoAlias { current == threshold } else { current >= threshold };
         self.current(observed).is_some_and(holds)
     }
 
     /// Returns the time until an age condition will hold, if it does not yet.
     pub(super) fn due_in(&self, observed: &Observed<'_>) -> Option<Duration> {
-        let missing = self.threshold.checked_sub(self.current(observed)?)?;
+        let missing = self.threshold(observed).checked_sub(self.current(observed)?)?;
         (self.measure.is_age() && missing > 0).then(|| Duration::from_millis(missing))
     }
 

@@ -10,12 +10,14 @@
 mod actions;
 mod conditions;
 pub mod managed;
+mod notification;
 mod plan;
 pub mod policies;
 mod policy;
 mod rollover;
 mod run;
 mod scheduler;
+mod shrink;
 mod templates;
 
 pub(crate) use scheduler::start;

@@ -1,5 +1,6 @@
 //! `cluster:admin/opendistro/ism/policy/*`: stores, lists and deletes policies.
 
+use super::notification::Notification;
 use super::policy::Policy;
 use super::templates::Templates;
 use super::{submit, user_of};
@@ -29,8 +30,10 @@ pub async fn put(services: &Services, context: &Context, id: &str, sent: &Value,
     let policy = Policy::parse(sent)?;
     check_allowed(services, &policy)?;
     Templates::of(&state.lifecycle).check_overlap(id, &policy)?;
+    policy.level_8_feature().map_or(Ok(()), |feature| state.require_feature_level(8, feature))?;
+    // It is no part of `Policy`, because earlier releases have stored it unchecked.
     if !sent["error_notification"].is_null() {
-        context.warnings.extend(["[error_notification] has no effect: a failed action is logged and shown by the explain API".to_owned()]);
+        Notification::parse(&sent["error_notification"], "ErrorNotification")?;
     }
     let definition = policy.definition(id, sent, clock::wall_millis());
     let command = LifecycleCommand::PutPolicy { id: id.to_owned(), definition, user: user_of(context), expected };

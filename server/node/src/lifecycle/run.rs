@@ -2,9 +2,10 @@
 
 use super::actions::{Attempt, Readiness};
 use super::conditions::{Observed, Primaries};
+use super::notification::{ERROR_TITLE, Notification};
 use super::plan::{Plan, after_failure, enter, message, plan, status, with_status};
 use super::policy::{Action, Policy, State};
-use super::{MANAGE, context_of, submit};
+use super::{MANAGE, context_of, shrink, submit};
 use crate::ccr::CcrServices;
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -100,9 +101,13 @@ impl Turn<'_> {
     }
 
     async fn advance(&mut self, progress: Progress, effect: Effect) -> Result<Next> {
+        Box::pin(shrink::release(self.runner.services, &Context::background(MANAGE), self.index, &progress.info)).await?;
         let (index, revision, changes_policy) = (self.index.uuid.clone(), self.rest.revision, effect == Effect::ChangesPolicy);
         let command = LifecycleCommand::Advance { index, revision, progress: progress.clone(), changes_policy };
         let after = submit(self.runner.services, &Context::background(MANAGE), command).await?;
+        if progress.has_failed() && !self.managed.progress.has_failed() {
+            self.tell_of_failure(&progress);
+        }
         // The state may already include a later change, which must not be mistaken for this run's update.
         let change = self.managed.change.as_ref().filter(|_| !changes_policy);
         let entry =
@@ -110,6 +115,15 @@ impl Turn<'_> {
         self.rest.revision = entry.ok_or_else(|| Error::internal("the managed index has changed"))?.revision;
         self.rest.checks = 0;
         Ok(Next::GoOn)
+    }
+
+    /// Sends the `error_notification` of the policy, if it has a valid one.
+    fn tell_of_failure(&self, progress: &Progress) {
+        let ManagedIndex { policy, user, .. } = self.managed;
+        if let Ok(notification) = Notification::parse(&policy.definition["error_notification"], "ErrorNotification") {
+            let message = notification.message(ERROR_TITLE, self.index, &policy.id, progress);
+            notification.recipient.post(self.runner.services, context_of(user.as_ref()), message);
+        }
     }
 
     async fn wait(&mut self, progress: &Progress, info: Value, due_in: Option<Duration>) -> Result<Next> {
@@ -123,8 +137,16 @@ impl Turn<'_> {
     async fn attempt(&mut self, action: &Action) -> Result<Next> {
         let (runner, index, managed) = (self.runner, self.index, self.managed);
         let (context, progress) = (context_of(managed.user.as_ref()), managed.progress.clone());
-        let mut attempt =
-            Attempt { services: runner.services, context, index, action, progress, force_merges: &runner.force_merges, permit: None };
+        let mut attempt = Attempt {
+            services: runner.services,
+            context,
+            index,
+            policy_id: &managed.policy.id,
+            action,
+            progress,
+            force_merges: &runner.force_merges,
+            permit: None,
+        };
         let outcome = match attempt.readiness().await {
             Ok(Readiness::Ready) => {
                 // Fails if the policy was removed meanwhile, or if this node is no longer the cluster manager and has not noticed.

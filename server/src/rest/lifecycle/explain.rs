@@ -1,7 +1,7 @@
 //! `_plugins/_ism/explain`.
 
 use super::listing::{self, Listing, SortField};
-use super::managed::{LENIENT, body_with, check_keys, text};
+use super::managed::{INDEX, LENIENT, body_with, check_keys, text, with_index};
 use super::paths;
 use crate::rest::respond::Answer;
 use crate::rest::routes::Route;
@@ -24,10 +24,11 @@ pub(super) fn routes() -> Vec<Route> {
     const METHODS: &[Method] = &[Method::GET, Method::POST];
     let action = Action("cluster:admin/opendistro/ism/managedindex/explain");
     let paths = paths!("/explain").into_iter().chain(paths!("/explain/{index}"));
-    paths.map(|path| Route::new(METHODS, path, action, &[listing::PARAMS, &["show_policy", "validate_action"]], explain)).collect()
+    paths.map(|path| Route::new(METHODS, path, action, &[INDEX, listing::PARAMS, &["show_policy", "validate_action"]], explain)).collect()
 }
 
 async fn explain(app: App, call: Call) -> Result<Answer> {
+    let call = with_index(call);
     let (listing, filter) = (Listing::of(&call)?, Filter::of(&call)?);
     let (lists_all, shows_policy) = (call.value("index").is_empty(), call.params.bool("show_policy", false)?);
     let names = call.indices(IndicesOptions { expand_hidden: lists_all, ..LENIENT })?;

@@ -11,8 +11,37 @@ pub(in crate::rest) struct Listing {
     size: usize,
     is_descending: bool,
     sort_field: Option<String>,
-    /// A name must match all of them.
+    /// A name must satisfy all terms of one of them.
+    alternatives: Vec<Vec<Term>>,
+}
+
+/// A term of `queryString`.
+struct Term {
+    is_excluded: bool,
+    /// One of them must match. Dashboards separates them with commas, which no index name has.
     patterns: Vec<String>,
+}
+
+/// Parses the part of the query-string syntax that is about names: wildcards, `+`, `-`, `AND`, `OR` and `NOT`.
+fn parse_query(query: &str) -> Result<Vec<Vec<Term>>> {
+    if query.replace("\\:", "").contains([':', '(']) {
+        return Err(Error::illegal_argument("[queryString] supports only names with wildcards, and the operators +, -, AND, OR and NOT"));
+    }
+    let (mut alternatives, mut terms, mut is_negated) = (Vec::new(), Vec::new(), false);
+    for word in query.split_whitespace() {
+        match word {
+            "AND" | "&&" => {}
+            "OR" | "||" => alternatives.push(std::mem::take(&mut terms)),
+            "NOT" => is_negated = true,
+            _ => {
+                let is_excluded = std::mem::take(&mut is_negated) || word.starts_with(['-', '!']);
+                let plain = word.strip_prefix(['-', '!', '+']).unwrap_or(word).replace(['\\', '"'], "");
+                terms.push(Term { is_excluded, patterns: plain.split(',').chain([plain.as_str()]).map(str::to_owned).collect() });
+            }
+        }
+    }
+    alternatives.push(terms);
+    Ok(alternatives)
 }
 
 impl Listing {
@@ -26,17 +55,14 @@ impl Listing {
             Some("desc") => true,
             Some(other) => return Err(Error::illegal_argument(format!("Unknown SortOrder [{other}]"))),
         };
-        let query = call.params.text("queryString").unwrap_or_default();
-        if query.contains([':', '(', '"']) || query.contains(" OR ") {
-            return Err(Error::illegal_argument("[queryString] supports only names with wildcards"));
-        }
-        let patterns = query.split_whitespace().map(|word| word.replace('\\', "")).collect();
+        let alternatives = parse_query(call.params.text("queryString").unwrap_or_default())?;
         let sort_field = call.params.text("sortField").map(|field| field.trim_end_matches(".keyword").to_owned());
-        Ok(Self { from: count("from", 0)?, size: count("size", 20)?, is_descending, sort_field, patterns })
+        Ok(Self { from: count("from", 0)?, size: count("size", 20)?, is_descending, sort_field, alternatives })
     }
 
     pub(in crate::rest) fn matches(&self, name: &str) -> bool {
-        self.patterns.iter().all(|wanted| pattern::matches(wanted, name))
+        let holds = |term: &Term| term.patterns.iter().any(|wanted| pattern::matches(wanted, name)) != term.is_excluded;
+        self.alternatives.iter().any(|terms| terms.iter().all(holds))
     }
 
     /// Sorts by the requested field, which defaults to the first of `fields`, and returns the requested page.

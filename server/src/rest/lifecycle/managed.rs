@@ -14,20 +14,31 @@ use tandem_node::lifecycle::managed::{self, ChangeRequest, Updated};
 /// A missing index is left out.
 pub(super) const LENIENT: IndicesOptions = IndicesOptions { ignore_unavailable: true, ..OPEN_AND_CLOSED };
 
+/// OpenSearch does not tell the segments of a path from parameters, so clients send the index either way.
+pub(super) const INDEX: &[&str] = &["index"];
+
+/// Returns the call with the parameter `index` in the place of a missing `{index}`. The actions check their indices themselves.
+pub(super) fn with_index(mut call: Call) -> Call {
+    if let Some(index) = call.params.owned("index").filter(|_| call.value("index").is_empty()) {
+        call.values.insert("index", index);
+    }
+    call
+}
+
 pub(super) fn routes() -> Vec<Route> {
     let both = |bare: [&'static str; 2], named: [&'static str; 2]| bare.into_iter().chain(named);
     let mut routes = Vec::new();
     for path in both(paths!("/add"), paths!("/add/{index}")) {
-        routes.push(Route::new(&[Method::POST], path, Action("cluster:admin/opendistro/ism/managedindex/add"), &[], add));
+        routes.push(Route::new(&[Method::POST], path, Action("cluster:admin/opendistro/ism/managedindex/add"), &[INDEX], add));
     }
     for path in both(paths!("/remove"), paths!("/remove/{index}")) {
-        routes.push(Route::new(&[Method::POST], path, Action("cluster:admin/opendistro/ism/managedindex/remove"), &[], remove));
+        routes.push(Route::new(&[Method::POST], path, Action("cluster:admin/opendistro/ism/managedindex/remove"), &[INDEX], remove));
     }
     for path in both(paths!("/change_policy"), paths!("/change_policy/{index}")) {
-        routes.push(Route::new(&[Method::POST], path, Action("cluster:admin/opendistro/ism/managedindex/change"), &[], change));
+        routes.push(Route::new(&[Method::POST], path, Action("cluster:admin/opendistro/ism/managedindex/change"), &[INDEX], change));
     }
     for path in both(paths!("/retry"), paths!("/retry/{index}")) {
-        routes.push(Route::new(&[Method::POST], path, Action("cluster:admin/opendistro/ism/managedindex/retry"), &[], retry));
+        routes.push(Route::new(&[Method::POST], path, Action("cluster:admin/opendistro/ism/managedindex/retry"), &[INDEX], retry));
     }
     routes
 }
@@ -70,15 +81,18 @@ fn render(outcome: &Updated) -> Result<Answer> {
 }
 
 async fn add(app: App, call: Call) -> Result<Answer> {
+    let call = with_index(call);
     let names = indices(&call, LENIENT, "Missing indices")?;
     render(&managed::add(&app.services, &call.context, &names, &policy_id(&body_with(&call, "AddPolicy", &["policy_id"])?)?).await?)
 }
 
 async fn remove(app: App, call: Call) -> Result<Answer> {
+    let call = with_index(call);
     render(&managed::remove(&app.services, &call.context, &indices(&call, OPEN_AND_CLOSED, "Missing indices")?).await?)
 }
 
 async fn change(app: App, call: Call) -> Result<Answer> {
+    let call = with_index(call);
     let names = indices(&call, OPEN_AND_CLOSED, "Missing index")?;
     let body = body_with(&call, "ChangePolicy", &["policy_id", "state", "include", "is_safe"])?;
     let wrong = || Error::illegal_argument("[include] must be an array of objects with a state");
@@ -93,6 +107,7 @@ async fn change(app: App, call: Call) -> Result<Answer> {
 }
 
 async fn retry(app: App, call: Call) -> Result<Answer> {
+    let call = with_index(call);
     let names = indices(&call, OPEN_AND_CLOSED, "Missing indices")?;
     let state = text(&body_with(&call, "Retry", &["state"])?, "state")?;
     render(&managed::retry(&app.services, &call.context, &names, state.as_deref()).await?)

@@ -13,11 +13,15 @@ use std::sync::Arc;
 use tandem_cluster::command::lifecycle::Expected;
 use tandem_cluster::state::lifecycle::StoredPolicy;
 use tandem_common::{Action, Error, Result};
+use tandem_node::action::access;
 use tandem_node::lifecycle::policies;
 
 const PATH_SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 /// `refresh` has no effect: a change is always visible once its response is sent.
 const REFRESH: &[&str] = &["refresh"];
+/// OpenSearch's name for `{id}`, under which it is also a parameter.
+const ID: &[&str] = &["policyID"];
+const GET: Action = Action("cluster:admin/opendistro/ism/policy/get");
 const NUMBERS: &[&str] = &["if_seq_no", "if_primary_term"];
 
 const SORT_FIELDS: &[SortField<Arc<StoredPolicy>>] = &[
@@ -30,14 +34,18 @@ pub(super) fn routes() -> Vec<Route> {
     let write = Action("cluster:admin/opendistro/ism/policy/write");
     let routes = paths!("/policies").into_iter().zip(paths!("/policies/{id}")).flat_map(|(all, one)| {
         [
-            Route::new(&[Method::GET], all, Action("cluster:admin/opendistro/ism/policy/search"), &[listing::PARAMS], list),
-            Route::new(&[Method::PUT], all, write, &[NUMBERS, REFRESH], put),
-            Route::new(&[Method::PUT], one, write, &[NUMBERS, REFRESH], put),
-            Route::new(&[Method::GET, Method::HEAD], one, Action("cluster:admin/opendistro/ism/policy/get"), &[], get),
-            Route::new(&[Method::DELETE], one, Action("cluster:admin/opendistro/ism/policy/delete"), &[REFRESH], delete),
+            Route::new(&[Method::GET], all, Action("cluster:admin/opendistro/ism/policy/search"), &[ID, listing::PARAMS], list),
+            Route::new(&[Method::PUT], all, write, &[ID, NUMBERS, REFRESH], put),
+            Route::new(&[Method::PUT], one, write, &[ID, NUMBERS, REFRESH], put),
+            Route::new(&[Method::GET, Method::HEAD], one, GET, &[ID], get),
+            Route::new(&[Method::DELETE], one, Action("cluster:admin/opendistro/ism/policy/delete"), &[ID, REFRESH], delete),
         ]
     });
     routes.collect()
+}
+
+fn id_of(call: &Call) -> Option<&str> {
+    Some(call.value("id")).filter(|id| !id.is_empty()).or_else(|| call.params.text("policyID"))
 }
 
 fn render(policy: &StoredPolicy, body: &Value) -> Value {
@@ -45,7 +53,7 @@ fn render(policy: &StoredPolicy, body: &Value) -> Value {
 }
 
 async fn put(app: App, call: Call) -> Result<Answer> {
-    let id = Some(call.value("id")).filter(|id| !id.is_empty()).ok_or_else(|| Error::illegal_argument("Missing policy ID"))?;
+    let id = id_of(&call).ok_or_else(|| Error::illegal_argument("Missing policy ID"))?;
     call.refresh()?;
     let number = |name| Ok::<_, Error>(call.params.long(name)?.and_then(|number| u64::try_from(number).ok()));
     let expected =
@@ -62,11 +70,15 @@ async fn put(app: App, call: Call) -> Result<Answer> {
 }
 
 async fn get(app: App, call: Call) -> Result<Answer> {
-    let stored = policies::get(&app.services, call.value("id"))?;
+    let stored = policies::get(&app.services, id_of(&call).unwrap_or_default())?;
     Answer::ok(&render(&stored, &stored.definition))
 }
 
 async fn list(app: App, call: Call) -> Result<Answer> {
+    if id_of(&call).is_some() {
+        access::require_cluster(&app.services, &call.context, &[GET.0])?;
+        return get(app, call).await;
+    }
     let (listing, state) = (Listing::of(&call)?, app.services.cluster.state());
     let found: Vec<_> = state.lifecycle.policies.values().filter(|policy| listing.matches(&policy.id)).cloned().collect();
     let total = found.len();

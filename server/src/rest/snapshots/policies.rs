@@ -71,8 +71,7 @@ async fn update(app: App, call: Call) -> Result<Answer> {
 async fn put(app: &App, call: &Call, expected: Expected, status: u16) -> Result<Answer> {
     call.refresh()?;
     let stored = policies::put(&app.services, &call.context, call.value("name"), &call.required_json()?, expected).await?;
-    let warning = stored.definition.get("notification").map(|_| "[notification] has no effect: no message is sent".to_owned());
-    Ok(Answer::json(status, &render(call.value("name"), &stored))?.with_warnings(warning.as_slice()))
+    Answer::json(status, &render(call.value("name"), &stored))
 }
 
 async fn get(app: App, call: Call) -> Result<Answer> {

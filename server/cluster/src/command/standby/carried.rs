@@ -22,6 +22,7 @@ impl Command {
             Command::PutSearchPipeline(_) | Command::DeleteSearchPipelines(_) => named("search pipelines"),
             Command::Ingest(_) => named("ingest pipelines"),
             Command::Workload(_) => named("workload groups"),
+            Command::Channel(_) => named("notification channels"),
             Command::CreateIndex(index) if holds_saved_objects(&index.name) => named("saved objects"),
             Command::UpdateClusterSettings(command) => in_settings(state, command),
             Command::Security(command) => in_security(state, group, command),

@@ -69,6 +69,7 @@ fn apply(state: &mut ClusterState, kind: Kind, change: &Change) -> Result<()> {
             set(&mut snapshots.policies, change)?;
             snapshots.executions.remove(name);
         }
+        Kind::NotificationChannel => set(&mut state.notification_channels, change)?,
         Kind::Setting => match read(change)? {
             Some(value) => state.persistent.insert(name, value),
             None => drop(state.persistent.remove(name)),

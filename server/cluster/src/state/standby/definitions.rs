@@ -98,6 +98,9 @@ impl Definitions {
         if state.feature_level >= 7 {
             all.add(Kind::SnapshotPolicy, &state.snapshots.policies);
         }
+        if state.feature_level >= 8 {
+            all.add(Kind::NotificationChannel, &state.notification_channels);
+        }
         all.add(Kind::Setting, state.persistent.iter().filter(|(key, _)| is_carried_setting(key)));
         all.set_files(state.analysis_files.copies.clone());
         all
@@ -117,6 +120,8 @@ impl Definitions {
             || differing_keys(&one.snapshots.repositories, &other.snapshots.repositories).next().is_some()
             || differing_keys(&one.snapshots.policies, &other.snapshots.policies).next().is_some()
             || (one.feature_level >= 7) != (other.feature_level >= 7)
+            || differing_keys(&one.notification_channels, &other.notification_channels).next().is_some()
+            || (one.feature_level >= 8) != (other.feature_level >= 8)
             || one.awaited_pipelines != other.awaited_pipelines
             || one.persistent != other.persistent
     }

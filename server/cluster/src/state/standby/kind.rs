@@ -63,6 +63,8 @@ kinds! {
     Repository = "repository",
     /// A policy of snapshot management. Clusters below feature level 7 do not have this kind.
     SnapshotPolicy = "snapshot_policy",
+    /// A notification channel. Clusters below feature level 8 do not have this kind.
+    NotificationChannel = "notification_channel",
     /// A persistent cluster setting.
     Setting = "setting",
     /// An analysis file, by the path that settings give.

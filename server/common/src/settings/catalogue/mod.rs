@@ -52,6 +52,7 @@ mod lifecycle;
 mod logging;
 mod no_effect;
 mod node;
+mod notifications;
 mod refused;
 mod reindex;
 mod replication;
@@ -73,6 +74,7 @@ pub use lead::*;
 pub use lifecycle::*;
 pub use logging::*;
 pub use node::*;
+pub use notifications::*;
 pub use reindex::*;
 pub use replication::*;
 pub use security::*;
@@ -110,6 +112,7 @@ pub fn all() -> impl Iterator<Item = &'static Definition> {
         reindex::LISTS,
         streams::LISTS,
         lifecycle::LISTS,
+        notifications::LISTS,
         logging::LISTS,
         &[refused::ALL, warned::ALL, no_effect::ALL],
         foreign::LISTS,
@@ -135,6 +138,7 @@ pub(crate) fn is_foreign(setting: &Definition) -> bool {
 
 /// The definition of a key.
 pub fn find(key: &str) -> Option<&'static Definition> {
+    crate::budget::spend(16);
     all().find(|setting| setting.matches(key))
 }
 

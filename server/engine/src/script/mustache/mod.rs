@@ -81,6 +81,17 @@ impl Template {
         Ok(Self { escape, ..Self::compile(resolved.source.as_deref().unwrap_or_default())? })
     }
 
+    /// Makes the template escape its variables for a text of this media type: for JSON, for a form, or not at all.
+    #[must_use]
+    pub fn for_media_type(self, media_type: &str) -> Self {
+        let escape = match media_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase().as_str() {
+            "application/x-www-form-urlencoded" => Escape::Url,
+            other if other.ends_with("json") => Escape::Json,
+            _ => Escape::None,
+        };
+        Self { escape, ..self }
+    }
+
     /// Returns the names that the template looks up, so that a caller can leave other parameters out.
     pub fn names(&self) -> Vec<&str> {
         let (mut names, mut pending) = (Vec::new(), Vec::from_iter(&self.parts));

@@ -7,6 +7,7 @@ use super::jobs::{commit, context};
 use super::with_time;
 use crate::action::Services;
 use crate::action::ask::ask;
+use crate::action::notifications::events::Event;
 use crate::action::questions::NodeQuestion;
 use crate::snapshots::Repository;
 use crate::snapshots::layout::{self, IndexRecord, ListedIndex, Manifest, MissingShard, ShardRecord};
@@ -14,7 +15,7 @@ use futures::stream::{self, StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_cluster::command::snapshots::{GlobalState, SnapshotCommand};
-use tandem_cluster::state::snapshots::{FileCount, RunningIndex, RunningSnapshot, ShardOutcome};
+use tandem_cluster::state::snapshots::{FileCount, RunningIndex, RunningSnapshot, ShardOutcome, Stop};
 use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::mapping::Mapping;
@@ -40,6 +41,10 @@ pub(super) async fn complete(services: &Services, uuid: &str) -> Result<()> {
     match write(services, &state, snapshot).await {
         Ok(()) => {
             tracing::info!(repository, snapshot = name, "snapshot is written");
+            let lacking = snapshot.shards().filter(|(_, _, outcome)| matches!(outcome, Some(ShardOutcome::Failed { .. }))).count();
+            if lacking > 0 {
+                Event::snapshot_failed(repository, name, &format!("it is partial, and lacks [{lacking}] shards")).publish(services);
+            }
             commit(services, SnapshotCommand::Succeed(uuid.to_owned())).await
         }
         Err(error) => commit(services, SnapshotCommand::Stop(uuid.to_owned(), error.to_string())).await,
@@ -217,6 +222,10 @@ pub(super) async fn discard(services: &Services, uuid: &str) -> Result<()> {
     futures::future::join_all(asked).await;
     if let Err(error) = remove(services, &state, repository, &BTreeSet::from([uuid.to_owned()])).await {
         tracing::warn!(repository, snapshot = name, %error, "the files of a discarded snapshot stay until a later cleanup");
+    }
+    // The commit cancels this job, so nothing may follow it.
+    if let Some(Stop::Failed(reason)) = &snapshot.stopped {
+        Event::snapshot_failed(repository, name, reason).publish(services);
     }
     commit(services, SnapshotCommand::Discard(uuid.to_owned())).await
 }

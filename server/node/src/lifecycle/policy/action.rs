@@ -1,9 +1,10 @@
 //! A parsed action of a policy.
 
-use super::conditions;
 use super::fields::Fields;
+use super::{Shrink, conditions};
 use crate::action::admin::aliases::{self, AliasAction};
 use crate::lifecycle::conditions::{Condition, Measure};
+use crate::lifecycle::notification::Notification;
 use serde_json::{Value, json};
 use std::time::Duration;
 use tandem_common::settings::SettingValue;
@@ -12,7 +13,7 @@ use tandem_common::{Error, Result, Settings};
 use tandem_engine::script::mustache::Template;
 
 /// The type of each action, and OpenSearch's name for its step.
-const TYPES: [(&str, &str); 13] = [
+const TYPES: [(&str, &str); 15] = [
     ("rollover", "attempt_rollover"),
     ("delete", "attempt_delete"),
     ("read_only", "set_read_only"),
@@ -23,12 +24,14 @@ const TYPES: [(&str, &str); 13] = [
     ("allocation", "attempt_allocation"),
     ("snapshot", "attempt_snapshot"),
     ("alias", "attempt_alias"),
+    ("shrink", "attempt_move_shards_step"),
+    ("notification", "attempt_notification"),
     ("open", "attempt_open"),
     ("close", "attempt_close"),
     ("stop_replication", "attempt_stop_replication"),
 ];
 /// The actions of OpenSearch that Tandem lacks.
-const UNSUPPORTED: [&str; 6] = ["notification", "shrink", "rollup", "transform", "convert_index_to_remote", "search_only"];
+const UNSUPPORTED: [&str; 4] = ["rollup", "transform", "convert_index_to_remote", "search_only"];
 const ROLLOVER_MEASURES: [Measure; 4] = [Measure::IndexAge, Measure::Documents, Measure::Size, Measure::PrimaryShardSize];
 
 #[derive(Debug)]
@@ -56,6 +59,8 @@ pub(in crate::lifecycle) enum ActionKind {
     },
     /// The alias actions, with the index not yet filled in.
     Alias(Vec<AliasAction>),
+    Shrink(Shrink),
+    Notification(Notification),
     Open,
     Close,
     StopReplication,
@@ -108,6 +113,11 @@ impl Action {
         for (key, default) in defaults.as_object().into_iter().flatten().filter(|(key, _)| sent[self.name][key].is_null()) {
             parameters[key] = default.clone();
         }
+        for key in ["message_template", "target_index_name_template"] {
+            if let Some(script) = parameters.get_mut(key).and_then(Value::as_object_mut) {
+                script.entry("lang").or_insert_with(|| json!("mustache"));
+            }
+        }
         definition[self.name] = parameters;
         definition
     }
@@ -123,6 +133,8 @@ impl ActionKind {
         };
         Ok(match name {
             "rollover" => Self::Rollover(Rollover::parse(parameters)?),
+            "shrink" => Self::Shrink(Shrink::parse(parameters)?),
+            "notification" => Self::Notification(Notification::parse(parameters, "Notification")?),
             "replica_count" => Self::UpdateSettings(setting(NUMBER_OF_REPLICAS.key, number("number_of_replicas")?.to_string())?),
             "index_priority" => Self::UpdateSettings(setting("index.priority", number("priority")?.to_string())?),
             "allocation" => Self::UpdateSettings(allocation(fields(&["require", "include", "exclude", "wait_for"])?)?),

@@ -6,15 +6,15 @@ use tandem_common::{Error, Result, units};
 
 /// An object of a policy. Null counts as absent.
 #[derive(Clone, Copy)]
-pub(super) struct Fields<'a> {
+pub(in crate::lifecycle) struct Fields<'a> {
     /// OpenSearch's name for the object.
     owner: &'a str,
-    pub(super) all: &'a Map<String, Value>,
+    pub(in crate::lifecycle) all: &'a Map<String, Value>,
 }
 
 impl<'a> Fields<'a> {
     /// Rejects anything but an object with `known` keys.
-    pub(super) fn of(value: &'a Value, owner: &'a str, known: &[&str]) -> Result<Self> {
+    pub(in crate::lifecycle) fn of(value: &'a Value, owner: &'a str, known: &[&str]) -> Result<Self> {
         let all = value.as_object().ok_or_else(|| Error::illegal_argument(format!("{owner} must be an object")))?;
         match all.keys().find(|key| !known.contains(&key.as_str())) {
             Some(key) => Err(Error::illegal_argument(format!("Invalid field: [{key}] found in {owner}."))),
@@ -22,11 +22,11 @@ impl<'a> Fields<'a> {
         }
     }
 
-    pub(super) fn get(self, key: &str) -> Option<&'a Value> {
+    pub(in crate::lifecycle) fn get(self, key: &str) -> Option<&'a Value> {
         self.all.get(key).filter(|value| !value.is_null())
     }
 
-    pub(super) fn required<T>(self, key: &str, read: impl FnOnce(Self, &str) -> Result<Option<T>>) -> Result<T> {
+    pub(in crate::lifecycle) fn required<T>(self, key: &str, read: impl FnOnce(Self, &str) -> Result<Option<T>>) -> Result<T> {
         read(self, key)?.ok_or_else(|| Error::illegal_argument(format!("{} {key} is null", self.owner)))
     }
 
@@ -35,32 +35,32 @@ impl<'a> Fields<'a> {
         self.get(key).map(|value| read(value).ok_or_else(wrong)).transpose()
     }
 
-    pub(super) fn text(self, key: &str) -> Result<Option<String>> {
+    pub(in crate::lifecycle) fn text(self, key: &str) -> Result<Option<String>> {
         self.typed(key, "a string", |value| value.as_str().map(str::to_owned))
     }
 
-    pub(super) fn flag(self, key: &str) -> Result<Option<bool>> {
+    pub(in crate::lifecycle) fn flag(self, key: &str) -> Result<Option<bool>> {
         self.typed(key, "a boolean", |value| value.as_bool().or_else(|| value.as_str()?.parse().ok()))
     }
 
-    pub(super) fn number(self, key: &str) -> Result<Option<u64>> {
+    pub(in crate::lifecycle) fn number(self, key: &str) -> Result<Option<u64>> {
         self.typed(key, "a non-negative number", |value| value.as_u64().or_else(|| value.as_str()?.parse().ok()))
     }
 
-    pub(super) fn list(self, key: &str) -> Result<Option<&'a [Value]>> {
+    pub(in crate::lifecycle) fn list(self, key: &str) -> Result<Option<&'a [Value]>> {
         self.typed(key, "an array", |value| value.as_array().map(Vec::as_slice))
     }
 
-    pub(super) fn texts(self, key: &str) -> Result<Option<Vec<String>>> {
+    pub(in crate::lifecycle) fn texts(self, key: &str) -> Result<Option<Vec<String>>> {
         self.typed(key, "an array of strings", |value| value.as_array()?.iter().map(|item| item.as_str().map(str::to_owned)).collect())
     }
 
-    pub(super) fn time(self, key: &str) -> Result<Option<Duration>> {
+    pub(in crate::lifecycle) fn time(self, key: &str) -> Result<Option<Duration>> {
         let unlimited = || Error::illegal_argument(format!("[{key}] of {} must not be negative", self.owner));
         self.text(key)?.map(|text| units::parse_time(&text, key)?.ok_or_else(unlimited)).transpose()
     }
 
-    pub(super) fn bytes(self, key: &str) -> Result<Option<u64>> {
+    pub(in crate::lifecycle) fn bytes(self, key: &str) -> Result<Option<u64>> {
         self.text(key)?.map(|text| Ok(u64::try_from(units::parse_bytes(&text, key)?).unwrap_or(0))).transpose()
     }
 }

@@ -2,13 +2,16 @@
 
 mod action;
 mod fields;
+mod shrink;
 #[cfg(test)]
 mod tests;
 
 pub(super) use action::{Action, ActionKind, Rollover};
+pub(super) use fields::Fields;
+pub(super) use shrink::{Shrink, ShrinkTo};
 
 use super::conditions::{Condition, Measure};
-use fields::Fields;
+use crate::action::snapshots::policies::Schedule;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use tandem_common::{Error, Result};
@@ -16,8 +19,8 @@ use tandem_common::{Error, Result};
 /// The `schema_version` of OpenSearch 3.1.
 const SCHEMA_VERSION: u32 = 24;
 
-const TRANSITION_MEASURES: [Measure; 6] =
-    [Measure::IndexAge, Measure::RolloverAge, Measure::StateAge, Measure::Documents, Measure::Size, Measure::NoAlias];
+const TRANSITION_MEASURES: [Measure; 7] =
+    [Measure::IndexAge, Measure::RolloverAge, Measure::StateAge, Measure::Documents, Measure::Size, Measure::NoAlias, Measure::Cron];
 
 /// A valid policy.
 #[derive(Debug)]
@@ -92,6 +95,17 @@ impl Policy {
         if names.contains(self.default_state.as_str()) { Ok(()) } else { Err("Policy must have a valid default state".into()) }
     }
 
+    /// Names the first part that nodes below feature level 8 cannot parse.
+    pub(super) fn level_8_feature(&self) -> Option<&'static str> {
+        let mut conditions = self.states.iter().flat_map(|state| &state.transitions).filter_map(|transition| transition.condition.as_ref());
+        let action = self.states.iter().flat_map(|state| &state.actions).find_map(|action| match action.kind {
+            ActionKind::Shrink(_) => Some("the action [shrink]"),
+            ActionKind::Notification(_) => Some("the action [notification]"),
+            _ => None,
+        });
+        action.or_else(|| conditions.any(|condition| condition.measure == Measure::Cron).then_some("the condition [cron]"))
+    }
+
     pub(super) fn state(&self, name: &str) -> Option<&State> {
         self.states.iter().find(|state| state.name == name)
     }
@@ -151,9 +165,6 @@ impl Transition {
         let fields = Fields::of(value, "Transition", &["state_name", "conditions"])?;
         let to = fields.required("state_name", Fields::text)?;
         let Some(given) = fields.get("conditions") else { return Ok(Self { to, condition: None }) };
-        if given.get("cron").is_some() {
-            return Err(Error::illegal_argument("the transition condition [cron] is not supported"));
-        }
         let mut conditions = conditions(Fields::of(given, "Conditions", &TRANSITION_MEASURES.map(Measure::key))?, &TRANSITION_MEASURES)?;
         if conditions.len() > 1 {
             return Err(Error::illegal_argument("Cannot provide more than one Transition condition"));
@@ -173,13 +184,15 @@ fn conditions(fields: Fields<'_>, measures: &[Measure]) -> Result<Vec<Condition>
                 u64::try_from(fields.required(key, Fields::time)?.as_millis()).unwrap_or(u64::MAX)
             }
             Measure::NoAlias => fields.required(key, Fields::flag)?.into(),
+            Measure::Cron => 0,
             Measure::Documents => fields.required(key, Fields::number)?,
             Measure::Size | Measure::PrimaryShardSize => fields.required(key, Fields::bytes)?,
         };
         if threshold == 0 && measure.needs_statistics() {
             return Err(Error::illegal_argument(format!("[{key}] must be greater than 0")));
         }
-        found.push(Condition { measure, threshold, written });
+        let schedule = (measure == Measure::Cron).then(|| Fields::of(&written, key, &["cron"]).and_then(|_| Schedule::parse(&written)));
+        found.push(Condition { measure, threshold, schedule: schedule.transpose()?, written });
     }
     Ok(found)
 }

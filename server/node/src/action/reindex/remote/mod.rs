@@ -12,8 +12,9 @@ use reqwest::Url;
 use serde_json::{Map, Value};
 use std::fmt;
 use std::time::Duration;
+use tandem_common::env::http;
 use tandem_common::settings::catalogue::{REINDEX_ALLOWLIST, REINDEX_WHITELIST};
-use tandem_common::{Error, Result, Settings, pattern};
+use tandem_common::{Error, Result, Settings};
 
 /// The default of both timeouts.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -66,17 +67,12 @@ impl Remote {
     }
 
     fn address(&self) -> String {
-        let (host, port) = self.host_and_port();
-        format!("{host}:{port}")
+        http::address(&self.url)
     }
 
     pub(super) fn check_allowed(&self, settings: &Settings) -> Result<()> {
-        let address = self.address();
-        let mut allowed = REINDEX_ALLOWLIST.get(settings).into_iter().chain(REINDEX_WHITELIST.get(settings));
-        if allowed.any(|allowed| pattern::matches(&allowed.to_lowercase(), &address)) {
-            return Ok(());
-        }
-        Err(Error::illegal_argument(format!("[{address}] not allowlisted in {REINDEX_ALLOWLIST}")))
+        let allowlist = [REINDEX_ALLOWLIST.get(settings), REINDEX_WHITELIST.get(settings)].concat();
+        http::require_allowed(&self.url, &allowlist, REINDEX_ALLOWLIST.key)
     }
 }
 

@@ -168,7 +168,7 @@ pub(super) fn positive(fields: &Value, key: &str) -> Result<Option<i64>> {
     }
 }
 
-fn flag(fields: &Value, key: &str, default: bool) -> Result<bool> {
+pub(super) fn flag(fields: &Value, key: &str, default: bool) -> Result<bool> {
     match &fields[key] {
         Value::Null => Ok(default),
         Value::String(text) => parse_bool(text),

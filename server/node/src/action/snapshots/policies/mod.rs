@@ -3,12 +3,14 @@
 //! The cluster manager runs them, as jobs of `snapshots::jobs`. A standby has the policies of its leader, and runs them once it is promoted.
 
 mod definition;
+mod notification;
 mod retention;
 mod run;
 mod schedule;
 
 pub(super) use definition::POLICY_KEY;
 pub(super) use run::run;
+pub(crate) use schedule::Schedule;
 
 use super::create::{check_metadata, snapshot_name_fault};
 use crate::action::admin::publish::publish;
@@ -44,6 +46,7 @@ pub async fn put(services: &Services, context: &Context, name: &str, body: &Valu
     let now = clock::wall_millis();
     let (definition, is_enabled) = definition::normalized(body, now)?;
     let parsed = Definition::parse(&definition)?;
+    notification::Notification::of(&definition)?;
     if let Some(fault) = snapshot_name_fault(&parsed.snapshot_name(name, now)) {
         return Err(Error::illegal_argument(format!("with this policy name and date_format, a snapshot name {fault}")));
     }

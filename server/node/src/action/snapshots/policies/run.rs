@@ -1,7 +1,9 @@
 //! Runs one execution of a workflow on the cluster manager. Each step is recorded, so another manager can take over at any point.
 
 use super::definition::Definition;
+use super::notification::Notification;
 use super::{CREATE, DELETE, RETRIES_MAX, next_time};
+use crate::action::notifications::events::Event;
 use crate::action::snapshots::get::{self, SnapshotInfo};
 use crate::action::snapshots::{COMPLETION_LIMIT, SnapshotState, create, delete, jobs, with_time};
 use crate::action::{Services, access};
@@ -21,6 +23,8 @@ const SLEEP_MAX: Duration = Duration::from_secs(30);
 /// What an attempt has come to. An error of the attempt itself is retried; these are final.
 enum End {
     Done(String),
+    /// No snapshot had to be deleted.
+    Idle,
     Failed(String),
 }
 
@@ -51,7 +55,16 @@ pub(in crate::action::snapshots) async fn run(services: &Services, name: &str, w
         Some(snapshot) => clock::timeout(limit, Box::pin(take(services, &context, &definition, name, &snapshot))).await,
         None => clock::timeout(limit, Box::pin(expire(services, &context, &definition, name))).await,
     };
+    let (is_idle, has_not_begun) = (matches!(outcome, Some(Ok(End::Idle))), matches!(outcome, Some(Err(_))));
     conclude(&mut execution, outcome);
+    // A snapshot that has begun reports its own failure.
+    if let Some(snapshot) = execution.snapshot.as_ref().filter(|_| has_not_begun && execution.status == ExecutionStatus::Failed) {
+        Event::snapshot_failed(&definition.repository, snapshot, execution.cause.as_deref().unwrap_or_default()).publish(services);
+    }
+    // Earlier releases have stored any `notification`. It is sent before the record, which may cancel this job.
+    if let Some(notification) = Notification::of(&policy.definition).ok().flatten().filter(|_| !is_idle) {
+        notification.tell(services, context, name, workflow, &execution);
+    }
     if execution.status != ExecutionStatus::Success {
         tracing::warn!(policy = name, ?workflow, status = ?execution.status, cause = execution.cause, "a snapshot policy did not succeed");
     }
@@ -87,6 +100,7 @@ fn conclude(execution: &mut Execution, outcome: Option<Result<End>>) {
     let what = execution.snapshot.as_ref().map_or_else(|| "Snapshot deletion".to_owned(), |name| format!("Snapshot {name} creation"));
     (execution.status, execution.message, execution.cause) = match outcome {
         Some(Ok(End::Done(message))) => (ExecutionStatus::Success, message, None),
+        Some(Ok(End::Idle)) => (ExecutionStatus::Success, "No snapshot has expired.".to_owned(), None),
         Some(Ok(End::Failed(cause))) => (ExecutionStatus::Failed, format!("{what} has failed."), Some(cause)),
         Some(Err(error)) => {
             execution.failures += 1;
@@ -126,7 +140,7 @@ async fn expire(services: &Services, context: &Context, definition: &Definition,
     let all = get::execute(services, context, &definition.repository, &[], true).await?;
     let expired = definition.deletion.as_ref().map(|(_, kept)| kept.expired(policy, &all, clock::wall_millis())).unwrap_or_default();
     if expired.is_empty() {
-        return Ok(End::Done("No snapshot has expired.".to_owned()));
+        return Ok(End::Idle);
     }
     access::require_cluster(services, context, &[DELETE])?;
     delete::execute(services, &with_time(context, context.timeout), &definition.repository, &expired).await?;

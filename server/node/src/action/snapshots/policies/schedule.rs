@@ -13,12 +13,14 @@ const DAYS_MAX: usize = 8 * 366;
 const MONTHS: [&str; 12] = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
 const WEEKDAYS: [&str; 7] = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
 
-pub(super) enum Schedule {
+#[derive(Debug)]
+pub(crate) enum Schedule {
     Cron(Cron, TimeZone),
     Interval { start_millis: i64, period_millis: i64 },
 }
 
-pub(super) struct Cron {
+#[derive(Debug)]
+pub(crate) struct Cron {
     minutes: Vec<i8>,
     hours: Vec<i8>,
     days: Vec<i8>,
@@ -30,7 +32,7 @@ pub(super) struct Cron {
 }
 
 impl Schedule {
-    pub(super) fn parse(schedule: &Value) -> Result<Self> {
+    pub(crate) fn parse(schedule: &Value) -> Result<Self> {
         let lacks = |key: &str| Error::illegal_argument(format!("the schedule lacks [{key}]"));
         if object(schedule, "schedule", &["cron", "interval"])?.len() != 1 {
             return Err(Error::illegal_argument("a schedule has either [cron] or [interval]"));
@@ -56,7 +58,7 @@ impl Schedule {
     }
 
     /// Returns the first time after `after`, both in epoch milliseconds.
-    pub(super) fn next(&self, after: i64) -> Option<i64> {
+    pub(crate) fn next(&self, after: i64) -> Option<i64> {
         match self {
             Self::Cron(cron, zone) => cron.next(after, zone),
             Self::Interval { start_millis, .. } if after < *start_millis => Some(*start_millis),
