@@ -31,10 +31,6 @@ scenarios:
         status: 400
         raw: [conflicting space types]
       - do: PUT /vectors-a/_mapping
-        body: {properties: {v: {type: knn_vector, dimension: 3, method: {name: hnsw, engine: nmslib}}}}
-        status: 400
-        raw: [nmslib engine is deprecated]
-      - do: PUT /vectors-a/_mapping
         body: {properties: {v: {type: knn_vector, dimension: 3, method: {name: ivf}}}}
         status: 400
         raw: [requires training]

@@ -35,10 +35,13 @@ mod hosts;
 mod index_features;
 mod indices;
 mod ingest;
+mod knn;
 mod lifecycle;
 mod listen;
+mod missing_plugins;
 mod node_stats;
 mod nodes;
+mod notifications;
 mod openapi;
 mod pace;
 mod params;
@@ -95,6 +98,7 @@ pub fn families() -> Vec<(&'static str, Vec<Route>)> {
     vec![
         ("Documents", [document::routes(), get::routes(), update::routes(), bulk::routes(), term_vectors::routes()].concat()),
         ("Search", [search::routes(), explain::routes(), field_caps::routes(), pipelines::routes(), analyze::routes()].concat()),
+        ("Vectors", knn::routes()),
         ("Scripts and search templates", scripts::routes()),
         ("Indices", [indices::routes(), aliases::routes(), settings::routes(), templates::routes()].concat()),
         ("Cluster", [root::routes(), cluster::routes(), allocation::routes(), cluster_state::routes(), routing::routes()].concat()),
@@ -115,6 +119,7 @@ pub fn families() -> Vec<(&'static str, Vec<Route>)> {
         ("Reindex and by-query", reindex::routes()),
         ("Data streams, rollover and resizing", streams::routes()),
         ("Index state management", lifecycle::routes()),
+        ("Notifications", notifications::routes()),
         ("Snapshots", snapshots::routes()),
         ("Security", [security::routes(), certificates::routes()].concat()),
         ("Replication", replication::routes()),

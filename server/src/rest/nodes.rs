@@ -252,13 +252,25 @@ pub(super) fn ephemeral_id(session: SessionId) -> String {
 }
 
 /// The OpenSearch plugins whose features are built in: (name, description, class).
-pub(super) const PLUGINS: [(&str, &str, &str); 3] = [
+const PLUGINS: [(&str, &str, &str); 10] = [
     ("opensearch-cross-cluster-replication", "Replication of indices between clusters, built in", "replication.ReplicationPlugin"),
     ("opensearch-index-management", "Index state management, built in", "indexmanagement.IndexManagementPlugin"),
+    ("opensearch-knn", "Vector search, built in", "knn.plugin.KNNPlugin"),
+    ("opensearch-notifications", "Notifications by webhook, built in", "notifications.NotificationPlugin"),
     ("opensearch-security", "TLS, users and roles, built in", "security.OpenSearchSecurityPlugin"),
+    ("analysis-icu", "Unicode normalization, transforms, collation and word breaks, built in", "plugin.analysis.icu.AnalysisICUPlugin"),
+    ("analysis-kuromoji", "Japanese analysis, built in", "plugin.analysis.kuromoji.AnalysisKuromojiPlugin"),
+    ("analysis-nori", "Korean analysis, built in", "plugin.analysis.nori.AnalysisNoriPlugin"),
+    ("analysis-phonetic", "Phonetic codes, built in", "plugin.analysis.AnalysisPhoneticPlugin"),
+    ("analysis-smartcn", "Chinese analysis, built in", "plugin.analysis.smartcn.AnalysisSmartChinesePlugin"),
 ];
 
-/// Renders `PLUGINS` as the `plugins` section of node info.
+/// Returns the plugins that can be used. One whose dictionary this node lacks is left out, because applications choose analyzers by the list.
+pub(super) fn plugins() -> impl Iterator<Item = (&'static str, &'static str, &'static str)> {
+    PLUGINS.into_iter().filter(|(name, ..)| tandem_engine::analysis::is_plugin_usable(name))
+}
+
+/// Renders them as the `plugins` section of node info.
 pub(super) fn plugins_json() -> Value {
     let shown = |(name, description, class): (&str, &str, &str)| {
         json!({
@@ -267,7 +279,7 @@ pub(super) fn plugins_json() -> Value {
             "extended_plugins": [], "has_native_controller": false, "optional_extended_plugins": [],
         })
     };
-    PLUGINS.into_iter().map(shown).collect()
+    plugins().map(shown).collect()
 }
 
 /// Only CPU time is measured, so any other `type` lists no threads.

@@ -1,7 +1,7 @@
 //! Builds the axum router from the list of routes.
 
 use super::respond::{Answer, Outcome};
-use super::{App, Call};
+use super::{App, Call, missing_plugins};
 use axum::Router;
 use axum::extract::{FromRef, OriginalUri, State};
 use axum::routing::{MethodFilter, MethodRouter};
@@ -29,6 +29,16 @@ fn is_read(action: Action) -> bool {
     let has_context = ["scroll", "point_in_time"].iter().any(|kind| action.0.contains(kind));
     let ends_as_read = action.0.rsplit_once('/').is_some_and(|(_, last)| LAST_PARTS.contains(&last));
     !has_context && (ends_as_read || FAMILIES.iter().any(|family| action.0.starts_with(family)))
+}
+
+/// Estimates the memory that a change of metadata takes once it can no longer be refused: in the Raft log, in the states before and after
+/// it, in a snapshot, and in the shards. Commas within strings count too, since lists of words and synonyms are split at them.
+fn metadata_bytes(body: &[u8]) -> u64 {
+    const PER_BYTE: usize = 16;
+    const PER_ITEM: usize = 256;
+    const PER_KEY: usize = 768;
+    let [items, keys] = [b',', b':'].map(|mark| memchr::memchr_iter(mark, body).count());
+    (PER_BYTE * body.len() + PER_ITEM * items + PER_KEY * keys) as u64
 }
 
 /// One entry of the route list. Every route must name its action.
@@ -95,14 +105,18 @@ fn served(methods: &[Method], handler: Handler) -> MethodRouter<RouteState> {
         let counter = (call.context.action.0 == SEARCH).then(|| Arc::clone(&app.services.requests));
         let warnings = call.context.warnings.clone();
         let action = call.context.action;
+        let mut room = Ok(());
         if call.body.len() >= HEAVY_BODY_BYTES && !WRITES.contains(&action.0) {
             budget::mark_heavy();
-            let changes_metadata = !is_read(action) && !action.0.starts_with("indices:data/");
-            MAX_VALIDATION_TIME.get(&app.services.settings).filter(|_| changes_metadata).into_iter().for_each(budget::limit_validation);
+            if !is_read(action) && !action.0.starts_with("indices:data/") {
+                MAX_VALIDATION_TIME.get(&app.services.settings).into_iter().for_each(budget::limit_validation);
+                room = budget::require(metadata_bytes(&call.body));
+            }
         }
         let handled = handler(app, call);
         async move {
             let answer = async move {
+                room?;
                 if is_read(action) {
                     budget::serve_read(handled).await.map(Answer::repeatable)
                 } else {
@@ -152,10 +166,11 @@ fn methods(app: &App, routes: Vec<Route>) -> MethodRouter {
 }
 
 async fn no_route(OriginalUri(uri): OriginalUri, method: Method) -> Outcome {
-    Outcome(Ok(match method {
-        Method::OPTIONS => Answer::text(""),
-        _ => Answer::refusal(400, format!("no handler found for uri [{}] and method [{method}]", uri.path()), false),
-    }))
+    if method == Method::OPTIONS {
+        return Outcome(Ok(Answer::text("")));
+    }
+    let text = format!("no handler found for uri [{}] and method [{method}]", uri.path());
+    Outcome(missing_plugins::answer(uri.path(), &text).unwrap_or_else(|| Ok(Answer::refusal(400, text, false))))
 }
 
 fn wrong_method(uri: &Uri, method: &Method, allowed: &[&str]) -> Answer {

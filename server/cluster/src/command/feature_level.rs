@@ -1,10 +1,14 @@
 //! Keeps commands out of the Raft log that a node of an earlier release cannot read or would apply differently.
 
 use super::delay::DelayCommand;
+use super::security::SecurityCommand;
 use super::{Command, CreateIndex, NewTemplate};
+use crate::state::security::Change;
+use crate::state::security::tenancy::Tenancy;
 use crate::state::{ClusterState, TemplateParts};
-use tandem_common::mapping::{Mapping, level_3_feature, level_7_feature};
+use tandem_common::mapping::{Mapping, level_3_feature, level_7_feature, level_8_field_type, plugin_analyzers};
 use tandem_common::settings::SettingValue;
+use tandem_common::settings::analysis::{defines, plugin_components};
 use tandem_common::settings::catalogue::{
     ALONE_AFTER, APPEND_ONLY, DEFAULT_SEARCH_PIPELINE, INDEX_ANALYSIS, INDEX_KNN, INDEX_SIMILARITY, PERCOLATE_UNMAPPED_AS_TEXT,
     READ_CONSISTENCY, SYNCHRONOUS_FOLLOWERS,
@@ -18,6 +22,8 @@ impl Command {
         level_4_feature(self).map_or(Ok(()), |feature| state.require_feature_level(4, feature))?;
         level_5_feature(self).map_or(Ok(()), |feature| state.require_feature_level(5, feature))?;
         level_6_feature(self).map_or(Ok(()), |feature| state.require_feature_level(6, feature))?;
+        level_8_of_plugins(self, state).map_or(Ok(()), |feature| state.require_feature_level(8, &feature))?;
+        level_8_of_languages(self, state).map_or(Ok(()), |feature| state.require_feature_level(8, &feature))?;
         if let Command::Snapshot(command) = self {
             command.level_7_feature().map_or(Ok(()), |feature| state.require_feature_level(7, &feature))?;
         }
@@ -66,6 +72,52 @@ fn level_7_analysis(settings: &Settings) -> Option<String> {
         let values = settings.list(key)?;
         let name = values.iter().flat_map(|names| names.split(',')).find(|name| new.contains(&name.trim().to_lowercase().as_str()))?;
         Some(format!("{kind} [{}]", name.trim()))
+    })
+}
+
+/// Names what a command uses of the channels, tenants and vector engines of level 8, in a cluster that is below it.
+fn level_8_of_plugins(command: &Command, state: &ClusterState) -> Option<String> {
+    const ENGINES: Finders = Finders { mapping: tandem_common::mapping::level_8_vector_engine, settings: |_| None };
+    let has_tenants = |config: &serde_json::Value| Tenancy::of(config).is_on();
+    let switches_tenants_on = |change: &Change| {
+        matches!(change, Change::Config(config) if has_tenants(config))
+            && !state.security.as_ref().is_some_and(|old| has_tenants(&old.config))
+    };
+    match command {
+        _ if state.feature_level >= 8 => None,
+        Command::Channel(_) => Some("notification channels".to_owned()),
+        Command::Security(command) => match &**command {
+            SecurityCommand::Change { changes, .. } => changes.iter().any(switches_tenants_on).then(|| "tenants".to_owned()),
+            SecurityCommand::Initialize(_) | SecurityCommand::Rehash { .. } => None,
+        },
+        _ => ENGINES.in_command(command),
+    }
+}
+
+/// Names what a command uses of the analysis plugins of level 8, in a cluster that is below it.
+fn level_8_of_languages(command: &Command, state: &ClusterState) -> Option<String> {
+    const COMPONENTS: Finders = Finders {
+        mapping: level_8_field_type,
+        settings: |settings| plugin_components(settings).first().map(|(kind, name)| format!("{kind} [{name}]")),
+    };
+    const ANALYZERS: Finders =
+        Finders { mapping: |body| Some(plugin_analyzers(body).join(",")).filter(|names| !names.is_empty()), settings: |_| None };
+    if state.feature_level >= 8 {
+        return None;
+    }
+    // An index may have an analyzer of its own under the name of a plugin's.
+    let own: Vec<&Settings> = match command {
+        Command::StartReplication(command) => vec![&command.index.settings],
+        Command::CreateIndex(_) | Command::PutTemplate(_) => index_settings(command).into_iter().collect(),
+        Command::ReplaceMapping(command) => state.index_by_uuid(&command.uuid).map(|index| &*index.settings).into_iter().collect(),
+        _ => state.indices.values().map(|index| &*index.settings).collect(),
+    };
+    COMPONENTS.in_command(command).or_else(|| {
+        let names = ANALYZERS.in_command(command)?;
+        names
+            .split(',')
+            .find(|name| !own.iter().any(|settings| defines(settings, "analyzer", name)))
+            .map(|name| format!("analyzer [{name}]"))
     })
 }
 
@@ -227,6 +279,26 @@ mod tests {
             assert_eq!(command.check_feature_level(&cluster_at(6)).is_err(), is_new, "{key}");
             assert_eq!(command.check_feature_level(&cluster_at(7)), Ok(()));
         }
+    }
+
+    #[test]
+    fn the_components_of_plugins_wait_for_the_last_node_unless_the_index_defines_them() {
+        let cases: [(&[(&str, &str)], bool); 4] = [
+            (&[("filter.f.type", "phonetic")], true),
+            (&[("analyzer.a.tokenizer", "icu_tokenizer")], true),
+            (&[("normalizer.n.filter", "lowercase,icu_folding")], true),
+            (&[("normalizer.n.filter", "icu_folding"), ("filter.icu_folding.type", "asciifolding")], false),
+        ];
+        for (settings, is_new) in cases {
+            let mut index = create("b", 1, 0);
+            for (key, value) in settings {
+                index.settings.set(INDEX_ANALYSIS.key_for(key), *value);
+            }
+            let command = Command::CreateIndex(index);
+            assert_eq!(command.check_feature_level(&cluster_at(7)).is_err(), is_new, "{settings:?}");
+            assert_eq!(command.check_feature_level(&cluster_at(8)), Ok(()));
+        }
+        assert!(add_field("icu_collation_keyword").check_feature_level(&cluster_at(7)).is_err());
     }
 
     #[test]

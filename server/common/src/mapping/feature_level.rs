@@ -1,6 +1,8 @@
 //! Finds the parts of a mapping that nodes of an earlier release cannot read.
 
 use super::FieldType;
+use super::field_types::COLLATION_TYPE;
+use crate::settings::analysis::PLUGIN_ANALYZERS;
 use serde_json::Value;
 
 /// Names the first field type or parameter in the JSON of a mapping that needs feature level 3.
@@ -43,6 +45,25 @@ pub fn level_7_feature(body: &Value) -> Option<String> {
     let sections = [("derived", "derived fields"), ("composite", "star trees")];
     let section = sections.into_iter().find(|(key, _)| root.get(key).is_some()).map(|(_, feature)| feature.to_owned());
     section.or_else(|| find_in_fields(body, level_7_date_format))
+}
+
+/// Names the engine `nmslib` if the JSON of a mapping has it. It needs feature level 8.
+pub fn level_8_vector_engine(body: &Value) -> Option<String> {
+    let is_nmslib = |engine: &&str| engine.eq_ignore_ascii_case("nmslib");
+    find_in_fields(body, |definition| definition["method"]["engine"].as_str().filter(is_nmslib).map(|_| "engine [nmslib]".to_owned()))
+}
+
+/// Names `icu_collation_keyword` if the JSON of a mapping has it. It needs feature level 8.
+pub fn level_8_field_type(body: &Value) -> Option<String> {
+    find_in_fields(body, |definition| (definition["type"] == COLLATION_TYPE).then(|| format!("field type [{COLLATION_TYPE}]")))
+}
+
+/// Returns the analyzers of plugins that the JSON of a mapping names. They need feature level 8, unless the index defines its own.
+pub fn plugin_analyzers(body: &Value) -> Vec<&'static str> {
+    let names =
+        |definition: &Value, name: &str| ["analyzer", "search_analyzer", "search_quote_analyzer"].iter().any(|key| definition[key] == name);
+    let is_named = |name: &&str| find_in_fields(body, |definition| names(definition, name).then(String::new)).is_some();
+    PLUGIN_ANALYZERS.into_iter().filter(is_named).collect()
 }
 
 #[cfg(test)]

@@ -55,6 +55,7 @@ pub use stats::{ContextCounter, ContextStats, HeldStats, SearchTotals, SegmentSt
 pub use store::commit_stats::CommitStats;
 pub use store::files::{CommitFile, CommitLease, CopiedCommit};
 pub use store::open::stored_segments;
+pub use vectors::usage::VectorCounts;
 
 use crate::analysis::AnalyzerRegistry;
 use arc_swap::ArcSwap;

@@ -15,6 +15,7 @@ pub mod drain;
 pub mod ingest;
 pub mod memory;
 pub mod monitor;
+pub mod notifications;
 pub mod questions;
 pub mod read;
 pub mod reindex;
@@ -23,6 +24,8 @@ pub mod security;
 pub mod snapshots;
 pub mod streams;
 pub mod task_manager;
+pub mod tenants;
+pub mod vectors;
 pub mod write;
 
 pub(crate) mod resolve;

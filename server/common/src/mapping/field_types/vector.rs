@@ -76,6 +76,8 @@ pub enum VectorEngine {
     Faiss,
     /// Has no `ef_search` in the mapping.
     Lucene,
+    /// Has no encoders, and also builds graphs for `l1` and `linf`. OpenSearch 3 refuses it, but client libraries name it by default.
+    Nmslib,
 }
 
 impl VectorEngine {
@@ -84,6 +86,7 @@ impl VectorEngine {
         match self {
             Self::Faiss => "faiss",
             Self::Lucene => "lucene",
+            Self::Nmslib => "nmslib",
         }
     }
 }

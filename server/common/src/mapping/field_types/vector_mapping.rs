@@ -97,9 +97,7 @@ fn read_engine(name: Option<&str>) -> Result<VectorEngine> {
     match name.map(str::to_lowercase).as_deref() {
         None | Some("faiss") => Ok(VectorEngine::Faiss),
         Some("lucene") => Ok(VectorEngine::Lucene),
-        Some("nmslib") => Err(Error::illegal_argument(
-            "nmslib engine is deprecated in OpenSearch  and cannot be used for new index creation in OpenSearch from  3.0.0.",
-        )),
+        Some("nmslib") => Ok(VectorEngine::Nmslib),
         Some(other) => Err(Error::mapper_parsing(format!("Invalid engine: {other}"))),
     }
 }
@@ -117,7 +115,7 @@ pub(in crate::mapping) fn complete_vector(parameters: &mut Map<String, Value>, n
     options.check_combination()?;
     check_compression(parameters, name, options.data_type)?;
     let (engine, space) = (options.engine.name(), options.space.name());
-    if has_graphs && matches!(options.space, SpaceType::L1 | SpaceType::Linf) {
+    if has_graphs && options.engine != VectorEngine::Nmslib && matches!(options.space, SpaceType::L1 | SpaceType::Linf) {
         return Err(invalid(format!("\"hnsw\" with \"{engine}\" configuration does not support space type: \"{space}\".")));
     }
     if let Some(method) = parameters.get_mut("method") {
@@ -155,13 +153,15 @@ fn check_method(name: &str, tuning: &Map<String, Value>, engine: VectorEngine) -
         _ => return Err(invalid(format!("Invalid method name: {name}"))),
     }
     for (key, value) in tuning {
-        match (key.as_str(), is_faiss) {
-            ("m" | "ef_construction", _) | ("ef_search", true) => match value.as_i64().map(i32::try_from) {
-                Some(Ok(1..)) => {}
-                Some(Ok(_)) => return Err(invalid(format!("parameter validation failed for Integer parameter [{key}]."))),
-                _ => return Err(invalid(format!("value is not an instance of Integer for Integer parameter [{key}]."))),
-            },
-            ("encoder", _) => match (value["name"].as_str(), is_faiss) {
+        match (key.as_str(), engine) {
+            ("m" | "ef_construction", _) | ("ef_search", VectorEngine::Faiss | VectorEngine::Nmslib) => {
+                match value.as_i64().map(i32::try_from) {
+                    Some(Ok(1..)) => {}
+                    Some(Ok(_)) => return Err(invalid(format!("parameter validation failed for Integer parameter [{key}]."))),
+                    _ => return Err(invalid(format!("value is not an instance of Integer for Integer parameter [{key}]."))),
+                }
+            }
+            ("encoder", VectorEngine::Faiss | VectorEngine::Lucene) => match (value["name"].as_str(), is_faiss) {
                 (Some("sq"), _) | (Some("flat" | "binary"), true) => {}
                 (Some("pq"), true) => return Err(needs_training()),
                 _ => return Err(invalid("parameter validation failed for MethodComponentContext parameter [encoder].")),

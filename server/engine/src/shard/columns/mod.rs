@@ -23,7 +23,7 @@ pub(crate) use numbers::{BlockBits, GROUP, NumberColumn, first_bits, places};
 pub(crate) use packed::{BLOCK, Steps};
 pub(crate) use runs::Run;
 
-use super::vectors::SegmentVectors;
+use super::vectors::{SegmentVectors, usage};
 use files::SegmentFiles;
 use parking_lot::Mutex;
 use std::collections::HashMap;
@@ -49,6 +49,9 @@ pub(crate) enum ColumnRule {
     Masked(MaskedColumn),
 }
 
+/// The vector fields of one segment.
+type OpenVectors = Arc<[Arc<SegmentVectors>]>;
+
 /// The open columns of one segment.
 #[derive(Default)]
 pub(crate) struct SegmentView {
@@ -56,7 +59,7 @@ pub(crate) struct SegmentView {
     numbers: Mutex<HashMap<Box<str>, Option<Arc<NumberColumn>>>>,
     texts: Mutex<HashMap<Box<str>, Option<StrColumn>>>,
     runs: OnceLock<Option<Box<[Run]>>>,
-    vectors: OnceLock<Vec<Arc<SegmentVectors>>>,
+    vectors: Mutex<Option<OpenVectors>>,
     pub(crate) filters: FilterCache,
     pub(crate) derived: Derived,
     pub(crate) files: SegmentFiles,
@@ -119,11 +122,26 @@ impl SegmentView {
     /// # Errors
     /// The index cannot be read.
     pub(crate) fn vectors(&self, field: Field) -> Result<Option<Arc<SegmentVectors>>> {
-        if self.vectors.get().is_none() {
-            let opened = SegmentVectors::of_files(&|extension| self.files.open(extension)).map_err(failed)?;
-            self.vectors.get_or_init(|| opened.into_iter().map(Arc::new).collect());
+        Ok(self.all_vectors()?.iter().find(|vectors| vectors.field() == field).cloned())
+    }
+
+    pub(super) fn all_vectors(&self) -> Result<OpenVectors> {
+        if let Some(open) = self.open_vectors() {
+            usage::HITS.count();
+            return Ok(open);
         }
-        Ok(self.vectors.get().into_iter().flatten().find(|vectors| vectors.field() == field).cloned())
+        let opened = SegmentVectors::of_files(&|extension| self.files.open(extension)).inspect_err(|_| usage::FAILED_LOADS.count());
+        let opened: OpenVectors = opened.map_err(failed)?.into_iter().map(Arc::new).collect();
+        usage::LOADS.count();
+        Ok(Arc::clone(self.vectors.lock().insert(opened)))
+    }
+
+    pub(super) fn open_vectors(&self) -> Option<OpenVectors> {
+        self.vectors.lock().clone()
+    }
+
+    pub(super) fn close_vectors(&self) {
+        *self.vectors.lock() = None;
     }
 
     /// Returns the runs of documents with increasing sequence numbers, or `None` if there are too many to be useful. The first call blocks.

@@ -37,6 +37,7 @@ impl Base<'_> {
 
 /// Returns the words of the graph, or `None` if `is_wanted` became false. There must be at least one vector.
 pub(super) fn build(points: Points<'_>, base: Option<&Base<'_>>, is_wanted: &(dyn Fn() -> bool + Sync)) -> Option<Vec<u32>> {
+    super::usage::GRAPH_BUILDS.count();
     let (mut upper_starts, mut upper_lists, mut pending) = (vec![0], 0, Vec::new());
     for node in 0..points.count() as u32 {
         let kept = base.and_then(|base| base.old_ordinal(node).map(|old| base.graph.top_level(old)));

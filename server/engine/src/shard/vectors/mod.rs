@@ -14,6 +14,7 @@ mod reader;
 mod space;
 #[cfg(test)]
 mod tests;
+pub(crate) mod usage;
 mod writer;
 
 pub(crate) use graph::Neighbor;

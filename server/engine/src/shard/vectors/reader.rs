@@ -2,10 +2,15 @@
 
 use super::file::{FieldInfo, GRAPHS, VECTORS, component, sections};
 use super::graph::{Beam, Graph, Neighbor, Points, Visited};
+use super::usage::GRAPH_SEARCHES;
+use tandem_common::budget;
 use tantivy::directory::error::OpenReadError;
 use tantivy::directory::{FileSlice, OwnedBytes};
 use tantivy::schema::Field;
 use tantivy::{DocId, SegmentReader};
+
+/// The smallest page of memory.
+const PAGE_BYTES: usize = 4_096;
 
 pub(crate) struct SegmentVectors {
     pub(super) info: FieldInfo,
@@ -40,6 +45,23 @@ impl SegmentVectors {
         Field::from_field_id(self.info.field)
     }
 
+    fn sections(&self) -> impl Iterator<Item = &OwnedBytes> {
+        [&self.floats, &self.docs].into_iter().chain(&self.graph)
+    }
+
+    /// Returns the size of the vectors and the graph.
+    pub(super) fn bytes(&self) -> u64 {
+        self.sections().map(|section| section.len() as u64).sum()
+    }
+
+    /// Reads one byte of each page.
+    pub(super) fn warm(&self) {
+        for byte in self.sections().flat_map(|section| section.iter().step_by(PAGE_BYTES)) {
+            budget::tick();
+            std::hint::black_box(*byte);
+        }
+    }
+
     /// Returns the doc id of each ordinal.
     pub(crate) fn docs(&self) -> &[DocId] {
         bytemuck::cast_slice(&self.docs)
@@ -72,6 +94,7 @@ impl SegmentVectors {
     /// Returns about the `ef` nearest accepted ordinals, nearest first. `None` without a graph, or after `visits_max` vectors.
     pub(crate) fn search(&self, query: &[f32], ef: usize, accepts: &dyn Fn(u32) -> bool, visits_max: usize) -> Option<Vec<Neighbor>> {
         let (graph, entry) = self.graph()?;
+        GRAPH_SEARCHES.count();
         let mut visited = Visited::new(self.docs().len());
         let starts = graph.descend(query, entry, 0, &mut visited);
         graph.search_level(&Beam { query, ef, accepts, visits_max }, &starts, 0, &mut visited)

@@ -9,6 +9,7 @@ use crate::action::memory::MemoryUse;
 use crate::action::questions::{NodeAnswer, NodeQuestion};
 use crate::action::read::replica_selection::ResponseStats;
 use crate::action::task_manager::Usage;
+use crate::action::vectors::VectorFigures;
 use crate::action::{IndexNames, IndicesOptions, Services};
 use crate::indices::history::reads::Readers;
 use serde::{Deserialize, Serialize};
@@ -89,6 +90,9 @@ pub struct NodeFigures {
     /// The statistics of search pipelines, as they are shown.
     #[serde(default)]
     pub search_pipelines: Value,
+    /// The use of vectors.
+    #[serde(default)]
+    pub vectors: VectorFigures,
 }
 
 /// The traffic of a node's transport port and of its own connections.
@@ -171,6 +175,7 @@ pub async fn local_figures(services: &Services) -> Result<NodeFigures> {
         pending_changes: services.cluster.pending_changes().len(),
         ingest: services.ingest.stats(&state),
         search_pipelines: services.ingest.search_stats(&state),
+        vectors: VectorFigures::of_node(services),
         timestamp: clock::wall_millis(),
         uptime_millis: u64::try_from(services.machine.uptime().as_millis()).unwrap_or(u64::MAX),
         process_id: std::process::id(),

@@ -1,5 +1,6 @@
 //! Statistics of the requests that a node coordinates.
 
+use crate::action::vectors::VectorQueries;
 use crate::action::write::WriteResult;
 use crate::action::write::bulk::BulkItemResponse;
 use parking_lot::Mutex;
@@ -19,6 +20,9 @@ pub struct RequestStats {
     pub searches: u64,
     /// The total time of the finished searches.
     pub search_time: Duration,
+    /// The vector queries in them.
+    #[serde(default)]
+    pub vector_queries: VectorQueries,
 }
 
 /// The live counters behind [`RequestStats`].
@@ -46,6 +50,10 @@ impl RequestCounter {
             };
             *stats.doc_status.entry(status / 100).or_default() += 1;
         }
+    }
+
+    pub(crate) fn count_vector_queries(&self, add: &dyn Fn(&mut VectorQueries)) {
+        add(&mut self.0.lock().vector_queries);
     }
 
     /// Records the start of a search.

@@ -1,10 +1,9 @@
 //! `indices:admin/cache/clear`: empties the request cache and the fielddata cache of every copy.
 
-use super::{StreamQuestion, tell};
+use super::{StreamQuestion, tell_copies};
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, Services, ShardsHeader};
 use serde::{Deserialize, Serialize};
-use tandem_common::error::ShardFailure;
 use tandem_common::{Context, Result};
 use tandem_engine::shard::IndexShard;
 
@@ -37,33 +36,6 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
     let state = services.cluster.state();
     state.require_feature_level(4, "clearing caches")?;
     let found = resolve::indices(&state, &indices, Purpose::Open)?;
-    let (mut total, mut copies, mut asked) = (0, Vec::new(), Vec::new());
-    for index in &found {
-        for (shard, routing) in (0u32..).zip(state.shards(&index.uuid)) {
-            for copy in routing.iter().filter(|copy| !copy.is_target()) {
-                total += 1;
-                let Some(node) = copy.node.as_ref().filter(|_| copy.is_started()) else { continue };
-                copies.push((&index.name, shard, node));
-                asked.push(tell(
-                    services,
-                    context,
-                    node,
-                    StreamQuestion::ClearCache { uuid: index.uuid.clone(), shard, caches: caches.clone() },
-                ));
-            }
-        }
-    }
-    let outcomes = futures::future::join_all(asked).await;
-    let mut failures = Vec::new();
-    for ((index, shard, node), outcome) in copies.iter().zip(outcomes) {
-        if let Err(error) = outcome {
-            failures.push(ShardFailure {
-                shard: *shard,
-                index: String::clone(index),
-                node: Some(node.to_string()),
-                reason: Box::new(error),
-            });
-        }
-    }
-    Ok(ShardsHeader { total, ..ShardsHeader::of(copies.len() - failures.len(), failures) })
+    Ok(tell_copies(services, context, &state, &found, &|uuid, shard| StreamQuestion::ClearCache { uuid, shard, caches: caches.clone() })
+        .await)
 }

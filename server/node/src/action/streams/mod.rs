@@ -13,10 +13,14 @@ mod writes;
 pub use rollover_body::read_rollover;
 pub use writes::{auto_create, check_write, settings_for_new};
 
-use super::Services;
 use super::ask::ask;
 use super::questions::NodeQuestion;
+use super::vectors::VectorOrder;
+use super::{Services, ShardsHeader};
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use tandem_cluster::{ClusterState, IndexMetadata};
+use tandem_common::error::ShardFailure;
 use tandem_common::{Context, IndexUuid, NodeId, Result};
 
 /// A request to one node, sent as `NodeQuestion::Stream`.
@@ -40,6 +44,15 @@ pub enum StreamQuestion {
         /// Which caches.
         caches: clear_cache::Caches,
     },
+    /// Opens or closes the vectors of one copy. Needs feature level 8.
+    Vectors {
+        /// The index.
+        uuid: IndexUuid,
+        /// The shard.
+        shard: u32,
+        /// Which of the two.
+        order: VectorOrder,
+    },
 }
 
 /// The response to a `StreamQuestion`.
@@ -53,6 +66,9 @@ pub(super) async fn answer(services: &Services, context: &Context, question: Str
     match question {
         StreamQuestion::DrainWrites { uuid, shard, version } => block::drain_here(services, context, &(uuid, shard), version).await?,
         StreamQuestion::ClearCache { uuid, shard, caches } => caches.clear(&*services.indices.serving(context, &(uuid, shard)).await?),
+        StreamQuestion::Vectors { uuid, shard, order } => {
+            order.carry_out(&*services.indices.serving(context, &(uuid, shard)).await?).await?
+        }
     }
     Ok(StreamAnswer::Done)
 }
@@ -60,4 +76,38 @@ pub(super) async fn answer(services: &Services, context: &Context, question: Str
 /// Sends a request to a node and waits until it is done.
 async fn tell(services: &Services, context: &Context, node: &NodeId, question: StreamQuestion) -> Result<()> {
     ask(services, context, node, NodeQuestion::Stream(Box::new(question)), context.remaining()).await.map(drop)
+}
+
+/// Sends a request about each started copy of these indices to its node. The header counts copies.
+pub(super) async fn tell_copies(
+    services: &Services,
+    context: &Context,
+    state: &ClusterState,
+    indices: &[Arc<IndexMetadata>],
+    question: &(dyn Fn(IndexUuid, u32) -> StreamQuestion + Sync),
+) -> ShardsHeader {
+    let (mut total, mut copies, mut asked) = (0, Vec::new(), Vec::new());
+    for index in indices {
+        for (shard, routing) in (0u32..).zip(state.shards(&index.uuid)) {
+            for copy in routing.iter().filter(|copy| !copy.is_target()) {
+                total += 1;
+                let Some(node) = copy.node.as_ref().filter(|_| copy.is_started()) else { continue };
+                copies.push((&index.name, shard, node));
+                asked.push(tell(services, context, node, question(index.uuid.clone(), shard)));
+            }
+        }
+    }
+    let outcomes = futures::future::join_all(asked).await;
+    let mut failures = Vec::new();
+    for ((index, shard, node), outcome) in copies.iter().zip(outcomes) {
+        if let Err(error) = outcome {
+            failures.push(ShardFailure {
+                shard: *shard,
+                index: String::clone(index),
+                node: Some(node.to_string()),
+                reason: Box::new(error),
+            });
+        }
+    }
+    ShardsHeader { total, ..ShardsHeader::of(copies.len() - failures.len(), failures) }
 }
