@@ -229,12 +229,35 @@ impl Flags {
 }
 
 /// Translates Java's syntax. Its predefined classes are ASCII-only, and some have other names. `end` is what `$` becomes.
-fn translate(pattern: &str, unicode_classes: bool, end: &str) -> String {
+fn translate(pattern: &str, mut unicode_classes: bool, end: &str) -> String {
     let mut out = String::with_capacity(pattern.len() + 16);
     let mut letters = pattern.chars().peekable();
     let mut depth = 0_usize;
+    // What `unicode_classes` was before each open group.
+    let mut outside = Vec::new();
     while let Some(letter) = letters.next() {
         match letter {
+            '(' if depth == 0 => match inline_flags(&mut letters) {
+                Some((flags, closing)) => {
+                    outside.extend((closing == ':').then_some(unicode_classes));
+                    let (on, off) = flags.split_once('-').unwrap_or((&flags, ""));
+                    unicode_classes = (unicode_classes || on.contains('U')) && !off.contains('U');
+                    // Java's `U`, `u` and `d` mean other things, or nothing, to the libraries.
+                    let kept = flags.replace(['U', 'u', 'd'], "");
+                    let kept = kept.trim_end_matches('-');
+                    if closing == ':' || !kept.is_empty() {
+                        out.push_str(&format!("(?{kept}{closing}"));
+                    }
+                }
+                None => {
+                    outside.push(unicode_classes);
+                    out.push('(');
+                }
+            },
+            ')' if depth == 0 => {
+                unicode_classes = outside.pop().unwrap_or(unicode_classes);
+                out.push(')');
+            }
             '\\' => match letters.next() {
                 Some('Q') => {
                     // Quoted up to `\E`.
@@ -278,6 +301,16 @@ fn translate(pattern: &str, unicode_classes: bool, end: &str) -> String {
         }
     }
     out
+}
+
+/// Reads what follows the parenthesis of `(?i)` or `(?i-U:`, if it is that. Returns the flags and the character after them.
+fn inline_flags(letters: &mut std::iter::Peekable<std::str::Chars<'_>>) -> Option<(String, char)> {
+    let mut ahead = letters.clone();
+    ahead.next_if_eq(&'?')?;
+    let flags: String = std::iter::from_fn(|| ahead.next_if(|flag| "idmsuxU-".contains(*flag))).collect();
+    let closing = ahead.next_if(|closing| matches!(closing, ')' | ':') && !flags.is_empty())?;
+    *letters = ahead;
+    Some((flags, closing))
 }
 
 fn short_class(class: char, in_class: bool, unicode: bool) -> String {

@@ -53,6 +53,8 @@ pub(in crate::search::query) fn parse(body: &Node<'_>) -> Result<Query> {
             "fields" if value.is_array() => query.fields = Some(texts(NAME, key, value)?),
             "stop_words" if value.is_array() => query.stop_words.extend(texts(NAME, key, value)?),
             _ if value.is_array() || value.is_object() => return Err(unsupported(NAME, key, value)),
+            // OpenSearch skips a null, and CirrusSearch sends one for what it leaves at its default.
+            _ if matches!(value.value, tandem_common::json::NodeValue::Null) => {}
             "max_query_terms" => query.filter.terms_max = count()?,
             "min_term_freq" => query.filter.term_freq.0 = count()?,
             "min_doc_freq" => query.filter.doc_freq.0 = count()?,
