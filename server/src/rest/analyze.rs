@@ -1,5 +1,6 @@
-//! `_analyze`: returns the tokens that an analyzer produces for a text.
+//! `_analyze`, which returns the tokens that an analyzer produces for a text, and `_refresh_search_analyzers`.
 
+use super::document::CopiesJson;
 use super::respond::Answer;
 use super::routes::Route;
 use super::{App, Call};
@@ -8,6 +9,8 @@ use serde_json::{Map, Value, json};
 use tandem_common::json::{Node, NodeValue, parse_tree};
 use tandem_common::{Action, Error, Result};
 use tandem_engine::analysis::{AnalyzeDetail, AnalyzeOutcome, ComponentRef, StageTokens, Token};
+use tandem_node::action::IndicesOptions;
+use tandem_node::action::admin::refresh_search_analyzers;
 use tandem_node::action::read::analyze::{self, AnalyzeTextRequest};
 
 /// The name of OpenSearch's parser for this body, as error messages show it.
@@ -16,10 +19,27 @@ const PARSER: &str = "analyze_request";
 /// The routes of this family.
 pub(super) fn routes() -> Vec<Route> {
     let action = Action("indices:admin/analyze");
-    ["/_analyze", "/{index}/_analyze"]
-        .into_iter()
-        .map(|path| Route::new(&[Method::GET, Method::POST], path, action, &[&["index"]], analyze))
-        .collect()
+    let analyzing =
+        ["/_analyze", "/{index}/_analyze"].map(|path| Route::new(&[Method::GET, Method::POST], path, action, &[&["index"]], analyze));
+    let refreshing = [
+        "/_plugins/_refresh_search_analyzers",
+        "/_plugins/_refresh_search_analyzers/{index}",
+        "/_opendistro/_refresh_search_analyzers",
+        "/_opendistro/_refresh_search_analyzers/{index}",
+    ]
+    .map(|path| Route::new(&[Method::POST], path, Action("indices:admin/refresh_search_analyzers"), &[], refresh));
+    analyzing.into_iter().chain(refreshing).collect()
+}
+
+async fn refresh(app: App, call: Call) -> Result<Answer> {
+    let indices = call.indices(IndicesOptions::default())?;
+    if indices.names.is_empty() {
+        return Err(Error::illegal_argument("Missing indices"));
+    }
+    let refreshed = refresh_search_analyzers::execute(&app.services, &call.context, indices).await?;
+    let details: Vec<Value> =
+        refreshed.indices.iter().map(|(index, names)| json!({"index": index, "refreshed_analyzers": names})).collect();
+    Answer::ok(&json!({"_shards": CopiesJson(&refreshed.shards), "successful_refresh_details": details}))
 }
 
 async fn analyze(app: App, call: Call) -> Result<Answer> {
@@ -162,6 +182,9 @@ fn explained(stage: &StageTokens, attributes: &[String]) -> Value {
             ("positionLength", Some(found.position_length.into())),
             ("termFrequency", Some(found.frequency.into())),
         ];
+        let of_dictionary = found.morpheme.iter().flat_map(|morpheme| morpheme.attributes());
+        let mut all: Vec<_> = all.into_iter().chain(of_dictionary.map(|(name, value)| (name, Some(Value::from(value))))).collect();
+        all.sort_by_key(|(name, _)| *name);
         for (name, value) in all {
             if let Some(value) = value
                 && (attributes.is_empty() || attributes.iter().any(|wanted| wanted.eq_ignore_ascii_case(name)))

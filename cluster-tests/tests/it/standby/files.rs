@@ -60,3 +60,29 @@ fn a_standby_opens_indices_with_the_files_of_its_leader_and_names_a_file_that_is
     protected(&west, &east, &["shop-a", "shop-new"]);
     assert_eq!([tokens(&east, "shop-a"), tokens(&east, "shop-new")], ["screen", "telly"]);
 }
+
+#[test]
+fn a_standby_reloads_updateable_synonyms_when_their_copy_changes() {
+    let folder = tempfile::tempdir().unwrap();
+    let write = |path: &str, text: &str| std::fs::write(folder.path().join(path), text).unwrap();
+    let [east, west] = start(|node| {
+        std::fs::create_dir(folder.path().join(node.name())).unwrap();
+        let file = format!("{}/tandem.yml", node.name());
+        write(&file, "");
+        node.set_variable("TANDEM_CONFIG", folder.path().join(file).to_str().unwrap());
+    });
+    connect(&east, &west);
+    allow(&east, &west);
+    write("east/same.txt", "tv => television");
+    let filter = json!({"same": {"type": "synonym", "synonyms_path": "same.txt", "updateable": true}});
+    let analyzer = json!({"default_search": {"tokenizer": "standard", "filter": ["same"]}});
+    put(&east, "/shop-a", &json!({"settings": {"analysis": {"filter": filter, "analyzer": analyzer}}}));
+    put(&east, "/shop-a/_doc/1", &json!({"name": "television"}));
+    west.must(200, "PUT", GROUP, Some(&definition("east")));
+    protected(&east, &west, &["shop-a"]);
+    assert_eq!(hits(&west, "shop-a", "name:tv"), ["1"]);
+    assert!(hits(&west, "shop-a", "name:telly").is_empty());
+
+    write("east/same.txt", "tv, telly => television");
+    eventually(LIMIT, "the standby has the new synonym", || hits(&west, "shop-a", "name:telly") == ["1"]);
+}

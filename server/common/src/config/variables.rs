@@ -5,8 +5,17 @@ use crate::settings::catalogue::of_configuration;
 use crate::settings::{self, Effect};
 
 /// `TANDEM_*` variables that are not settings.
-pub(super) const NOT_SETTINGS: [&str; 8] =
-    ["TANDEM_LOG", "TANDEM_CONFIG", "TANDEM_INSECURE", "TANDEM_URL", "TANDEM_CACERT", "TANDEM_USER", "TANDEM_PASSWORD", image::VARIABLE];
+pub(super) const NOT_SETTINGS: [&str; 9] = [
+    "TANDEM_LOG",
+    "TANDEM_CONFIG",
+    "TANDEM_DICTIONARIES",
+    "TANDEM_INSECURE",
+    "TANDEM_URL",
+    "TANDEM_CACERT",
+    "TANDEM_USER",
+    "TANDEM_PASSWORD",
+    image::VARIABLE,
+];
 
 /// Variables that only a service written for OpenSearch's image has.
 pub(super) const OF_OPENSEARCH_IMAGE: [&str; 6] = [

@@ -68,10 +68,10 @@ impl Mapping {
 
 fn capability(leaf: &LeafField) -> FieldCapability {
     let options = leaf.options();
-    let shown_type = match leaf.field_type {
-        FieldType::TokenCount => FieldType::Integer,
-        FieldType::Shingle => FieldType::SearchAsYouType,
-        other => other,
+    let type_name = match leaf.field_type {
+        FieldType::TokenCount => FieldType::Integer.name(),
+        FieldType::Shingle => FieldType::SearchAsYouType.name(),
+        _ => leaf.type_name(),
     };
     let (searchable, aggregatable) = match leaf.field_type {
         FieldType::ConstantKeyword | FieldType::Join => (true, true),
@@ -81,5 +81,5 @@ fn capability(leaf: &LeafField) -> FieldCapability {
     };
     let meta = leaf.parameters.get("meta").and_then(Value::as_object).into_iter().flatten();
     let meta = meta.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect();
-    FieldCapability { type_name: shown_type.name(), searchable, aggregatable, meta }
+    FieldCapability { type_name, searchable, aggregatable, meta }
 }

@@ -1,7 +1,8 @@
 //! Parses the JSON of a mapping into a definition, rejecting unknown keys and malformed values.
 
 use super::field_types::{
-    DateFormat, FieldType, Kind, accepted_and_dropped, complete_vector, is_strict_about_parameters, parameters, takes_fields,
+    COLLATION_TYPE, DateFormat, FieldType, Kind, accepted_and_dropped, complete_vector, declared_parameters, is_strict_about_parameters,
+    takes_fields,
 };
 use super::parameter_values::read_parameter;
 use super::rules::MappingRules;
@@ -269,10 +270,14 @@ fn parse_node(name: &str, path: &str, body: &Map<String, Value>, rules: &Mapping
         let nested = (type_name == "nested").then(Nested::default);
         return parse_object(name, path, body, rules, nested).map(NodeDefinition::Object);
     }
-    match FieldType::from_name(&type_name) {
+    match declared_type(&type_name, rules) {
         Some(field_type) => parse_field(name, path, field_type, body, rules, false).map(NodeDefinition::Field),
         None => Err(Error::mapper_parsing(format!("No handler for type [{type_name}] declared on field [{name}]"))),
     }
+}
+
+fn declared_type(name: &str, rules: &MappingRules) -> Option<FieldType> {
+    if name == COLLATION_TYPE && !rules.is_for_command { Some(FieldType::Keyword) } else { FieldType::from_name(name) }
 }
 
 fn parse_object(
@@ -319,6 +324,13 @@ fn parse_field(
     let mut field = FieldDefinition { field_type, parameters: Map::new(), copy_to: Vec::new(), fields: BTreeMap::new() };
     let mut unsupported = Vec::new();
     let takes_fields = takes_fields(field_type);
+    let type_name = if body.get("type").is_some_and(|name| name == COLLATION_TYPE) {
+        field.parameters.insert("type".to_owned(), COLLATION_TYPE.into());
+        COLLATION_TYPE
+    } else {
+        field_type.name()
+    };
+    let declared = declared_parameters(field_type, &field.parameters);
     for (key, value) in body {
         match key.as_str() {
             "type" => {}
@@ -329,10 +341,10 @@ fn parse_field(
                 }
                 field.copy_to = word_list(value);
             }
-            _ => match parameters(field_type).iter().find(|parameter| parameter.name == key) {
+            _ => match declared.iter().find(|parameter| parameter.name == key) {
                 Some(parameter) => {
                     if value.is_null() && parameter.kind != Kind::NullValue {
-                        let reason = format!("[{key}] on mapper [{name}] of type [{}] must not have a [null] value", field_type.name());
+                        let reason = format!("[{key}] on mapper [{name}] of type [{type_name}] must not have a [null] value");
                         return Err(Error::mapper_parsing(reason));
                     }
                     if let Some(value) = read_parameter(parameter, value, name, field_type, rules)? {
@@ -343,7 +355,7 @@ fn parse_field(
                 None if is_strict_about_parameters(field_type) => unsupported.push(format!("[{key} : {}]", java_value(value))),
                 None => {
                     check_foreign_parameter(field_type, name, key)?;
-                    let reason = format!("unknown parameter [{key}] on mapper [{name}] of type [{}]", field_type.name());
+                    let reason = format!("unknown parameter [{key}] on mapper [{name}] of type [{type_name}]");
                     return Err(Error::mapper_parsing(reason));
                 }
             },
@@ -472,7 +484,7 @@ fn parse_sub_fields(
         if ["object", "nested", "alias"].contains(&type_name.as_str()) {
             return Err(Error::mapper_parsing(format!("Type [{type_name}] cannot be used in multi field")));
         }
-        let Some(field_type) = FieldType::from_name(&type_name) else {
+        let Some(field_type) = declared_type(&type_name, rules) else {
             return Err(Error::mapper_parsing(format!("no handler for type [{type_name}] declared on field [{sub}]")));
         };
         into.insert(sub.clone(), parse_field(sub, &format!("{path}.{sub}"), field_type, body, rules, true)?);

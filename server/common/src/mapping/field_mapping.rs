@@ -1,7 +1,7 @@
 //! The response of `GET _mapping/field`: each field with its explicit parameters, or with all defaults too.
 
 use super::definition::METADATA_FIELDS;
-use super::field_types::{DATE_FORMAT_DEFAULT, FieldType, Kind, Parameter, parameters};
+use super::field_types::{DATE_FORMAT_DEFAULT, FieldType, Kind, Parameter, declared_parameters};
 use super::{FieldNode, LeafField, Mapping, Node, ObjectNode};
 use crate::pattern;
 use serde_json::{Map, Value, json};
@@ -70,7 +70,7 @@ impl Mapping {
     fn whole_field_json(&self, field: &FieldNode) -> Value {
         let mut out = Map::new();
         let Some(leaf) = self.leaf(field.leaf) else { return out.into() };
-        out.insert("type".to_owned(), leaf.field_type.name().into());
+        out.insert("type".to_owned(), leaf.type_name().into());
         // These types have parameters that are printed but cannot be set.
         if leaf.field_type.is_spatial() || leaf.field_type == FieldType::FlatObject {
             out.insert("boost".to_owned(), 1.0.into());
@@ -81,7 +81,7 @@ impl Mapping {
                 [("doc_values", json!(true)), ("store", json!(false)), ("meta", json!({}))].map(|(key, value)| (key.to_owned(), value)),
             );
         }
-        for parameter in parameters(leaf.field_type) {
+        for parameter in declared_parameters(leaf.field_type, &leaf.parameters) {
             if parameter.kind == Kind::Fields {
                 let said = field.fields.iter().filter(|(_, sub)| !self.is_implied(sub));
                 let subs: Map<String, Value> = said.map(|(name, sub)| (name.clone(), self.whole_field_json(sub))).collect();

@@ -3,8 +3,9 @@
 use super::FieldValue;
 use super::definition::java_value;
 use super::field_types::{
-    CompletionContext, DateFormat, FieldType, GeoPoint, Kind, Moment, Number, Relations, Rounding, VectorOptions, number_from_text,
-    parameters, parse_ip, prefix_analyzer, scaled, shingle_analyzer, unsigned_from_text,
+    COLLATION_TYPE, CompletionContext, DateFormat, FieldType, GeoPoint, Kind, Moment, Number, Relations, Rounding, VectorOptions,
+    collation_normalizer, is_collated, number_from_text, parameters, parse_ip, prefix_analyzer, scaled, shingle_analyzer,
+    unsigned_from_text,
 };
 use super::geometry::{Geometry, GeometryOptions, Surface};
 use crate::error::{Error, Result};
@@ -154,6 +155,25 @@ impl LeafField {
         self.options = OnceLock::new();
     }
 
+    /// Whether it is an `icu_collation_keyword`: a keyword whose terms are sort keys.
+    pub fn is_collated(&self) -> bool {
+        is_collated(&self.parameters)
+    }
+
+    /// The name of its type in a mapping.
+    pub fn type_name(&self) -> &'static str {
+        if self.is_collated() { COLLATION_TYPE } else { self.field_type.name() }
+    }
+
+    /// Refuses a query that needs the letters of its terms.
+    ///
+    /// # Errors
+    /// Its terms are sort keys.
+    pub fn check_spelled(&self, query: &str) -> Result<()> {
+        let refusal = || Error::illegal_argument(format!("[{query}] queries are not supported on [{COLLATION_TYPE}] fields."));
+        if self.is_collated() { Err(refusal()) } else { Ok(()) }
+    }
+
     /// Returns the parsed parameters.
     pub fn options(&self) -> &LeafOptions {
         self.options.get_or_init(|| self.read_options())
@@ -253,7 +273,11 @@ impl LeafField {
                 .get("position_increment_gap")
                 .and_then(Value::as_i64)
                 .map(|gap| usize::try_from(gap).unwrap_or(0)),
-            normalizer: self.text("normalizer").filter(|name| *name != "default").map(str::to_owned),
+            normalizer: self
+                .text("normalizer")
+                .filter(|name| *name != "default")
+                .map(str::to_owned)
+                .or_else(|| collation_normalizer(&self.parameters)),
             constant: self.text("value").map(str::to_owned),
             scaling_factor,
             ignore_z,

@@ -1,7 +1,7 @@
 //! Merges mappings. An update can add fields and change a few parameters, but never removes anything.
 
 use super::definition::{Definition, FieldDefinition, NodeDefinition, ObjectDefinition};
-use super::field_types::{Relations, Update, parameters, parent_id_path};
+use super::field_types::{COLLATION_TYPE, Relations, Update, declared_parameters, is_collated, parent_id_path};
 use super::leaf::shown;
 use super::{FieldNode, FieldType, LeafField, Mapping, MappingRules, Node, ObjectNode, Resolved};
 use crate::budget;
@@ -342,12 +342,12 @@ fn merge_field(node: &mut FieldNode, new: FieldDefinition, path: &str, version: 
     let Some(leaf) = leaves.get(number) else {
         return Err(Error::internal(format!("the mapping has no leaf for [{path}]")));
     };
-    if leaf.field_type != new.field_type {
+    if leaf.field_type != new.field_type || leaf.is_collated() != is_collated(&new.parameters) {
         if leaf.field_type == FieldType::Alias {
             let reason = format!("Cannot merge a field alias mapping [{path}] with a mapping that is not for a field alias.");
             return Err(Error::illegal_argument(reason));
         }
-        let (before, after) = (leaf.field_type.name(), new.field_type.name());
+        let (before, after) = (leaf.type_name(), if is_collated(&new.parameters) { COLLATION_TYPE } else { new.field_type.name() });
         let after = if new.field_type == FieldType::Alias { "FieldAliasMapper" } else { after };
         return Err(Error::illegal_argument(format!("mapper [{path}] cannot be changed from type [{before}] to [{after}]")));
     }
@@ -370,7 +370,7 @@ fn merge_field(node: &mut FieldNode, new: FieldDefinition, path: &str, version: 
         }
     }
     let mut conflicts = String::new();
-    for parameter in parameters(leaf.field_type) {
+    for parameter in declared_parameters(leaf.field_type, &leaf.parameters) {
         let before = leaf.shown(parameter.name, parameter.kind);
         let after = shown(&new.parameters, parameter.name, parameter.kind);
         let allowed = match parameter.update {

@@ -1,6 +1,6 @@
 //! Renders a mapping as `GET _mapping` returns it: sorted by name and without defaults.
 
-use super::field_types::{Kind, parameters};
+use super::field_types::{Kind, declared_parameters};
 use super::{FieldNode, Mapping, Node, ObjectNode, star_tree, timestamp};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
@@ -107,8 +107,8 @@ impl Mapping {
     pub(super) fn field_json(&self, field: &FieldNode) -> Value {
         let mut out = Map::new();
         let Some(leaf) = self.leaf(field.leaf) else { return out.into() };
-        out.insert("type".to_owned(), leaf.field_type.name().into());
-        for parameter in parameters(leaf.field_type) {
+        out.insert("type".to_owned(), leaf.type_name().into());
+        for parameter in declared_parameters(leaf.field_type, &leaf.parameters) {
             if parameter.kind == Kind::Fields {
                 let subs = self.sub_fields_json(&field.fields);
                 if !subs.is_empty() {

@@ -2,6 +2,7 @@
 
 use super::ValueDefaults;
 use crate::settings::Settings;
+use crate::settings::analysis::PLUGIN_ANALYZERS;
 use crate::settings::catalogue::{
     FIELD_NAME_LENGTH_LIMIT, INDEX_ANALYSIS, INDEX_KNN, INDEX_SIMILARITY, MAPPING_COERCE, MAPPING_DEPTH_LIMIT, MAPPING_IGNORE_MALFORMED,
     NESTED_FIELDS_LIMIT, TOTAL_FIELDS_LIMIT,
@@ -107,7 +108,7 @@ impl MappingRules {
     }
 
     /// Returns the rules for a merge inside a Raft command. The merge must give the same result on every release, and earlier releases
-    /// reject whitespace-only field names and [`ANALYZERS_ADDED`].
+    /// reject whitespace-only field names, [`ANALYZERS_ADDED`], [`PLUGIN_ANALYZERS`] and `icu_collation_keyword`.
     pub fn of_command(settings: &Settings) -> Self {
         MappingRules { is_for_command: true, ..Self::from_settings(settings) }
     }
@@ -125,7 +126,8 @@ impl MappingRules {
     }
 
     pub(super) fn knows_analyzer(&self, name: &str) -> bool {
-        let is_built_in = ANALYZERS_BUILT_IN.contains(&name) || (!self.is_for_command && ANALYZERS_ADDED.contains(&name));
+        let is_added = ANALYZERS_ADDED.contains(&name) || PLUGIN_ANALYZERS.contains(&name);
+        let is_built_in = ANALYZERS_BUILT_IN.contains(&name) || (!self.is_for_command && is_added);
         let is_default = name == "default" || name == "default_search";
         self.trusts_names || is_built_in || is_default || ANALYSIS_LANGUAGES.contains(&name) || self.analyzers.contains(name)
     }

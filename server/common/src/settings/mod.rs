@@ -1,5 +1,6 @@
 //! OpenSearch-style settings: flat keys, string or string list values, and the catalogue of known settings.
 
+pub mod analysis;
 pub mod catalogue;
 mod definition;
 pub mod origins;

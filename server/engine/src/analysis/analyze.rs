@@ -120,8 +120,7 @@ impl AnalyzerRegistry {
     fn resolve_analyzer(&self, request: &AnalyzeRequest) -> Result<(String, Arc<Analyzer>, usize)> {
         let global = if request.of_index { "" } else { "global " };
         let named = |name: &str| {
-            let analyzer = self.analyzer(name);
-            analyzer.cloned().ok_or_else(|| Error::illegal_argument(format!("failed to find {global}analyzer [{name}]")))
+            self.load_analyzer(name)?.ok_or_else(|| Error::illegal_argument(format!("failed to find {global}analyzer [{name}]")))
         };
         if let Some(name) = &request.analyzer {
             let analyzer = named(name)?;
@@ -188,6 +187,7 @@ fn tokens(analyzer: &Analyzer, request: &AnalyzeRequest, gap: usize) -> Result<V
                 kind: word.kind,
                 keyword: word.keyword,
                 frequency: word.frequency,
+                morpheme: word.morpheme.take(),
             });
         }
         let (trailing, end) = chain.end();

@@ -43,6 +43,7 @@ impl Analyzer {
                 kind: word.kind,
                 keyword: word.keyword,
                 frequency: word.frequency,
+                morpheme: word.morpheme.take(),
             });
         }
         tokens
@@ -100,13 +101,20 @@ impl ByteOffsets<'_> {
 
 /// Adapts an analyzer to tantivy's tokenizer trait.
 #[derive(Clone)]
-pub(super) struct IndexTokenizer(pub(super) Arc<Analyzer>);
+pub(super) struct IndexTokenizer {
+    pub(super) analyzer: Arc<Analyzer>,
+    /// Returns the present form of an analyzer that may be replaced.
+    pub(super) latest: Option<Arc<dyn Fn() -> Arc<Analyzer> + Send + Sync>>,
+}
 
 impl IndexTokenizerTrait for IndexTokenizer {
     type TokenStream<'a> = BoxTokenStream<'a>;
 
     fn token_stream<'a>(&'a mut self, text: &'a str) -> BoxTokenStream<'a> {
-        BoxTokenStream::new(self.0.stream(text))
+        if let Some(latest) = &self.latest {
+            self.analyzer = latest();
+        }
+        BoxTokenStream::new(self.analyzer.stream(text))
     }
 }
 

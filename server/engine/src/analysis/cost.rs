@@ -8,6 +8,7 @@ use super::chain::{Chain, Filter};
 use super::registry::AnalyzerRegistry;
 use super::token::Word;
 use std::collections::HashMap;
+use std::sync::Arc;
 use tandem_common::mapping::field_types::split_typed_analyzer;
 use tandem_common::mapping::{FieldType, FieldValue, IndexOptions, LeafField, Mapping, ParsedDocument};
 use tandem_common::{Result, budget};
@@ -84,13 +85,12 @@ impl AnalyzerRegistry {
         }
     }
 
-    fn index_analyzer(&self, leaf: &LeafField) -> Option<&Analyzer> {
-        let found = match leaf.field_type {
+    fn index_analyzer(&self, leaf: &LeafField) -> Option<Arc<Analyzer>> {
+        match leaf.field_type {
             FieldType::TokenCount | FieldType::Completion => self.analyzer(&leaf.options().analyzer),
             field_type if field_type.is_text() => self.analyzer(&leaf.options().analyzer),
-            _ => self.normalizer(leaf.options().normalizer.as_ref()?),
-        };
-        found.map(|analyzer| &**analyzer)
+            _ => self.normalizer(leaf.options().normalizer.as_ref()?).cloned(),
+        }
     }
 
     fn try_analysis(&self, mapping: &Mapping, parsed: &ParsedDocument) -> Result<()> {
@@ -99,10 +99,9 @@ impl AnalyzerRegistry {
         let (mut cost, mut allowed, mut word) = (0, STEP_BYTES, Word::default());
         for (number, text) in texts(parsed) {
             let Some(leaf) = mapping.leaf(number) else { continue };
-            let typed = self.typed(&leaf.options().analyzer);
-            let Some(analyzer) = typed.as_ref().or_else(|| self.index_analyzer(leaf)) else { continue };
+            let Some(analyzer) = self.typed(&leaf.options().analyzer).map(Arc::new).or_else(|| self.index_analyzer(leaf)) else { continue };
             let is_streamed = counts.get(&number) == Some(&1) && self.streams(leaf);
-            let mut chain = Chain::new(analyzer, text, false);
+            let mut chain = Chain::new(&analyzer, text, false);
             while chain.next(&mut word) {
                 budget::spend(1 + word.text.len() / 64);
                 cost += match word.text.len() {

@@ -9,7 +9,8 @@ use super::registry::{AnalyzerRegistry, built_in};
 use super::section::{Limits, Section};
 use super::token::Word;
 use super::tokenizers::{self, Made};
-use std::collections::BTreeSet;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::{Error, Result, Settings, budget};
 
@@ -22,6 +23,12 @@ const NESTING_MAX: usize = 8;
 pub(super) struct AnalyzerFactory<'s> {
     pub(super) settings: &'s Settings,
     limits: Limits,
+    /// What was built from the settings already, by name. All analyzers share it, because word lists may be large.
+    char_filters: RefCell<BTreeMap<String, Arc<dyn CharFilter>>>,
+    tokenizers: RefCell<BTreeMap<String, Made>>,
+    filters: RefCell<BTreeMap<String, Filter>>,
+    /// The names of the updateable filters that were built since this was last emptied.
+    pub(super) updateable: RefCell<Vec<String>>,
 }
 
 /// The tokenizer and filters that precede a filter in its analyzer.
@@ -43,7 +50,14 @@ pub(super) enum Bare {
 
 impl<'s> AnalyzerFactory<'s> {
     pub(super) fn new(settings: &'s Settings) -> AnalyzerFactory<'s> {
-        AnalyzerFactory { settings, limits: Limits::of(settings) }
+        AnalyzerFactory {
+            settings,
+            limits: Limits::of(settings),
+            char_filters: RefCell::default(),
+            tokenizers: RefCell::default(),
+            filters: RefCell::default(),
+            updateable: RefCell::default(),
+        }
     }
 
     /// The names below `index.analysis.<kind>.`.
@@ -70,9 +84,12 @@ impl<'s> AnalyzerFactory<'s> {
         if !self.is_defined("char_filter", name) {
             return if matches!(name, "mapping" | "pattern_replace") { Ok(None) } else { char_filters::build(name, &section) };
         }
+        if let Some(built) = self.char_filters.borrow().get(name) {
+            return Ok(Some(Arc::clone(built)));
+        }
         let type_name = section.text("type").unwrap_or(name);
         match char_filters::build(type_name, &section)? {
-            Some(filter) => Ok(Some(filter)),
+            Some(filter) => Ok(Some(Arc::clone(self.char_filters.borrow_mut().entry(name.to_owned()).or_insert(filter)))),
             None => Err(Error::illegal_argument(format!("Unknown char_filter type [{type_name}] for [{name}]"))),
         }
     }
@@ -83,9 +100,12 @@ impl<'s> AnalyzerFactory<'s> {
         if !self.is_defined("tokenizer", name) {
             return tokenizers::build(name, &section);
         }
-        let type_name = section.text("type").unwrap_or(name);
+        if let Some(built) = self.tokenizers.borrow().get(name) {
+            return Ok(Some(built.clone()));
+        }
+        let type_name = section.text("type").map_or(name, present_name);
         match tokenizers::build(type_name, &section)? {
-            Some(made) => Ok(Some(made)),
+            Some(made) => Ok(Some(self.tokenizers.borrow_mut().entry(name.to_owned()).or_insert(made).clone())),
             None => Err(Error::illegal_argument(format!("Unknown tokenizer type [{type_name}] for [{name}]"))),
         }
     }
@@ -94,11 +114,16 @@ impl<'s> AnalyzerFactory<'s> {
     pub(super) fn part(&self, name: &str, bare: Bare) -> Result<Option<(String, Part)>> {
         let section = self.section("filter", name);
         if self.is_defined("filter", name) {
-            let type_name = section.text("type").unwrap_or(name);
-            return match filters::build(type_name, &section)? {
-                Some(part) => Ok(Some((type_name.to_owned(), part))),
-                None => Err(Error::illegal_argument(format!("Unknown filter type [{type_name}] for [{name}]"))),
-            };
+            let type_name = section.text("type").map_or(name, present_name);
+            if let Some(built) = self.filters.borrow().get(name) {
+                return Ok(Some((type_name.to_owned(), Part::Ready(built.clone()))));
+            }
+            let unknown = || Error::illegal_argument(format!("Unknown filter type [{type_name}] for [{name}]"));
+            let part = filters::build(type_name, &section)?.ok_or_else(unknown)?;
+            if let Part::Ready(filter) = &part {
+                self.filters.borrow_mut().insert(name.to_owned(), filter.clone());
+            }
+            return Ok(Some((type_name.to_owned(), part)));
         }
         if bare == Bare::PreConfigured {
             if filters::needs_settings(name) {
@@ -123,8 +148,9 @@ impl<'s> AnalyzerFactory<'s> {
         match part {
             Part::Ready(filter) => Ok(filter),
             Part::Synonyms(settings) => {
+                self.updateable.borrow_mut().extend(settings.is_updateable.then(|| name.to_owned()));
                 // Earlier releases ignored the setting, and their indices must open even if this analyzer cannot read the rules.
-                if let Some(reader) = settings.analyzer.as_ref().and_then(|name| AnalyzerRegistry::built_in().analyzer(name))
+                if let Some(reader) = settings.analyzer.as_ref().and_then(|name| AnalyzerRegistry::built_in().analyzers.get(name))
                     && let Ok(filter) = settings.build(|text| words_of(reader, text))
                 {
                     return Ok(filter);
@@ -264,6 +290,15 @@ impl<'s> AnalyzerFactory<'s> {
             return Err(Error::illegal_argument(format!("{shown} may not use filter [{name}]")));
         }
         Ok(filter)
+    }
+}
+
+/// OpenSearch 3 refuses these types, but applications such as CirrusSearch still have them in their settings.
+fn present_name(type_name: &str) -> &str {
+    match type_name {
+        "nGram" => "ngram",
+        "edgeNGram" => "edge_ngram",
+        other => other,
     }
 }
 

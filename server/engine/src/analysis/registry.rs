@@ -6,7 +6,6 @@ use super::factory::{AnalyzerFactory, Bare, POSITION_INCREMENT_GAP, lowercase_no
 use super::filters::letters::{self, Lowercase};
 use super::filters::search_as_you_type::SearchAsYouTypeShingles;
 use super::filters::{self, folding::AsciiFolding};
-use super::languages;
 use super::section::{Limits, Section};
 use super::similarity::Similarities;
 use super::token::Token;
@@ -14,6 +13,8 @@ use super::tokenizers::longest_match;
 use super::tokenizers::pattern::Pattern;
 use super::tokenizers::runs::{Keyword, Runs, Sort};
 use super::tokenizers::standard::{Standard, TOKEN_LENGTH_MAX};
+use super::updateable::{Updateable, index_analyzer_name};
+use super::{languages, plugins};
 use crate::script::java_regex::JavaRegex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock};
@@ -26,7 +27,9 @@ use tantivy::tokenizer::{TextAnalyzer, TokenizerManager};
 /// The analyzers, normalizers and similarities of an index.
 #[derive(Clone, Debug)]
 pub struct AnalyzerRegistry {
-    analyzers: BTreeMap<String, Arc<Analyzer>>,
+    pub(super) analyzers: BTreeMap<String, Arc<Analyzer>>,
+    /// The analyzers that can be replaced. They are not among the others.
+    pub(super) updateable: BTreeMap<String, Arc<Updateable>>,
     normalizers: BTreeMap<String, Arc<Analyzer>>,
     similarities: Arc<Similarities>,
     /// The names of the analyzers that read term frequencies.
@@ -53,6 +56,7 @@ fn built_ins() -> AnalyzerRegistry {
     let normalizers = BTreeMap::from([("lowercase".to_owned(), Arc::new(lowercase_normalizer()))]);
     AnalyzerRegistry {
         analyzers,
+        updateable: BTreeMap::new(),
         normalizers,
         similarities: Arc::default(),
         with_frequencies: BTreeSet::new(),
@@ -116,7 +120,10 @@ pub(super) fn built_in(type_name: &str, section: &Section<'_>) -> Result<Option<
             Analyzer::new(tokenizer, vec![Filter::word(letters::Classic), lowercase(), stop("english")?])
         }
         "snowball" => Analyzer::new(standard()?, languages::snowball_filters(section)?),
-        language => return languages::analyzer(language, section),
+        other => match languages::analyzer(other, section)? {
+            Some(analyzer) => analyzer,
+            None => return plugins::analyzer(other, section),
+        },
     }))
 }
 
@@ -156,7 +163,13 @@ impl AnalyzerRegistry {
             if analyzer.parts.iter().flat_map(|parts| &parts.filters).any(|filter| filter.type_name == "delimited_term_freq") {
                 registry.with_frequencies.insert(name.clone());
             }
-            registry.analyzers.insert(name, Arc::new(analyzer));
+            let filters = factory.updateable.take();
+            if filters.is_empty() {
+                registry.analyzers.insert(name, Arc::new(analyzer));
+            } else {
+                registry.analyzers.remove(&name);
+                registry.updateable.insert(name, Arc::new(Updateable { current: Arc::new(analyzer).into(), filters }));
+            }
         }
         for name in factory.names("normalizer") {
             let normalizer = factory.normalizer(&name)?;
@@ -186,37 +199,91 @@ impl AnalyzerRegistry {
     /// Registers all analyzers and normalizers with tantivy. Doc values have a separate tokenizer manager that needs the same names, so
     /// call this for both `index.tokenizers()` and `index.fast_field_tokenizer()`.
     pub fn register(&self, tokenizers: &TokenizerManager) {
-        let wrap = |analyzer: &Arc<Analyzer>| TextAnalyzer::builder(IndexTokenizer(Arc::clone(analyzer))).build();
-        for (name, analyzer) in &self.analyzers {
-            tokenizers.register(&Self::tokenizer_name(name), wrap(analyzer));
+        for name in self.analyzers.keys().chain(self.updateable.keys()) {
+            self.register_analyzer(name, tokenizers);
         }
         for (name, normalizer) in &self.normalizers {
-            tokenizers.register(&Self::normalizer_tokenizer_name(name), wrap(normalizer));
+            tokenizers.register(&Self::normalizer_tokenizer_name(name), fixed(Arc::clone(normalizer)));
         }
     }
 
-    /// Registers the analyzers of the mapping's `search_as_you_type` sub-fields.
-    pub fn register_search_as_you_type(&self, mapping: &Mapping, tokenizers: &TokenizerManager) {
-        for leaf in mapping.leaves().iter().filter(|leaf| leaf.field_type.is_implied()) {
-            for name in [leaf.options().analyzer.as_str(), self.search_analyzer(leaf)] {
-                if let Some(analyzer) = self.typed(name) {
-                    tokenizers.register(&Self::tokenizer_name(name), TextAnalyzer::builder(IndexTokenizer(Arc::new(analyzer))).build());
-                }
+    fn register_analyzer(&self, name: &str, tokenizers: &TokenizerManager) {
+        if let Some(analyzer) = self.text_analyzer(name) {
+            tokenizers.register(&Self::tokenizer_name(name), analyzer);
+        }
+    }
+
+    /// Registers what is built only if a mapping asks for it: the analyzers of plugins and of `search_as_you_type` sub-fields, and
+    /// collations.
+    ///
+    /// # Errors
+    /// A dictionary is missing, or a collation is invalid.
+    pub fn register_for_mapping(&self, mapping: &Mapping, tokenizers: &TokenizerManager) -> Result<()> {
+        for leaf in mapping.leaves() {
+            let options = leaf.options();
+            if let Some(name) = &options.normalizer
+                && let Some(collation) = plugins::field_normalizer(name)?
+            {
+                tokenizers.register(&Self::normalizer_tokenizer_name(name), fixed(Arc::new(collation)));
+            }
+            let Some(base) = index_analyzer_name(leaf) else { continue };
+            let is_of_plugin = !self.analyzers.contains_key(base) && self.load_analyzer(base)?.is_some();
+            if leaf.field_type.is_implied() {
+                [options.analyzer.as_str(), self.search_analyzer(leaf)]
+                    .into_iter()
+                    .for_each(|name| self.register_analyzer(name, tokenizers));
+            } else if is_of_plugin {
+                self.register_analyzer(base, tokenizers);
             }
         }
+        Ok(())
+    }
+
+    /// Checks that this node can index with a mapping.
+    ///
+    /// # Errors
+    /// As [`Self::register_for_mapping`].
+    pub fn check_mapping(&self, mapping: &Mapping) -> Result<()> {
+        self.register_for_mapping(mapping, &TokenizerManager::new())
+    }
+
+    /// Returns the named analyzer in tantivy's form. It follows the changes of an updateable one.
+    pub(crate) fn text_analyzer(&self, name: &str) -> Option<TextAnalyzer> {
+        let typed = split_typed_analyzer(name);
+        let base = typed.map_or(name, |(base, ..)| base);
+        let shingles = typed.map(|(_, size, beginnings)| (size, beginnings));
+        let complete = move |base: Arc<Analyzer>| match shingles {
+            Some((size, beginnings)) => Arc::new(with_shingles(&base, SearchAsYouTypeShingles { size, beginnings })),
+            None => base,
+        };
+        let mut tokenizer = IndexTokenizer { analyzer: complete(self.analyzer(base)?), latest: None };
+        if let Some(slot) = self.updateable.get(base).cloned() {
+            tokenizer.latest = Some(Arc::new(move || complete(slot.current.load_full())));
+        }
+        Some(TextAnalyzer::builder(tokenizer).build())
     }
 
     /// Builds the analyzer of a `search_as_you_type` sub-field: the base analyzer plus a filter for shingles and prefixes.
     pub fn typed(&self, name: &str) -> Option<Analyzer> {
-        let (base, size, keeps_beginnings) = split_typed_analyzer(name)?;
-        let mut analyzer = Analyzer::clone(self.analyzers.get(base)?);
-        analyzer.filters.push(Filter::expand(SearchAsYouTypeShingles { size, beginnings: keeps_beginnings }));
-        Some(analyzer)
+        let (base, size, beginnings) = split_typed_analyzer(name)?;
+        Some(with_shingles(&*self.analyzer(base)?, SearchAsYouTypeShingles { size, beginnings }))
     }
 
     /// The analyzer with this name.
-    pub fn analyzer(&self, name: &str) -> Option<&Arc<Analyzer>> {
-        self.analyzers.get(name)
+    pub fn analyzer(&self, name: &str) -> Option<Arc<Analyzer>> {
+        self.load_analyzer(name).ok().flatten()
+    }
+
+    /// As [`Self::analyzer`], but says which dictionary is missing.
+    pub(crate) fn load_analyzer(&self, name: &str) -> Result<Option<Arc<Analyzer>>> {
+        let own = self.analyzers.get(name).cloned().or_else(|| Some(self.updateable.get(name)?.current.load_full()));
+        if own.is_some() { Ok(own) } else { plugins::named_analyzer(name) }
+    }
+
+    /// Whether these index settings define the same analysis components and limits.
+    pub fn is_built_from(&self, settings: &Settings) -> bool {
+        let is_kept = |key: &str| key.starts_with(INDEX_ANALYSIS.prefix()) || [MAX_NGRAM_DIFF.key, MAX_SHINGLE_DIFF.key].contains(&key);
+        settings.iter().filter(|(key, _)| is_kept(key)).eq(self.settings.iter())
     }
 
     /// The normalizer with this name.
@@ -239,7 +306,7 @@ impl AnalyzerRegistry {
     /// # Errors
     /// `failed to find analyzer [x]`
     pub fn analyze(&self, name: &str, text: &str) -> Result<Vec<Token>> {
-        match self.analyzers.get(name) {
+        match self.load_analyzer(name)? {
             Some(analyzer) => Ok(analyzer.tokens(text)),
             None => Err(Error::illegal_argument(format!("failed to find analyzer [{name}]"))),
         }
@@ -254,9 +321,19 @@ impl AnalyzerRegistry {
     /// Returns the analyzer's position increment gap, which a field mapping may override.
     pub fn position_increment_gap(&self, name: &str) -> usize {
         // Only custom analyzers have their own gap.
-        let custom = self.analyzers.get(name).filter(|analyzer| analyzer.parts.is_some());
+        let custom = self.analyzer(name).filter(|analyzer| analyzer.parts.is_some());
         custom.map_or(POSITION_INCREMENT_GAP, |analyzer| analyzer.position_increment_gap)
     }
+}
+
+fn fixed(analyzer: Arc<Analyzer>) -> TextAnalyzer {
+    TextAnalyzer::builder(IndexTokenizer { analyzer, latest: None }).build()
+}
+
+fn with_shingles(base: &Analyzer, shingles: SearchAsYouTypeShingles) -> Analyzer {
+    let mut analyzer = base.clone();
+    analyzer.filters.push(Filter::expand(shingles));
+    analyzer
 }
 
 #[cfg(test)]

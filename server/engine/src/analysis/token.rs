@@ -1,5 +1,7 @@
 //! Tokens, as they pass through the filters and as an analyzer returns them.
 
+use super::plugins::Morpheme;
+use std::sync::Arc;
 use tandem_common::budget;
 
 /// The type of a token, as `_analyze` shows it.
@@ -79,6 +81,8 @@ pub struct Token {
     pub keyword: bool,
     /// How many occurrences it counts as. Only `delimited_term_freq` sets another than 1, which may be invalid.
     pub frequency: i32,
+    /// The dictionary entry of a Japanese or Korean token.
+    pub morpheme: Option<Arc<Morpheme>>,
 }
 
 /// A token as it passes through the filters.
@@ -97,11 +101,22 @@ pub(super) struct Word {
     pub(super) keyword: bool,
     /// As in [`Token`].
     pub(super) frequency: i32,
+    pub(super) morpheme: Option<Arc<Morpheme>>,
 }
 
 impl Default for Word {
     fn default() -> Self {
-        Word { text: String::new(), increment: 1, length: 1, start: 0, end: 0, kind: TokenKind::WORD, keyword: false, frequency: 1 }
+        Word {
+            text: String::new(),
+            increment: 1,
+            length: 1,
+            start: 0,
+            end: 0,
+            kind: TokenKind::WORD,
+            keyword: false,
+            frequency: 1,
+            morpheme: None,
+        }
     }
 }
 
@@ -130,6 +145,7 @@ impl Word {
             kind: self.kind,
             keyword: self.keyword,
             frequency: self.frequency,
+            morpheme: self.morpheme.clone(),
         }
     }
 }

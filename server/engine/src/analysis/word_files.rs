@@ -40,7 +40,7 @@ pub fn set_config_folder(folder: &Path) -> Result<()> {
 
 /// Whether the path in an analysis setting resolves to a file on this node, or to a copy.
 pub fn has_word_file(path: &str) -> bool {
-    current_copy(path).is_some() || own_file(path).is_some_and(|file| fs::exists(&file))
+    current_copy(path).is_some() || config_file(path).is_some_and(|file| fs::exists(&file))
 }
 
 /// Returns the contents that an index gets for the path in an analysis setting.
@@ -49,6 +49,11 @@ pub fn has_word_file(path: &str) -> bool {
 /// A file that is outside of the configuration folder, cannot be read, is not UTF-8, or has more than `bytes_max` bytes.
 pub fn read_word_file(path: &str, bytes_max: u64) -> Result<Arc<str>> {
     read(path, path, bytes_max)
+}
+
+/// Returns a number that changes with the contents for the path in an analysis setting; `None` if there are none.
+pub fn word_file_checksum(path: &str) -> Option<u32> {
+    current_copy(path).map(|text| crc32fast::hash(text.as_bytes())).or_else(|| read_bytes(path).ok().map(|bytes| crc32fast::hash(&bytes)))
 }
 
 /// Returns the trimmed, non-empty lines of the file that the setting `key` names.
@@ -72,7 +77,7 @@ pub(super) fn list_folder(path: &str) -> Result<Vec<String>, String> {
 }
 
 fn required_file(path: &str) -> Result<PathBuf, String> {
-    own_file(path).ok_or_else(|| format!("[{path}] is not below the configuration folder"))
+    config_file(path).ok_or_else(|| format!("[{path}] is not below the configuration folder"))
 }
 
 fn read(key: &str, path: &str, bytes_max: u64) -> Result<Arc<str>> {
@@ -97,11 +102,12 @@ fn read(key: &str, path: &str, bytes_max: u64) -> Result<Arc<str>> {
 /// Returns the copy of a file, unless this node's file has replaced it.
 fn current_copy(path: &str) -> Option<Arc<str>> {
     let copy = COPIES.get()?(path)?;
-    let written = own_file(path).and_then(|file| fs::modified_millis(&file).ok());
+    let written = config_file(path).and_then(|file| fs::modified_millis(&file).ok());
     written.is_none_or(|written| written <= copy.outdated_after_millis).then_some(copy.text)
 }
 
-fn own_file(path: &str) -> Option<PathBuf> {
+/// Resolves a path in the configuration folder; `None` if it leads out of it.
+pub fn config_file(path: &str) -> Option<PathBuf> {
     resolve_within(CONFIG_FOLDER.get()?, path)
 }
 

@@ -59,7 +59,7 @@ pub(super) fn open(mapping: Mapping, fill: impl FnOnce(&ShardSchema, &mut IndexW
     let registry = AnalyzerRegistry::default();
     registry.register(index.tokenizers());
     registry.register(index.fast_field_tokenizer());
-    registry.register_search_as_you_type(schema.mapping(), index.tokenizers());
+    registry.register_for_mapping(schema.mapping(), index.tokenizers()).unwrap();
     let mut writer: IndexWriter<IndexDocument> = index.writer_with_num_threads(1, 20_000_000).unwrap();
     fill(&schema, &mut writer);
     writer.commit().unwrap();

@@ -10,11 +10,11 @@ use crate::shard::schema::count_words;
 use crate::shard::searcher::ShardSearcher;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
+use std::sync::Arc;
 use tandem_common::json::{Node, NodeValue};
 use tandem_common::mapping::field_types::print_ip;
 use tandem_common::mapping::{FieldType, FieldValue, LeafField, Mapping, ParseMode, Resolved};
 use tandem_common::pattern::matches;
-use tandem_common::settings::Settings;
 use tandem_common::{Error, Result};
 use tantivy::tokenizer::TokenizerManager;
 
@@ -95,7 +95,7 @@ impl<'m> StoredValues<'m> {
     ///
     /// # Errors
     /// `field [o] isn't a leaf field`
-    pub fn of_get(mapping: &'m Mapping, settings: &Settings, names: &[String]) -> Result<Self> {
+    pub fn of_get(mapping: &'m Mapping, analysis: impl FnOnce() -> Result<Arc<AnalyzerRegistry>>, names: &[String]) -> Result<Self> {
         let mut fields = Vec::new();
         for name in names {
             let number = leaf_named(mapping, name)?;
@@ -103,10 +103,12 @@ impl<'m> StoredValues<'m> {
             fields.extend(number.filter(is_own_name).map(|number| (number, name.clone())));
         }
         let tokenizers = TokenizerManager::default();
-        // Building analyzers may read files, and few stored fields need one.
+        // Analyzers may have to be built, and few stored fields need one.
         let mut leaves = fields.iter().filter_map(|(number, _)| mapping.leaf(*number));
         if leaves.any(|leaf| leaf.field_type == FieldType::TokenCount || leaf.options().normalizer.is_some()) {
-            AnalyzerRegistry::new(settings)?.register(&tokenizers);
+            let analysis = analysis()?;
+            analysis.register(&tokenizers);
+            analysis.register_for_mapping(mapping, &tokenizers)?;
         }
         Ok(StoredValues { mapping, fields, tokenizers })
     }

@@ -10,12 +10,13 @@ use crate::indices::recovery::progress::RecoveryCounters;
 use crate::indices::{Role, ShardKey};
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_cluster::service::PendingChange;
 use tandem_cluster::transport::ShardCalls;
 use tandem_common::env::fs;
-use tandem_common::{Context, HistoryId, IndexUuid, NodeId, PrimaryTerm, Result, SeqNo, blocking};
+use tandem_common::{Context, HistoryId, IndexUuid, NodeId, PrimaryTerm, Result, SeqNo, Settings, blocking};
+use tandem_engine::analysis::AnalyzerRegistry;
 use tandem_engine::shard::{Fork, Lineage, RetentionLease, SegmentStats, ShardStats};
 use tandem_proto::shard as wire;
 
@@ -55,6 +56,10 @@ pub enum NodeQuestion {
     /// Waits until followers have confirmed the given operation, or the whole translog if none is given. The primary must have at least
     /// this term.
     Replicated(IndexUuid, u32, PrimaryTerm, Option<SeqNo>),
+    /// Builds the analyzers of these index settings, to see whether the node can.
+    BuildAnalyzers(Settings),
+    /// Reads the files of the updateable analyzers of an index again.
+    ReloadAnalyzers(IndexUuid),
     /// A request of the module `streams`.
     Stream(Box<super::streams::StreamQuestion>),
     /// A request of the module `certificates`.
@@ -92,6 +97,8 @@ pub enum NodeAnswer {
     Task(Box<Task>),
     /// Stores, by copy.
     Stores(Vec<(ShardKey, Store)>),
+    /// The names of analyzers.
+    Analyzers(BTreeSet<String>),
     /// A response of the module `streams`.
     Stream(Box<super::streams::StreamAnswer>),
     /// A response of the module `certificates`.
@@ -188,7 +195,7 @@ pub async fn figures(services: &Services, context: &Context, uuids: Vec<IndexUui
 pub(crate) fn nodes_of(services: &Services, uuids: &[IndexUuid]) -> Vec<NodeId> {
     let state = services.cluster.state();
     let copies = uuids.iter().flat_map(|uuid| state.shards(uuid).iter().flatten());
-    let nodes: std::collections::BTreeSet<NodeId> = copies.filter_map(|copy| copy.node.clone()).collect();
+    let nodes: BTreeSet<NodeId> = copies.filter_map(|copy| copy.node.clone()).collect();
     nodes.into_iter().collect()
 }
 
@@ -231,6 +238,12 @@ async fn answer(services: &Services, context: &Context, question: NodeQuestion) 
                 CopyFigures { uuid, shard, stats: copy.stats(), leases: copy.leases(), last_op_term, fork }
             });
             return Ok(NodeAnswer::Figures(figures.collect()));
+        }
+        NodeQuestion::BuildAnalyzers(settings) => blocking::run(move || AnalyzerRegistry::new(&settings).map(drop)).await?,
+        NodeQuestion::ReloadAnalyzers(uuid) => {
+            let index = services.cluster.state().index_by_uuid(&uuid).cloned();
+            let Some(index) = index else { return Ok(NodeAnswer::Analyzers(BTreeSet::new())) };
+            return Ok(NodeAnswer::Analyzers(services.indices.reload_search_analyzers(&index).await?));
         }
         NodeQuestion::Recoveries(uuids) => return Ok(NodeAnswer::Recoveries(services.indices.recoveries(&uuids))),
         NodeQuestion::HasStore(uuid, shard) => {

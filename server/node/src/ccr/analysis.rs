@@ -2,10 +2,11 @@
 
 use super::CcrServices;
 use super::questions::CcrQuestion;
+use crate::action::admin::dictionaries;
 use crate::action::ask::{FIGURES_LIMIT, ask};
 use tandem_cluster::IndexMetadata;
 use tandem_common::settings::Settings;
-use tandem_common::settings::catalogue::INDEX_ANALYSIS;
+use tandem_common::settings::analysis::files;
 use tandem_common::{Context, Error, Result, blocking};
 use tandem_engine::analysis::{AnalyzerRegistry, has_word_file};
 
@@ -17,6 +18,7 @@ use tandem_engine::analysis::{AnalyzerRegistry, has_word_file};
 pub(super) async fn check_follower(services: &CcrServices, context: &Context, leader: &IndexMetadata, overrides: &Settings) -> Result<()> {
     let mut settings = leader.replicated_settings();
     settings.apply(overrides);
+    dictionaries::check(services, context, &settings, &leader.mapping.to_json()).await?;
     let state = services.cluster.state();
     if files(&settings).next().is_none() || state.feature_level < 6 {
         return check_here(settings).await;
@@ -43,10 +45,5 @@ pub(super) async fn check_here(settings: Settings) -> Result<()> {
 
 /// Returns the first setting that names a file which this node lacks, and that file.
 pub(super) fn missing_file(settings: &Settings) -> Option<(&str, &str)> {
-    files(settings).find(|(_, path)| !has_word_file(path))
-}
-
-fn files(settings: &Settings) -> impl Iterator<Item = (&str, &str)> {
-    let names_file = |key: &&str| key.starts_with(INDEX_ANALYSIS.prefix()) && key.ends_with("path");
-    settings.iter().map(|(key, _)| key).filter(names_file).filter_map(|key| Some((key, settings.text(key)?)))
+    files(settings).map(|file| (file.key, file.path)).find(|(_, path)| !has_word_file(path))
 }

@@ -1,7 +1,7 @@
 //! `_cat/plugins`: the built-in features that are plugins in OpenSearch.
 
 use super::{App, Call, Cell, Column, TABLE, Table, on_demand, text, wants_help};
-use crate::rest::nodes::PLUGINS;
+use crate::rest::nodes::plugins;
 use crate::rest::respond::Answer;
 use crate::rest::root::VERSION;
 use crate::rest::routes::Route;
@@ -28,7 +28,7 @@ async fn table(app: App, call: Call) -> Result<Answer> {
     }
     let mut rows = Vec::new();
     for node in nodes::pick(&app.services, "") {
-        for (name, description, _) in PLUGINS {
+        for (name, description, _) in plugins() {
             let version = Cell::Text(format!("{VERSION}.0"));
             rows.push(vec![node.id.as_str().into(), node.name.as_str().into(), name.into(), version, description.into()]);
         }

@@ -67,6 +67,7 @@ bodies:
   "HEAD *": none
   "PATCH *": Patch
   "PUT /_saved_objects/*": object
+  "POST /_console/load": object
   "POST */_bulk": lines of BulkLine
   "PUT */_bulk": lines of BulkLine
   "*/_msearch": lines of MultiSearchLine
@@ -142,6 +143,7 @@ bodies:
   "*/_open": none
   "*/_close": none
   "*/_cache/clear": none
+  "*/_refresh_search_analyzers*": none
   "*/_block/{block}": none
   "*/_cancel": none
   "*/_rethrottle": none

@@ -13,27 +13,14 @@ use super::groups::{Group, Peer};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use tandem_common::settings::catalogue::{INDEX_ANALYSIS, STANDBY_ALLOWED_CLUSTERS};
+use tandem_common::settings::analysis;
+use tandem_common::settings::catalogue::STANDBY_ALLOWED_CLUSTERS;
 use tandem_common::{Error, Result, Settings};
 
 /// Where the saved objects of all users of the console are kept.
 pub const SAVED_OBJECTS_INDEX: &str = ".tandem-console";
 /// The prefix of the indices of OpenSearch Dashboards.
 const DASHBOARDS_PREFIX: &str = ".kibana";
-/// The settings of analysis components that name a file.
-const FILE_SETTINGS: [&str; 11] = [
-    "articles_path",
-    "common_words_path",
-    "keep_words_path",
-    "keywords_path",
-    "mappings_path",
-    "protected_words_path",
-    "rules_path",
-    "stem_exclusion_path",
-    "stopwords_path",
-    "synonyms_path",
-    "type_table_path",
-];
 
 /// The copies of another cluster's analysis files. They are in the cluster state, so every node has them, also one that joins later, and
 /// a name that the other cluster chose never reaches a file system.
@@ -58,11 +45,9 @@ pub fn holds_saved_objects(index: &str) -> bool {
     index == SAVED_OBJECTS_INDEX || index.starts_with(DASHBOARDS_PREFIX)
 }
 
-/// Iterates over the paths of the analysis files that index settings name.
+/// Iterates over the paths of the analysis files that index settings name and a standby gets copies of.
 pub fn analysis_files_of(settings: &Settings) -> impl Iterator<Item = &str> {
-    let names_file =
-        |key: &&str| key.starts_with(INDEX_ANALYSIS.prefix()) && key.rsplit('.').next().is_some_and(|last| FILE_SETTINGS.contains(&last));
-    settings.iter().map(|(key, _)| key).filter(names_file).filter_map(|key| settings.text(key))
+    analysis::files(settings).filter(|file| file.is_carried).map(|file| file.path)
 }
 
 impl ClusterState {

@@ -6,6 +6,7 @@
 
 mod binary;
 mod civil;
+mod collation;
 mod completion;
 mod completion_contexts;
 mod date;
@@ -33,6 +34,8 @@ mod vector;
 mod vector_mapping;
 
 pub(super) use binary::read_base64;
+pub use collation::{COLLATION_TYPE, collation_options};
+pub(super) use collation::{collation_normalizer, is_collated};
 pub(super) use completion::read_completion;
 pub use completion::{completion_entry, completion_key, split_completion_entry};
 pub(super) use completion_contexts::read_contexts;
@@ -51,7 +54,9 @@ pub use ip::{parse_cidr, parse_ip, print_ip};
 pub use join::{Relations, parent_id_path};
 pub(super) use join::{read_join, read_relations};
 pub use moment::{Moment, parse_date_math};
-pub(super) use parameters::{Kind, Parameter, Update, accepted_and_dropped, is_strict_about_parameters, parameters, takes_fields};
+pub(super) use parameters::{
+    Kind, Parameter, Update, accepted_and_dropped, declared_parameters, is_strict_about_parameters, parameters, takes_fields,
+};
 pub(super) use percolator::pack_query;
 pub use percolator::unpack_query;
 pub use range::{RangeBounds, sortable_double, unsortable_double};

@@ -279,6 +279,46 @@ const KEYWORD: &[Parameter] = &[
     FIELDS,
 ];
 
+/// The parameters of `icu_collation_keyword` that configure its collator.
+pub(super) const COLLATION_OPTIONS: [&str; 11] = [
+    "rules",
+    "language",
+    "country",
+    "variant",
+    "strength",
+    "decomposition",
+    "alternate",
+    "case_level",
+    "case_first",
+    "numeric",
+    "variable_top",
+];
+
+const COLLATION: &[Parameter] = &[
+    INDEX,
+    DOC_VALUES,
+    STORE,
+    parameter("index_options", Kind::Word(&["docs", "freqs"]), Update::Never),
+    parameter("norms", Kind::Bool(false), Update::ToFalse),
+    BOOST,
+    META,
+    NULL_VALUE,
+    parameter("rules", Kind::Text(None), Update::Never),
+    parameter("language", Kind::Text(None), Update::Never),
+    parameter("country", Kind::Text(None), Update::Never),
+    parameter("variant", Kind::Text(None), Update::Never),
+    parameter("strength", Kind::Text(None), Update::Never),
+    parameter("decomposition", Kind::Text(None), Update::Never),
+    parameter("alternate", Kind::Text(None), Update::Never),
+    parameter("case_level", Kind::Bool(false), Update::Never),
+    parameter("case_first", Kind::Text(None), Update::Never),
+    parameter("numeric", Kind::Bool(false), Update::Never),
+    parameter("variable_top", Kind::Text(None), Update::Never),
+    parameter("hiragana_quaternary_mode", Kind::Bool(false), Update::Never),
+    parameter("ignore_above", Kind::Int(IGNORE_ABOVE_DEFAULT), Update::Free),
+    FIELDS,
+];
+
 /// The default of `ignore_above`, which means no limit.
 pub(in crate::mapping) const IGNORE_ABOVE_DEFAULT: i64 = 2_147_483_647;
 
@@ -336,6 +376,14 @@ pub(in crate::mapping) fn parameters(field_type: FieldType) -> &'static [Paramet
         | FieldType::Float
         | FieldType::HalfFloat => NUMBER,
     }
+}
+
+/// The parameters that a mapping may give a field. Those it has tell `icu_collation_keyword` from `keyword`.
+pub(in crate::mapping) fn declared_parameters(
+    field_type: FieldType,
+    given: &serde_json::Map<String, serde_json::Value>,
+) -> &'static [Parameter] {
+    if super::is_collated(given) { COLLATION } else { parameters(field_type) }
 }
 
 /// Whether all unknown parameters of a field of this type are reported in one error.

@@ -4,10 +4,12 @@
 //! time linear in the text; the corrections map every offset in its output to one in its input. · *How it fails*: bad settings when the
 //! index is created, never on a text. · *How it is tested*: tables beside the code, with offsets.
 
+mod anchors;
 mod html_strip;
 mod mapping;
 mod pattern_replace;
 
+use super::chain::utf16_length;
 use super::section::Section;
 use std::sync::Arc;
 use tandem_common::{Error, Result, budget};
@@ -48,6 +50,39 @@ impl Corrections {
     }
 }
 
+/// Builds a filtered text piece by piece, with the corrections that Lucene's normalizing char filters record.
+#[derive(Default)]
+pub(super) struct Rewritten {
+    text: String,
+    /// The length of `text` in UTF-16 units.
+    units: usize,
+    corrections: Corrections,
+}
+
+impl Rewritten {
+    /// Appends a piece that is as long as its source.
+    pub(super) fn keep(&mut self, piece: &str) {
+        self.text.push_str(piece);
+        self.units += utf16_length(piece);
+    }
+
+    pub(super) fn replace(&mut self, old: &str, new: &str) {
+        let (start, further, old_length) = (self.units, self.corrections.last(), utf16_length(old));
+        self.keep(new);
+        let new_length = self.units - start;
+        if new_length < old_length {
+            self.corrections.add(self.units, further + (old_length - new_length).cast_signed());
+        }
+        for extra in 1..=new_length.saturating_sub(old_length) {
+            self.corrections.add(start + extra, further - extra.cast_signed());
+        }
+    }
+
+    pub(super) fn finish(self) -> Filtered {
+        Filtered { text: self.text, corrections: self.corrections }
+    }
+}
+
 /// Changes a text before it is tokenized.
 pub(super) trait CharFilter: Send + Sync + std::fmt::Debug {
     /// The changed text.
@@ -79,7 +114,8 @@ pub(super) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Arc
             rules.retain(|rule| !rule.starts_with('#') || rule.contains("=>"));
             Arc::new(mapping::Mapping::new(&rules)?)
         }
+        "add_regex_start_end_anchors" => Arc::new(anchors::Anchors),
         "pattern_replace" => Arc::new(pattern_replace::PatternReplace::new(section)?),
-        _ => return Ok(None),
+        other => return super::plugins::char_filter(other, section),
     }))
 }

@@ -78,6 +78,7 @@ const NEED_SETTINGS: &[&str] = &[
     "stemmer_override",
     "synonym",
     "synonym_graph",
+    "truncate_norm",
 ];
 
 /// Whether a filter cannot be used without settings.
@@ -88,6 +89,7 @@ pub(super) fn needs_settings(type_name: &str) -> bool {
 /// Whether a filter only changes characters, so that a normalizer may use it.
 pub(super) fn is_for_normalizers(type_name: &str) -> bool {
     matches!(type_name, "lowercase" | "uppercase" | "asciifolding" | "trim" | "elision" | "decimal_digit" | "cjk_width" | "pattern_replace")
+        || matches!(type_name, "icu_folding" | "icu_normalizer" | "icu_transform" | "truncate_norm")
         || Normalization::named(type_name).is_some()
 }
 
@@ -106,6 +108,7 @@ pub(super) fn is_invalid_before_synonyms(type_name: &str) -> bool {
             | "fingerprint"
             | "min_hash"
             | "concatenate_graph"
+            | "phonetic"
     )
 }
 
@@ -126,6 +129,8 @@ pub(super) fn knows_keywords(type_name: &str) -> bool {
             | "word_delimiter"
             | "condition"
             | "predicate_token_filter"
+            | "kuromoji_baseform"
+            | "kuromoji_stemmer"
     ) || type_name.ends_with("_stem")
 }
 
@@ -152,7 +157,8 @@ pub(super) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Par
         "apostrophe" => Filter::word(letters::Apostrophe),
         "classic" => Filter::word(letters::Classic),
         "cjk_width" => Filter::word(letters::CjkWidth),
-        "truncate" => match section.count("length", 0)? {
+        // The second is of Wikimedia's plugin, and every index of CirrusSearch has it. Normalizers may use it.
+        "truncate" | "truncate_norm" => match section.count("length", 0)? {
             0 => return Err(missing("length parameter must be provided")),
             length => Filter::word(letters::Truncate(length)),
         },
@@ -177,11 +183,7 @@ pub(super) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Par
             let articles: HashSet<String> = articles.into_iter().map(small).collect();
             Filter::word(letters::Elision { articles: Arc::new(articles), ignore_case })
         }
-        "stop" => {
-            let ignore_case = section.flag("ignore_case", false)?;
-            let words = WordSet::new(stop_words(section, "english")?, ignore_case);
-            if section.flag("remove_trailing", true)? { Filter::word(words::Stop(words)) } else { Filter::expand(words::StopBefore(words)) }
-        }
+        "stop" => stop_filter(section, "english")?,
         "keep" => {
             let Some(words) = section.words("keep_words")? else {
                 return Err(missing("keep requires either `keep_words` or `keep_words_path` to be configured"));
@@ -242,7 +244,7 @@ pub(super) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Par
             Some(normalization) => Filter::word(normalization),
             None => match languages::filter(other, section)? {
                 Some(filter) => filter,
-                None => return Ok(None),
+                None => return Ok(super::plugins::filter(other, section)?.map(Part::Ready)),
             },
         },
     };
@@ -291,6 +293,13 @@ fn script(section: &Section<'_>) -> Result<Compiled> {
         .compile(&contexts::ANALYSIS, &StoredScripts::new())
 }
 
+/// Builds a `stop` filter whose default is the list of this name.
+pub(super) fn stop_filter(section: &Section<'_>, default: &str) -> Result<Filter> {
+    let ignore_case = section.flag("ignore_case", false)?;
+    let words = WordSet::new(stop_words(section, default)?, ignore_case);
+    Ok(if section.flag("remove_trailing", true)? { Filter::word(words::Stop(words)) } else { Filter::expand(words::StopBefore(words)) })
+}
+
 /// Returns the stop filter of a built-in analyzer.
 pub(super) fn analyzer_stop(section: &Section<'_>, words: Vec<String>) -> Filter {
     Filter::word(words::Stop(WordSet::new(words, section.text("stopwords_case") == Some("true"))))
@@ -304,9 +313,13 @@ pub(super) fn stop_words(section: &Section<'_>, default: &str) -> Result<Vec<Str
     if words == ["_none_"] {
         return Ok(Vec::new());
     }
-    let mut all = Vec::new();
+    let mut all = Vec::with_capacity(words.len());
     for word in words {
-        match word.strip_prefix('_').and_then(|word| word.strip_suffix('_')).filter(|name| languages::has_stop_words(name)) {
+        match word
+            .strip_prefix('_')
+            .and_then(|word| word.strip_suffix('_'))
+            .filter(|name| languages::has_stop_words(name) || (*name == default && languages::is_plugin_list(name)))
+        {
             Some(name) => all.extend(languages::stop_words(name).map(str::to_owned)),
             None => all.push(word),
         }

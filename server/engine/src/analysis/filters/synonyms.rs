@@ -17,6 +17,8 @@ pub(in crate::analysis) struct SynonymSettings {
     expand: bool,
     lenient: bool,
     graph: bool,
+    /// Whether `_refresh_search_analyzers` builds its analyzers anew.
+    pub(in crate::analysis) is_updateable: bool,
     /// `synonym_analyzer`: the built-in analyzer for the rules, instead of what precedes the filter.
     pub(in crate::analysis) analyzer: Option<String>,
 }
@@ -36,6 +38,8 @@ impl SynonymSettings {
             expand: section.flag("expand", true)?,
             lenient: section.flag("lenient", false)?,
             graph,
+            // Earlier releases ignored the setting, so their indices may have any value.
+            is_updateable: section.text("updateable") == Some("true"),
             analyzer: section.text("synonym_analyzer").map(str::to_owned),
         })
     }

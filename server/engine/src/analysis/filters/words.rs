@@ -11,7 +11,7 @@ use tandem_common::{Error, Result};
 /// A set of words, optionally case-insensitive.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct WordSet {
-    words: Arc<HashSet<String>>,
+    words: Arc<foldhash::HashSet<String>>,
     ignore_case: bool,
     longest: usize,
 }
@@ -19,7 +19,7 @@ pub(in crate::analysis) struct WordSet {
 impl WordSet {
     pub(in crate::analysis) fn new(words: impl IntoIterator<Item = impl Into<String>>, ignore_case: bool) -> WordSet {
         let small = |word: String| if ignore_case { word.chars().map(lowercase).collect() } else { word };
-        let words: HashSet<String> = words.into_iter().map(|word| small(word.into())).collect();
+        let words: foldhash::HashSet<String> = words.into_iter().map(|word| small(word.into())).collect();
         let longest = words.iter().map(String::len).max().unwrap_or(0);
         WordSet { words: Arc::new(words), ignore_case, longest }
     }

@@ -27,7 +27,7 @@ mod stop;
 
 pub(super) use analyzers::{analyzer, snowball_filters};
 pub(super) use stemmers::filter;
-pub(super) use stop::{has_stop_words, stop_words};
+pub(super) use stop::{has_stop_words, is_plugin_list, stop_words};
 
 use super::filters::letters::Elision;
 use std::sync::Arc;

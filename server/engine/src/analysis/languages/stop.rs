@@ -44,6 +44,13 @@ const LISTS: &[(&str, &str)] = lists!(
     "turkish",
 );
 
+/// The lists that only the filters of their plugin know by name.
+const PLUGIN_LISTS: &[(&str, &str)] = lists!("japanese", "smartcn");
+
+pub(in crate::analysis) fn is_plugin_list(name: &str) -> bool {
+    PLUGIN_LISTS.iter().any(|(known, _)| *known == name)
+}
+
 /// Whether a language has stop words.
 pub(in crate::analysis) fn has_stop_words(language: &str) -> bool {
     LISTS.iter().any(|(name, _)| *name == language)
@@ -51,7 +58,7 @@ pub(in crate::analysis) fn has_stop_words(language: &str) -> bool {
 
 /// The stop words of a language; empty for an unknown language.
 pub(in crate::analysis) fn stop_words(language: &str) -> impl Iterator<Item = &'static str> {
-    LISTS.iter().find(|(name, _)| *name == language).into_iter().flat_map(|(_, words)| words.split_whitespace())
+    LISTS.iter().chain(PLUGIN_LISTS).find(|(name, _)| *name == language).into_iter().flat_map(|(_, words)| words.split_whitespace())
 }
 
 #[cfg(test)]

@@ -57,7 +57,7 @@ pub(super) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Mad
         "simple_pattern" => Arc::new(longest_match::SimplePattern::new(section.text("pattern").unwrap_or_default(), false)?),
         "simple_pattern_split" => Arc::new(longest_match::SimplePattern::new(section.text("pattern").unwrap_or_default(), true)?),
         "edgeNGram" | "nGram" => return Err(old_name(type_name, "tokenizer")),
-        _ => return Ok(None),
+        other => return Ok(super::plugins::tokenizer(other, section)?.map(|tokenizer| (tokenizer, None))),
     };
     Ok(Some((tokenizer, None)))
 }

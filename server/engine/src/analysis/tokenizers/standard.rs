@@ -55,7 +55,7 @@ pub(super) fn unit_boundary(text: &str, units_max: usize) -> Option<usize> {
 
 /// Returns the start, end and type of the next token from byte `at` on. Only `length_max` UTF-16 units are scanned, so the rest of a longer
 /// token is scanned as if it started there.
-pub(super) fn next_word(text: &str, mut at: usize, length_max: usize) -> Option<(usize, usize, TokenKind)> {
+pub(in crate::analysis) fn next_word(text: &str, mut at: usize, length_max: usize) -> Option<(usize, usize, TokenKind)> {
     let bytes = text.as_bytes();
     loop {
         // ASCII that cannot start a token is skipped byte by byte.

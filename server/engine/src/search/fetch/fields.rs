@@ -162,6 +162,7 @@ impl<'s> SourceField<'s> {
         Some(match field_type {
             FieldType::Keyword | FieldType::Wildcard => match options.ignore_above {
                 Some(limit) if text.encode_utf16().count() > limit => return None,
+                _ if self.leaf.is_collated() => text.to_owned().into(),
                 _ => normalized_by(self.tokenizers, self.leaf, text).into(),
             },
             FieldType::TokenCount => options.doc_values.then(|| count_words(self.tokenizers, options, text))?.into(),

@@ -45,7 +45,7 @@ pub(super) struct Matcher {
 impl Matcher {
     pub(super) fn new(context: &QueryContext<'_>, field: &LeafField, leaves: Vec<Rc<HighlightLeaf>>) -> Self {
         let (analysis, options) = (&context.shard.analysis, field.options());
-        let analyzer = analysis.analyzer(&options.analyzer).cloned().or_else(|| analysis.typed(&options.analyzer).map(Arc::new));
+        let analyzer = analysis.analyzer(&options.analyzer).or_else(|| analysis.typed(&options.analyzer).map(Arc::new));
         let mut by_term: HashMap<String, Vec<(usize, usize)>> = HashMap::default();
         for (number, leaf) in leaves.iter().enumerate() {
             for (slot, terms) in leaf.slots.iter().enumerate() {

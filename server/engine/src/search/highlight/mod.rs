@@ -47,6 +47,7 @@ impl<'h> Highlighter<'h> {
             let own = options.query.as_ref().map(|query| query.sought(context)).transpose()?;
             let fits_pattern = |leaf: &LeafField| {
                 matches!(leaf.field_type, FieldType::Text | FieldType::Keyword | FieldType::MatchOnlyText)
+                    && !leaf.is_collated()
                     && (options.highlighter != "fvh" || fvh::can_highlight(leaf))
             };
             for name in mapping.leaves().iter().map(|leaf| &*leaf.path).filter(|name| pattern::matches(requested, name)) {

@@ -56,6 +56,7 @@ impl FuzzyQuery {
             FieldTarget::Leaf(number, leaf)
                 if leaf.field_type.is_text() || matches!(leaf.field_type, FieldType::Keyword | FieldType::FlatObject | FieldType::Join) =>
             {
+                leaf.check_spelled("fuzzy")?;
                 Some((leaf, schema.leaf_field(number).ok_or_else(|| not_searchable(leaf))?, normalized(context, leaf, &self.value)))
             }
             FieldTarget::Leaf(_, leaf) => return Err(wrong_type(leaf.field_type.name())),

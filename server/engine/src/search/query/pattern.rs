@@ -121,6 +121,9 @@ impl PatternQuery {
     }
 
     fn build_on_leaf(&self, context: &QueryContext<'_>, leaf: &LeafField, field: Field) -> Result<Built> {
+        if self.kind != PatternKind::Exact {
+            leaf.check_spelled(self.kind.name())?;
+        }
         let is_prefix = self.kind == PatternKind::Prefix;
         if is_prefix
             && !self.case_insensitive

@@ -173,7 +173,9 @@ pub(super) struct Word {
 /// `[match] analyzer [x] not found`
 pub(super) fn words(context: &QueryContext<'_>, query: &str, analyzer: &str, text: &str) -> Result<Vec<Word>> {
     let name = AnalyzerRegistry::tokenizer_name(analyzer);
-    let Some(mut tokenizer) = context.shard.searcher.index().tokenizers().get(&name) else {
+    let analysis = &context.shard.analysis;
+    let Some(mut tokenizer) = context.shard.searcher.index().tokenizers().get(&name).or_else(|| analysis.text_analyzer(analyzer)) else {
+        analysis.load_analyzer(analyzer)?;
         return Err(context.query_shard(format!("[{query}] analyzer [{analyzer}] not found"), None));
     };
     let mut stream = tokenizer.token_stream(text);

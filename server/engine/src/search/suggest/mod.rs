@@ -89,11 +89,12 @@ impl<'i> Input<'i> {
             kind: TokenKind::WORD,
             keyword: false,
             frequency: 1,
+            morpheme: None,
         }]
     }
 }
 
 fn analyzer(shard: &ShardSearcher, name: &str) -> Result<Arc<Analyzer>> {
-    let found = shard.analysis.analyzer(name).cloned().or_else(|| shard.analysis.typed(name).map(Arc::new));
+    let found = shard.analysis.analyzer(name).or_else(|| shard.analysis.typed(name).map(Arc::new));
     found.ok_or_else(|| Error::illegal_argument(format!("analyzer [{name}] doesn't exists")))
 }

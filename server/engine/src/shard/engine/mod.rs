@@ -539,7 +539,8 @@ fn open_index(
     }
     analysis.register(index.tokenizers());
     analysis.register(index.fast_field_tokenizer());
-    analysis.register_search_as_you_type(schema.mapping(), index.tokenizers());
+    analysis.register_for_mapping(schema.mapping(), index.tokenizers())?;
+    analysis.register_for_mapping(schema.mapping(), index.fast_field_tokenizer())?;
     let reader: IndexReader = index
         .reader_builder()
         .reload_policy(ReloadPolicy::Manual)

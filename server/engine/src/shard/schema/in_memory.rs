@@ -26,7 +26,7 @@ impl ShardSearcher {
         let mapping = schema.mapping();
         let tokenizers = TokenizerManager::default();
         analysis.register(&tokenizers);
-        analysis.register_search_as_you_type(mapping, &tokenizers);
+        analysis.register_for_mapping(mapping, &tokenizers)?;
         let settings =
             IndexSettings { docstore_compression: Compressor::None, docstore_compress_dedicated_thread: false, ..IndexSettings::default() };
         let index = Index::builder()

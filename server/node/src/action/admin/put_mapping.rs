@@ -4,10 +4,14 @@ use super::Acknowledged;
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, Services};
 use serde_json::Value;
+use std::sync::Arc;
 use tandem_cluster::command::{PutMapping, ReplaceMapping};
 use tandem_cluster::{Command, IndexMetadata, index_names};
-use tandem_common::mapping::{ANALYZERS_ADDED, MappingRules};
+use tandem_common::mapping::field_types::COLLATION_TYPE;
+use tandem_common::mapping::{ANALYZERS_ADDED, Mapping, MappingRules};
+use tandem_common::settings::analysis::PLUGIN_ANALYZERS;
 use tandem_common::{Context, Error, IndexUuid, Result};
+use tandem_engine::analysis::AnalyzerRegistry;
 
 /// The attempt limit of `merge_and_replace`, which retries after a concurrent mapping change.
 const MERGE_TRIES_MAX: usize = 50;
@@ -22,6 +26,11 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
     let found = resolve::indices(&state, &indices, Purpose::Metadata)?;
     for index in &found {
         resolve::refuse_blocked(&index.name, state.metadata_blocks(index))?;
+    }
+    for index in &found {
+        if let Some((analyzers, merged)) = check_analysis(services, context, index, &body).await? {
+            analyzers.check_updateable_in(merged.leaves().iter().filter(|leaf| leaf.since_version > index.mapping.version))?;
+        }
     }
     let uuids = found.iter().map(|index| index.uuid.clone()).collect();
     submit(services, context, uuids, &body).await?;
@@ -40,7 +49,29 @@ pub fn write_indices(services: &Services, indices: IndexNames) -> Result<IndexNa
 
 /// Adds the dynamically mapped fields of a document.
 pub(crate) async fn add_fields(services: &Services, context: &Context, index: &IndexMetadata, body: &Value) -> Result<()> {
+    if is_beyond_commands(body) {
+        check_analysis(services, context, index, body).await?;
+    }
     submit(services, context, vec![index.uuid.clone()], body).await
+}
+
+/// Checks that the copies of an index could go on with the analyzers and collations of a body. Returns the analyzers and the merged
+/// mapping; `None` if the body names none, or has another fault, which the merge reports.
+#[tandem_common::boxed]
+async fn check_analysis(
+    services: &Services,
+    context: &Context,
+    index: &IndexMetadata,
+    body: &Value,
+) -> Result<Option<(Arc<AnalyzerRegistry>, Mapping)>> {
+    if !has_entry(body, &|key, value| key.ends_with("analyzer") || value == COLLATION_TYPE) {
+        return Ok(None);
+    }
+    let Ok(merged) = index.mapping.merge_or_begin(body, &MappingRules::from_settings(&index.settings)) else { return Ok(None) };
+    super::dictionaries::check(services, context, &index.settings, body).await?;
+    let analyzers = services.indices.analyzers_of(index)?;
+    analyzers.check_mapping(&merged)?;
+    Ok(Some((analyzers, merged)))
 }
 
 async fn submit(services: &Services, context: &Context, uuids: Vec<IndexUuid>, body: &Value) -> Result<()> {
@@ -51,16 +82,19 @@ async fn submit(services: &Services, context: &Context, uuids: Vec<IndexUuid>, b
     services.cluster.submit(context, Command::PutMapping(PutMapping { uuids, body })).await.map(|_| ())
 }
 
-/// Whether a body has a blank field name, or an analyzer that earlier releases lack.
+/// Whether a body has a blank field name, or an analyzer or field type that earlier releases lack.
 fn is_beyond_commands(body: &Value) -> bool {
     let is_blank = |part: &str| !part.is_empty() && part.trim().is_empty();
-    let is_added =
-        |key: &str, value: &Value| key.ends_with("analyzer") && value.as_str().is_some_and(|name| ANALYZERS_ADDED.contains(&name));
+    let is_added = |name: &str| ANALYZERS_ADDED.contains(&name) || PLUGIN_ANALYZERS.contains(&name);
+    has_entry(body, &|key, value| {
+        key.split('.').any(is_blank) || value == COLLATION_TYPE || (key.ends_with("analyzer") && value.as_str().is_some_and(is_added))
+    })
+}
+
+fn has_entry(body: &Value, is_wanted: &dyn Fn(&str, &Value) -> bool) -> bool {
     match body {
-        Value::Object(fields) => {
-            fields.iter().any(|(key, value)| key.split('.').any(is_blank) || is_added(key, value) || is_beyond_commands(value))
-        }
-        Value::Array(items) => items.iter().any(is_beyond_commands),
+        Value::Object(fields) => fields.iter().any(|(key, value)| is_wanted(key, value) || has_entry(value, is_wanted)),
+        Value::Array(items) => items.iter().any(|item| has_entry(item, is_wanted)),
         _ => false,
     }
 }

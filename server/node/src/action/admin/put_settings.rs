@@ -86,6 +86,7 @@ pub fn check(
 pub(crate) async fn commit(services: &Services, context: &Context, update: UpdateIndexSettings) -> Result<Acknowledged> {
     // Some changes must reach every node before the next request. Primaries check the write blocks too, so they must know that one was
     // lifted. Likewise, every node must know that it now has to wait for followers.
+    super::dictionaries::check(services, context, &update.changes, &Value::Null).await?;
     let is_for_all_nodes = (update.changes.has_below("index.blocks") && services.cluster.state().feature_level >= 4)
         || update.changes.iter().any(|(key, _)| [SYNCHRONOUS_FOLLOWERS.key, READ_CONSISTENCY.key].contains(&key));
     if is_for_all_nodes {

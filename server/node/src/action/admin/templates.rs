@@ -280,8 +280,9 @@ pub(crate) fn mapping_of(layers: &Layers, own: &Value) -> Result<Mapping> {
 }
 
 fn compose_checked(name: &str, layers: &Layers) -> Result<()> {
-    AnalyzerRegistry::new(&layers.settings)?;
-    mapping_of(layers, &Value::Null).map(|_| ()).map_err(|error| Error::IllegalArgument {
+    let analyzers = AnalyzerRegistry::new(&layers.settings)?;
+    let check = |mapping: Mapping| analyzers.check_mapping(&mapping).and_then(|()| analyzers.check_updateable(&mapping));
+    mapping_of(layers, &Value::Null).and_then(check).map_err(|error| Error::IllegalArgument {
         reason: format!("invalid composite mappings for [{name}]"),
         cause: Some(Box::new(error)),
     })

@@ -43,7 +43,8 @@ pub async fn execute(services: &Services, _context: &Context, request: AnalyzeTe
     if analyze.analyzer.is_none() && analyze.normalizer.is_none() {
         analyze.field = field.map(|field| analysis_of(&index, &field)).transpose()?.flatten();
     }
-    blocking::run_in(Lane::Requests, move || AnalyzerRegistry::new(&index.settings)?.answer(&analyze)).await
+    let indices = std::sync::Arc::clone(&services.indices);
+    blocking::run_in(Lane::Requests, move || indices.analyzers_to_show(&index)?.answer(&analyze)).await
 }
 
 /// Resolves an index name or alias to exactly one index. Wildcards are not expanded.

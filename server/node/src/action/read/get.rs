@@ -120,7 +120,7 @@ pub(super) async fn read(services: &Services, context: &Context, action: &str, r
     let kept = SourceFilter::of_mapping(&index.mapping);
     let names = request.stored_fields.as_deref();
     let fields = match names {
-        Some(names) => StoredValues::of_get(&index.mapping, &index.settings, names)?.of_source(&result.source),
+        Some(names) => StoredValues::of_get(&index.mapping, || services.indices.analyzers_of(&index), names)?.of_source(&result.source),
         None => Map::new(),
     };
     let source = match &request.source_filter {

@@ -220,6 +220,7 @@ impl Planner<'_> {
         if let Some(definitions) = self.definitions {
             let mut settings = leader.replicated_settings();
             settings.apply(overrides);
+            crate::action::admin::dictionaries::check(self.services, self.context, &settings, &leader.mapping.to_json()).await?;
             if standby::check_with_copies(settings, definitions).await? {
                 return Ok(());
             }
