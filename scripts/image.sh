@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds the container image `tandem:latest` (or $1), which holds a static binary, this machine's CA bundle and empty data folders.
 #
+# It also holds the dictionaries that scripts/dictionaries.sh has put into dist/dictionaries.
 # It is for this machine's architecture, and is made by a container engine's `docker build`.
 # $STATIC_TANDEM names a static binary to use instead of building one; $TANDEM_PROFILE another Cargo profile than dist.
 # $CA_BUNDLE names the authorities to trust instead of this machine's.
@@ -23,6 +24,7 @@ mkdir -p dist
 install -d -m 777 "$context/root/data" "$context/root/usr/share/opensearch/data"
 install -D -m 644 "$bundle" "$context/root/etc/ssl/certs/ca-certificates.crt"
 install -m 755 "$binary" "$context/root/tandem"
+copy_dictionaries "$context/root/usr"
 for library in $(ldd "$binary" 2> /dev/null | grep -o '/[^ ]*'); do install -D "$library" "$context/root$library"; done
 cp "$context/root/tandem" dist/tandem
 cat > "$context/Dockerfile" <<'DOCKERFILE'

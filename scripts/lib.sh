@@ -13,6 +13,15 @@ cargo_binary() {
     sed -n 's/.*"executable":"\([^"]*\)".*/\1/p'
 }
 
+# copy_dictionaries PREFIX: puts those of dist/dictionaries where a program in PREFIX/bin finds them. No build downloads them.
+copy_dictionaries() {
+  local folder
+  [[ -d dist/dictionaries ]] || echo "Japanese, Korean, Chinese and Beider-Morse are left out: run scripts/dictionaries.sh first to have them." >&2
+  for folder in dist/dictionaries/*/; do
+    [[ ! -d $folder ]] || install -D -m 644 -t "$1/share/tandem/dictionaries/$(basename "$folder")" "$folder"*
+  done
+}
+
 # static_binary: prints the path of the program to distribute: $STATIC_TANDEM, or a build with $TANDEM_PROFILE (dist). That is linked
 # statically against this machine's C library, so that no other compiler is needed.
 static_binary() {

@@ -3,6 +3,7 @@
 #
 #   scripts/package.sh [VERSION]      default: the program's version
 #
+# They carry the dictionaries that scripts/dictionaries.sh has put into dist/dictionaries.
 # $STATIC_TANDEM names a binary to use instead of building one. $DEBFULLNAME and $DEBEMAIL name the package's maintainer.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -31,6 +32,7 @@ install_into() {
   install -m 644 server/web/dist/LICENSES.txt "$1/share/doc/tandem/console-licenses.txt"
   gzip -9n < CHANGELOG.md > "$1/share/doc/tandem/changelog.gz"
   cp --no-preserve=mode "$packaging"/monitoring/{alerts.yml,dashboard.json} "$packaging/statefulset.yaml" "$1/share/tandem"
+  copy_dictionaries "$1"
 }
 
 name=tandem-$version-linux-$(uname -m)
