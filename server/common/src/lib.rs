@@ -7,6 +7,7 @@
 pub mod backoff;
 pub mod blocking;
 pub mod budget;
+pub mod charset;
 pub mod checked_file;
 pub mod config;
 pub mod context;

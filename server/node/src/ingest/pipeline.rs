@@ -176,17 +176,38 @@ pub struct Needs {
 
 /// Returns the pipelines and stored scripts that a definition names.
 pub fn needs(definition: &Value) -> Needs {
-    let (mut needs, mut lists) = (Needs::default(), vec![&definition["processors"], &definition["on_failure"]]);
+    let mut needs = Needs::default();
+    for (kind, options) in all_processors(definition) {
+        let pipeline = options["name"].as_str().filter(|name| kind == "pipeline" && !name.contains("{{"));
+        needs.pipelines.extend(pipeline.map(str::to_owned));
+        let scripts = [options["id"].as_str().filter(|_| kind == "script"), options["if"]["id"].as_str()];
+        needs.scripts.extend(scripts.into_iter().flatten().map(str::to_owned));
+    }
+    needs
+}
+
+/// Names the first processor of a definition that nodes below feature level 8 lack.
+pub fn level_8_feature(definition: &Value) -> Option<String> {
+    let (kind, _) = all_processors(definition).into_iter().find(|(kind, _)| ["attachment", "geoip"].contains(kind))?;
+    Some(format!("processor [{kind}]"))
+}
+
+/// Returns what this node lacks to run a valid definition. It blocks.
+pub fn warnings(definition: &Value) -> BTreeSet<String> {
+    let lookups = all_processors(definition).into_iter().filter(|(kind, _)| *kind == "geoip");
+    lookups.filter_map(|(_, options)| Some(processors::missing_database(options)?.to_string())).collect()
+}
+
+/// The types and options of the processors at any depth.
+fn all_processors(definition: &Value) -> Vec<(&str, &Value)> {
+    let (mut all, mut lists) = (Vec::new(), vec![&definition["processors"], &definition["on_failure"]]);
     while let Some(list) = lists.pop() {
         for (kind, options) in listed(list) {
             lists.extend([&options["on_failure"], &options["processor"]]);
-            let pipeline = options["name"].as_str().filter(|name| kind == "pipeline" && !name.contains("{{"));
-            needs.pipelines.extend(pipeline.map(str::to_owned));
-            let scripts = [options["id"].as_str().filter(|_| kind == "script"), options["if"]["id"].as_str()];
-            needs.scripts.extend(scripts.into_iter().flatten().map(str::to_owned));
+            all.push((kind, options));
         }
     }
-    needs
+    all
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use super::Services;
 use super::admin::Acknowledged;
 use super::admin::publish::publish;
 use crate::ingest::simulate::{self, SimulateRequest, Simulated};
-use crate::ingest::validate;
+use crate::ingest::{level_8_feature, validate, warnings};
 use serde_json::{Map, Value};
 use std::sync::Arc;
 use tandem_cluster::command::ingest::IngestCommand;
@@ -25,9 +25,14 @@ pub async fn put(services: &Services, context: &Context, id: String, definition:
         let reason = format!("Pipeline id [{id}] exceeds maximum length of {ID_BYTES_MAX} UTF-8 bytes (actual: {} bytes)", id.len());
         return Err(Error::illegal_argument(reason));
     }
-    let (scripts, processors_max) =
-        (Arc::clone(&services.cluster.state().scripts), MAX_INGEST_PROCESSORS.get(&services.cluster_settings()));
-    let checked = move || validate(&id, &definition, &scripts, processors_max).map(|()| IngestCommand::Put { id, definition });
+    let (state, processors_max) = (services.cluster.state(), MAX_INGEST_PROCESSORS.get(&services.cluster_settings()));
+    let shown = context.warnings.clone();
+    let checked = move || {
+        level_8_feature(&definition).map_or(Ok(()), |feature| state.require_feature_level(8, &feature))?;
+        validate(&id, &definition, &state.scripts, processors_max)?;
+        shown.extend(warnings(&definition));
+        Ok(IngestCommand::Put { id, definition })
+    };
     publish(services, context, Command::Ingest(Box::new(services.ingest.in_turn(checked).await?))).await
 }
 

@@ -1,5 +1,6 @@
 //! The catalogue of processors that change a document. `drop`, `foreach` and `pipeline` are control flow, so they are in `execution`.
 
+mod attachment;
 mod community_id;
 mod convert;
 mod csv;
@@ -7,6 +8,7 @@ mod date;
 mod dissect;
 mod fields;
 mod fingerprint;
+mod geoip;
 mod grok;
 mod key_values;
 mod script;
@@ -15,6 +17,7 @@ mod strings;
 mod user_agent;
 
 pub use self::grok::grok_patterns;
+pub(super) use geoip::missing_database;
 pub(super) use script::IngestScript;
 
 use super::Document;
@@ -31,6 +34,7 @@ type Build = fn(&mut Config<'_>) -> Result<Change>;
 
 pub(super) const CATALOGUE: &[(&str, Build)] = &[
     ("append", fields::append),
+    ("attachment", attachment::build),
     ("bytes", strings::bytes),
     ("community_id", community_id::build),
     ("convert", convert::convert),
@@ -42,6 +46,7 @@ pub(super) const CATALOGUE: &[(&str, Build)] = &[
     ("dot_expander", fields::dot_expander),
     ("fail", script::fail),
     ("fingerprint", fingerprint::build),
+    ("geoip", geoip::build),
     ("grok", grok::build),
     ("gsub", strings::gsub),
     ("html_strip", strings::html_strip),

@@ -1,0 +1,123 @@
+//! What is taken from a file, and the limits on taking it.
+
+use encoding_rs::{BIG5, EUC_KR, Encoding, GBK, MACINTOSH, SHIFT_JIS, UTF_8, UTF_16LE, WINDOWS_1252};
+use std::cell::Cell;
+use std::fmt::Display;
+use std::io::{self, Read, Seek, SeekFrom};
+use tandem_common::{Error, Result, budget};
+
+/// The total size of the parts of one file that are unpacked and read.
+const UNPACKED_BYTES_MAX: usize = 128 << 20;
+
+/// The text and the properties of a file. A property that the file lacks is empty.
+#[derive(Default)]
+pub(super) struct Extracted {
+    content: String,
+    /// In UTF-16 code units, as OpenSearch counts them.
+    chars: usize,
+    chars_max: usize,
+    pub(super) content_type: String,
+    pub(super) title: String,
+    pub(super) author: String,
+    pub(super) keywords: String,
+    pub(super) date: String,
+}
+
+impl Extracted {
+    pub(super) fn new(chars_max: usize) -> Self {
+        Self { chars_max, ..Self::default() }
+    }
+
+    pub(super) fn content(&self) -> &str {
+        &self.content
+    }
+
+    pub(super) fn chars(&self) -> usize {
+        self.chars
+    }
+
+    /// Whether more text would be dropped.
+    pub(super) fn is_full(&self) -> bool {
+        self.chars >= self.chars_max
+    }
+
+    pub(super) fn push(&mut self, text: &str) {
+        text.chars().take(self.chars_max.saturating_sub(self.chars)).for_each(|letter| self.push_char(letter));
+    }
+
+    pub(super) fn push_char(&mut self, letter: char) {
+        budget::tick();
+        if !self.is_full() {
+            self.chars += letter.len_utf16();
+            self.content.push(if letter.is_ascii_control() && !letter.is_ascii_whitespace() { ' ' } else { letter });
+        }
+    }
+
+    /// Ends a word or a line, unless it has just ended.
+    pub(super) fn separate(&mut self, separator: char) {
+        let has_ended = |last: char| last == '\n' || (separator != '\n' && last.is_whitespace());
+        if !self.content.chars().next_back().is_none_or(has_ended) {
+            self.push_char(separator);
+        }
+    }
+}
+
+/// Counts the bytes that have been unpacked from a file.
+#[derive(Default)]
+pub(super) struct Unpacked(Cell<usize>);
+
+impl Unpacked {
+    pub(super) fn left(&self) -> usize {
+        UNPACKED_BYTES_MAX.saturating_sub(self.0.get())
+    }
+
+    pub(super) fn add(&self, bytes: usize) -> Result<()> {
+        budget::spend(bytes / 16 + 1);
+        self.0.set(self.0.get().saturating_add(bytes));
+        if self.left() == 0 { Err(Self::exceeded()) } else { Ok(()) }
+    }
+
+    pub(super) fn exceeded() -> Error {
+        Error::illegal_argument(format!("the file unpacks to more than [{UNPACKED_BYTES_MAX}] bytes; a lower [indexed_chars] may help"))
+    }
+}
+
+/// A reader at which a library can be stopped, and whose bytes count as unpacked.
+pub(super) struct Metered<'a, R>(pub(super) R, pub(super) &'a Unpacked);
+
+impl<R: Read> Read for Metered<'_, R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.0.read(buffer)?;
+        self.1.add(count).map(|()| count).map_err(|error| io::Error::other(error.to_string()))
+    }
+}
+
+impl<R: Seek> Seek for Metered<'_, R> {
+    fn seek(&mut self, position: SeekFrom) -> io::Result<u64> {
+        self.0.seek(position)
+    }
+}
+
+/// Returns the error for a file that cannot be read.
+pub(super) fn unreadable(reason: impl Display) -> Error {
+    Error::illegal_argument(reason.to_string())
+}
+
+/// Returns the error for a file that needs a password.
+pub(super) fn encrypted() -> Error {
+    Error::named("encrypted_document_exception", 400, "Unable to process: document is encrypted")
+}
+
+/// Returns the encoding of a Windows code page.
+pub(super) fn code_page(number: u32) -> &'static Encoding {
+    match number {
+        932 => SHIFT_JIS,
+        936 => GBK,
+        949 => EUC_KR,
+        950 => BIG5,
+        1200 => UTF_16LE,
+        10_000 => MACINTOSH,
+        65_001 => UTF_8,
+        _ => Encoding::for_label(format!("windows-{number}").as_bytes()).unwrap_or(WINDOWS_1252),
+    }
+}

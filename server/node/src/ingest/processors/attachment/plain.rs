@@ -1,0 +1,42 @@
+//! Text files: finds their encoding, and tells HTML and binary files from them.
+
+use super::extracted::Extracted;
+use super::html;
+use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
+use tandem_common::{budget, charset};
+
+/// The bytes from which the kind of a file is told.
+const HEAD_BYTES: usize = 2_048;
+const HTML_STARTS: [&str; 9] = ["<!doctype html", "<html", "<head", "<body", "<title", "<h1", "<div", "<p>", "<meta"];
+
+pub(super) fn read(bytes: &[u8], out: &mut Extracted) {
+    let guessed = || (!charset::is_binary(bytes)).then(|| charset::guess(bytes).unwrap_or(WINDOWS_1252));
+    let Some(encoding) = charset::of_head(bytes).or_else(guessed) else {
+        return "application/octet-stream".clone_into(&mut out.content_type);
+    };
+    let head = encoding.decode(&bytes[..bytes.len().min(HEAD_BYTES)]).0.to_ascii_lowercase();
+    let is_html = head.trim_start().starts_with('<') && HTML_STARTS.iter().any(|start| head.contains(start));
+    let encoding = declared_encoding(&head).filter(|_| is_html && Encoding::for_bom(bytes).is_none()).unwrap_or(encoding);
+    // Tika's names for Western text.
+    let name = if encoding == WINDOWS_1252 && !bytes.iter().any(|byte| matches!(byte, b'\r' | 0x80..0xa0)) {
+        "ISO-8859-1"
+    } else {
+        encoding.name()
+    };
+    out.content_type = format!("text/{}; charset={name}", if is_html { "html" } else { "plain" });
+    let text = encoding.decode(bytes).0;
+    budget::checkpoint();
+    if is_html {
+        html::read(&text, out);
+    } else {
+        out.push(&text);
+        out.push_char('\n');
+    }
+}
+
+/// Returns the encoding that the beginning of a page names.
+fn declared_encoding(head: &str) -> Option<&'static Encoding> {
+    let label = head.split_once("charset=")?.1.trim_start_matches(['"', '\'', ' ']).split(['"', '\'', ' ', '>', ';', '/']).next()?;
+    // A page that could be read this far as ASCII is not in UTF-16, whatever it says.
+    Encoding::for_label_no_replacement(label.as_bytes()).map(|encoding| if encoding.is_ascii_compatible() { encoding } else { UTF_8 })
+}
