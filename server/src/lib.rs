@@ -13,6 +13,7 @@ mod escape;
 mod grpc;
 mod identity;
 mod invitation;
+mod load;
 pub mod logging;
 pub mod rest;
 mod run;

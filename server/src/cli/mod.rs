@@ -18,6 +18,7 @@ mod demo;
 mod doctor;
 mod health;
 mod interruption;
+mod load;
 mod manual;
 mod output;
 mod plan;
@@ -101,6 +102,8 @@ pub enum Verb {
     Cat(cat::Arguments),
     /// Sends one request and prints the response
     Req(req::Arguments),
+    /// Loads CSV, JSON and bulk files into an index
+    Load(Box<load::Arguments>),
     /// Starts, watches and pauses replication, and fails over and back
     Replication(Box<replication::Arguments>),
     /// Connects and pairs clusters, and tests their connections
@@ -169,6 +172,7 @@ impl Arguments {
             Verb::Demo(arguments) => Box::pin(demo::run(arguments, &self.node, output)).await,
             Verb::Doctor(arguments) => Box::pin(doctor::run(arguments, output)).await,
             Verb::Health(arguments) => Box::pin(health::run(arguments, output)).await,
+            Verb::Load(arguments) => Box::pin(load::run(arguments, output)).await,
             Verb::Man { folder } => manual::man(folder.as_deref(), output),
             Verb::Remote(arguments) => Box::pin(remote::run(arguments, output)).await,
             Verb::Replication(arguments) => Box::pin(replication::run(arguments, output)).await,

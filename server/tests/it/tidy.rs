@@ -9,7 +9,7 @@ const FLOORS: [(&str, &[&str]); 5] = [
     ("engine", &["script", "analysis", "shard", "search"]),
     ("cluster", &["state", "transport", "allocation", "command", "raft", "coordination"]),
     ("node", &["audit", "authentication", "authorization", "ingest", "snapshots", "indices", "action", "ccr", "lifecycle"]),
-    ("", &["cli", "identity", "rest", "grpc"]),
+    ("", &["load", "cli", "identity", "rest", "grpc"]),
 ];
 
 /// The allowed violations, as (path, module used, reason). An unused entry fails the test.

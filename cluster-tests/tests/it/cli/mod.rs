@@ -3,6 +3,7 @@
 mod demo;
 mod failover;
 mod groups;
+mod load;
 mod read_only;
 mod snapshots;
 

@@ -5,6 +5,7 @@
 
 mod assets;
 mod cors;
+mod load;
 
 pub(super) use cors::Cors;
 
@@ -37,6 +38,7 @@ pub(super) fn routes() -> Vec<Route> {
         Route::new(READ, "/_console/{file}", main, &[], file),
         Route::new(&[Method::GET], CONFIG, main, &[], config),
         Route::new(&[Method::GET], "/_console/settings", Action("cluster:monitor/settings"), &[], settings),
+        Route::new(&[Method::POST], "/_console/load", Action("console:load/execute"), &[], load::step),
     ]
 }
 

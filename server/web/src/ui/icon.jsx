@@ -28,6 +28,7 @@ const PATHS = {
   terminal: "M3 4l4 4-4 4M8.5 12.5H13",
   trash: "M2.5 4h11M6 4V2h4v2M4 4l.7 10h6.6L12 4",
   up: "M4 10l4-4 4 4",
+  upload: "M8 10.5V2M4.5 5.5 8 2l3.5 3.5M2.5 10v3.5h11V10",
 };
 
 /** A decoration: the control that holds it needs a text or an `aria-label`. */

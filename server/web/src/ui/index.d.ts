@@ -23,7 +23,9 @@ export const FormDialog: Component<
   DialogProps & { submit: string; dismiss?: string; danger?: boolean; disabled?: boolean; onSubmit: () => unknown }
 >;
 export const Icon: Component<{ name: string }>;
+export const Meter: Component<{ percent: number; tone?: Tone }>;
 export const Note: Component<{ tone?: Tone; role?: string }>;
 export const Panel: Component<{ title: string; actions?: ComponentChildren }>;
+export const Scroll: Component<{ label: string }>;
 export function copy(text: string, confirmation?: string): Promise<void>;
 export function toast(text: string, tone?: Tone): void;

@@ -1,0 +1,38 @@
+//! `tandem load`.
+
+use super::at;
+use crate::NODE;
+use flate2::{Compression, write::GzEncoder};
+use serde_json::{Value, json};
+use std::fs;
+use std::io::Write as _;
+use tandem_cluster_tests::process::TestNode;
+
+#[test]
+fn files_are_loaded_after_their_questions_and_refused_rows_are_kept() {
+    let (node, folder) = (TestNode::start(NODE, "load"), tempfile::tempdir().unwrap());
+    let path = |name: &str| folder.path().join(name).display().to_string();
+    let rows: String = (0..50).map(|n| format!("{n};{n},5;01/02/2024;10.0.0.{n}\r\n")).collect();
+    let mut packer = GzEncoder::new(Vec::new(), Compression::fast());
+    write!(packer, "n;total;day;from\r\n{rows}50;1;01/02/2024;nowhere\r\n51;1\r\n").unwrap();
+    fs::write(path("a.csv.gz"), packer.finish().unwrap()).unwrap();
+    fs::write(path("b.json"), r#"[{"n": 60, "total": 2, "day": "2024-05-06", "note": "x"}]"#).unwrap();
+    let load = format!("load orders {} {} --id n --refused {}", path("a.csv.gz"), path("b.json"), path("refused"));
+
+    at(&node, &load).ends_with(1).says(&["ambiguous date [01/02/2024] in line 2", "--date-format dd/MM/yyyy or"]);
+    at(&node, &format!("{load} --date-format dd/MM/yyyy --dry-run")).ends_with(0).says(&["CSV with semicolons", "double"]);
+    node.must(404, "GET", "/orders", None);
+    let result = at(&node, &format!("{load} --date-format dd/MM/yyyy --json")).ends_with(1).json();
+    assert_eq!((&result["loaded"], &result["refused"]), (&json!(51), &json!(2)));
+    assert_eq!(node.must(200, "GET", "/orders/_source/7", None), json!({"n": 7, "total": 7.5, "day": "2024-02-01", "from": "10.0.0.7"}));
+    assert_eq!(node.must(200, "GET", "/orders/_count?q=from:10.0.0.9", None)["count"], 1);
+    let refused: Vec<Value> =
+        fs::read_to_string(path("refused")).unwrap().lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    assert_eq!((&refused[0]["line"], &refused[1]["line"], &refused[1]["row"]), (&json!(52), &json!(53), &json!("51;1")));
+    assert!(refused[0]["reason"].as_str().unwrap().contains("nowhere"), "{refused:?}");
+
+    // The second action would have its whole bulk request refused.
+    fs::write(path("c"), "{\"delete\":{\"_index\":\"old\",\"_id\":\"7\"}}\n{\"index\":{\"x\":1}}\n{}\n{\"index\":{}}\n{\"n\":70}").unwrap();
+    at(&node, &format!("load orders {} --refused {}", path("c"), path("refused"))).ends_with(1).says(&["2 rows loaded", "line 2"]);
+    node.must(404, "GET", "/orders/_doc/7", None);
+}

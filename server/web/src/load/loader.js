@@ -1,0 +1,165 @@
+// @ts-check
+// Loads files as `tandem load` does. The node reads their chunks; this module keeps the state between them and sends the bulk requests.
+
+import { ApiError, errorOf, path } from "../lib/api.js";
+
+/** @import { Cluster } from "../lib/api.js" */
+/** @typedef {Record<string, string | number | string[]>} Options the options of `tandem load`, by their names */
+/** @typedef {{line: number, row: string, bulk: string}} Item */
+/** @typedef {{line: number, row: string, reason: string}} Refusal */
+/** @typedef {{loaded: number, refused: (Refusal & {file: string})[]}} Outcome */
+/**
+ * @typedef {object} Plan
+ * @property {{name: string, rows: number, read_as: string}[]} files
+ * @property {{name: string, type: string, note: string}[]} fields
+ * @property {{properties: object}} mappings
+ * @property {{text: string, choices: [string, string][]}[]} questions
+ * @property {object[]} conversions
+ * @property {boolean} exists
+ */
+/** @typedef {{cluster: Cluster, files: File[], options: Options, signal: AbortSignal, onProgress: (bytes: number) => void}} Job */
+
+const CHUNK_BYTES = 1 << 20;
+const BUSY_PAUSE_MILLIS = 1000;
+const BUSY_PAUSES_MAX = 60;
+/** The browser holds the refused rows, so a load ends after this many. */
+const REFUSED_MAX = 100_000;
+
+/**
+ * Yields the chunks of a file as base64, unpacked, each with whether it is the last.
+ * @param {File} file
+ * @param {(bytes: number) => void} onRead
+ * @returns {AsyncGenerator<{chunk: string, is_last: boolean}>}
+ */
+async function* chunksOf(file, onRead) {
+  const [first, second] = new Uint8Array(await file.slice(0, 2).arrayBuffer());
+  let position = 0;
+  const raw = new ReadableStream({
+    async pull(controller) {
+      // Small slices bound what one of them can unpack to.
+      const slice = new Uint8Array(await file.slice(position, position + CHUNK_BYTES / 16).arrayBuffer());
+      position += slice.length;
+      onRead(slice.length);
+      if (slice.length) controller.enqueue(slice);
+      else controller.close();
+    },
+  });
+  const reader = (first === 0x1f && second === 0x8b ? raw.pipeThrough(new DecompressionStream("gzip")) : raw).getReader();
+  const unreadable = () => Promise.reject(new Error(`${file.name} cannot be read: it is damaged or cut off, or it has been changed`));
+  for (let bytes = "", isLast = false; !isLast; ) {
+    const { value = [], done } = await reader.read().catch(unreadable);
+    for (let at = 0; at < value.length; at += 8192) bytes += String.fromCharCode(...value.subarray(at, at + 8192));
+    isLast = done;
+    if (isLast || bytes.length >= CHUNK_BYTES) {
+      yield { chunk: btoa(bytes), is_last: isLast };
+      bytes = "";
+    }
+  }
+}
+
+/** @type {(job: Job, body: object) => Promise<any>} */
+const step = ({ cluster, options, signal }, body) => cluster.post("/_console/load", { options, ...body }, { signal });
+
+/**
+ * Reads the files once, and returns what is known about each.
+ * @param {Job} job
+ */
+export async function surveyFiles(job) {
+  const surveys = [];
+  for (const file of job.files) {
+    let survey = { name: file.name };
+    for await (const chunk of chunksOf(file, job.onProgress)) ({ survey } = await step(job, { survey, ...chunk }));
+    surveys.push(survey);
+  }
+  return surveys;
+}
+
+/**
+ * @param {Job} job
+ * @param {object[]} surveys
+ * @param {string} index
+ * @returns {Promise<Plan>}
+ */
+export async function planFor(job, surveys, index) {
+  const { cluster, signal } = job;
+  const found = await cluster.request("GET", path`/${index}/_mapping`, undefined, { signal });
+  if (!found.ok && found.status !== 404) throw errorOf(found);
+  const mappings = found.ok
+    ? found.json[Object.keys(found.json).sort().at(-1) ?? ""]?.mappings
+    : (await cluster.request("POST", path`/_index_template/_simulate_index/${index}`, undefined, { signal })).json?.template?.mappings;
+  return { ...(await step(job, { surveys, mappings })), exists: found.ok };
+}
+
+/**
+ * Loads the files, and counts in `outcome`, which so also tells how far a failed load has come.
+ * @param {Job} job
+ * @param {Plan} plan
+ * @param {string} index
+ * @param {Outcome} outcome
+ */
+export async function loadFiles(job, { mappings, exists, conversions }, index, outcome) {
+  const { cluster } = job;
+  if (!exists) {
+    // A template may keep the name for a data stream.
+    const asStream = (/** @type {unknown} */ error) =>
+      cluster.put(path`/_data_stream/${index}`, undefined).catch(() => Promise.reject(error));
+    await cluster.put(path`/${index}`, { mappings }).catch(asStream);
+  }
+  if (Object.keys(mappings.properties).length) await cluster.put(path`/${index}/_mapping`, mappings);
+  for (const [position, file] of job.files.entries()) {
+    let conversion = conversions[position];
+    for await (const chunk of chunksOf(file, job.onProgress)) {
+      const batch = await step(job, { conversion, ...chunk });
+      conversion = batch.conversion;
+      /** @type {Refusal[]} */
+      const refusals = batch.refusals.concat(await send(job, index, batch.items, outcome));
+      for (const refusal of refusals.sort((a, b) => a.line - b.line)) outcome.refused.push({ file: file.name, ...refusal });
+      if (outcome.refused.length > REFUSED_MAX) throw new Error("Too many rows are refused. The command tandem load has no such limit.");
+    }
+  }
+  await cluster.request("POST", path`/${index}/_refresh`, undefined);
+}
+
+/**
+ * Sends rows, and returns those that are refused. Only what the server has said it did not take is sent again.
+ * @param {Job} job
+ * @param {string} index
+ * @param {Item[]} items
+ * @param {Outcome} outcome
+ * @returns {Promise<Refusal[]>}
+ */
+async function send(job, index, items, outcome) {
+  /** @type {Refusal[]} */
+  const refusals = [];
+  const refuse = (/** @type {Item} */ { line, row }, /** @type {ApiError} */ { message }) => refusals.push({ line, reason: message, row });
+  const parts = [items];
+  for (let part = parts.pop(), pauses = 0; part?.length; part = parts.pop()) {
+    job.signal.throwIfAborted();
+    const body = part.map((item) => item.bulk).join("");
+    const response = await job.cluster.request("POST", path`/${index}/_bulk`, body, { timeout: 0, contentType: "application/x-ndjson" });
+    if (!response.ok && ![400, 413, 429].includes(response.status)) throw errorOf(response);
+    // One row can have the whole request refused, and a smaller request may fit. Halving finds out.
+    if (!response.ok && part.length > 1) {
+      parts.push(part.slice(part.length >> 1), part.slice(0, part.length >> 1));
+      continue;
+    }
+    const busy = [];
+    for (const [position, item] of part.entries()) {
+      const { status, error } = response.ok
+        ? Object.values(response.json.items[position])[0]
+        : { ...response.json, status: response.status };
+      const failure = () => errorOf({ status, json: { error }, text: "" });
+      if (response.ok && !error) outcome.loaded++;
+      else if (status === 429) busy.push(item);
+      else if ([401, 403, 503].includes(status)) throw failure();
+      else refuse(item, failure());
+    }
+    pauses = busy.length ? pauses + 1 : 0;
+    if (pauses > BUSY_PAUSES_MAX) throw new ApiError(429, "", "The cluster keeps answering 429.");
+    if (pauses) {
+      await new Promise((resolve) => setTimeout(resolve, BUSY_PAUSE_MILLIS));
+      parts.push(busy);
+    }
+  }
+  return refusals;
+}

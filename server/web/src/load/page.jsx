@@ -1,0 +1,248 @@
+// @ts-check
+// The Load page: a drop target for files, the mapping that they would get, and the outcome.
+
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { bytes, count, plural } from "../lib/format.js";
+import { href } from "../lib/router.js";
+import { Button, ErrorNote, Field, Icon, Meter, Note, Panel, Scroll } from "../ui/index.js";
+import { loadFiles, planFor, surveyFiles } from "./loader.js";
+import "./load.css";
+
+/** @import { Cluster } from "../lib/api.js" */
+/** @import { Job, Options, Outcome, Plan } from "./loader.js" */
+
+const TYPES = ["text", "keyword", "long", "double", "boolean", "date", "ip", "geo_point"];
+/** The options that may be given many times. */
+const LISTS = ["type", "date-format"];
+const SHOWN_REFUSALS = 20;
+
+/** @param {string} name of a file */
+const indexFor = (name) =>
+  name
+    .toLowerCase()
+    .replace(/(\.(csv|tsv|txt|json|jsonl|ndjson|gz))+$/, "")
+    .replace(/[^\p{L}\p{N}]+/gu, "-")
+    .replace(/^-|-$/g, "");
+
+/** @param {{cluster: Cluster}} props */
+function Page({ cluster }) {
+  const [files, setFiles] = useState(/** @type {File[]} */ ([]));
+  const [index, setIndex] = useState("");
+  const [options, setOptions] = useState(/** @type {Options} */ ({}));
+  const [plan, setPlan] = useState(/** @type {Plan | null} */ (null));
+  const [outcome, setOutcome] = useState(/** @type {Outcome | null} */ (null));
+  const [work, setWork] = useState(/** @type {{label: string, done: number} | null} */ (null));
+  const [error, setError] = useState(/** @type {unknown} */ (null));
+  const running = useRef(new AbortController());
+  // Only these options change how a file is cut into rows.
+  const surveyed = useMemo(
+    () => ({ surveys: /** @type {object[] | null} */ (null) }),
+    [files, options.encoding, options.delimiter, options["header-line"]],
+  );
+
+  /** @type {(label: string, act: (job: Job) => Promise<void>) => Promise<void>} */
+  const run = async (label, act) => {
+    running.current.abort();
+    running.current = new AbortController();
+    const { signal } = running.current;
+    let done = 0;
+    const onProgress = (/** @type {number} */ more) => {
+      done += more;
+      if (!signal.aborted) setWork({ label, done });
+    };
+    setError(null);
+    onProgress(0);
+    await act({ cluster, files, options, signal, onProgress }).catch((failure) => signal.aborted || setError(failure));
+    if (running.current.signal === signal) setWork(null);
+  };
+  useEffect(() => () => running.current.abort(), []);
+  useEffect(() => {
+    setPlan(null);
+    setOutcome(null);
+    if (!files.length || !index) return;
+    run("Reading", async (job) => {
+      surveyed.surveys ??= await surveyFiles(job);
+      const next = await planFor(job, surveyed.surveys, index);
+      if (!job.signal.aborted) setPlan(next);
+    });
+  }, [files, index, options]);
+
+  const choose = (/** @type {File[]} */ chosen) => {
+    setFiles(chosen);
+    setIndex(indexFor(chosen[0].name) || "data");
+    setOptions({});
+  };
+  /** @type {(option: string, value: string) => void} */
+  const answer = (option, value) => {
+    const { [option]: before = [], ...others } = options;
+    const given = LISTS.includes(option) ? [...[before].flat().map(String), value] : option === "header-line" ? Number(value) : value;
+    setOptions(value ? { ...others, [option]: given } : others);
+  };
+  const load = (/** @type {Plan} */ chosen) =>
+    run("Loading", async (job) => {
+      const counted = { loaded: 0, refused: [] };
+      await loadFiles(job, chosen, index, counted).finally(() => setOutcome(counted));
+    });
+  const isLoading = work?.label === "Loading";
+  const total = files.reduce((sum, file) => sum + file.size, 0);
+  /** @type {(option: string, label: string, hint: string) => import("preact").VNode} */
+  const input = (option, label, hint) => (
+    <Field label={label} hint={hint}>
+      <input value={String(options[option] ?? "")} onChange={(event) => answer(option, event.currentTarget.value)} />
+    </Field>
+  );
+
+  return (
+    <div class="stack load">
+      {!isLoading && <DropTarget onFiles={choose} />}
+      {files.length > 0 && (
+        <fieldset class="stack" disabled={isLoading}>
+          <Field label="Index" hint={plan?.exists ? "It exists: the rows are added to it." : undefined}>
+            <input value={index} onChange={(event) => setIndex(event.currentTarget.value.trim())} />
+          </Field>
+          <details>
+            <summary>More options</summary>
+            <div class="row">
+              {input("id", "Id field", "Otherwise ids are generated")}
+              {input("time-zone", "Time zone", "Of times that name none; otherwise UTC")}
+              {input("encoding", "Encoding", "Such as windows-1252")}
+              {input("delimiter", "Delimiter", "One character, or tab")}
+              {input("header-line", "Line of the header", "0 for none")}
+            </div>
+          </details>
+          {plan && !outcome && <Preview plan={plan} onAnswer={answer} onLoad={() => load(plan)} />}
+        </fieldset>
+      )}
+      {work && (
+        <div class="row" role="status">
+          <Meter percent={(100 * work.done) / total} />
+          {work.label}: {bytes(work.done)} of {bytes(total)}
+          {isLoading && <Button onClick={() => running.current.abort()}>Stop</Button>}
+        </div>
+      )}
+      <ErrorNote error={error} />
+      {outcome && <Result outcome={outcome} index={index} isWhole={!error && !running.current.signal.aborted} />}
+    </div>
+  );
+}
+
+/** @param {{onFiles: (files: File[]) => void}} props */
+function DropTarget({ onFiles }) {
+  const [isOver, setOver] = useState(false);
+  const take = (/** @type {FileList | null | undefined} */ list) => list?.length && onFiles([...list]);
+  /** @param {DragEvent} event */
+  const drag = (event) => {
+    event.preventDefault();
+    setOver(event.type === "dragover");
+    if (event.type === "drop") take(event.dataTransfer?.files);
+  };
+  return (
+    <label class={`drop-target ${isOver ? "over" : ""}`} onDragOver={drag} onDragLeave={drag} onDrop={drag}>
+      <Icon name="upload" />
+      <strong>Drop files here, or choose them</strong>
+      <small>CSV, JSON arrays, JSON lines or bulk files, gzipped or not</small>
+      <input
+        type="file"
+        multiple
+        class="sr-only"
+        onChange={(event) => {
+          take(event.currentTarget.files);
+          event.currentTarget.value = "";
+        }}
+      />
+    </label>
+  );
+}
+
+/** @param {{plan: Plan, onAnswer: (option: string, value: string) => void, onLoad: () => void}} props */
+function Preview({ plan, onAnswer, onLoad }) {
+  const rows = plan.files.reduce((sum, file) => sum + file.rows, 0);
+  return (
+    <>
+      <Panel title="Mapping">
+        <ul class="entries">
+          {plan.files.map((file, position) => (
+            <li key={position}>
+              <strong>{file.name}</strong> <small>{`${plural(file.rows, "row")}; ${file.read_as}`}</small>
+            </li>
+          ))}
+        </ul>
+        <Scroll label="Fields">
+          <table>
+            <thead>
+              <tr>
+                <th scope="col">Field</th>
+                <th scope="col">Type</th>
+                <th scope="col">Note</th>
+              </tr>
+            </thead>
+            <tbody>
+              {plan.fields.map(({ name, type, note }) => (
+                <tr key={name}>
+                  <th scope="row">{name}</th>
+                  <td>
+                    <select
+                      aria-label={`Type of ${name}`}
+                      value={type}
+                      onChange={(event) => onAnswer("type", `${name}=${event.currentTarget.value}`)}
+                    >
+                      {[...new Set([...TYPES, type])].map((choice) => (
+                        <option key={choice}>{choice}</option>
+                      ))}
+                    </select>
+                  </td>
+                  <td>{note}</td>
+                </tr>
+              ))}
+            </tbody>
+          </table>
+        </Scroll>
+      </Panel>
+      {plan.questions.map(({ text, choices }) => (
+        <Note key={text} tone="warn" role="alert">
+          <div class="row">
+            {text}.
+            {choices.map(([option, value]) => (
+              <Button key={value} small onClick={() => onAnswer(option, value)}>
+                {option === "decimal" ? `Decimal ${value}` : value}
+              </Button>
+            ))}
+          </div>
+        </Note>
+      ))}
+      <div class="row">
+        <Button kind="primary" disabled={plan.questions.length > 0} onClick={onLoad}>
+          Load {plural(rows, "row")}
+        </Button>
+      </div>
+    </>
+  );
+}
+
+/** @param {{outcome: Outcome, index: string, isWhole: boolean}} props */
+function Result({ outcome: { loaded, refused }, index, isWhole }) {
+  const download = () => {
+    const url = URL.createObjectURL(new Blob(refused.map((row) => `${JSON.stringify(row)}\n`)));
+    Object.assign(document.createElement("a"), { href: url, download: `${index}-refused.ndjson` }).click();
+    URL.revokeObjectURL(url);
+  };
+  return (
+    <>
+      <Note tone={isWhole ? "ok" : "warn"} role="status">
+        {isWhole ? "" : "The load has ended early. "}
+        {plural(loaded, "row")} loaded. <a href={href("search", { index })}>Search {index}</a>
+      </Note>
+      {refused.length > 0 && (
+        <Panel title={`${plural(refused.length, "row")} refused`} actions={<Button onClick={download}>Download the refused rows</Button>}>
+          <ul class="entries">
+            {refused.slice(0, SHOWN_REFUSALS).map(({ file, line, reason }, position) => (
+              <li key={position}>{`${file}, line ${count(line)}: ${reason}`}</li>
+            ))}
+          </ul>
+        </Panel>
+      )}
+    </>
+  );
+}
+
+export default { id: "load", title: "Load", Page, keys: [] };
