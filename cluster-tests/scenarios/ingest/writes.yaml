@@ -1,6 +1,6 @@
 about: Which pipelines a write goes through, and what they can do to it.
 
-indices: [ingest-one, ingest-two, ingest-new, ingest-2024-03-01]
+indices: [ingest-one, ingest-two, ingest-new, ingest-2024-03-01, ingest-2024.03.04]
 
 differences:
   - {name: source-is-kept, why: 'OpenSearch rewrites a source from a hash map. Tandem keeps the order of keys and the text of unchanged numbers.'}
@@ -53,6 +53,8 @@ scenarios:
       - {do: HEAD /ingest-two, status: 404}
       - {do: PUT /ingest-one/_doc/1?pipeline=ingest-w-month, body: {t: '2024-03-04T05:06:07Z'}, status: 201, match: {_index: ingest-2024-03-01}}
       - {do: GET /ingest-2024-03-01/_source/1, status: 200, absent: [ran]}
+      - {do: PUT /_ingest/pipeline/ingest-w-month, body: {processors: [{date_index_name: {field: t, index_name_prefix: ingest-, index_name_format: yyyy.MM.dd, date_rounding: d}}]}, status: 200}
+      - {do: PUT /ingest-one/_doc/1?pipeline=ingest-w-month, body: {t: '2024-03-04T05:06:07.000+0000'}, status: 201, match: {_index: ingest-2024.03.04}}
       - {do: PUT /ingest-two, body: {settings: {final_pipeline: ingest-w-move}}, status: 200}
       - {do: PUT /ingest-two/_doc/1, body: {set: {_index: ingest-one}}, status: 500, error: {type: illegal_state_exception, reason: "FINAL pipeline [ingest-w-move] can't change the target index"}}
       - {do: 'DELETE /_ingest/pipeline/ingest-w-*', status: 200}

@@ -72,9 +72,12 @@ fn print(date: &str, now_millis: i64) -> Result<String> {
     }
     let (format, zone) = format.split_once('|').map_or((format, None), |(format, zone)| (format, Some(zone)));
     let zone = zone.map(parse_zone).transpose()?;
-    let moment = parse_date_math(math, &DateFormat::default(), now_millis, Rounding::Down, zone.as_ref())?;
+    let format = DateFormat::new(format)?;
+    // A date before `||` is in the format of the name, as `date_index_name` writes it, or else in the default one.
+    let parse = |format: &DateFormat| parse_date_math(math, format, now_millis, Rounding::Down, zone.as_ref());
+    let moment = parse(&format).or_else(|_| parse(&DateFormat::default()))?;
     let ahead = zone.map_or(0, |zone| offset_millis(moment, &zone));
-    Ok(DateFormat::new(format)?.print(moment.saturating_add(ahead)))
+    Ok(format.print(moment.saturating_add(ahead)))
 }
 
 #[cfg(test)]
@@ -96,6 +99,8 @@ mod tests {
             ("<logs-{2027-01-04||/d{YYYY.ww}}>", "logs-2027.01"),
             ("<logs-{2028-01-02||/d{YYYY.ww.e}}>", "logs-2027.52.7"),
             ("<logs-{now/h{HH|Etc/GMT+5}}>", "logs-08"),
+            ("<logs-{2026.03.09||/M{yyyy.MM.dd|+12:00}}>", "logs-2026.03.01"),
+            ("<logs-{202603||/M{yyyyMM}}>", "logs-202603"),
             ("<open", "<open"),
         ] {
             assert_eq!(dated_name(name, now).unwrap(), dated, "{name}");
