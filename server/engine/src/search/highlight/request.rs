@@ -182,7 +182,8 @@ impl Options {
             "boundary_scanner" => self.boundary_scanner = Some(read_scanner(field)?),
             "boundary_chars" => self.boundary_chars = field.text()?.into(),
             "boundary_max_scan" => self.boundary_max_scan = field.size()?.unwrap_or(self.boundary_max_scan),
-            "max_analyzer_offset" => self.max_analyzer_offset = Some(field.integer()?),
+            // The second is Elasticsearch's name, which Nextcloud sends.
+            "max_analyzer_offset" | "max_analyzed_offset" => self.max_analyzer_offset = Some(field.integer()?),
             "highlight_query" => self.query = Some(Arc::new(field.object(Query::read)?)),
             // Java has one set of boundary rules for all locales but Thai.
             "boundary_scanner_locale" => _ = field.text()?,
