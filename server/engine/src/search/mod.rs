@@ -16,6 +16,7 @@ mod block_maxima;
 mod collect;
 mod constant;
 mod deadline;
+mod dictionary;
 mod explain;
 mod failure;
 mod fetch;

@@ -28,6 +28,13 @@ pub(in crate::search) enum Owning<'b> {
 }
 
 impl Owning<'_> {
+    pub(super) fn highest(&self) -> u32 {
+        match self {
+            Owning::One(bucket) => *bucket,
+            Owning::Each(buckets) => buckets.iter().copied().max().unwrap_or_default(),
+        }
+    }
+
     pub(super) fn of(&self, at: usize) -> u32 {
         match self {
             Owning::One(bucket) => *bucket,

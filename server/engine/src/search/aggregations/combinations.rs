@@ -142,8 +142,10 @@ impl Combinations {
             field.read(batch, read)?;
         }
         let mut combination = Vec::with_capacity(self.fields.len());
+        let mut lists: Vec<&[Option<u64>]> = Vec::with_capacity(self.fields.len());
         for at in 0..batch.docs.len() {
-            let lists: Vec<&[Option<u64>]> = self.read.iter().map(|read| read.get(at).map_or(&[][..], Vec::as_slice)).collect();
+            lists.clear();
+            lists.extend(self.read.iter().map(|read| read.get(at).map_or(&[][..], Vec::as_slice)));
             let count: usize = lists.iter().map(|codes| codes.len()).product();
             for number in 0..count {
                 combination.clear();
@@ -167,6 +169,11 @@ impl Combinations {
             }
         }
         Ok(())
+    }
+
+    /// The number of combinations so far, and so that of the next new one.
+    pub(super) fn count(&self) -> u64 {
+        self.known.len() as u64
     }
 
     /// Returns the values of a combination.

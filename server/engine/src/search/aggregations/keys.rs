@@ -9,6 +9,7 @@ use super::reading::{Doubles, Longs, Read};
 use super::scripted::Scripted;
 use super::values::{ValuesField, ValuesKind, ip_of};
 use super::words::Words;
+use crate::search::dictionary::Dictionary;
 use crate::search::filter::SegmentContext;
 use crate::search::sort_columns::Entries;
 use crate::shard::columns::NumberColumn;
@@ -198,6 +199,11 @@ impl Keys {
         field.column.as_deref().filter(|_| field.missing.is_none() && field.flat_path.is_none() && !field.as_text)
     }
 
+    /// As [`Keys::plain_column`], if it has strings.
+    pub(super) fn plain_keywords(&self) -> Option<&str> {
+        self.plain_column().filter(|_| matches!(&self.source, Source::Text(texts) if texts.field.constant.is_none()))
+    }
+
     /// Calls `take` with the hash of every value in the current segment, possibly with duplicates. `docs` must cover the whole segment.
     ///
     /// # Errors
@@ -293,6 +299,7 @@ struct Texts {
     field: ValuesField,
     missing: Option<String>,
     column: Option<StrColumn>,
+    dictionary: Dictionary,
     ords: Option<Arc<NumberColumn>>,
     /// Fielddata, for a field without doc values.
     words: Option<Words>,
@@ -313,6 +320,7 @@ impl Texts {
             field,
             missing,
             column: None,
+            dictionary: Dictionary::of_column(None),
             ords: None,
             words: None,
             entries: None,
@@ -327,6 +335,7 @@ impl Texts {
             Some(name) => (place.view.texts(place.segment, name)?, place.view.numbers(place.segment, name)?),
             None => (None, None),
         };
+        self.dictionary = Dictionary::of_column(self.column.clone());
         self.entries = self.field.flat_path.as_ref().map(|path| Entries::find(self.column.as_ref(), path)).transpose()?;
         self.scripted = Scripted::open(&self.field, place)?;
         self.words = self.field.words.map(|field| Words::read(place.segment, field, &self.names.memory)).transpose()?;
@@ -343,17 +352,11 @@ impl Texts {
             let bytes = text.len();
             return self.names.number(text, bytes);
         }
-        let Some(column) = &self.column else { return Ok(LEFT_OUT) };
-        if self.entries.as_ref().is_some_and(|entries| !entries.has(ord)) {
+        if self.column.is_none() || self.entries.as_ref().is_some_and(|entries| !entries.has(ord)) {
             return Ok(LEFT_OUT);
         }
-        let mut text = String::new();
-        column.ord_to_str(ord, &mut text)?;
-        if self.entries.is_some() {
-            text = split_flat_entry(&text).1.to_owned();
-        }
-        let bytes = text.len();
-        self.names.number(text, bytes)
+        let text = self.dictionary.term(ord).ok_or_else(|| Error::internal("cannot read the index: a term is missing"))?;
+        self.names.number_of(if self.entries.is_some() { split_flat_entry(&text).1 } else { &text })
     }
 
     fn read(&mut self, batch: &Batch<'_>, read: &mut Read<u64>) -> Result<()> {

@@ -1,7 +1,8 @@
 //! `doc['field']`: the values of one field in one segment.
 
-use super::terms::{Dictionary, Uninverted};
+use super::terms::Uninverted;
 use crate::script::Value;
+use crate::search::dictionary::Dictionary;
 use crate::search::query::{ColumnType, column_type};
 use crate::search::sort_columns::Entries;
 use crate::search::sort_keys::{has_words, no_columns};

@@ -1,5 +1,6 @@
 //! `composite`: all combinations of the values of several sources, a page at a time.
 
+use super::composite_page::{OrderedSource, PageBounds, RawKeys};
 use super::date_histogram::read_interval;
 use crate::search::Query;
 use crate::search::aggregations::answer::{Body, BucketList, Row};
@@ -17,12 +18,15 @@ use crate::search::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesField, ValuesKind, ValuesParams, ip_of};
 use crate::search::filter::SegmentContext;
 use crate::search::query::parsing_at;
+use crate::shard::columns::BLOCK;
 use jiff::tz::TimeZone;
 use serde_json::{Map, Value};
 use std::cmp::Ordering;
+use std::ops::Range;
 use tandem_common::json::Node;
 use tandem_common::mapping::field_types::{DateRounding, Rounding, parse_date_math, parse_zone};
-use tandem_common::{Error, Result, units};
+use tandem_common::{Error, Result, budget, units};
+use tantivy::DocId;
 
 const SIZE_DEFAULT: i32 = 10;
 
@@ -171,6 +175,21 @@ impl Source {
         Ok(Source { name: name.to_owned(), values, kind, descending, missing_bucket, missing_order })
     }
 
+    /// Returns how the keys follow from the raw doc values, if they have their order.
+    fn ordered(&self, field: &ValuesField) -> Option<OrderedSource> {
+        let is_plain = field.missing.is_none() && field.flat_path.is_none() && field.constant.is_none() && !field.as_text;
+        let is_fixed = |zone: &str| parse_zone(zone).is_ok_and(|zone| zone.to_fixed_offset().is_ok());
+        let keys = match (&self.kind, field.kind) {
+            (SourceKind::Terms, ValuesKind::Text) => RawKeys::Text,
+            (SourceKind::Terms, ValuesKind::Long | ValuesKind::Date) => RawKeys::Long,
+            (SourceKind::Dates(Ok(rounding)), ValuesKind::Long | ValuesKind::Date) if self.values.zone.as_deref().is_none_or(is_fixed) => {
+                RawKeys::Dates(rounding.clone())
+            }
+            _ => return None,
+        };
+        Some(OrderedSource { column: field.column.clone().filter(|_| is_plain)?, keys, descending: self.descending })
+    }
+
     /// Converts this source's `after` value to a key.
     fn after(&self, field: &ValuesField, value: &Value, now_millis: i64) -> Result<Key> {
         if value.is_null() && self.missing_bucket {
@@ -233,7 +252,7 @@ impl Aggregation for CompositeAggregation {
         if self.size > limit {
             return Err(Error::TooManyBuckets { limit, buckets: self.size });
         }
-        let (mut fields, mut formats, mut after) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut fields, mut formats, mut after, mut ordered) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
         for source in &self.sources {
             if source.missing_order != MissingOrder::Default && !source.missing_bucket {
                 return Err(Error::illegal_argument("missing_order require missing_bucket is true"));
@@ -250,6 +269,8 @@ impl Aggregation for CompositeAggregation {
                 SourceKind::Dates(_) => "date_histogram",
             };
             let field = source.values.resolve(kind, accepts, building)?;
+            // Under several owning buckets, each has a page of its own.
+            ordered.push(field.as_ref().filter(|_| building.is_single).and_then(|field| source.ordered(field)));
             let given = self.after.as_ref().and_then(|after| after.get(&source.name));
             if let Some(after_all) = &self.after
                 && !after_all.contains_key(&source.name)
@@ -287,11 +308,16 @@ impl Aggregation for CompositeAggregation {
                 && source.values.script.is_none();
             fields.push(Field { part, with_missing: source.missing_bucket, with_repeats: !is_from_index });
         }
+        let after = self.after.as_ref().map(|_| Key::Several(after));
         Ok(Box::new(CompositeCollector {
             asked: self,
             combinations: Combinations::new(fields, &building.memory),
             format: Format::Several(formats),
-            after: self.after.as_ref().map(|_| Key::Several(after)),
+            bounds: PageBounds::new(ordered, after.as_ref()),
+            after,
+            best: Vec::new(),
+            ranked: 0,
+            on_page: Chosen::default(),
             subs: Subs::new(subs, &building.cut())?,
             table: BucketTable::new(&building.memory),
             chosen: Chosen::default(),
@@ -364,18 +390,51 @@ struct CompositeCollector<'s> {
     combinations: Combinations,
     format: Format,
     after: Option<Key>,
+    bounds: PageBounds,
+    /// The keys that may be on the page, among the first `ranked` combinations.
+    best: Vec<Key>,
+    ranked: u64,
+    on_page: Chosen,
     subs: Subs<'s>,
     table: BucketTable,
     chosen: Chosen,
 }
 
+impl CompositeCollector<'_> {
+    /// Moves the end of the page forward, when the page is first full and then whenever a quarter more keys have come.
+    fn narrow(&mut self) -> Result<()> {
+        let (asked, had) = (self.asked, self.best.len());
+        let new = (self.ranked..self.combinations.count()).map(|number| self.combinations.key(number));
+        self.best.extend(new.filter(|key| self.after.as_ref().is_none_or(|after| asked.compare(after, key).is_lt())));
+        self.ranked = self.combinations.count();
+        if self.best.len() < asked.size || (had >= asked.size && self.best.len() <= asked.size + asked.size / 4) {
+            return Ok(());
+        }
+        self.bounds.end_at(self.best.select_nth_unstable_by(asked.size - 1, |a, b| asked.compare(a, b)).1)?;
+        self.best.truncate(asked.size);
+        Ok(())
+    }
+}
+
 impl Collector for CompositeCollector<'_> {
     fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.combinations.open(place)?;
+        self.bounds.open(place)?;
         self.subs.open(place)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
+        let batch = &match self.bounds.excluded(batch.docs) {
+            None => *batch,
+            Some(excluded) => {
+                self.on_page.clear();
+                (0..batch.docs.len()).filter(|at| !excluded[*at]).for_each(|at| self.on_page.push(batch, at, batch.owning.of(at)));
+                self.on_page.batch()
+            }
+        };
+        if batch.docs.is_empty() {
+            return Ok(());
+        }
         self.chosen.clear();
         let (table, chosen) = (&mut self.table, &mut self.chosen);
         self.combinations.each(batch, &mut |at, number| {
@@ -383,7 +442,29 @@ impl Collector for CompositeCollector<'_> {
             chosen.push(batch, at, ordinal);
             Ok(())
         })?;
-        self.subs.collect(&self.chosen.batch())
+        self.subs.collect(&self.chosen.batch())?;
+        self.narrow()
+    }
+
+    fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
+        for block in docs.start as usize / BLOCK..(docs.end as usize).div_ceil(BLOCK) {
+            budget::tick();
+            let run = docs.start.max((block * BLOCK) as DocId)..docs.end.min(((block + 1) * BLOCK) as DocId);
+            if run.is_empty() || self.bounds.excludes_block(block) {
+                continue;
+            }
+            if !self.bounds.has_one_key(block) {
+                self.collect_lists(run, owning)?;
+                continue;
+            }
+            self.combinations.each(&Batch::of(&[run.start]), &mut |_, number| {
+                let ordinal = self.table.ordinal(owning, number)?;
+                self.table.count(ordinal, run.len() as u64);
+                self.subs.collect_run(run.clone(), ordinal)
+            })?;
+            self.narrow()?;
+        }
+        Ok(())
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {

@@ -4,6 +4,7 @@ mod adjacency_matrix;
 mod auto_date_histogram;
 mod background;
 mod composite;
+mod composite_page;
 mod date_histogram;
 mod fill;
 mod filters;

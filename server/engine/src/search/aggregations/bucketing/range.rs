@@ -3,11 +3,11 @@
 use crate::script::DecimalFormat;
 use crate::search::aggregations::answer::{Body, BucketList, Row};
 use crate::search::aggregations::buckets::BucketTable;
-use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
+use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Owning, Subs};
 use crate::search::aggregations::format::{Format, Printer, number};
 use crate::search::aggregations::params::Params;
 use crate::search::aggregations::partial::{Bucket, Buckets, Key, Partial};
-use crate::search::aggregations::reading::Doubles;
+use crate::search::aggregations::reading::{Doubles, has_repeats};
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesField, ValuesParams};
 use crate::search::filter::SegmentContext;
@@ -16,7 +16,7 @@ use serde_json::{Map, Value};
 use std::ops::Range;
 use tandem_common::env::clock;
 use tandem_common::json::{Node, java_double};
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 
 /// A range as given in the request, `from` inclusive and `to` exclusive.
 #[derive(Clone, Debug, PartialEq)]
@@ -179,6 +179,17 @@ impl Collector for RangeCollector<'_> {
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         self.values.read(batch)?;
+        let read = &self.values.read;
+        if let (Owning::One(owning), true) = (batch.owning, self.subs.is_empty() && batch.weights.is_empty() && !has_repeats(&read.at)) {
+            // A loop without branches for each range is several times faster than a decision for each value.
+            for (number, Range { start, end }) in (0..).zip(&self.bounds) {
+                budget::spend(read.values.len() / 64);
+                let count = read.values.iter().map(|value| u64::from((value >= start) & (value < end))).sum();
+                let ordinal = self.table.ordinal(owning, number)?;
+                self.table.count(ordinal, count);
+            }
+            return Ok(());
+        }
         self.chosen.clear();
         self.seen.clear();
         self.seen.resize(self.ranges.len(), 0);

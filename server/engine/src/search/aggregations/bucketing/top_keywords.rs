@@ -1,7 +1,8 @@
 //! Fast path for a plain `terms` aggregation on a keyword field, ordered by count. Only candidate terms are read from the dictionary.
 //!
 //! Each segment counts by its own term ordinals and lists its top terms. A term that could be in the shard's top is looked up in the
-//! segments that did not list it. The lists grow until no unlisted term can reach the top.
+//! segments that did not list it. If an unlisted term could still reach the top, as among terms of about equal frequency, the
+//! dictionaries of all segments are merged in order instead.
 
 use crate::search::aggregations::collector::{Batch, Collector, CollectorContext, each_list};
 use crate::search::aggregations::format::Format;
@@ -10,12 +11,14 @@ use crate::search::aggregations::order::by_key;
 use crate::search::aggregations::partial::{ALLOCATION_BYTES, Bucket, Buckets, Key, Partial};
 use crate::search::aggregations::reading::Read;
 use crate::search::aggregations::values::{ValuesField, ValuesKind};
+use crate::search::dictionary::each_term;
 use crate::search::filter::SegmentContext;
 use crate::shard::columns::NumberColumn;
 use crate::shard::searcher::ShardSearcher;
 use foldhash::fast::RandomState;
-use std::cmp::Reverse;
-use std::collections::HashMap;
+use std::cmp::{Ordering, Reverse};
+use std::collections::binary_heap::PeekMut;
+use std::collections::{BinaryHeap, HashMap};
 use std::ops::Range;
 use std::sync::Arc;
 use tandem_common::Result;
@@ -24,6 +27,10 @@ use tantivy::columnar::StrColumn;
 
 /// Estimated memory per term while the lists are merged.
 const TEXT_BYTES: usize = 160;
+/// Looking up one term takes as long as merging this many.
+const TERMS_PER_LOOKUP: usize = 50;
+/// The terms that a segment reads at once during a merge.
+const MERGED_PAGE: usize = 2_048;
 
 /// Whether the field supports this fast path.
 pub(super) fn fits(field: &ValuesField) -> bool {
@@ -117,14 +124,63 @@ impl Counted {
         // Ordinal order is term order.
         ords.sort_unstable();
         let mut texts = Vec::with_capacity(ords.len());
-        for ord in ords {
-            let mut text = String::new();
-            self.column.ord_to_str(u64::from(ord), &mut text)?;
-            texts.push((text.into_boxed_str(), self.count(u64::from(ord))));
-        }
+        let mut keep = |ord, term: &[u8]| texts.push((String::from_utf8_lossy(term).into(), self.count(ord)));
+        each_term(&self.column, ords.into_iter().map(u64::from), &mut keep)?;
         Ok(Fullest { texts, next, all: self.counts.iter().map(|count| u64::from(*count)).sum() })
     }
 }
+
+/// Goes through the terms of a segment that have documents. The cursor at the lowest term is the greatest.
+struct Cursor<'c> {
+    segment: &'c Counted,
+    next_ord: u64,
+    /// The terms of a page, one after the other; and for each its place there and its doc count, the current one last.
+    bytes: Vec<u8>,
+    terms: Vec<(Range<usize>, u32)>,
+}
+
+impl Cursor<'_> {
+    fn term(&self) -> &[u8] {
+        self.terms.last().map_or(&[], |(place, _)| &self.bytes[place.clone()])
+    }
+
+    /// Returns whether there is another term.
+    fn advance(&mut self) -> Result<bool> {
+        self.terms.pop();
+        if self.terms.is_empty() {
+            let segment = self.segment;
+            let ords = (self.next_ord..segment.counts.len() as u64).filter(|ord| segment.count(*ord) > 0).take(MERGED_PAGE);
+            self.bytes.clear();
+            each_term(&segment.column, ords, &mut |ord, term| {
+                self.terms.push((self.bytes.len()..self.bytes.len() + term.len(), segment.count(ord)));
+                self.bytes.extend_from_slice(term);
+                self.next_ord = ord + 1;
+            })?;
+            self.terms.reverse();
+        }
+        Ok(!self.terms.is_empty())
+    }
+}
+
+impl Ord for Cursor<'_> {
+    fn cmp(&self, other: &Self) -> Ordering {
+        other.term().cmp(self.term())
+    }
+}
+
+impl PartialOrd for Cursor<'_> {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl PartialEq for Cursor<'_> {
+    fn eq(&self, other: &Self) -> bool {
+        self.term() == other.term()
+    }
+}
+
+impl Eq for Cursor<'_> {}
 
 /// Bounds on a term's doc count. `count` is the lower bound; each list that lacks the term can add up to its `next`.
 #[derive(Default)]
@@ -154,46 +210,75 @@ impl TopKeywords<'_> {
         }
     }
 
-    /// Returns the shard's top buckets, by descending count.
-    fn top_terms(&self) -> Result<First> {
-        // Over-fetch, so that one round is enough when the counts are skewed.
-        let mut wanted = self.keep.saturating_add(1).saturating_mul(2);
-        loop {
-            let texts: usize = self.segments.iter().map(|segment| segment.column.num_terms().min(wanted)).sum();
-            self.memory.take(texts * TEXT_BYTES)?;
-            let lists = self.segments.iter().map(|segment| self.list_of(segment, wanted)).collect::<Result<Vec<_>>>()?;
-            let bound: u64 = lists.iter().map(|list| u64::from(list.next)).sum();
-            let mut known = HashMap::<&str, Known, RandomState>::default();
-            for list in &lists {
-                for (text, count) in &list.texts {
-                    let known = known.entry(text).or_default();
-                    known.count += u64::from(*count);
-                    known.settled += u64::from(list.next);
-                }
+    /// Returns the shard's top buckets from the lists of the segments, unless these leave it open or too many terms to look up.
+    fn top_of_lists(&self) -> Result<Option<First>> {
+        // Over-fetch, so that the lists are enough when the counts are skewed.
+        let wanted = self.keep.saturating_add(1).saturating_mul(2);
+        let texts: usize = self.segments.iter().map(|segment| segment.column.num_terms().min(wanted)).sum();
+        self.memory.take(texts * TEXT_BYTES)?;
+        let lists = self.segments.iter().map(|segment| self.list_of(segment, wanted)).collect::<Result<Vec<_>>>()?;
+        let bound: u64 = lists.iter().map(|list| u64::from(list.next)).sum();
+        let mut known = HashMap::<&str, Known, RandomState>::default();
+        for list in &lists {
+            for (text, count) in &list.texts {
+                let known = known.entry(text).or_default();
+                known.count += u64::from(*count);
+                known.settled += u64::from(list.next);
             }
-            let has_more = known.len() > self.keep || bound > 0;
-            let mut least: Vec<u64> = known.values().map(|known| known.count).collect();
-            let last_kept = match self.keep.checked_sub(1).filter(|last| *last < least.len()) {
-                Some(last) => *least.select_nth_unstable_by_key(last, |count| Reverse(*count)).1,
-                None => 0,
-            };
-            let mut found = Vec::new();
-            for (text, Known { count, settled }) in known {
-                if count + (bound - settled) >= last_kept {
-                    found.push((self.count(text, &lists)?, text));
-                }
-            }
-            found.sort_unstable_by(|(a, a_text), (b, b_text)| b.cmp(a).then_with(|| a_text.cmp(b_text)));
-            // An unlisted term has at most `bound` documents. The comparison is strict because it could win a tie by term order.
-            if bound == 0 || found.get(self.keep.saturating_sub(1)).is_some_and(|(worst, _)| *worst > bound) {
-                found.truncate(self.keep);
-                let all: u64 = lists.iter().map(|list| list.all).sum();
-                let shown: u64 = found.iter().map(|(count, _)| count).sum();
-                let buckets = found.into_iter().map(|(count, text)| (count, text.to_owned())).collect();
-                return Ok(First { buckets, has_more, others: all - shown });
-            }
-            wanted = wanted.saturating_mul(4);
         }
+        let has_more = known.len() > self.keep || bound > 0;
+        let mut least: Vec<u64> = known.values().map(|known| known.count).collect();
+        let last_kept = match self.keep.checked_sub(1).filter(|last| *last < least.len()) {
+            Some(last) => *least.select_nth_unstable_by_key(last, |count| Reverse(*count)).1,
+            None => 0,
+        };
+        known.retain(|_, known| known.count + (bound - known.settled) >= last_kept);
+        let lookups = known.values().filter(|known| known.settled < bound).count() * self.segments.len();
+        if lookups * TERMS_PER_LOOKUP > self.segments.iter().map(|segment| segment.counts.len()).sum() {
+            return Ok(None);
+        }
+        let mut found = known.into_keys().map(|text| Ok((self.count(text, &lists)?, text))).collect::<Result<Vec<_>>>()?;
+        found.sort_unstable_by(|(a, a_text), (b, b_text)| b.cmp(a).then_with(|| a_text.cmp(b_text)));
+        // An unlisted term has at most `bound` documents, and could win a tie by term order. In one segment the list has broken ties.
+        let is_settled = bound == 0 || lists.len() == 1 || found.get(self.keep.saturating_sub(1)).is_some_and(|(worst, _)| *worst > bound);
+        found.truncate(self.keep);
+        let all: u64 = lists.iter().map(|list| list.all).sum();
+        let shown: u64 = found.iter().map(|(count, _)| count).sum();
+        let buckets = found.into_iter().map(|(count, text)| (count, text.to_owned())).collect();
+        Ok(is_settled.then_some(First { buckets, has_more, others: all - shown }))
+    }
+
+    /// Returns the shard's top buckets from all terms that have documents.
+    fn top_of_merge(&self) -> Result<First> {
+        let mut cursors = BinaryHeap::new();
+        for segment in &self.segments {
+            let mut cursor = Cursor { segment, next_ord: 0, bytes: Vec::new(), terms: Vec::new() };
+            if cursor.advance()? {
+                cursors.push(cursor);
+            }
+        }
+        // The worst bucket is on top.
+        let mut best = BinaryHeap::<(Reverse<u64>, String)>::new();
+        let (mut term, mut terms, mut all) = (Vec::new(), 0, 0);
+        while let Some(first) = cursors.peek() {
+            first.term().clone_into(&mut term);
+            let mut count = 0;
+            while let Some(mut cursor) = cursors.peek_mut().filter(|cursor| cursor.term() == term) {
+                count += cursor.terms.last().map_or(0, |(_, count)| u64::from(*count));
+                if !cursor.advance()? {
+                    PeekMut::pop(cursor);
+                }
+            }
+            (terms, all) = (terms + 1, all + count);
+            if best.len() < self.keep || best.peek().is_some_and(|(Reverse(worst), _)| count > *worst) {
+                best.push((Reverse(count), String::from_utf8_lossy(&term).into_owned()));
+                if best.len() > self.keep {
+                    best.pop();
+                }
+            }
+        }
+        let buckets: Vec<(u64, String)> = best.into_sorted_vec().into_iter().map(|(Reverse(count), text)| (count, text)).collect();
+        Ok(First { has_more: terms > self.keep, others: all - buckets.iter().map(|(count, _)| count).sum::<u64>(), buckets })
     }
 
     /// Returns a term's doc count over all segments.
@@ -249,7 +334,7 @@ impl Collector for TopKeywords<'_> {
     }
 
     fn take(&mut self, _owning: u32) -> Result<Partial> {
-        let First { buckets, has_more, others } = self.top_terms()?;
+        let First { buckets, has_more, others } = self.top_of_lists()?.map_or_else(|| self.top_of_merge(), Ok)?;
         // A list of exactly `keep` buckets counts as truncated, because the list alone does not show whether it is complete.
         let is_whole = !has_more && buckets.len() < self.keep;
         let error = if is_whole { 0 } else { buckets.last().map_or(0, |(count, _)| *count) };

@@ -3,6 +3,7 @@
 //! The hashes and their encoding are OpenSearch's, so low cardinalities match it exactly. Above the threshold Ertl's estimator is used,
 //! which needs no bias tables and has a relative error of about 1.04 / sqrt(2^precision).
 
+use super::seen_terms::SeenTerms;
 use crate::search::aggregations::answer::{Body, Metric};
 use crate::search::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::search::aggregations::keys::Keys;
@@ -284,6 +285,7 @@ impl Aggregation for CardinalityAggregation {
             shard: building.query.shard,
             segment: 0,
             keys,
+            seen: None,
             found: Vec::new(),
             hashes: Vec::new(),
             precision: self.precision,
@@ -315,6 +317,8 @@ struct CardinalityCollector<'s> {
     /// The ordinal of the current segment.
     segment: usize,
     keys: Keys,
+    /// For a keyword field, the terms of the current segment that are not yet in `found`.
+    seen: Option<SeenTerms>,
     found: Vec<Option<Distinct>>,
     /// Caches the hashes of keywords and IP addresses by code.
     hashes: Vec<Option<u64>>,
@@ -329,6 +333,12 @@ impl CardinalityCollector<'_> {
         }
         let precision = self.precision;
         self.found.get_mut(owning as usize).map(|slot| slot.get_or_insert_with(|| Distinct::new(precision)))
+    }
+
+    fn add_seen_terms(&mut self) -> Result<()> {
+        let (Some(seen), mut added) = (self.seen.take(), 0) else { return Ok(()) };
+        seen.hash(&mut |owning, hash| added += usize::from(self.bucket(owning).is_some_and(|distinct| distinct.add(hash))))?;
+        self.memory.take(8 * added)
     }
 
     fn hash(&mut self, code: u64) -> u64 {
@@ -352,11 +362,19 @@ impl CardinalityCollector<'_> {
 
 impl Collector for CardinalityCollector<'_> {
     fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+        self.add_seen_terms()?;
         self.segment = place.ord as usize;
+        if let Some(name) = self.keys.plain_keywords() {
+            let columns = place.view.texts(place.segment, name)?.zip(place.view.numbers(place.segment, name)?);
+            self.seen = columns.map(|(texts, ords)| SeenTerms::new(texts, ords));
+        }
         self.keys.open(place)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
+        if self.seen.as_mut().is_some_and(|seen| seen.mark(batch)) {
+            return Ok(());
+        }
         self.keys.read(batch)?;
         let mut last = None;
         for index in 0..self.keys.read.at.len() {
@@ -392,6 +410,7 @@ impl Collector for CardinalityCollector<'_> {
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {
+        self.add_seen_terms()?;
         let found = self.found.get_mut(owning as usize).and_then(Option::take);
         Ok(Partial::Distinct(found.unwrap_or_else(|| Distinct::new(self.precision))))
     }

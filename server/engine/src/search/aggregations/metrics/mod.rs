@@ -7,6 +7,7 @@ mod matrix_stats;
 mod moments;
 mod percentiles;
 mod scripted_metric;
+mod seen_terms;
 mod tdigest;
 mod top_hits;
 mod value_count;
