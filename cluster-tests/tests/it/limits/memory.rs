@@ -85,6 +85,15 @@ fn small_requests_for_huge_responses_are_refused() {
 }
 
 #[test]
+fn metadata_that_would_not_fit_once_it_is_stored_is_refused() {
+    let node = small_node("metadata");
+    let meta = |keys: usize| json!({"mappings": {"_meta": (0..keys).map(|n| (format!("k{n}"), json!(1))).collect::<Map<_, _>>()}});
+    let refusal = node.must(429, "PUT", "/large", Some(&meta(100_000)));
+    assert!(refusal.to_string().contains(REQUEST_LIMIT), "{refusal}");
+    node.must(200, "PUT", "/large", Some(&meta(30_000)));
+}
+
+#[test]
 fn a_batch_of_a_reindex_holds_no_more_than_a_request() {
     let node = small_node("batches");
     node.must(200, "PUT", "/copy", Some(&json!({"mappings": {"enabled": false}})));

@@ -12,6 +12,8 @@ const LEVELS: [usize; 2] = [200_000, 900];
 const NUMBERS: [i64; 3] = [1_000_000, i32::MAX as i64, i64::MAX];
 /// Fits into the first line of a request.
 const PARAMETER_BYTES: usize = 3_500;
+/// `http.max_content_length`.
+const CONTENT_BYTES_MAX: usize = 100 << 20;
 
 /// A way to make a part of a request large.
 #[derive(Clone, Copy, Debug)]
@@ -154,7 +156,8 @@ impl Case {
                         body.to_string().replace(&old, &new)
                     }
                 };
-                request.body = Some(inflated.into_bytes());
+                // Escapes may have made it longer, and a node closes the connection of a body that it will not read.
+                request.body = Some(Some(inflated).filter(|body| body.len() <= CONTENT_BYTES_MAX)?.into_bytes());
             }
         }
         Some(request)
@@ -173,7 +176,7 @@ impl Case {
             (Inflation::Items, Value::Array(items)) => format!("[{}]", repeated(&items.first()?.to_string(), ",", bytes)),
             (Inflation::Items, Value::Object(fields)) => {
                 let (first, inner) = fields.iter().next()?;
-                let count = bytes / (first.len() + inner.to_string().len() + 10);
+                let count = bytes / (first.len() + inner.to_string().len() + 12);
                 let more: String = (0..count).map(|number| format!(",{}:{inner}", json!(format!("{first}{number}")))).collect();
                 format!("{}{more}}}", value.to_string().strip_suffix('}')?)
             }

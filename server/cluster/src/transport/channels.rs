@@ -89,7 +89,7 @@ pub(super) fn request_of<Q>(message: Q, identity: &Identity, limit: Option<Durat
     }
     budget::commit();
     if let Some(limits) = budget::limits() {
-        request.metadata_mut().insert(if limits.total == u64::MAX { BATCH_KEY } else { BUDGETED_KEY }, MetadataValue::from_static("1"));
+        request.metadata_mut().insert(if limits.is_for_batch() { BATCH_KEY } else { BUDGETED_KEY }, MetadataValue::from_static("1"));
     }
     if identity.is_member {
         request.metadata_mut().insert(MEMBER_KEY, MetadataValue::from_static("1"));

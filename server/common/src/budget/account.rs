@@ -85,6 +85,16 @@ impl Account {
 }
 
 impl Limits {
+    /// Returns the limits for a batch of a background task, which a full heap does not stop.
+    pub fn for_batch(self) -> Self {
+        Limits { total: u64::MAX, ..self }
+    }
+
+    /// Whether these are the limits of [`Limits::for_batch`].
+    pub fn is_for_batch(&self) -> bool {
+        self.total == u64::MAX
+    }
+
     /// Checks that the responses that clients have not read yet, with these `bytes` in all, leave half of the total to other work.
     ///
     /// # Errors

@@ -217,6 +217,10 @@ pub(super) fn check_templates(value: &Value) -> Result<Vec<Value>> {
         let Some(Value::Object(body)) = fields.values().next() else { return Err(syntax()) };
         for (key, value) in body {
             match key.as_str() {
+                "match" | "unmatch" | "path_match" | "path_unmatch" if body.get("match_pattern").is_some_and(|kind| kind == "regex") => {
+                    let patterns = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
+                    patterns.iter().try_for_each(|regex| pattern::check_regex_size(&java_value(regex)))?;
+                }
                 "match" | "unmatch" | "path_match" | "path_unmatch" | "mapping" => {}
                 "match_pattern" => {
                     if value != "simple" && value != "regex" {

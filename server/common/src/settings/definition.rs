@@ -105,8 +105,10 @@ impl Definition {
 
     /// Whether `key` is this setting.
     pub fn matches(&self, key: &str) -> bool {
-        if !self.key.contains('*') {
-            return self.key == key;
+        // The whole catalogue is asked about each key, so most answers must be quick.
+        let common = self.key.bytes().zip(key.bytes()).take_while(|(expected, found)| expected == found).count();
+        if self.key.as_bytes().get(common) != Some(&b'*') && !self.key.as_bytes()[..common].contains(&b'*') {
+            return common == self.key.len() && common == key.len();
         }
         let mut parts = key.split('.');
         let mut pattern = self.key.split('.').peekable();

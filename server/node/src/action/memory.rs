@@ -148,7 +148,7 @@ impl Services {
 
     /// Returns the limits for one document or batch of a background task. A busy node refuses it only when the kernel is about to end it.
     pub fn background_limits(&self) -> Limits {
-        Limits { total: u64::MAX, ..self.memory.shared.budget_limits }
+        self.memory.shared.budget_limits.for_batch()
     }
 
     /// Returns the bucket and memory limits for the aggregations of a search.
