@@ -4,7 +4,7 @@ indices: [clause-a]
 settings: [indices.query.bool.max_clause_count]
 
 before:
-  - {do: PUT /clause-a, body: {settings: {number_of_replicas: 0}, mappings: {properties: {t: {type: text}, k: {type: keyword}, n: {type: long}}}}, status: 200}
+  - {do: PUT /clause-a, body: {settings: {number_of_replicas: 0}, mappings: {properties: {t: {type: text}, k: {type: keyword}}}}, status: 200}
   - {do: PUT /clause-a/_doc/1?refresh=true, body: {t: a b, k: a}, status: 201}
 
 scenarios:
@@ -60,6 +60,7 @@ scenarios:
   - name: what is indexed and a column counts twice
     steps:
       - {do: PUT /_cluster/settings, body: {transient: {indices.query.bool.max_clause_count: 3}}, status: 200}
+      - {do: PUT /clause-a/_mapping, body: {properties: {n: {type: long}}}, status: 200}
       - {do: GET /clause-a/_search, body: {query: {bool: {must: [{term: {n: 1}}, {range: {n: {gt: 0}}}]}}}, status: 200, match: {hits.total.value: 0}}
       - do: GET /clause-a/_search
         body: {query: {bool: {must: [{term: {n: 1}}, {range: {n: {gt: 0}}}, {term: {n: 2}}]}}}
