@@ -12,7 +12,7 @@ before:
             type: keyword
             fields:
               book: {type: icu_collation_keyword, language: de, country: DE, variant: '@collation=phonebook', strength: primary}
-              swedish: {type: icu_collation_keyword, language: sv}
+              swedish: {type: icu_collation_keyword, language: sv-unheardofdialect}
               natural: {type: icu_collation_keyword, index: false, numeric: true}
     status: 200
   - do: POST /lang-c/_bulk?refresh=true

@@ -17,6 +17,8 @@ use tandem_common::{Error, Result, Settings, budget};
 
 /// Keys are cut here, so that they stay within the length of a term.
 const KEY_BYTES_MAX: usize = 16_000;
+/// The rest of a longer locale is ignored.
+const SUBTAGS_MAX: usize = 16;
 
 /// A collator.
 #[derive(Debug)]
@@ -58,7 +60,7 @@ impl Collation {
         options.max_variable = either("variableTop", "variable_top").map(max_variable).transpose()?;
         // ICU4X always decomposes, which only puts unnormalized text in its proper place.
         choice("decomposition", section.text("decomposition"), &[("no", ()), ("canonical", ())])?;
-        let mut preferences = CollatorPreferences::from(&locale(section)?);
+        let mut preferences = CollatorPreferences::from(&locale(section));
         let cases = [("lower", CollationCaseFirst::Lower), ("upper", CollationCaseFirst::Upper)];
         preferences.case_first = choice("caseFirst", either("caseFirst", "case_first"), &cases)?.or(preferences.case_first);
         if section.flag("numeric", false)? {
@@ -84,8 +86,8 @@ fn max_variable(top: &str) -> Result<MaxVariable> {
 }
 
 /// Reads `language`, `country` and `variant`, which together are an id of ICU such as `de_DE@collation=phonebook`.
-fn locale(section: &Section<'_>) -> Result<Locale> {
-    let Some(language) = section.text("language") else { return Ok(Locale::UNKNOWN) };
+fn locale(section: &Section<'_>) -> Locale {
+    let Some(language) = section.text("language") else { return Locale::UNKNOWN };
     let id = [language, section.text("country").unwrap_or_default(), section.text("variant").unwrap_or_default()].join("_").to_lowercase();
     let (base, keywords) = id.split_once('@').unwrap_or((&id, ""));
     let named = keywords.trim_end_matches('_').split(';').find_map(|keyword| keyword.strip_prefix("collation="));
@@ -97,10 +99,8 @@ fn locale(section: &Section<'_>) -> Result<Locale> {
             [("phonebook", "phonebk"), ("traditional", "trad"), ("dictionary", "dict")].into_iter().find(|(long, _)| *long == collation);
         subtags.extend(["u", "co", short.map_or(collation, |(_, short)| short)]);
     }
-    if subtags.first().is_none_or(|first| *first == "root") {
-        return Ok(Locale::UNKNOWN);
-    }
-    subtags.join("-").parse().map_err(|_| Error::illegal_argument(format!("Invalid locale of a collation: {}", id.trim_end_matches('_'))))
+    // ICU takes any id, and falls back to as much of its start as it knows.
+    (1..=subtags.len().min(SUBTAGS_MAX)).rev().find_map(|count| subtags[..count].join("-").parse().ok()).unwrap_or(Locale::UNKNOWN)
 }
 
 /// Packs bytes into characters of 15 bits, which keeps their order. The last character says whether the one before holds a whole byte.
