@@ -27,3 +27,16 @@ scenarios:
         body: {analyzer: ends, text: ab}
         status: 200
         match: {tokens.0.token: "\uFDD0ab", tokens.1.token: "ab\uFDD1", tokens.1.start_offset: 0, tokens.1.end_offset: 2}
+
+  - name: synonym rules pass through the char filters
+    steps:
+      - do: PUT /lang-a
+        body:
+          settings:
+            number_of_replicas: 0
+            analysis:
+              char_filter: {plus: {type: mapping, mappings: ['+ => plus']}}
+              filter: {same: {type: synonym, synonyms: ['+ => MORE']}}
+              analyzer: {a: {char_filter: [plus, icu_normalizer], tokenizer: icu_tokenizer, filter: [same]}}
+        status: 200
+      - {do: POST /lang-a/_analyze, body: {analyzer: a, text: +}, status: 200, match: {tokens.0.token: more}}

@@ -310,7 +310,7 @@ impl<'a> RequestAnalyzerBuilder<'a> {
         self.char_filters(&mut parts)?;
         for reference in &self.request.filters {
             let (_, tokenizer, own_filter) = &parts.tokenizer;
-            let before = Before { tokenizer, own_filter: own_filter.as_ref(), filters: &parts.filters };
+            let before = Before { char_filters: &parts.char_filters, tokenizer, own_filter: own_filter.as_ref(), filters: &parts.filters };
             let filter = self.filter(&factory, reference, before)?;
             parts.filters.push(filter);
         }
@@ -345,7 +345,7 @@ impl<'a> RequestAnalyzerBuilder<'a> {
         self.char_filters(&mut parts)?;
         for reference in &self.request.filters {
             let (_, tokenizer, _) = &parts.tokenizer;
-            let filter = self.filter(&factory, reference, Before { tokenizer, own_filter: None, filters: &[] })?;
+            let filter = self.filter(&factory, reference, Before { char_filters: &[], tokenizer, own_filter: None, filters: &[] })?;
             if !filters::is_for_normalizers(&filter.type_name) {
                 return Err(Error::illegal_argument(format!("Custom normalizer may not use filter [{}]", filter.name)));
             }

@@ -12,6 +12,7 @@ use super::tokenizers::{self, Made};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use tandem_common::settings::analysis::plugin_components;
 use tandem_common::{Error, Result, Settings, budget};
 
 /// The default position gap between the values of a multi-valued field.
@@ -31,9 +32,10 @@ pub(super) struct AnalyzerFactory<'s> {
     pub(super) updateable: RefCell<Vec<String>>,
 }
 
-/// The tokenizer and filters that precede a filter in its analyzer.
+/// The components that precede a filter in its analyzer.
 #[derive(Clone, Copy)]
 pub(super) struct Before<'a> {
+    pub(super) char_filters: &'a [(String, Arc<dyn CharFilter>)],
     pub(super) tokenizer: &'a Arc<dyn Tokenizer>,
     pub(super) own_filter: Option<&'a Filter>,
     pub(super) filters: &'a [NamedFilter],
@@ -160,7 +162,8 @@ impl<'s> AnalyzerFactory<'s> {
                 }
                 let mut all: Vec<Filter> = before.own_filter.cloned().into_iter().collect();
                 all.extend(before.filters.iter().map(|filter| filter.filter.clone()));
-                let reader = Analyzer::new(Arc::clone(before.tokenizer), all);
+                let char_filters = before.char_filters.iter().map(|(_, filter)| Arc::clone(filter)).collect();
+                let reader = Analyzer { char_filters, ..Analyzer::new(Arc::clone(before.tokenizer), all) };
                 settings.build(|text| words_of(&reader, text))
             }
             Part::Multiplexer { chains, preserve_original } => {
@@ -232,9 +235,15 @@ impl<'s> AnalyzerFactory<'s> {
             let filter = self.char_filter(&part)?.ok_or_else(|| missing("char_filter", &part))?;
             char_filters.push((part, filter));
         }
+        // Earlier releases read synonym rules without the char filters, and an index that they could have made must keep its tokens.
+        let of_rules = if char_filters.is_empty() || plugin_components(self.settings).is_empty() {
+            &char_filters[..0]
+        } else {
+            char_filters.as_slice()
+        };
         let mut named = Vec::new();
         for part in section.list("filter").unwrap_or_default() {
-            let before = Before { tokenizer: &tokenizer, own_filter: own_filter.as_ref(), filters: &named };
+            let before = Before { char_filters: of_rules, tokenizer: &tokenizer, own_filter: own_filter.as_ref(), filters: &named };
             let filter = self.filter(&part, Bare::PreConfigured, before, 0)?.ok_or_else(|| missing("filter", &part))?;
             named.push(filter);
         }
@@ -284,7 +293,7 @@ impl<'s> AnalyzerFactory<'s> {
     /// Builds the named filter and checks that normalizers may use it; `None` if the name is unknown.
     pub(super) fn normalizing_filter(&self, name: &str, bare: Bare, shown: &str) -> Result<Option<NamedFilter>> {
         let (_, tokenizer, _) = keyword();
-        let before = Before { tokenizer: &tokenizer, own_filter: None, filters: &[] };
+        let before = Before { char_filters: &[], tokenizer: &tokenizer, own_filter: None, filters: &[] };
         let filter = self.filter(name, bare, before, 0)?;
         if filter.as_ref().is_some_and(|filter| !filters::is_for_normalizers(&filter.type_name)) {
             return Err(Error::illegal_argument(format!("{shown} may not use filter [{name}]")));
