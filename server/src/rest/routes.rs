@@ -12,6 +12,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use tandem_common::settings::catalogue::MAX_VALIDATION_TIME;
 use tandem_common::{Action, Error, Result, budget};
+use tandem_node::action::memory::require_room_for_metadata;
 
 const SEARCH: &str = "indices:data/read/search";
 /// The actions that a client may cancel. They are read-only, so nothing is left half done.
@@ -29,16 +30,6 @@ fn is_read(action: Action) -> bool {
     let has_context = ["scroll", "point_in_time"].iter().any(|kind| action.0.contains(kind));
     let ends_as_read = action.0.rsplit_once('/').is_some_and(|(_, last)| LAST_PARTS.contains(&last));
     !has_context && (ends_as_read || FAMILIES.iter().any(|family| action.0.starts_with(family)))
-}
-
-/// Estimates the memory that a change of metadata takes once it can no longer be refused: in the Raft log, in the states before and after
-/// it, in a snapshot, and in the shards. Commas within strings count too, since lists of words and synonyms are split at them.
-fn metadata_bytes(body: &[u8]) -> u64 {
-    const PER_BYTE: usize = 16;
-    const PER_ITEM: usize = 256;
-    const PER_KEY: usize = 768;
-    let [items, keys] = [b',', b':'].map(|mark| memchr::memchr_iter(mark, body).count());
-    (PER_BYTE * body.len() + PER_ITEM * items + PER_KEY * keys) as u64
 }
 
 /// One entry of the route list. Every route must name its action.
@@ -110,7 +101,7 @@ fn served(methods: &[Method], handler: Handler) -> MethodRouter<RouteState> {
             budget::mark_heavy();
             if !is_read(action) && !action.0.starts_with("indices:data/") {
                 MAX_VALIDATION_TIME.get(&app.services.settings).into_iter().for_each(budget::limit_validation);
-                room = budget::require(metadata_bytes(&call.body));
+                room = require_room_for_metadata(&call.body);
             }
         }
         let handled = handler(app, call);

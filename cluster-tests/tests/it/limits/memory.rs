@@ -91,6 +91,8 @@ fn metadata_that_would_not_fit_once_it_is_stored_is_refused() {
     let refusal = node.must(429, "PUT", "/large", Some(&meta(100_000)));
     assert!(refusal.to_string().contains(REQUEST_LIMIT), "{refusal}");
     node.must(200, "PUT", "/large", Some(&meta(30_000)));
+    let refusal = node.must(429, "PUT", "/other/_doc/1", Some(&json!({"k".repeat(3_500_000): 1})));
+    assert!(refusal.to_string().contains(REQUEST_LIMIT), "{refusal}");
 }
 
 #[test]

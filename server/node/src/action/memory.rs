@@ -8,7 +8,7 @@ use super::Services;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use tandem_common::budget::{Budget, Limits};
+use tandem_common::budget::{self, Budget, Limits};
 use tandem_common::env::memory;
 use tandem_common::settings::catalogue::{
     IN_FLIGHT_LIMIT, INDEXING_PRESSURE_LIMIT, MAX_BUCKETS, REQUEST_BREAKER_LIMIT, SINGLE_REQUEST_LIMIT, TOTAL_BREAKER_LIMIT,
@@ -274,6 +274,23 @@ fn rejected(used: u64, bytes: u64, limit: u64) -> Error {
          coordinating_operation_bytes={bytes}, max_coordinating_and_primary_bytes={limit}]"
     );
     Error::Rejected { reason }
+}
+
+/// Checks that the request has room for what a change of metadata takes once it can no longer be refused: in the Raft log, in the states
+/// before and after it, in a snapshot, and in the shards. Commas within strings count too, since lists of words are split at them.
+///
+/// # Errors
+/// `circuit_breaking_exception`
+pub fn require_room_for_metadata(json: &[u8]) -> Result<()> {
+    const SMALL_BYTES: usize = 256 << 10;
+    const PER_BYTE: usize = 24;
+    const PER_ITEM: usize = 256;
+    const PER_KEY: usize = 768;
+    if json.len() < SMALL_BYTES {
+        return Ok(());
+    }
+    let [items, keys] = [b',', b':'].map(|mark| memchr::memchr_iter(mark, json).count());
+    budget::require((PER_BYTE * json.len() + PER_ITEM * items + PER_KEY * keys) as u64)
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! `indices:admin/mapping/put`.
 
 use super::Acknowledged;
+use crate::action::memory::require_room_for_metadata;
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, Services};
 use serde_json::Value;
@@ -10,7 +11,7 @@ use tandem_cluster::{Command, IndexMetadata, index_names};
 use tandem_common::mapping::field_types::COLLATION_TYPE;
 use tandem_common::mapping::{ANALYZERS_ADDED, Mapping, MappingRules};
 use tandem_common::settings::analysis::PLUGIN_ANALYZERS;
-use tandem_common::{Context, Error, IndexUuid, Result};
+use tandem_common::{Context, Error, IndexUuid, Result, json};
 use tandem_engine::analysis::AnalyzerRegistry;
 
 /// The attempt limit of `merge_and_replace`, which retries after a concurrent mapping change.
@@ -49,6 +50,7 @@ pub fn write_indices(services: &Services, indices: IndexNames) -> Result<IndexNa
 
 /// Adds the dynamically mapped fields of a document.
 pub(crate) async fn add_fields(services: &Services, context: &Context, index: &IndexMetadata, body: &Value) -> Result<()> {
+    require_room_for_metadata(&json::to_bytes(body)?)?;
     if is_beyond_commands(body) {
         check_analysis(services, context, index, body).await?;
     }
