@@ -142,7 +142,7 @@ case $PAGE in
       start -E plugins.security.authcz.admin_dn=CN=admin,OU=client,O=Tandem
     }
     ;;
-  docs/security/*)
+  docs/dashboards.md | docs/security/*)
     secured
     ;;
   docs/aggregations.md | docs/logs.md | docs/search.md | docs/search/*)
