@@ -18,7 +18,7 @@ use flate2::read::GzDecoder;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName};
 use serde_json::Value;
-use tandem_common::tls::Issued;
+use tandem_tls::Issued;
 
 /// The idle timeout of a connection.
 const SILENCE_LIMIT: Duration = Duration::from_secs(60);
@@ -205,10 +205,10 @@ fn json_request(method: &str, target: &str, body: Option<&Value>) -> Request {
 pub fn tls_config(trusted: &str, own: Option<&Issued>) -> io::Result<rustls::ClientConfig> {
     let mut roots = rustls::RootCertStore::empty();
     roots.add_parsable_certificates(CertificateDer::pem_slice_iter(trusted.as_bytes()).flatten());
-    let builder = rustls::ClientConfig::builder_with_provider(tandem_common::tls::provider());
+    let builder = rustls::ClientConfig::builder_with_provider(tandem_tls::provider());
     let builder = builder.with_safe_default_protocol_versions().map_err(io::Error::other)?.with_root_certificates(roots);
     let Some(own) = own else { return Ok(builder.with_no_client_auth()) };
-    let certified = tandem_common::tls::certified(own).map_err(io::Error::other)?;
+    let certified = tandem_tls::certified(own).map_err(io::Error::other)?;
     Ok(builder.with_client_cert_resolver(Arc::new(rustls::sign::SingleCertAndKey::from(certified))))
 }
 

@@ -7,7 +7,7 @@ use crate::process::{Placement, TestNode, eventually};
 use serde_json::Value;
 use std::path::Path;
 use std::time::Duration;
-use tandem_common::tls::Authority;
+use tandem_tls::Authority;
 
 /// How long a cluster may take to turn green.
 pub const GREEN_LIMIT: Duration = Duration::from_secs(60);

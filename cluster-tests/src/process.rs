@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::{Duration, Instant};
-use tandem_common::tls::{Authority, Folder, Issued};
+use tandem_tls::{Authority, Folder, Issued};
 
 /// The password of `admin` on secured nodes.
 pub const ADMIN_PASSWORD: &str = "correct-horse-Battery-7";

@@ -4,11 +4,11 @@ use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 use tandem_cluster::transport::with_port;
-use tandem_common::config::{Config, PortRange};
 use tandem_common::env::clock;
 use tandem_common::env::net::{self, Interface, TcpListener};
-use tandem_common::tls::{Options, Port};
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, log};
+use tandem_config::{Config, PortRange};
+use tandem_tls::{Options, Port};
 
 /// How long a node waits for DNS to know its own name. In Kubernetes that takes some seconds.
 const NAME_WAIT: Duration = Duration::from_secs(120);
@@ -49,7 +49,7 @@ pub(crate) async fn open(config: &Config, port: Port) -> Result<(TcpListener, Po
             Ok(opened) => return Ok(opened),
             Err(Failure::NotYet(error)) if clock::now() < deadline => {
                 if !std::mem::replace(&mut is_told, true) {
-                    tracing::warn!(%error, "waiting for DNS to have the address of this node");
+                    log::warn!(%error, "waiting for DNS to have the address of this node");
                 }
                 clock::sleep(NAME_PAUSE).await;
             }
@@ -141,7 +141,7 @@ async fn instead_of_wildcard(config: &Config, wildcard: IpAddr, interfaces: &[In
     let is_local =
         |seed: &String| seed.starts_with("localhost") || with_port(seed).parse::<SocketAddr>().is_ok_and(|at| at.ip().is_loopback());
     let seeds = config.seed_hosts();
-    if config.is_upgraded && (!seeds.is_empty() || Options::are_given(config)) && seeds.iter().all(is_local) {
+    if config.is_upgraded && (!seeds.is_empty() || Options::are_given(&config.settings())) && seeds.iter().all(is_local) {
         return LOOPBACK;
     }
     let running = interfaces.iter().filter(|interface| interface.is_running).map(|interface| interface.ip);

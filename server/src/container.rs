@@ -2,11 +2,11 @@
 
 use std::net::SocketAddr;
 use std::path::Path;
-use tandem_common::config::Config;
 use tandem_common::env::fs;
 use tandem_common::env::user::{self, User};
 use tandem_common::settings::catalogue::{HTTP_BIND_HOST, HTTP_HOST, NETWORK_BIND_HOST, NETWORK_HOST, RUN_AS};
-use tandem_common::{Error, Result, blocking};
+use tandem_common::{Error, Result, blocking, log};
+use tandem_config::Config;
 
 /// Docker and Podman put one of these into each container.
 const MARKERS: [&str; 2] = ["/.dockerenv", "/run/.containerenv"];
@@ -24,9 +24,9 @@ pub(crate) async fn leave_root(config: &Config) -> Result<()> {
     let wanted = User::parse(&run_as).ok_or_else(malformed)?;
     if user::is_root() {
         match blocking::run(move || Ok(wanted.take_over(&data)?)).await {
-            Ok(()) => tracing::info!(user = run_as, "dropped root privileges"),
+            Ok(()) => log::info!(user = run_as, "dropped root privileges"),
             // A container that lacks the capabilities to change user must still start.
-            Err(error) => tracing::warn!(user = run_as, %error, "cannot change to node.run_as, so the node runs as root"),
+            Err(error) => log::warn!(user = run_as, %error, "cannot change to node.run_as, so the node runs as root"),
         }
     } else if fs::exists(&data) && !user::may_write(&data) {
         let advice = "Start without --user and with -E node.run_as=UID:GID, which hands the directory to that user";
@@ -42,7 +42,7 @@ pub(crate) fn explain_loopback(config: &Config, http: SocketAddr) {
         [NETWORK_HOST.key, NETWORK_BIND_HOST.key, HTTP_HOST.key, HTTP_BIND_HOST.key].iter().any(|key| settings.get(key).is_some());
     if !is_chosen && MARKERS.iter().any(|marker| fs::exists(Path::new(marker))) {
         let port = http.port();
-        tracing::warn!(
+        log::warn!(
             "listening on the container's loopback, which published ports do not reach; to publish on the host's loopback: \
              docker run -p 127.0.0.1:{port}:{port} -v tandem-data:/data tandem:latest -E http.host=0.0.0.0"
         );

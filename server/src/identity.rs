@@ -8,12 +8,13 @@ use parking_lot::Mutex;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use tandem_cluster::state::security::SecurityDocument;
+use tandem_cluster::is_another_cluster;
 use tandem_cluster::transport::{CLUSTER_NAME_KEY, CLUSTER_UUID_KEY, MEMBER_KEY};
-use tandem_cluster::{ClusterState, is_another_cluster};
 use tandem_common::Subject;
 use tandem_common::env::rng;
-use tandem_common::tls::{Caller, Chain, RemoteCertificates, Tls};
+use tandem_state::ClusterState;
+use tandem_state::security::SecurityDocument;
+use tandem_tls::{Caller, Chain, RemoteCertificates, Tls};
 
 /// The other end of one connection.
 pub(crate) struct Peer {

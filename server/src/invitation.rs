@@ -11,13 +11,13 @@ use spake2::{Ed25519Group, Identity, Password, Spake2};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
-use tandem_cluster::ClusterState;
 use tandem_cluster::transport::{enrolment, with_port};
-use tandem_common::config::Config;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::tls::{Authority, Folder, JoinToken};
 use tandem_common::{Error, Result, blocking};
+use tandem_config::Config;
 use tandem_proto::cluster as wire;
+use tandem_state::ClusterState;
+use tandem_tls::{Authority, Folder, JoinToken};
 use tokio::sync::watch;
 
 /// How long after its start a node invites.

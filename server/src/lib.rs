@@ -6,16 +6,11 @@
 #![warn(missing_docs)]
 
 mod addresses;
-pub mod cli;
-mod connections;
 mod container;
-mod escape;
 mod grpc;
 mod identity;
 mod invitation;
-mod load;
 pub mod logging;
-pub mod rest;
 mod run;
 mod security;
 mod server;

@@ -1,14 +1,14 @@
 //! The entry point of the binary: runs a client command, or a node until a signal stops it.
 
-use crate::cli::{Arguments, complain, say};
 use crate::{Server, logging};
 use clap::Parser as _;
 use sd_notify::NotifyState;
 use std::os::unix::process::CommandExt as _;
 use std::process::{Command, ExitCode};
 use std::time::Duration;
+use tandem_cli::{Arguments, complain, say};
 use tandem_common::env::{machine, memory};
-use tandem_common::{Error, Result, blocking};
+use tandem_common::{Error, Result, blocking, log};
 use tokio::signal::unix::{SignalKind, signal};
 
 /// How long abandoned blocking work may delay the exit of the process.
@@ -20,7 +20,7 @@ pub fn main() -> ExitCode {
     // This must run before any other thread starts.
     memory::use_ordinary_pages();
     let mut builder = tokio::runtime::Builder::new_multi_thread();
-    builder.thread_stack_size(tandem_engine::search::STACK_BYTES).max_blocking_threads(blocking::divide_pool());
+    builder.thread_stack_size(tandem_query::STACK_BYTES).max_blocking_threads(blocking::divide_pool());
     let runtime = match builder.enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => {
@@ -50,9 +50,9 @@ async fn run(arguments: &Arguments) -> Result<()> {
     let config = arguments.config()?;
     logging::start_configured(&config.settings());
     machine::raise_open_files_max();
-    tandem_engine::analysis::set_config_folder(&config.folder())?;
+    tandem_analysis::set_config_folder(&config.folder())?;
     for warning in &config.warnings {
-        tracing::warn!("{warning}");
+        log::warn!("{warning}");
     }
     // Install the handlers before anything is opened, so that a signal during startup is not lost.
     let watched = |kind| signal(kind).map_err(Error::from);
@@ -68,7 +68,7 @@ async fn run(arguments: &Arguments) -> Result<()> {
     notify(NotifyState::Ready);
     let ignore_hangups = async {
         while hangup.recv().await.is_some() {
-            tracing::info!("SIGHUP changes nothing: certificates are reloaded by themselves, and other settings at a restart");
+            log::info!("SIGHUP changes nothing: certificates are reloaded by themselves, and other settings at a restart");
         }
         std::future::pending::<&str>().await
     };
@@ -78,12 +78,12 @@ async fn run(arguments: &Arguments) -> Result<()> {
         never = ignore_hangups => never,
         error = server.failed() => return Err(error),
         address = server.moved() => {
-            tracing::warn!(%address, "this machine has another address now, so the node starts again");
+            log::warn!(%address, "this machine has another address now, so the node starts again");
             server.stop().await;
             return Err(start_again());
         }
     };
-    tracing::info!(signal = name, "stopping");
+    log::info!(signal = name, "stopping");
     notify(NotifyState::Stopping);
     // A second signal ends the wait for clients.
     tokio::select! {
@@ -92,7 +92,7 @@ async fn run(arguments: &Arguments) -> Result<()> {
         _ = interrupt.recv() => {}
     }
     server.stop().await;
-    tracing::info!("stopped");
+    log::info!("stopped");
     Ok(())
 }
 
@@ -107,6 +107,6 @@ fn start_again() -> Error {
 /// Notifies systemd, if it started this process.
 fn notify(state: NotifyState<'_>) {
     if let Err(error) = sd_notify::notify(&[state]) {
-        tracing::warn!(%error, "systemd was not notified");
+        log::warn!(%error, "systemd was not notified");
     }
 }

@@ -5,13 +5,13 @@ use crate::invitation::{self, Inviter};
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_action::security::given_password;
 use tandem_cluster::transport::{enrolment, with_port};
-use tandem_common::config::Config;
 use tandem_common::env::{clock, net};
 use tandem_common::settings::catalogue::{DUAL_MODE, HTTP_TLS, SECURITY_DISABLED, SSL_ONLY};
-use tandem_common::tls::{Authority, Folder, JoinToken, Options, Port, Tls};
-use tandem_common::{Error, Result, blocking};
-use tandem_node::action::security::given_password;
+use tandem_common::{Error, Result, blocking, log};
+use tandem_config::Config;
+use tandem_tls::{Authority, Folder, JoinToken, Options, Port, Tls};
 
 /// How long a node with a join token waits for the node that issued the token.
 pub(crate) const ENROLMENT_WAIT: Duration = Duration::from_secs(60);
@@ -68,7 +68,7 @@ pub(crate) async fn prepare(mut config: Config, http: &PortAddresses, transport:
         disabled: SECURITY_DISABLED.explicit(&config),
         is_asked_for: has_plain_password
             || SSL_ONLY.get(&config)
-            || Options::are_given(&config)
+            || Options::are_given(&config.settings())
             || config.join_token.is_some()
             || folder.is_secured(),
         is_exposed: exposed.is_some(),
@@ -91,7 +91,7 @@ pub(crate) async fn prepare(mut config: Config, http: &PortAddresses, transport:
         }
         Decision::Secured => {}
     }
-    let mut options = Options::of(&config)?;
+    let mut options = Options::of(&config.settings(), &config.folder())?;
     if !options.is_https && !bound[0].ip().is_loopback() && !config.insecure {
         let reason = format!(
             "passwords would reach [{}] without TLS. Set [{HTTP_TLS}] to true, or start with --insecure and [{SECURITY_DISABLED}] set to false",
@@ -123,10 +123,10 @@ pub(crate) async fn prepare(mut config: Config, http: &PortAddresses, transport:
     })
     .await?;
     for warning in tls.expiry_warnings() {
-        tracing::warn!("{warning}");
+        log::warn!("{warning}");
     }
     if tls.is_dual_mode() {
-        tracing::warn!("dual mode is on: anybody who reaches the transport port may do everything, until [{DUAL_MODE}] is set to false");
+        log::warn!("dual mode is on: anybody who reaches the transport port may do everything, until [{DUAL_MODE}] is set to false");
     }
     config.tls = Some(Arc::new(tls));
     if SSL_ONLY.get(&config) {
@@ -139,13 +139,13 @@ pub(crate) async fn prepare(mut config: Config, http: &PortAddresses, transport:
 
 fn stay_open(config: &Config, folder: &Folder, facts: Facts) -> Result<()> {
     for name in &config.security_variables {
-        tracing::warn!("the variable {name} has no effect: this node is open, and whoever reaches it may do everything");
+        log::warn!("the variable {name} has no effect: this node is open, and whoever reaches it may do everything");
     }
     if facts.is_asked_for {
-        tracing::warn!("[{SECURITY_DISABLED}] is true, so this node has neither TLS nor users");
+        log::warn!("[{SECURITY_DISABLED}] is true, so this node has neither TLS nor users");
         folder.forget_dual_mode()?;
     } else if facts.is_exposed && !config.insecure {
-        tracing::warn!(
+        log::warn!(
             "this node is open, as its volume was before: whoever reaches it may do everything. docs/containers.md says how to secure it"
         );
     }
@@ -200,7 +200,7 @@ async fn authority(
             return Ok((authority, inviter));
         }
         (false, _) if let Some(password) = &password => {
-            tracing::info!("asking the node that begins the cluster for a join token, with the first password");
+            log::info!("asking the node that begins the cluster for a join token, with the first password");
             match invitation::ask(config, password).await {
                 Ok(token) => return Ok((enrol(config, &token).await?, None)),
                 Err(error) => format!("this node has no certificates, and got none for the first password: {error}. {advice}"),
@@ -236,7 +236,7 @@ async fn enrol(config: &Config, token: &JoinToken) -> Result<Authority> {
             return Err(Error::IllegalState { reason: format!("no seed host has taken the join token: {}", reasons.join("; ")) });
         }
         if !std::mem::replace(&mut is_told, true) {
-            tracing::warn!(reason = reasons.join("; "), "waiting for the node that made the join token");
+            log::warn!(reason = reasons.join("; "), "waiting for the node that made the join token");
         }
         clock::sleep(ENROLMENT_PAUSE).await;
     }

@@ -1,17 +1,17 @@
 //! Starts and stops a node with its REST and gRPC listeners.
 
 use crate::addresses::{self, PortAddresses};
-use crate::rest::{self, App, Dispatcher, Hosts};
 use crate::{container, grpc, security};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::config::Config;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{SHUTDOWN_DELAY, SHUTDOWN_GRACE_PERIOD};
-use tandem_common::tls::{Folder, Port};
-use tandem_common::{Error, Result, Tasks};
+use tandem_common::{Error, Result, Tasks, log};
+use tandem_config::Config;
 use tandem_node::{Addresses, Node};
+use tandem_rest::{App, Dispatcher, Hosts};
+use tandem_tls::{Folder, Port};
 
 /// How long the requests of clients may take to finish once the server no longer waits for them.
 const CUT_LIMIT: Duration = Duration::from_millis(200);
@@ -56,7 +56,7 @@ impl Server {
         let (services, stopping) = (node.services().clone(), transport_tasks.cancellation());
         transport_tasks.spawn_graceful("grpc listener", async move {
             if let Err(error) = grpc::serve(transport_listener, services, inviter, stopping).await {
-                tracing::error!(%error, "the transport server has stopped");
+                log::error!(%error, "the transport server has stopped");
             }
         });
         node.join().await;
@@ -66,7 +66,7 @@ impl Server {
             head_bytes_max: config.http_header_bytes_max(),
         };
         let (counts, drain) = (Arc::clone(&app.services.connections), Arc::clone(&app.services.drain));
-        rest::serve(http_listener, Dispatcher::new(app).answering_for(hosts), config.tls.clone(), counts, drain, &rest_tasks);
+        tandem_rest::serve(http_listener, Dispatcher::new(app).answering_for(hosts), config.tls.clone(), counts, drain, &rest_tasks);
         Ok(Server { node, rest_tasks, transport_tasks, config, http: http.bound, transport })
     }
 
@@ -111,7 +111,7 @@ impl Server {
         format!(
             "Tandem {} (answers as OpenSearch {})\n  REST     {scheme}://{}\n  gRPC     {}\n  cluster  {}\n  node     {} ({})\n{authority}  data     {}\nTo stop it press Ctrl-C or send SIGTERM; requests in flight are finished first.\n",
             env!("CARGO_PKG_VERSION"),
-            rest::VERSION,
+            tandem_rest::VERSION,
             self.http,
             transport,
             self.config.cluster_name(),
@@ -141,7 +141,7 @@ impl Server {
             self.node.stop().await;
         };
         if clock::timeout(STOP_LIMIT, orderly).await.is_none() {
-            tracing::warn!("the server did not stop in time; the next start recovers from the log");
+            log::warn!("the server did not stop in time; the next start recovers from the log");
         }
     }
 }

@@ -1,9 +1,9 @@
 //! The target for the two readers of a configuration file. Loading a whole configuration would also open files and resolve hosts.
 
-#[path = "../../../server/common/src/config/lines.rs"]
+#[path = "../../../server/crates/config/src/lines.rs"]
 #[allow(dead_code, reason = "only its parser is used")]
 mod lines;
-#[path = "../../../server/common/src/config/yaml.rs"]
+#[path = "../../../server/crates/config/src/yaml.rs"]
 mod yaml;
 
 pub(crate) fn parse(input: &[u8]) {

@@ -58,7 +58,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             let (target, folder) = (Target::named(name).ok_or("no such target")?, Path::new(folder).join(name));
             let limit = Duration::from_secs(seconds.parse()?);
             RUN.get_or_init(|| Run { target, mutator: Mutator::new(target), findings: folder.join("findings") });
-            let fuzzing = thread::Builder::new().stack_size(tandem_engine::search::STACK_BYTES).spawn(move || fuzz(&folder))?;
+            let fuzzing = thread::Builder::new().stack_size(tandem_query::STACK_BYTES).spawn(move || fuzz(&folder))?;
             watch(&fuzzing, limit)
         }
         _ => Err("see scripts/fuzz.sh".into()),

@@ -1,14 +1,14 @@
 //! The target for grok's patterns.
 
-#[path = "../../../server/node/src/ingest/processors/grok/expand.rs"]
+#[path = "../../../server/crates/ingest/src/processors/grok/expand.rs"]
 #[allow(dead_code, reason = "captured values are not converted")]
 mod expand;
 
 use crate::lines;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
-use tandem_engine::script::backtracking;
-use tandem_engine::script::watchdog::watched_search;
+use tandem_script::backtracking;
+use tandem_script::watchdog::watched_search;
 
 /// Compiling a longer expression would spend the run in the regex library.
 const COMPILED_BYTES_MAX: usize = 120;

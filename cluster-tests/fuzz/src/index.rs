@@ -2,11 +2,11 @@
 
 use serde_json::{Map, Value, json};
 use std::sync::{Arc, LazyLock};
-use tandem_common::mapping::{Mapping, MappingRules};
 use tandem_common::{IndexUuid, Result, Settings, ShardId, budget};
-use tandem_engine::search::{SearchSource, describe_query, query_phase};
-use tandem_engine::shard::ShardSearcher;
-use tandem_engine::shard::schema::ShardSchema;
+use tandem_index::schema::ShardSchema;
+use tandem_index::searcher::ShardSearcher;
+use tandem_mapping::{Mapping, MappingRules};
+use tandem_query::{SearchSource, describe_query, query_phase};
 
 pub(crate) const NOW_MILLIS: i64 = 1_795_500_000_000;
 

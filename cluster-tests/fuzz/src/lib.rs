@@ -2,7 +2,7 @@
 //!
 //! A target may refuse any input. It fails if it panics, or does not stop when its budget says so.
 //!
-//! Private parsers that need little else are included by path. So the crates above the engine are not built with coverage counters, and no
+//! Private parsers that need little else are included by path. So the crates above `query` are not built with coverage counters, and no
 //! interface is widened for a test.
 
 #![allow(clippy::disallowed_methods, reason = "these tests stand outside of the server, with real files")]
@@ -20,8 +20,8 @@ use std::alloc::System;
 use std::time::Duration;
 use tandem_common::budget::{self, Budget, Limits};
 use tandem_common::env::heap::Counting;
-// The included files look for these in their own crate.
-use tandem_common::{error, settings};
+// The included file of the translog looks for this module in its own crate.
+use tandem_shard as operation;
 
 #[global_allocator]
 static ALLOCATOR: Counting<System> = Counting(System);
@@ -38,20 +38,25 @@ pub struct Target {
 }
 
 pub static TARGETS: [Target; 10] = [
-    Target { name: "json", parse: targets::json, seeds: seeds::json, sources: &["common/src/json", "common/src/mapping/field_types"] },
+    Target {
+        name: "json",
+        parse: targets::json,
+        seeds: seeds::json,
+        sources: &["crates/common/src/json", "crates/mapping/src/field_types"],
+    },
     Target { name: "query_string", parse: targets::query_string, seeds: seeds::query_string, sources: &[QUERY_SYNTAX, FIELD_TYPES] },
-    Target { name: "dates", parse: targets::dates, seeds: seeds::dates, sources: &["common/src/mapping/field_types/date.rs"] },
-    Target { name: "painless", parse: targets::painless, seeds: seeds::painless, sources: &["engine/src/script"] },
-    Target { name: "mustache", parse: targets::mustache, seeds: seeds::mustache, sources: &["engine/src/script/mustache"] },
-    Target { name: "patterns", parse: targets::patterns, seeds: seeds::patterns, sources: &["engine/src/script/java_regex.rs"] },
-    Target { name: "grok", parse: grok::parse, seeds: seeds::grok, sources: &["node/src/ingest/processors/grok"] },
-    Target { name: "shapes", parse: targets::shapes, seeds: seeds::shapes, sources: &["common/src/mapping/geometry"] },
-    Target { name: "yaml", parse: config::parse, seeds: seeds::yaml, sources: &["common/src/config"] },
-    Target { name: "translog", parse: shard::parse, seeds: |_| shard::seeds(), sources: &["engine/src/shard/translog/record.rs"] },
+    Target { name: "dates", parse: targets::dates, seeds: seeds::dates, sources: &["crates/mapping/src/field_types/date.rs"] },
+    Target { name: "painless", parse: targets::painless, seeds: seeds::painless, sources: &["crates/script/src"] },
+    Target { name: "mustache", parse: targets::mustache, seeds: seeds::mustache, sources: &["crates/script/src/mustache"] },
+    Target { name: "patterns", parse: targets::patterns, seeds: seeds::patterns, sources: &["crates/script/src/java_regex.rs"] },
+    Target { name: "grok", parse: grok::parse, seeds: seeds::grok, sources: &["crates/ingest/src/processors/grok"] },
+    Target { name: "shapes", parse: targets::shapes, seeds: seeds::shapes, sources: &["crates/mapping/src/geometry"] },
+    Target { name: "yaml", parse: config::parse, seeds: seeds::yaml, sources: &["crates/config/src"] },
+    Target { name: "translog", parse: shard::parse, seeds: |_| shard::seeds(), sources: &["crates/shard/src/translog/record.rs"] },
 ];
 
-const QUERY_SYNTAX: &str = "engine/src/search/query/query_syntax.rs";
-const FIELD_TYPES: &str = "common/src/mapping/field_types/mod.rs";
+const QUERY_SYNTAX: &str = "crates/query/src/query/query_syntax.rs";
+const FIELD_TYPES: &str = "crates/mapping/src/field_types/mod.rs";
 
 impl Target {
     pub fn named(name: &str) -> Option<&'static Target> {

@@ -89,7 +89,7 @@ pub(crate) fn dates(samples: &Samples) -> Vec<Vec<u8>> {
     let mut seed = |format: &str, text: &str| format!("{format}\n{text}\n{}", places.next().unwrap_or_default());
     let mut seeds = vec![seed("", "<logs-{now/M-1d{yyyy.MM|+12:00}}>")];
     for format in samples.strings(&["format", "formats", "output_format", "dynamic_date_formats"]) {
-        if let Ok(parsed) = tandem_common::mapping::field_types::DateFormat::new(format) {
+        if let Ok(parsed) = tandem_mapping::field_types::DateFormat::new(format) {
             seeds.extend([seed(format, &parsed.print(index::NOW_MILLIS)), seed(format, "1700000000123")]);
         }
     }
@@ -99,7 +99,7 @@ pub(crate) fn dates(samples: &Samples) -> Vec<Vec<u8>> {
 }
 
 pub(crate) fn painless(samples: &Samples) -> Vec<Vec<u8>> {
-    let answers = texts(&repository().join("server/engine/src/script/answers.txt"), "txt").concat();
+    let answers = texts(&repository().join("server/crates/script/src/answers.txt"), "txt").concat();
     [bytes(answers.lines().filter(|line| !line.starts_with([' ', '#']))), bytes(samples.strings(&["script"]))].concat()
 }
 

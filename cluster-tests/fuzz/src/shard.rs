@@ -1,16 +1,13 @@
 //! The target for translog records. It decodes payloads, since no mutation of a frame would pass its checksum.
-//!
-//! The included file expects this name of the module.
 
-#[path = "../../../server/engine/src/shard/translog/record.rs"]
+#[path = "../../../server/crates/shard/src/translog/record.rs"]
 #[allow(dead_code, reason = "no file is read")]
 mod record;
 
 use bytes::Bytes;
-use operation::{LoggedKind, LoggedOperation};
 use record::{Entry, FRAME_HEADER, FileHeader, SyncMark};
 use tandem_common::{PrimaryTerm, SeqNo};
-use tandem_engine::shard as operation;
+use tandem_shard::{LoggedKind, LoggedOperation};
 
 const GENERATION: u64 = 1;
 

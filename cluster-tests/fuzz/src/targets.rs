@@ -6,13 +6,13 @@ use bytes::Bytes;
 use serde_json::{Map, Value, json};
 use std::sync::LazyLock;
 use tandem_common::locale::Locale;
-use tandem_common::mapping::ParseMode;
-use tandem_common::mapping::field_types::{DateFormat, DatePattern, GeoPoint, Moment, Rounding, date_math_names, parse_zone};
-use tandem_common::mapping::geometry::{Geometry, GeometryOptions};
 use tandem_common::script::StoredScripts;
 use tandem_common::{Result, json, pattern};
-use tandem_engine::script::mustache::Template;
-use tandem_engine::script::{NoDocument, Script, TextPattern, contexts};
+use tandem_mapping::ParseMode;
+use tandem_mapping::field_types::{DateFormat, DatePattern, GeoPoint, Moment, Rounding, date_math_names, parse_zone};
+use tandem_mapping::geometry::{Geometry, GeometryOptions};
+use tandem_script::mustache::Template;
+use tandem_script::{NoDocument, Script, TextPattern, contexts};
 
 /// Those of the scripts in `answers.txt`.
 static PARAMS: LazyLock<Map<String, Value>> = LazyLock::new(|| {

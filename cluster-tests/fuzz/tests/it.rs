@@ -14,7 +14,7 @@ fn ends_in_time_without_panic(target: &Target, input: &[u8]) -> bool {
         target.run(input, Duration::from_millis(500));
         thread_cpu_time()
     };
-    let thread = std::thread::Builder::new().stack_size(tandem_engine::search::STACK_BYTES);
+    let thread = std::thread::Builder::new().stack_size(tandem_query::STACK_BYTES);
     std::thread::scope(|scope| thread.spawn_scoped(scope, run).unwrap().join()).is_ok_and(|took| took < Duration::from_secs(3))
 }
 

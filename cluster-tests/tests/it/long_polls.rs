@@ -7,10 +7,10 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
-use tandem_cluster::ClusterState;
 use tandem_cluster::transport::RemoteClusters;
 use tandem_common::Settings;
 use tandem_proto::history::ReadOperationsRequest;
+use tandem_state::ClusterState;
 use tokio::net::TcpListener;
 
 const SHARDS: usize = 1_500;

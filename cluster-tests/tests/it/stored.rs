@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 use std::fs;
 use std::process::Command;
 use std::time::Duration;
-use tandem_cluster::state::FEATURE_LEVEL;
 use tandem_cluster_tests::process::{TestNode, crate_path, eventually, replication_status};
+use tandem_state::FEATURE_LEVEL;
 
 /// The port that stands for the cluster `east` in a sample's recorded requests.
 const EAST: u16 = 9872;

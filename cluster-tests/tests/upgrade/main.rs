@@ -31,7 +31,7 @@ fn a_cluster_is_upgraded_node_by_node_without_a_failed_request() {
     let mut cluster = TestCluster::start(&previous(), "rolling", 3);
     cluster.nodes.iter_mut().for_each(|node| node.set_program(CURRENT));
     restart_under_load(&mut cluster, 1);
-    let newest = tandem_cluster::state::FEATURE_LEVEL.to_string();
+    let newest = tandem_state::FEATURE_LEVEL.to_string();
     eventually(LIMIT, "the data has the new format", || cluster.nodes.iter().all(|node| format_of(node) == newest));
 }
 
@@ -120,7 +120,7 @@ fn a_node_that_was_down_while_the_others_were_upgraded_joins_once_it_is_too() {
     cluster.nodes[..2].iter_mut().for_each(|node| switch(node, CURRENT));
     cluster.any().must(200, "PUT", "/after-the-upgrade", None);
     let late = &mut cluster.nodes[2];
-    if format_of(late) != tandem_cluster::state::FEATURE_LEVEL.to_string() {
+    if format_of(late) != tandem_state::FEATURE_LEVEL.to_string() {
         late.spawn();
         eventually(LIMIT, "it is told why it may not join", || late.log().contains("supports feature level"));
         late.kill();

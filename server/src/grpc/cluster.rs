@@ -6,9 +6,9 @@ use tandem_cluster::ClusterService;
 use tandem_common::Action;
 use tandem_common::env::clock;
 use tandem_common::tasks::CancellationToken;
-use tandem_node::ccr::CcrServices;
 use tandem_proto::cluster as wire;
 use tandem_proto::cluster::cluster_server::Cluster;
+use tandem_replication::CcrServices;
 use tokio_stream::Stream;
 use tonic::{Request, Response, Status};
 

@@ -5,12 +5,12 @@ use crate::identity::Peer;
 use crate::invitation::{self, Inviter};
 use std::net::IpAddr;
 use std::sync::Arc;
+use tandem_action::certificates::{self, pairing};
 use tandem_common::Action;
-use tandem_node::action::certificates::{self, pairing};
-use tandem_node::audit;
-use tandem_node::ccr::CcrServices;
 use tandem_proto::cluster as wire;
 use tandem_proto::cluster::enrolment_server::Enrolment;
+use tandem_replication::CcrServices;
+use tandem_security::audit;
 use tonic::{Request, Response, Status};
 
 /// The maximum size of a message from an unauthenticated caller.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use tandem_cluster::ClusterService;
 use tandem_cluster::transport::status;
 use tandem_common::{Error, Subject};
-use tandem_node::audit;
+use tandem_security::audit;
 use tonic::service::Interceptor;
 use tonic::{Request, Status};
 

@@ -1,11 +1,11 @@
 //! The `Region` service: moments, votes and forwarded writes, for the other clusters of a replication group.
 
 use super::{answer, context_of};
+use tandem_action::write::forward;
 use tandem_common::Action;
-use tandem_node::action::write::forward;
-use tandem_node::ccr::{CcrServices, groups, lead, operations};
 use tandem_proto::region as wire;
 use tandem_proto::region::region_server::Region;
+use tandem_replication::{CcrServices, groups, lead, operations};
 use tonic::{Request, Response, Status};
 
 /// Serves the other clusters of replication groups. Any node can be called.

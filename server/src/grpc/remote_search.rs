@@ -1,11 +1,11 @@
 //! The `RemoteSearch` service: searches that another cluster coordinates.
 
 use super::{answer_within, budget_of, context_of};
+use tandem_action::read::contexts;
 use tandem_common::Action;
-use tandem_node::action::read::contexts;
-use tandem_node::ccr::CcrServices;
 use tandem_proto::shard::remote_search_server::RemoteSearch;
 use tandem_proto::shard::{AskRequest, AskResponse};
+use tandem_replication::CcrServices;
 use tonic::{Request, Response, Status};
 
 /// Serves the indices of this cluster to the searches of others.

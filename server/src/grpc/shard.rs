@@ -1,18 +1,18 @@
 //! The `Shard` service: shard-level requests between the nodes of a cluster.
 
 use super::{answer, answer_within, budget_of, context_of};
+use tandem_action::ask;
+use tandem_action::questions::{self, NodeQuestion};
+use tandem_action::read::contexts::ContextQuestion;
+use tandem_action::read::shard_read::ReadQuestion;
+use tandem_action::read::{get, phases};
+use tandem_action::write::route;
 use tandem_common::Action;
-use tandem_node::action::ask;
-use tandem_node::action::questions::{self, NodeQuestion};
-use tandem_node::action::read::contexts::ContextQuestion;
-use tandem_node::action::read::shard_read::ReadQuestion;
-use tandem_node::action::read::{get, phases};
-use tandem_node::action::write::route;
-use tandem_node::ccr::CcrServices;
-use tandem_node::ccr::questions::CcrQuestion;
-use tandem_node::indices::{copies, recovery};
+use tandem_indices::{copies, recovery};
 use tandem_proto::shard as wire;
 use tandem_proto::shard::shard_server::Shard;
+use tandem_replication::CcrServices;
+use tandem_replication::questions::CcrQuestion;
 use tonic::{Request, Response, Status};
 
 /// Serves the shard copies of this node.

@@ -1,6 +1,5 @@
 //! The connections of the gRPC listener, with their handshakes, adapted for tonic.
 
-use crate::connections::{Connections, Slot, share_of_descriptors};
 use crate::identity::Peer;
 use futures::future::BoxFuture;
 use futures::stream::{BoxStream, StreamExt as _};
@@ -14,8 +13,9 @@ use tandem_cluster::ClusterService;
 use tandem_cluster::transport::enrolment;
 use tandem_common::env::clock;
 use tandem_common::env::net::{Direction, TcpListener, TcpStream};
-use tandem_common::tls::{Stream, Tls};
-use tandem_node::audit;
+use tandem_rest::connections::{Connections, Slot, share_of_descriptors};
+use tandem_security::audit;
+use tandem_tls::{Stream, Tls};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::Semaphore;
 use tonic::transport::server::Connected;

@@ -2,8 +2,8 @@
 
 use crate::test_door::TestDoor;
 use serde_json::json;
-use tandem_cluster::state::DiskLevel;
 use tandem_common::{Action, Context};
+use tandem_state::DiskLevel;
 
 #[tokio::test]
 async fn the_flood_stage_block_is_released_when_a_disk_empties_step_by_step() {

@@ -4,7 +4,6 @@ use crate::tidy::server;
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::env::fs;
 use tandem_common::settings::{Definition, Effect, SettingKind, SettingScope, catalogue};
-use tandem_search::rest;
 
 const MARK: &str = "<!-- The rest is generated: TANDEM_WRITE_DOCS=1 cargo test --workspace --test it reference -->\n";
 
@@ -77,7 +76,7 @@ fn the_settings_page_matches_the_catalogue() {
 #[test]
 fn the_api_page_matches_the_routes() {
     let mut page = String::new();
-    for (title, routes) in rest::families() {
+    for (title, routes) in tandem_rest::families() {
         // Routes with the same action and parameters share a row.
         let mut rows: BTreeMap<(&str, BTreeSet<&str>), Vec<String>> = BTreeMap::new();
         for route in routes {

@@ -4,9 +4,9 @@ use bytes::Bytes;
 use http::{HeaderMap, Request};
 use http_body_util::{BodyExt as _, Full};
 use serde_json::Value;
-use tandem_common::config::Config;
+use tandem_config::Config;
 use tandem_node::{Addresses, Node};
-use tandem_search::rest::{App, Dispatcher};
+use tandem_rest::{App, Dispatcher};
 
 pub(crate) struct TestDoor {
     pub(crate) door: Dispatcher,

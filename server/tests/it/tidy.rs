@@ -1,40 +1,49 @@
-//! Checks of the source tree: module dependencies, module headers, leftover debug code, and the purity of decision code.
+//! Checks of the source tree: the order of the crates, their headers, leftover debug code, and the purity of decision code.
 
 use std::path::{Path, PathBuf};
 use tandem_common::env::fs;
 
-/// Each crate (floor) with its top-level modules (rooms). A module may use only those listed before it.
-const FLOORS: [(&str, &[&str]); 5] = [
-    ("common", &["mapping"]),
-    ("engine", &["script", "analysis", "shard", "search"]),
-    ("cluster", &["state", "transport", "allocation", "command", "raft", "coordination"]),
-    ("node", &["audit", "authentication", "authorization", "ingest", "snapshots", "indices", "action", "ccr", "lifecycle"]),
-    ("", &["load", "cli", "identity", "rest", "grpc"]),
+/// The crates. Each may depend only on those before it.
+const CRATES: [&str; 22] = [
+    "macros",
+    "common",
+    "tls",
+    "config",
+    "mapping",
+    "script",
+    "analysis",
+    "index",
+    "query",
+    "shard",
+    "state",
+    "cluster",
+    "security",
+    "ingest",
+    "repository",
+    "indices",
+    "action",
+    "replication",
+    "node",
+    "load",
+    "cli",
+    "rest",
 ];
 
-/// The allowed violations, as (path, module used, reason). An unused entry fails the test.
-const EXCEPTIONS: [(&str, &str, &str); 5] = [
-    ("allocation/tests.rs", "command", "the states to allocate in are built by commands"),
-    ("deciders/tests.rs", "command", "the states to decide on are built by commands"),
-    ("indices/history", "action", "the history of shards is served from `Services`, which the actions work with too"),
-    ("shard/tests/nested.rs", "search", "whether a document is whole shows in what a search finds of it"),
-    ("shard/tests/words.rs", "search", "what is made of words shows in what a search finds by them"),
-];
+/// Dependencies that the order would allow, but that would tie together what is built and tested apart.
+const APART: [(&str, &[&str]); 3] =
+    [("state", &["index", "query", "shard"]), ("cluster", &["index", "query", "shard"]), ("cli", &["shard", "query", "action", "node"])];
 
 /// The code that must be pure: no async, clock or randomness.
-const PURE: [&str; 12] = [
-    "common/src/mapping",
-    "common/src/config/yaml.rs",
-    "cluster/src/command",
-    "cluster/src/allocation",
-    "cluster/src/state",
-    "cluster/src/index_names.rs",
-    "node/src/action/write/validation.rs",
-    "node/src/action/write/versioning.rs",
-    "src/rest/fields.rs",
-    "src/rest/filter_path.rs",
-    "src/rest/params.rs",
-    "src/rest/render.rs",
+const PURE: [&str; 9] = [
+    "mapping/src",
+    "config/src/yaml.rs",
+    "state/src",
+    "action/src/write/validation.rs",
+    "action/src/write/versioning.rs",
+    "rest/src/framework/fields.rs",
+    "rest/src/framework/filter_path.rs",
+    "rest/src/framework/params.rs",
+    "rest/src/framework/render.rs",
 ];
 
 pub(crate) fn server() -> PathBuf {
@@ -52,52 +61,45 @@ pub(crate) fn sources(path: &Path) -> Vec<(PathBuf, String)> {
     fs::list(path).unwrap().iter().flat_map(|name| sources(&path.join(name))).collect()
 }
 
-/// The files of a room: a folder, or one file.
-fn room(floor: &str, name: &str) -> Vec<(PathBuf, String)> {
-    let folder = server().join(floor).join("src");
-    [sources(&folder.join(name)), sources_if_exists(&folder.join(format!("{name}.rs")))].concat()
+fn crates() -> PathBuf {
+    server().join("crates")
 }
 
-fn sources_if_exists(path: &Path) -> Vec<(PathBuf, String)> {
-    if path.exists() { sources(path) } else { Vec::new() }
+fn text_of(path: &Path) -> String {
+    String::from_utf8(fs::read(path).unwrap()).unwrap()
 }
 
 #[test]
-fn a_module_uses_only_the_modules_listed_before_it() {
-    let (mut wrong, mut excused) = (Vec::new(), Vec::new());
-    for (floor, rooms) in FLOORS {
-        for (at, name) in rooms.iter().enumerate() {
-            for (path, text) in room(floor, name) {
-                for right in &rooms[at + 1..] {
-                    if text.contains(&format!("crate::{right}::")) || text.contains(&format!("use crate::{right};")) {
-                        let place = path.to_string_lossy();
-                        match EXCEPTIONS.iter().find(|(part, used, _)| place.contains(part) && used == right) {
-                            Some(exception) => excused.push(exception),
-                            None => wrong.push(format!("{place} uses {right}")),
-                        }
-                    }
-                }
-            }
+fn a_crate_depends_only_on_the_crates_listed_before_it() {
+    assert_eq!(fs::list(&crates()).unwrap().len(), CRATES.len());
+    for (at, name) in CRATES.iter().enumerate() {
+        let manifest = text_of(&crates().join(name).join("Cargo.toml"));
+        let apart = APART.iter().filter(|(of, _)| of == name).flat_map(|(_, others)| *others);
+        for other in CRATES[at + 1..].iter().chain(apart) {
+            assert!(!manifest.contains(&format!("\ntandem-{other}.")), "{name} depends on {other}");
         }
     }
-    assert!(wrong.is_empty(), "{wrong:#?}");
-    assert!(EXCEPTIONS.iter().all(|exception| excused.contains(&exception)), "an exception is no longer needed");
 }
 
 #[test]
-fn every_top_level_module_has_the_standard_header() {
+fn every_crate_has_the_standard_header() {
     const PARTS: [&str; 5] = ["*What it is*", "*Types to know*", "**Invariants**", "*How it fails*", "*How it is tested*"];
     let mut wrong = Vec::new();
-    for (floor, rooms) in FLOORS {
-        for name in rooms {
-            let path = server().join(floor).join("src").join(name).join("mod.rs");
-            for (path, text) in sources_if_exists(&path) {
-                let header = text.lines().map_while(|line| line.strip_prefix("//!")).map(str::trim).collect::<Vec<_>>().join(" ");
-                wrong.extend(PARTS.iter().filter(|part| !header.contains(**part)).map(|part| format!("{} lacks {part}", path.display())));
-            }
-        }
+    for name in &CRATES[2..] {
+        let text = text_of(&crates().join(name).join("src/lib.rs"));
+        let header = text.lines().map_while(|line| line.strip_prefix("//!")).map(str::trim).collect::<Vec<_>>().join(" ");
+        wrong.extend(PARTS.iter().filter(|part| !header.contains(**part)).map(|part| format!("{name} lacks {part}")));
     }
     assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn nothing_logs_under_the_path_of_its_module() {
+    for (path, text) in sources(&crates()).into_iter().chain(sources(&server().join("src"))) {
+        let is_direct =
+            |line: &str| ["error", "warn", "info", "debug", "trace"].iter().any(|level| line.contains(&format!("tracing::{level}!")));
+        assert!(!text.lines().any(|line| is_direct(line) && !line.contains("target:")), "{} should use `log`", path.display());
+    }
 }
 
 #[test]
@@ -118,7 +120,7 @@ fn no_debug_code_is_left_over() {
 #[test]
 fn public_async_functions_are_boxed() {
     let mut wrong = Vec::new();
-    for (path, text) in ["engine", "cluster", "node"].iter().flat_map(|floor| sources(&server().join(floor).join("src"))) {
+    for (path, text) in CRATES[5..19].iter().flat_map(|name| sources(&crates().join(name).join("src"))) {
         let lines: Vec<&str> = text.lines().map(str::trim).collect();
         for (at, line) in lines.iter().enumerate().filter(|(_, line)| line.starts_with("pub async fn ")) {
             let signature = lines[at..].iter().take_while(|line| !line.ends_with(") {")).chain([line]).copied().collect::<String>();
@@ -135,7 +137,7 @@ fn public_async_functions_are_boxed() {
 fn decision_code_is_pure() {
     let mut wrong = Vec::new();
     for part in PURE {
-        let files = sources(&server().join(part));
+        let files = sources(&crates().join(part));
         assert!(!files.is_empty(), "{part} is not there any more");
         for (path, text) in files {
             let code = text.split("#[cfg(test)]").next().unwrap_or_default();

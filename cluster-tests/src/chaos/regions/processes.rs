@@ -7,7 +7,7 @@ use crate::network::{Cut, Network};
 use crate::process::TestNode;
 use crate::random::Random;
 use std::ops::Range;
-use tandem_common::tls::Authority;
+use tandem_tls::Authority;
 
 /// The environment variable with the wall clock offset of the test program `node`, in milliseconds.
 pub const WALL_OFFSET_VARIABLE: &str = "TEST_WALL_OFFSET_MILLIS";

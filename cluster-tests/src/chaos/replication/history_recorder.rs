@@ -8,10 +8,10 @@ use serde_json::Value;
 use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use tandem_cluster::ClusterState;
 use tandem_cluster::transport::RemoteClusters;
 use tandem_common::{Error, Settings};
 use tandem_proto::history as wire;
+use tandem_state::ClusterState;
 
 /// The id of the recorder's retention leases.
 pub const LEASE: &str = "scribe";

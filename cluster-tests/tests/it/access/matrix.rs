@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_cluster_tests::client::{Client, Request};
 use tandem_cluster_tests::process::{TestNode, eventually};
-use tandem_common::tls::Authority;
+use tandem_tls::Authority;
 
 /// The index that no response may reveal. Its alias, field and document contain the same word.
 const THERE: &str = "hidden-away";
@@ -25,7 +25,7 @@ struct Route(String, &'static str);
 
 impl Route {
     fn all() -> Vec<Self> {
-        let routes = tandem_search::rest::families().into_iter().flat_map(|(_, routes)| routes);
+        let routes = tandem_rest::families().into_iter().flat_map(|(_, routes)| routes);
         routes.flat_map(|route| route.methods.iter().map(move |method| Route(method.to_string(), route.path))).collect()
     }
 

@@ -65,7 +65,7 @@ fn body_for(method: &str, path: &str) -> Value {
 /// Returns the requests of all routes that name an index or only read, with `name` for the index.
 fn walk(name: &str) -> Vec<(String, String, Value)> {
     let mut requests = Vec::new();
-    for route in tandem_search::rest::families().into_iter().flat_map(|(_, routes)| routes) {
+    for route in tandem_rest::families().into_iter().flat_map(|(_, routes)| routes) {
         let filled = |segment| match segment {
             "{index}" => name,
             "{metric}" | "{index_metric}" => "_all",

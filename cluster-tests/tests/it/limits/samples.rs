@@ -59,7 +59,7 @@ pub(super) struct Sample<'f> {
 
 /// Returns the samples of all routes, from the steps that expect a success.
 pub(super) fn samples(files: &[ScenarioFile]) -> Vec<Sample<'_>> {
-    let routes: Vec<_> = tandem_search::rest::families().into_iter().flat_map(|(_, routes)| routes).collect();
+    let routes: Vec<_> = tandem_rest::families().into_iter().flat_map(|(_, routes)| routes).collect();
     let (mut samples, mut known) = (Vec::new(), BTreeSet::new());
     for (file, scenario) in files.iter().flat_map(|file| file.scenarios.iter().map(move |scenario| (file, scenario))) {
         for (position, step) in file.before.iter().chain(&scenario.steps).enumerate() {

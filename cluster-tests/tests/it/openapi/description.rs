@@ -13,7 +13,7 @@ fn every_route_is_described_with_its_parameters_and_the_bodies_name_only_what_th
     let node = TestNode::start(NODE, "openapi");
     let document = node.must(200, "GET", "/_openapi.json", None);
     let resolved = |value: &Value| value["$ref"].as_str().map_or(value, |target| document.pointer(&target[1..]).unwrap()).clone();
-    for route in tandem_search::rest::families().into_iter().flat_map(|(_, routes)| routes) {
+    for route in tandem_rest::families().into_iter().flat_map(|(_, routes)| routes) {
         for method in route.methods {
             let operation = &document["paths"][route.path.replace("{*", "{")][method.as_str().to_lowercase()];
             if route.action.0.starts_with("security:") {

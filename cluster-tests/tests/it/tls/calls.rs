@@ -9,7 +9,7 @@ use tandem_cluster::transport::{CLUSTER_UUID_KEY, MEMBER_KEY};
 use tandem_cluster_tests::client::tls_config;
 use tandem_cluster_tests::process::{TestNode, crate_path, pair};
 use tandem_common::env::clock::wall_millis;
-use tandem_common::tls::{Authority, Issued};
+use tandem_tls::{Authority, Issued};
 use tokio_rustls::TlsConnector;
 use tonic::Code;
 use tonic::transport::{Channel, Endpoint};

@@ -8,7 +8,7 @@ use std::time::Duration;
 use tandem_cluster_tests::client::Client;
 use tandem_cluster_tests::process::{TestNode, eventually};
 use tandem_common::env::clock::wall_millis;
-use tandem_common::tls::Authority;
+use tandem_tls::Authority;
 
 const DAY: Duration = Duration::from_secs(24 * 3_600);
 

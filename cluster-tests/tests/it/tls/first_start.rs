@@ -7,7 +7,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use tandem_cluster_tests::client::{Client, Request};
 use tandem_cluster_tests::cluster::TestCluster;
 use tandem_cluster_tests::process::{TestNode, eventually};
-use tandem_common::tls::{Authority, Folder, JoinToken};
+use tandem_tls::{Authority, Folder, JoinToken};
 
 fn joiner(first: &TestNode, name: &str, token: &str) -> TestNode {
     let mut node = TestNode::new(NODE, "tokens", name, vec![format!("discovery.seed_hosts={}", first.seed())]);

@@ -7,8 +7,8 @@ use rustls::{ClientConnection, ServerConfig, ServerConnection};
 use std::process::Command;
 use std::sync::Arc;
 use tandem_cluster_tests::process::{TestNode, eventually};
-use tandem_common::env::http::tls_config;
-use tandem_common::tls::{Issued, certified, provider};
+use tandem_tls::http::tls_config;
+use tandem_tls::{Issued, certified, provider};
 use tempfile::TempDir;
 
 const NEW_KEY: &str = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes";

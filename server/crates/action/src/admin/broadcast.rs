@@ -1,0 +1,110 @@
+//! `indices:admin/{refresh,flush,forcemerge}`: broadcasts one request to every shard copy of the given indices.
+
+use crate::ask::ask;
+use crate::questions::NodeQuestion;
+use crate::{Services, ShardsHeader};
+use std::sync::Arc;
+use tandem_common::error::ShardFailure;
+use tandem_common::{Context, Error, NodeId, Result};
+use tandem_state::resolve::{self, IndexNames, Purpose};
+use tandem_state::{IndexMetadata, IndexState, ShardRouting};
+
+/// The action to run on every copy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum BroadcastAction {
+    /// Make acknowledged writes searchable.
+    Refresh,
+    /// Make the index durable, so that a restart replays little.
+    Flush,
+    /// Merge segments.
+    ForceMerge {
+        /// The maximum number of segments to leave; `None` means 1.
+        max_segments: Option<usize>,
+        /// Whether to skip the replicas.
+        only_primaries: bool,
+    },
+}
+
+/// Runs `order` on every copy of the matching indices. The returned header counts copies.
+///
+/// # Errors
+/// An index is missing, or blocked for a force merge. Failures of single copies are reported in the header.
+#[tandem_common::boxed]
+pub async fn execute(services: &Services, context: &Context, indices: IndexNames, order: BroadcastAction) -> Result<ShardsHeader> {
+    let state = services.cluster.state();
+    let found = resolve::indices(&state, &indices, Purpose::Open)?;
+    let mut header = ShardsHeader::default();
+    let mut running = Vec::new();
+    let only_primaries = matches!(order, BroadcastAction::ForceMerge { only_primaries: true, .. });
+    // OpenSearch treats a force merge as a change to the index, so blocks apply.
+    if matches!(order, BroadcastAction::ForceMerge { .. }) {
+        resolve::refuse_read_only(&state)?;
+        found.iter().try_for_each(|index| resolve::refuse_blocked(&index.name, state.metadata_blocks(index)))?;
+    }
+    for index in &found {
+        let routing = state.shards(&index.uuid);
+        for (shard, copies) in (0u32..).zip(routing) {
+            for copy in copies.iter().filter(|copy| !copy.is_target() && (copy.primary || !only_primaries)) {
+                header.total += 1;
+                // Wait for a primary to start, but skip a replica that has not started: it serves no reads yet.
+                if copy.primary || copy.is_started() {
+                    running.push(send_to_copy(services, context, Arc::clone(index), shard, copy.clone(), order));
+                }
+            }
+        }
+    }
+    for outcome in futures::future::join_all(running).await {
+        match outcome {
+            Ok(()) => header.successful += 1,
+            Err(failure) => {
+                header.failed += 1;
+                header.failures.push(failure);
+            }
+        }
+    }
+    Ok(header)
+}
+
+async fn send_to_copy(
+    services: &Services,
+    context: &Context,
+    index: Arc<IndexMetadata>,
+    number: u32,
+    copy: ShardRouting,
+    order: BroadcastAction,
+) -> Result<(), ShardFailure> {
+    let uuid = index.uuid.clone();
+    let question = match order {
+        BroadcastAction::Refresh => NodeQuestion::Refresh(uuid.clone(), number),
+        BroadcastAction::Flush => NodeQuestion::Flush(uuid.clone(), number),
+        BroadcastAction::ForceMerge { max_segments, .. } => {
+            NodeQuestion::ForceMerge(uuid.clone(), number, max_segments.unwrap_or(1).max(1))
+        }
+    };
+    let told = async {
+        let node = match (copy.is_started(), copy.node.clone()) {
+            (true, Some(node)) => node,
+            _ => started_primary(services, context, &index, number).await?,
+        };
+        ask(services, context, &node, question, context.remaining()).await
+    };
+    told.await.map(|_| ()).map_err(|error| ShardFailure {
+        shard: number,
+        index: index.name.clone(),
+        node: copy.node.map(|node| node.to_string()),
+        reason: Box::new(error),
+    })
+}
+
+/// Waits until the primary has started and returns its node. An index that is deleted or closed meanwhile ends the wait.
+async fn started_primary(services: &Services, context: &Context, index: &IndexMetadata, number: u32) -> Result<NodeId> {
+    let started = services.cluster.wait_for(context, |state| match state.index_by_uuid(&index.uuid) {
+        None => Some(Err(Error::IndexNotFound { index: index.name.clone() })),
+        Some(now) if now.state == IndexState::Close => {
+            Some(Err(Error::IndexClosed { index: index.name.clone(), uuid: index.uuid.clone() }))
+        }
+        Some(_) => state.primary(&index.uuid, number).filter(|primary| primary.is_started())?.node.clone().map(Ok),
+    });
+    let missing = || Error::UnavailableShards { reason: format!("[{}][{number}] primary shard is not active", index.name) };
+    started.await.ok_or_else(missing)?
+}

@@ -1,0 +1,41 @@
+//! `indices:admin/cache/clear`: empties the request cache and the fielddata cache of every copy.
+
+use crate::copies::{StreamQuestion, tell_copies};
+use crate::{Services, ShardsHeader};
+use serde::{Deserialize, Serialize};
+use tandem_common::{Context, Result};
+use tandem_shard::IndexShard;
+use tandem_state::resolve::{self, IndexNames, Purpose};
+
+/// The caches to clear.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Caches {
+    /// The shard request cache.
+    pub request: bool,
+    /// The fielddata of the fields that match these patterns, or of all if there is none.
+    pub field_data: Option<Vec<String>>,
+}
+
+impl Caches {
+    pub(crate) fn clear(&self, shard: &IndexShard) {
+        if self.request {
+            shard.request_cache().clear();
+        }
+        if let Some(patterns) = &self.field_data {
+            shard.searcher().clear_field_data(patterns);
+        }
+    }
+}
+
+/// Clears the caches of the started copies of the matching indices. The header counts copies.
+///
+/// # Errors
+/// An index is missing or closed. Failures of single copies are reported in the header.
+#[tandem_common::boxed]
+pub async fn execute(services: &Services, context: &Context, indices: IndexNames, caches: Caches) -> Result<ShardsHeader> {
+    let state = services.cluster.state();
+    state.require_feature_level(4, "clearing caches")?;
+    let found = resolve::indices(&state, &indices, Purpose::Open)?;
+    Ok(tell_copies(services, context, &state, &found, &|uuid, shard| StreamQuestion::ClearCache { uuid, shard, caches: caches.clone() })
+        .await)
+}

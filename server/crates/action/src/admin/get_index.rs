@@ -1,0 +1,80 @@
+//! `indices:admin/get`, `indices:admin/mappings/get`, `indices:monitor/settings/get`: reads index metadata.
+
+use crate::Services;
+use serde_json::{Map, Value};
+use tandem_common::settings::catalogue::of_index;
+use tandem_common::{Context, Error, Result, Settings};
+use tandem_state::resolve::{self, IndexNames, Purpose};
+use tandem_state::{ClusterState, IndexMetadata};
+
+/// The aliases, mappings and settings of one index.
+#[derive(Clone, Debug)]
+pub struct IndexDescription {
+    /// The index name.
+    pub index: String,
+    /// `{"alias": {…}}`.
+    pub aliases: Value,
+    /// As `GET _mapping` shows it, without the `mappings` wrapper.
+    pub mappings: Value,
+    /// Every explicit setting, flat `index.…` keys.
+    pub settings: Settings,
+    /// The data stream that the index belongs to.
+    pub data_stream: Option<String>,
+}
+
+impl IndexDescription {
+    /// Returns the defaults of unset settings, for `include_defaults`.
+    pub fn defaults(&self) -> Settings {
+        super::defaults::of(of_index(), Settings::new(), &[&self.settings])
+    }
+}
+
+/// Describes the matching indices, sorted by name.
+///
+/// # Errors
+/// `index_not_found_exception`.
+#[tandem_common::boxed]
+pub async fn execute(services: &Services, _context: &Context, indices: IndexNames) -> Result<Vec<IndexDescription>> {
+    let state = services.cluster.state();
+    let found = resolve::indices(&state, &indices, Purpose::Metadata)?;
+    Ok(found.iter().map(|index| describe(&state, index)).collect())
+}
+
+fn describe(state: &ClusterState, index: &IndexMetadata) -> IndexDescription {
+    IndexDescription {
+        index: index.name.clone(),
+        aliases: index.aliases_json(),
+        mappings: super::shown_mapping::of(index),
+        settings: Settings::clone(&index.settings),
+        data_stream: state.data_stream_of(&index.name).map(|(name, _)| name.clone()),
+    }
+}
+
+/// Returns, for each index, the mappings of the fields that match the names or patterns in `fields`.
+///
+/// # Errors
+/// `index_not_found_exception`.
+#[tandem_common::boxed]
+pub async fn field_mappings(
+    services: &Services,
+    _context: &Context,
+    indices: IndexNames,
+    fields: &[String],
+    with_defaults: bool,
+) -> Result<Vec<(String, Map<String, Value>)>> {
+    let found = resolve::indices(&services.cluster.state(), &indices, Purpose::Metadata)?;
+    Ok(found.iter().map(|index| (index.name.clone(), index.mapping.field_mappings(fields, with_defaults))).collect())
+}
+
+/// Whether every index of the expression exists.
+///
+/// # Errors
+/// The index expression is invalid.
+#[tandem_common::boxed]
+pub async fn exists(services: &Services, _context: &Context, indices: IndexNames) -> Result<bool> {
+    match resolve::indices(&services.cluster.state(), &indices, Purpose::Metadata) {
+        Ok(_) => Ok(true),
+        Err(Error::IndexNotFound { .. }) => Ok(false),
+        Err(error) => Err(error),
+    }
+}

@@ -1,0 +1,126 @@
+//! `indices:admin/mapping/put`.
+
+use super::Acknowledged;
+use crate::Services;
+use crate::memory::require_room_for_metadata;
+use serde_json::Value;
+use std::sync::Arc;
+use tandem_analysis::AnalyzerRegistry;
+use tandem_common::settings::analysis::PLUGIN_ANALYZERS;
+use tandem_common::{Context, Error, IndexUuid, Result, json};
+use tandem_mapping::field_types::COLLATION_TYPE;
+use tandem_mapping::{ANALYZERS_ADDED, Mapping, MappingRules};
+use tandem_state::command::{Command, PutMapping, ReplaceMapping};
+use tandem_state::resolve::{self, IndexNames, Purpose};
+use tandem_state::{IndexMetadata, index_names};
+
+/// The attempt limit of `merge_and_replace`, which retries after a concurrent mapping change.
+const MERGE_TRIES_MAX: usize = 50;
+
+/// Merges `body` into the mapping of every index that the expression names.
+///
+/// # Errors
+/// No such index, a block, or a conflict with the mapping.
+#[tandem_common::boxed]
+pub async fn execute(services: &Services, context: &Context, indices: IndexNames, body: Value) -> Result<Acknowledged> {
+    let state = services.cluster.state();
+    let found = resolve::indices(&state, &indices, Purpose::Metadata)?;
+    for index in &found {
+        resolve::refuse_blocked(&index.name, state.metadata_blocks(index))?;
+    }
+    for index in &found {
+        if let Some((analyzers, merged)) = check_analysis(services, context, index, &body).await? {
+            analyzers.check_updateable_in(merged.leaves().iter().filter(|leaf| leaf.since_version > index.mapping.version))?;
+        }
+    }
+    let uuids = found.iter().map(|index| index.uuid.clone()).collect();
+    submit(services, context, uuids, &body).await?;
+    Ok(Acknowledged { acknowledged: true })
+}
+
+/// Replaces each alias and data stream of an expression with its write index, for `write_index_only`.
+///
+/// # Errors
+/// No such index; an alias without a write index.
+pub fn write_indices(services: &Services, indices: IndexNames) -> Result<IndexNames> {
+    let state = services.cluster.state();
+    let written = |name: &String| index_names::write_index(&state, name).map(|index| index.name.clone());
+    Ok(IndexNames { names: indices.names.iter().map(written).collect::<Result<_>>()?, ..indices })
+}
+
+/// Adds the dynamically mapped fields of a document.
+pub(crate) async fn add_fields(services: &Services, context: &Context, index: &IndexMetadata, body: &Value) -> Result<()> {
+    require_room_for_metadata(&json::to_bytes(body)?)?;
+    if is_beyond_commands(body) {
+        check_analysis(services, context, index, body).await?;
+    }
+    submit(services, context, vec![index.uuid.clone()], body).await
+}
+
+/// Checks that the copies of an index could go on with the analyzers and collations of a body. Returns the analyzers and the merged
+/// mapping; `None` if the body names none, or has another fault, which the merge reports.
+#[tandem_common::boxed]
+async fn check_analysis(
+    services: &Services,
+    context: &Context,
+    index: &IndexMetadata,
+    body: &Value,
+) -> Result<Option<(Arc<AnalyzerRegistry>, Mapping)>> {
+    if !has_entry(body, &|key, value| key.ends_with("analyzer") || value == COLLATION_TYPE) {
+        return Ok(None);
+    }
+    let Ok(merged) = index.mapping.merge_or_begin(body, &MappingRules::from_settings(&index.settings)) else { return Ok(None) };
+    super::dictionaries::check(services, context, &index.settings, body).await?;
+    let analyzers = services.indices.analyzers_of(index)?;
+    analyzers.check_mapping(&merged)?;
+    Ok(Some((analyzers, merged)))
+}
+
+async fn submit(services: &Services, context: &Context, uuids: Vec<IndexUuid>, body: &Value) -> Result<()> {
+    if ["_source", "_routing"].iter().any(|key| body.get(key).is_some()) || is_beyond_commands(body) {
+        return merge_and_replace(services, context, &uuids, body).await;
+    }
+    let body = serde_json::to_string(body).map_err(|error| Error::internal(error.to_string()))?;
+    services.cluster.submit(context, Command::PutMapping(PutMapping { uuids, body })).await.map(|_| ())
+}
+
+/// Whether a body has a blank field name, or an analyzer or field type that earlier releases lack.
+fn is_beyond_commands(body: &Value) -> bool {
+    let is_blank = |part: &str| !part.is_empty() && part.trim().is_empty();
+    let is_added = |name: &str| ANALYZERS_ADDED.contains(&name) || PLUGIN_ANALYZERS.contains(&name);
+    has_entry(body, &|key, value| {
+        key.split('.').any(is_blank) || value == COLLATION_TYPE || (key.ends_with("analyzer") && value.as_str().is_some_and(is_added))
+    })
+}
+
+fn has_entry(body: &Value, is_wanted: &dyn Fn(&str, &Value) -> bool) -> bool {
+    match body {
+        Value::Object(fields) => fields.iter().any(|(key, value)| is_wanted(key, value) || has_entry(value, is_wanted)),
+        Value::Array(items) => items.iter().any(|item| has_entry(item, is_wanted)),
+        _ => false,
+    }
+}
+
+/// Merges a body that [`MappingRules::of_command`] would refuse, and submits the result as a replacement mapping. A replacement is applied
+/// only if its version is above the current one, and a merge increments the version by one. This is therefore a compare-and-set, and nodes
+/// of every release apply it the same way.
+async fn merge_and_replace(services: &Services, context: &Context, uuids: &[IndexUuid], body: &Value) -> Result<()> {
+    let mut state = services.cluster.state();
+    for _ in 0..MERGE_TRIES_MAX {
+        let mut replacements = Vec::new();
+        for uuid in uuids {
+            let index = state.index_by_uuid(uuid).ok_or_else(|| Error::IndexNotFound { index: uuid.to_string() })?;
+            let mapping = index.mapping.merge_or_begin(body, &MappingRules::from_settings(&index.settings))?;
+            if mapping.version > index.mapping.version {
+                replacements.push(ReplaceMapping { uuid: uuid.clone(), mapping });
+            }
+        }
+        if replacements.is_empty() {
+            return Ok(());
+        }
+        for replacement in replacements {
+            state = services.cluster.submit(context, Command::ReplaceMapping(replacement)).await?;
+        }
+    }
+    Err(Error::Timeout { reason: "the mapping kept changing while it was updated".to_owned() })
+}

@@ -1,0 +1,111 @@
+//! `indices:admin/settings/update`.
+
+use super::Acknowledged;
+use super::publish::publish;
+use crate::Services;
+use serde_json::Value;
+use tandem_analysis::AnalyzerRegistry;
+use tandem_common::settings::catalogue::{
+    AUTO_EXPAND_REPLICAS, BLOCKS_METADATA, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, INDEX_ANALYSIS, INDEX_SIMILARITY,
+    NUMBER_OF_REPLICAS, READ_CONSISTENCY, SYNCHRONOUS_FOLLOWERS, warnings,
+};
+use tandem_common::{Context, Error, Result, Settings};
+use tandem_mapping::{Mapping, MappingRules};
+use tandem_state::command::{Command, UpdateIndexSettings};
+use tandem_state::resolve::{self, IndexNames, Purpose};
+use tandem_state::{IndexMetadata, IndexState, settings};
+
+/// Updates the settings of every matching index. For callers that do not change the synchronous followers.
+#[tandem_common::boxed]
+pub async fn execute(
+    services: &Services,
+    context: &Context,
+    indices: IndexNames,
+    body: Value,
+    preserve_existing: bool,
+) -> Result<Acknowledged> {
+    commit(services, context, check(services, context, &indices, &body, preserve_existing)?).await
+}
+
+/// Checks an update of the settings of every matching index, and returns its command. `body` is the request body; the `settings`
+/// wrapper and the `index.` prefix are optional.
+///
+/// # Errors
+/// No such index; a block; unknown, static or final settings; bad values.
+pub fn check(
+    services: &Services,
+    context: &Context,
+    indices: &IndexNames,
+    body: &Value,
+    preserve_existing: bool,
+) -> Result<UpdateIndexSettings> {
+    let inner = match body {
+        Value::Object(fields) if fields.len() == 1 => fields.get("settings").filter(|inner| inner.is_object()).unwrap_or(body),
+        Value::Array(_) => &Value::Null,
+        _ => body,
+    };
+    let changes = Settings::from_json(inner)?.with_index_prefix();
+    if changes.is_empty() {
+        return Err(Error::invalid_request("no settings to update"));
+    }
+    let state = services.cluster.state();
+    let found = resolve::indices(&state, indices, Purpose::Metadata)?;
+    let open = found.iter().filter(|index| index.state == IndexState::Open);
+    let names: Vec<String> = open.map(|index| format!("[{}/{}]", index.name, index.uuid)).collect();
+    let open = (!names.is_empty()).then(|| format!("[{}]", names.join(", ")));
+    let first = found.first().map_or("index", |index| index.name.as_str());
+    settings::check_update(&changes, open.as_deref(), first)?;
+    found.iter().try_for_each(|index| settings::check_time_bounds(&changes, Some(&index.settings)))?;
+    if changes.iter().any(|(key, _)| [NUMBER_OF_REPLICAS.key, AUTO_EXPAND_REPLICAS.key].contains(&key)) {
+        for index in &found {
+            let mut settings = Settings::clone(&index.settings);
+            settings.apply(&changes);
+            super::awareness_balance::check(&state.effective_settings(), &settings)?;
+        }
+    }
+    resolve::refuse_read_only(&state)?;
+    let lifts = lifts_blocks(&changes);
+    for index in found.iter().filter(|_| !lifts) {
+        resolve::refuse_blocked(&index.name, state.metadata_blocks(index))?;
+    }
+    if changes.iter().any(|(key, _)| key.starts_with(INDEX_ANALYSIS.prefix()) || key.starts_with(INDEX_SIMILARITY.prefix())) {
+        for index in &found {
+            check_analysis(index, &changes, preserve_existing)?;
+        }
+    }
+    context.warnings.extend(warnings(&changes));
+    Ok(UpdateIndexSettings { uuids: found.iter().map(|index| index.uuid.clone()).collect(), changes, preserve_existing })
+}
+
+/// Commits an update that has passed [`check`].
+///
+/// # Errors
+/// The cluster manager refuses it, or cannot be reached.
+#[tandem_common::boxed]
+pub async fn commit(services: &Services, context: &Context, update: UpdateIndexSettings) -> Result<Acknowledged> {
+    // Some changes must reach every node before the next request. Primaries check the write blocks too, so they must know that one was
+    // lifted. Likewise, every node must know that it now has to wait for followers.
+    super::dictionaries::check(services, context, &update.changes, &Value::Null).await?;
+    let is_for_all_nodes = (update.changes.has_below("index.blocks") && services.cluster.state().feature_level >= 4)
+        || update.changes.iter().any(|(key, _)| [SYNCHRONOUS_FOLLOWERS.key, READ_CONSISTENCY.key].contains(&key));
+    if is_for_all_nodes {
+        return publish(services, context, Command::UpdateIndexSettings(update)).await;
+    }
+    services.cluster.submit(context, Command::UpdateIndexSettings(update)).await?;
+    Ok(Acknowledged { acknowledged: true })
+}
+
+/// Rejects changes that make an analyzer invalid or remove one that the mapping uses, because the index could then not be opened.
+fn check_analysis(index: &IndexMetadata, changes: &Settings, preserve_existing: bool) -> Result<()> {
+    let (base, over) = if preserve_existing { (changes, &*index.settings) } else { (&*index.settings, changes) };
+    let mut changed = base.clone();
+    changed.apply(over);
+    AnalyzerRegistry::new(&changed)?;
+    Mapping::parse(&index.mapping.to_json(), &MappingRules::from_settings(&changed)).map(drop)
+}
+
+/// Whether the update only sets or clears one of the blocks that forbid settings updates. Such an update must bypass those blocks.
+fn lifts_blocks(changes: &Settings) -> bool {
+    let blocks = [BLOCKS_METADATA.key, BLOCKS_READ_ONLY.key, BLOCKS_READ_ONLY_ALLOW_DELETE.key];
+    changes.len() == 1 && changes.iter().all(|(key, _)| blocks.contains(&key))
+}

@@ -1,0 +1,55 @@
+//! `indices:admin/refresh_search_analyzers`: makes every copy read the files of its updateable analyzers again.
+
+use crate::ask::ask;
+use crate::questions::{NodeAnswer, NodeQuestion, nodes_of};
+use crate::{Services, ShardsHeader};
+use std::collections::BTreeSet;
+use tandem_common::error::ShardFailure;
+use tandem_common::{Context, Result};
+use tandem_state::resolve::{self, IndexNames, Purpose};
+
+/// What was refreshed.
+#[derive(Debug, Default)]
+pub struct Refreshed {
+    /// Counts copies.
+    pub shards: ShardsHeader,
+    /// The indices of which no copy failed, each with the names of its refreshed analyzers.
+    pub indices: Vec<(String, BTreeSet<String>)>,
+}
+
+/// Refreshes the matching indices. It changes neither documents nor metadata, so followers and blocked indices take it too.
+///
+/// # Errors
+/// An index is missing or closed. Failures of single copies are reported in the header.
+#[tandem_common::boxed]
+pub async fn execute(services: &Services, context: &Context, indices: IndexNames) -> Result<Refreshed> {
+    let state = services.cluster.state();
+    state.require_feature_level(8, "refreshing search analyzers")?;
+    let mut refreshed = Refreshed::default();
+    for index in resolve::indices(&state, &indices, Purpose::Open)? {
+        let nodes = nodes_of(services, std::slice::from_ref(&index.uuid));
+        let asked =
+            nodes.iter().map(|node| ask(services, context, node, NodeQuestion::ReloadAnalyzers(index.uuid.clone()), context.remaining()));
+        let answers = futures::future::join_all(asked).await;
+        let (header, mut names, mut is_whole) = (&mut refreshed.shards, BTreeSet::new(), true);
+        for (shard, copies) in (0u32..).zip(state.shards(&index.uuid)) {
+            for copy in copies.iter().filter(|copy| !copy.is_target()) {
+                header.total += 1;
+                match nodes.iter().zip(&answers).find(|(node, _)| copy.node.as_ref() == Some(*node)) {
+                    Some((_, Ok(NodeAnswer::Analyzers(reloaded)))) => {
+                        header.successful += 1;
+                        names.extend(reloaded.iter().cloned());
+                    }
+                    Some((node, Err(error))) => {
+                        (is_whole, header.failed) = (false, header.failed + 1);
+                        let (index, node, reason) = (index.name.clone(), Some(node.to_string()), Box::new(error.clone()));
+                        header.failures.push(ShardFailure { shard, index, node, reason });
+                    }
+                    _ => {}
+                }
+            }
+        }
+        refreshed.indices.extend(is_whole.then(|| (index.name.clone(), names)));
+    }
+    Ok(refreshed)
+}

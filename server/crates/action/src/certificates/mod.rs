@@ -1,0 +1,106 @@
+//! The certificates of the nodes, dual mode, and the trust between clusters.
+
+mod dual_mode;
+pub mod pairing;
+pub mod remotes;
+pub mod trusted;
+
+pub(crate) use dual_mode::check_settings;
+pub use dual_mode::start;
+
+use super::Services;
+use super::ask::{FIGURES_LIMIT, ask};
+use super::questions::{NodeAnswer, NodeQuestion};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use tandem_common::{Context, Error, NodeId, Result, blocking, log};
+use tandem_proto::cluster as wire;
+use tandem_tls::{Description, Port, Tls};
+
+/// A request to one node, sent as `NodeQuestion::Certificate`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum CertificateQuestion {
+    /// Asks for its certificates.
+    List,
+}
+
+/// The response to a `CertificateQuestion`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum CertificateAnswer {
+    /// Its certificates.
+    List(NodeCertificates),
+}
+
+/// The certificates of one node. Each list starts with the node's own certificate, and is empty without TLS.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct NodeCertificates {
+    /// Those of the REST port.
+    pub http: Vec<Description>,
+    /// Those of the transport port.
+    pub transport: Vec<Description>,
+    /// Whether the node is in dual mode.
+    pub is_dual_mode: bool,
+}
+
+pub(crate) async fn answer(services: &Services, _context: &Context, question: CertificateQuestion) -> Result<CertificateAnswer> {
+    match question {
+        CertificateQuestion::List => Ok(CertificateAnswer::List(local(services))),
+    }
+}
+
+/// Returns the certificates of this node.
+pub fn local(services: &Services) -> NodeCertificates {
+    services.cluster.tls().map_or_else(NodeCertificates::default, |tls| NodeCertificates {
+        http: tls.certificates(Port::Http),
+        transport: tls.certificates(Port::Transport),
+        is_dual_mode: tls.is_dual_mode(),
+    })
+}
+
+/// Asks `nodes` for their certificates. The outcomes are in the order of the nodes.
+///
+/// # Errors
+/// The cluster has nodes of an older release.
+#[tandem_common::boxed]
+pub async fn list(services: &Services, context: &Context, nodes: &[NodeId]) -> Result<Vec<Result<NodeCertificates>>> {
+    services.cluster.state().require_feature_level(4, "asking other nodes for their certificates")?;
+    let question = || NodeQuestion::Certificate(Box::new(CertificateQuestion::List));
+    let asked: Vec<_> = nodes.iter().map(|node| ask(services, context, node, question(), FIGURES_LIMIT)).collect();
+    let read = |outcome: Result<NodeAnswer>| match outcome? {
+        NodeAnswer::Certificate(answer) => {
+            let CertificateAnswer::List(certificates) = *answer;
+            Ok(certificates)
+        }
+        _ => Err(Error::internal("a node answered another question")),
+    };
+    Ok(futures::future::join_all(asked).await.into_iter().map(read).collect())
+}
+
+/// Makes this node read the files of `port` again, or issue a new certificate for it.
+///
+/// # Errors
+/// The new certificate cannot be used; the old one then stays.
+#[tandem_common::boxed]
+pub async fn reload(services: &Services, port: Port) -> Result<()> {
+    let tls = tls_of(services)?;
+    blocking::run(move || tls.reload(port)).await
+}
+
+/// Sends the cluster's certificate authority to a new node that presents a join token issued by this node.
+///
+/// # Errors
+/// `security_exception` for a token that is not valid.
+#[tandem_common::boxed]
+pub async fn answer_enrol(services: &Services, request: wire::EnrolRequest) -> Result<wire::EnrolResponse> {
+    let tls = tls_of(services)?;
+    let authority = blocking::run(move || Ok(tls.redeem(&request.secret)?.map(|authority| authority.own().clone()))).await?;
+    let refused = || Error::named("security_exception", 403, "the join token is used, expired, or was made on another node");
+    let authority = authority.ok_or_else(refused)?;
+    log::info!("a new node has used a join token");
+    Ok(wire::EnrolResponse { certificate: authority.certificate, key: authority.key })
+}
+
+fn tls_of(services: &Services) -> Result<Arc<Tls>> {
+    services.cluster.tls().cloned().ok_or_else(|| Error::illegal_argument("this node has no TLS"))
+}

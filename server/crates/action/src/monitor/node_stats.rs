@@ -1,0 +1,217 @@
+//! `cluster:monitor/nodes/stats`: node statistics.
+
+use super::nodes::{self, NodeDescription};
+use super::request_stats::RequestStats;
+use super::stats::{self, IndexStats};
+use super::volume::{self, Volume};
+use crate::Services;
+use crate::ask::{FIGURES_LIMIT, ask};
+use crate::memory::MemoryUse;
+use crate::questions::{NodeAnswer, NodeQuestion};
+use crate::read::replica_selection::ResponseStats;
+use crate::task_manager::Usage;
+use crate::vectors::VectorFigures;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::atomic::Ordering;
+use tandem_common::env::machine::MachineStats;
+use tandem_common::env::{clock, fs, memory, net};
+use tandem_common::settings::catalogue::{DATA_PATH, INDEX_BUFFER_SIZE};
+use tandem_common::{Context, Error, Result, blocking};
+use tandem_indices::history::reads::Readers;
+use tandem_state::resolve::{IndexNames, IndicesOptions};
+
+/// The statistics of one node, excluding shard statistics.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct NodeFigures {
+    /// The time of the sample, in epoch milliseconds.
+    pub timestamp: i64,
+    /// The time since the node started.
+    pub uptime_millis: u64,
+    /// The process id.
+    pub process_id: u32,
+    /// Operating system and process statistics.
+    pub machine: MachineStats,
+    /// The memory available to the process, in bytes.
+    pub memory_max: u64,
+    /// The disk space of the data directory.
+    pub disk: Disk,
+    /// The memory of all in-flight request bodies.
+    pub in_flight: MemoryUse,
+    /// The memory of in-flight write bodies.
+    pub writes: MemoryUse,
+    /// The memory of aggregations.
+    #[serde(default)]
+    pub aggregations: MemoryUse,
+    /// Open client connections.
+    pub connections_open: u64,
+    /// Client connections opened since the node started.
+    pub connections_opened: u64,
+    /// The number of available processors.
+    pub processors: u32,
+    /// The explicitly configured node settings, with flat keys and without secrets.
+    pub settings: tandem_common::Settings,
+    /// The size of the indexing buffer, in bytes.
+    pub index_buffer: u64,
+    /// Adaptive replica selection statistics, by target node id.
+    #[serde(default)]
+    pub response_times: BTreeMap<String, ResponseStats>,
+    /// The load on the readers that serve history to follower clusters.
+    #[serde(default)]
+    pub leader_readers: Readers,
+    /// Statistics of the requests that the node has coordinated.
+    #[serde(default)]
+    pub requests: RequestStats,
+    /// The kernel release.
+    #[serde(default)]
+    pub os_version: String,
+    /// The volume of the data directory.
+    #[serde(default)]
+    pub volume: Option<Volume>,
+    /// The requests that the node has received, by action.
+    #[serde(default)]
+    pub usage: BTreeMap<String, Usage>,
+    /// The traffic with other nodes and clusters.
+    #[serde(default)]
+    pub traffic: Traffic,
+    /// (compilations, evictions) of the script cache.
+    #[serde(default)]
+    pub scripts: (u64, u64),
+    /// The version of the cluster state that the node has applied.
+    #[serde(default)]
+    pub state_version: u64,
+    /// The cluster state changes that are queued on the node.
+    #[serde(default)]
+    pub pending_changes: usize,
+    /// The statistics of ingest pipelines, as they are shown.
+    #[serde(default)]
+    pub ingest: Value,
+    /// The statistics of search pipelines, as they are shown.
+    #[serde(default)]
+    pub search_pipelines: Value,
+    /// The use of vectors.
+    #[serde(default)]
+    pub vectors: VectorFigures,
+}
+
+/// The traffic of a node's transport port and of its own connections.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Traffic {
+    /// The accepted connections that are open.
+    pub accepted_open: u64,
+    /// The connections that the node has made.
+    pub connected: u64,
+    /// (reads, bytes).
+    pub received: (u64, u64),
+    /// (writes, bytes).
+    pub sent: (u64, u64),
+}
+
+/// The disk under a data directory.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Disk {
+    /// The directory.
+    pub path: String,
+    /// Total space, in bytes.
+    pub total: u64,
+    /// Available space, in bytes.
+    pub available: u64,
+}
+
+/// A node with its statistics, or the error from fetching them.
+pub type NodeStatsResult = (NodeDescription, Result<NodeFigures>);
+
+/// Returns the statistics of the nodes that match `filter`.
+///
+/// # Errors
+/// Never fails: a node that does not respond has an error in its own entry.
+#[tandem_common::boxed]
+pub async fn execute(services: &Services, context: &Context, filter: &str) -> Result<Vec<NodeStatsResult>> {
+    Ok(collect_from_nodes(services, context, nodes::pick(services, filter)).await)
+}
+
+/// Fetches the statistics of the nodes concurrently.
+pub(crate) async fn collect_from_nodes(services: &Services, context: &Context, nodes: Vec<NodeDescription>) -> Vec<NodeStatsResult> {
+    let asked = nodes.into_iter().map(async |node| {
+        let figures = match ask(services, context, &node.id, NodeQuestion::NodeFigures, FIGURES_LIMIT).await {
+            Ok(NodeAnswer::NodeFigures(figures)) => Ok(*figures),
+            Ok(_) => Err(Error::internal("a node told something else")),
+            Err(error) => Err(error),
+        };
+        (node, figures)
+    });
+    futures::future::join_all(asked).await
+}
+
+/// Returns the statistics of this node.
+///
+/// # Errors
+/// The disk space of the data directory cannot be read.
+#[tandem_common::boxed]
+pub async fn local_figures(services: &Services) -> Result<NodeFigures> {
+    let path = data_path(services);
+    let machine = services.machine.clone();
+    let (figures, disk, volume, os_version) = blocking::run(move || {
+        let space = fs::disk_space(Path::new(&path))?;
+        let (volume, os_version) = (volume::of(Path::new(&path)), volume::kernel_text("/proc/sys/kernel/osrelease"));
+        Ok((machine.figures(), Disk { path, total: space.total, available: space.available }, volume, os_version))
+    })
+    .await?;
+    let (in_flight, writes) = services.memory_use();
+    let total = memory::total();
+    let buffer = INDEX_BUFFER_SIZE.text(&services.settings);
+    let (state, transport) = (services.cluster.state(), net::transport_figures());
+    Ok(NodeFigures {
+        usage: services.task_manager.usage(),
+        traffic: Traffic {
+            accepted_open: transport.server_open,
+            connected: transport.outbound_total,
+            received: (transport.rx_count, transport.rx_bytes),
+            sent: (transport.tx_count, transport.tx_bytes),
+        },
+        scripts: tandem_script::cache_stats(),
+        state_version: state.version,
+        pending_changes: services.cluster.pending_changes().len(),
+        ingest: services.ingest.stats(&state),
+        search_pipelines: services.ingest.search_stats(&state),
+        vectors: VectorFigures::of_node(services),
+        timestamp: clock::wall_millis(),
+        uptime_millis: u64::try_from(services.machine.uptime().as_millis()).unwrap_or(u64::MAX),
+        process_id: std::process::id(),
+        machine: figures,
+        memory_max: total,
+        disk,
+        volume,
+        os_version,
+        requests: services.requests.get(),
+        in_flight,
+        writes,
+        aggregations: services.aggregations_memory(),
+        connections_open: services.connections.open.load(Ordering::Relaxed),
+        connections_opened: services.connections.opened.load(Ordering::Relaxed),
+        processors: std::thread::available_parallelism().map_or(1, |count| u32::try_from(count.get()).unwrap_or(u32::MAX)),
+        settings: nodes::without_secrets(&services.settings),
+        index_buffer: tandem_common::units::parse_memory(buffer, INDEX_BUFFER_SIZE.key, total).unwrap_or(0),
+        response_times: services.response_times.all(),
+        leader_readers: services.indices.leader_reads().readers(&state),
+    })
+}
+
+/// The data directory of this node.
+pub(super) fn data_path(services: &Services) -> String {
+    let path = DATA_PATH.get(&services.settings);
+    std::path::absolute(&path).map_or(path, |absolute| absolute.display().to_string())
+}
+
+/// Returns the statistics of all indices, including hidden and closed ones.
+///
+/// # Errors
+/// None at present.
+#[tandem_common::boxed]
+pub async fn all_indices(services: &Services, context: &Context) -> Result<Vec<IndexStats>> {
+    let options = IndicesOptions { expand_closed: true, expand_hidden: true, ..IndicesOptions::default() };
+    let names = IndexNames { names: Vec::new(), options };
+    Ok(stats::execute(services, context, names, false, false).await?.1)
+}

@@ -1,0 +1,53 @@
+//! The data path and last commit of shard copies. Costs a file read per copy, so only shard-level responses include them.
+
+use super::node_stats::data_path;
+use super::stats::IndexStats;
+use crate::Services;
+use crate::ask::{FIGURES_LIMIT, ask};
+use crate::questions::{NodeAnswer, NodeQuestion};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use tandem_common::{Context, IndexUuid, NodeId, Result, blocking};
+use tandem_indices::ShardKey;
+use tandem_shard::CommitStats;
+
+/// The store of one copy.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Store {
+    /// The data directory of its node.
+    pub data_path: String,
+    /// Its last durable commit.
+    pub commit: Option<CommitStats>,
+}
+
+/// Fills in the store of every copy whose node reports it. Nodes of older releases do not.
+#[tandem_common::boxed]
+pub async fn describe(services: &Services, context: &Context, indices: &mut [IndexStats]) {
+    let uuids: Vec<IndexUuid> = indices.iter().map(|index| index.uuid.clone()).collect();
+    let answering = indices.iter().flat_map(|index| &index.copies).filter(|copy| copy.stats.is_some());
+    let nodes: BTreeSet<NodeId> = answering.filter_map(|copy| copy.node.clone()).collect();
+    let asked = nodes.iter().map(|node| ask(services, context, node, NodeQuestion::Stores(uuids.clone()), FIGURES_LIMIT));
+    let mut found = BTreeMap::new();
+    for (node, answer) in nodes.iter().zip(futures::future::join_all(asked).await) {
+        if let Ok(NodeAnswer::Stores(stores)) = answer {
+            found.extend(stores.into_iter().map(|(key, store)| ((node.clone(), key), store)));
+        }
+    }
+    for index in indices {
+        for copy in &mut index.copies {
+            copy.store = copy.node.clone().and_then(|node| found.remove(&(node, (index.uuid.clone(), copy.shard))));
+        }
+    }
+}
+
+/// The stores of this node's open copies of these indices.
+pub(crate) async fn local(services: &Services, uuids: &[IndexUuid]) -> Result<Vec<(ShardKey, Store)>> {
+    let keys: Vec<ShardKey> = services.indices.open_copies(uuids).into_iter().map(|(key, _)| key).collect();
+    let (indices, data_path) = (services.indices.clone(), data_path(services));
+    let read = move |key| {
+        // A copy may be deleted or replaced concurrently. That must not fail the request for the others.
+        let commit = CommitStats::read(&indices.shard_folder(&key)).ok().flatten();
+        (key, Store { data_path: data_path.clone(), commit })
+    };
+    blocking::run(move || Ok(keys.into_iter().map(read).collect())).await
+}

@@ -1,0 +1,124 @@
+//! The events that the channels of `notifications.events.channels` are told of.
+//!
+//! Those of replication are read from the changes of the cluster state, so it does not matter which node or request has caused them. Only
+//! the cluster manager sends.
+
+use super::{Message, Recipient};
+use crate::Services;
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+use tandem_common::env::clock;
+use tandem_common::settings::catalogue::EVENT_CHANNELS;
+use tandem_common::{Action, Context, units};
+use tandem_state::{ClusterState, ReplicationState};
+
+const ACTION: Action = Action("internal:notifications/event");
+/// How many indices the text of one event names. Chats limit the size of a message.
+const NAMES_MAX: usize = 10;
+
+/// Something that an operator wants to know.
+#[derive(Debug)]
+pub(crate) struct Event {
+    /// Its name, for programs.
+    pub(crate) kind: &'static str,
+    pub(crate) title: &'static str,
+    pub(crate) text: String,
+    /// An object with the names and reasons of the text.
+    pub(crate) details: Value,
+}
+
+impl Event {
+    /// The failure of a snapshot, which may also be that it lacks shards.
+    pub(crate) fn snapshot_failed(repository: &str, snapshot: &str, reason: &str) -> Self {
+        let text = format!("Snapshot [{repository}:{snapshot}] has failed: {reason}");
+        let details = json!({"repository": repository, "snapshot": snapshot, "reason": reason});
+        Self { kind: "snapshot_failed", title: "A snapshot has failed", text, details }
+    }
+
+    /// Returns its message, which also says where and when.
+    pub(crate) fn message(&self, services: &Services) -> Message {
+        let state = services.cluster.state();
+        Message::Event(json!({
+            "event": self.kind,
+            "title": format!("[{}] {}", state.cluster_name, self.title),
+            "message": self.text,
+            "cluster_name": state.cluster_name,
+            "cluster_uuid": state.cluster_uuid,
+            "time": units::iso_time(clock::wall_millis()),
+            "details": self.details,
+        }))
+    }
+
+    /// Sends it to the channels of events, in the background.
+    pub(crate) fn publish(&self, services: &Services) {
+        for id in BTreeSet::from_iter(EVENT_CHANNELS.get(&services.cluster_settings())) {
+            Recipient::Channel(id).post(services, Context::background(ACTION), self.message(services));
+        }
+    }
+}
+
+/// Starts watching replication. Every node follows the states, so that a new cluster manager knows the last one.
+pub fn start(services: &Services) {
+    let services = services.clone();
+    services.tasks.clone().spawn("notification-events", async move {
+        let mut states = services.cluster.watch();
+        let mut before = states.borrow_and_update().clone();
+        while states.changed().await.is_ok() {
+            let after = states.borrow_and_update().clone();
+            if services.cluster.is_manager() && !EVENT_CHANNELS.get(&services.cluster_settings()).is_empty() {
+                between(&before, &after).iter().for_each(|event| event.publish(&services));
+            }
+            before = after;
+        }
+    });
+}
+
+/// Returns the events of replication between two states. Indices with the same fate share one. Pure.
+fn between(before: &ClusterState, after: &ClusterState) -> Vec<Event> {
+    let (mut paused, mut opened) = (BTreeMap::<&str, Vec<&str>>::new(), Vec::new());
+    for (name, entry) in after.replications.iter().filter(|(_, entry)| entry.state != ReplicationState::Running) {
+        if before.replications.get(name).is_none_or(|old| old.state == ReplicationState::Running) {
+            paused.entry(&entry.reason).or_default().push(name);
+        }
+    }
+    let promoted = |group: &str| {
+        before.groups.get(group).is_some_and(|old| old.is_followed()) && after.groups.get(group).is_some_and(|new| !new.is_followed())
+    };
+    for (name, entry) in before.replications.iter().filter(|(name, _)| !after.replications.contains_key(*name)) {
+        let is_told = before.group_of_follower(name).is_some_and(|group| promoted(&group.name));
+        if !is_told && after.indices.get(name).is_some_and(|index| entry.follows(index)) {
+            opened.push(name.as_str());
+        }
+    }
+    let mut events = Vec::new();
+    for (reason, indices) in paused {
+        let text = format!("Replication of {} is paused: {reason}", listed(&indices));
+        events.push(Event {
+            kind: "follower_paused",
+            title: "A follower is paused",
+            text,
+            details: json!({"indices": indices, "reason": reason}),
+        });
+    }
+    for group in before.groups.values().filter(|group| promoted(&group.name)) {
+        let (name, leader) = (&group.name, &group.peer.name);
+        let text = format!("This cluster has taken over replication group [{name}] from [{leader}], and takes its writes.");
+        events.push(Event {
+            kind: "takeover",
+            title: "A group was taken over",
+            text,
+            details: json!({"group": name, "former_leader": leader}),
+        });
+    }
+    if !opened.is_empty() {
+        let text = format!("Replication of {} has ended by a promotion or a stop, and writes are taken here.", listed(&opened));
+        events.push(Event { kind: "takeover", title: "A follower was taken over", text, details: json!({"indices": opened}) });
+    }
+    events
+}
+
+fn listed(names: &[&str]) -> String {
+    let (named, more) = names.split_at(names.len().min(NAMES_MAX));
+    let rest = if more.is_empty() { String::new() } else { format!(" and {} more", more.len()) };
+    format!("[{}]{rest}", named.join(", "))
+}

@@ -1,0 +1,191 @@
+//! `_reindex`, `_update_by_query` and `_delete_by_query`: a scroll whose pages become bulk requests.
+//!
+//! - *What it is*: one task on the coordinating node, with a worker for each slice.
+//! - *Types to know*: [`ByScrollRequest`], [`ByScrollResponse`], [`Status`], [`Remote`].
+//! - **Invariants**: every search and write runs as the caller, through the ordinary actions. Documents that the user's roles partly hide
+//!   are never written back to their index. A page is never skipped: one that cannot be read completely ends the task. A cancelled task
+//!   ends between two bulk requests, so its counts are exact.
+//! - *How it fails*: failures of documents and shards are reported in the response and end their slice. Earlier writes are not rolled back.
+//! - *How it is tested*: scenarios, and process tests for tasks, remote sources and roles.
+
+mod documents;
+mod permissions;
+mod progress;
+mod remote;
+mod request;
+mod source;
+mod worker;
+
+pub use progress::{Counts, Status};
+pub use remote::Remote;
+pub use request::{ByScrollRequest, Destination, Operation, Routing, Slices};
+
+use super::Services;
+use super::admin::broadcast::{self, BroadcastAction};
+use super::ask::{FIGURES_LIMIT, ask};
+use super::monitor::nodes;
+use super::monitor::tasks::{self, NodeTasks, TaskId, TaskInfo};
+use super::questions::{NodeAnswer, NodeQuestion};
+use super::task_manager::TaskGuard;
+use progress::SliceProgress;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::error::ShardFailure;
+use tandem_common::{Action, Context, Error, Result};
+use tandem_state::resolve::{IndexNames, IndicesOptions};
+use worker::{Ended, Worker};
+
+/// How many of these tasks a node coordinates at a time.
+const RUNNING_MAX: usize = 500;
+
+/// The outcome of a task that ran to its end, to a failure, or until it was cancelled.
+#[derive(Clone, Debug)]
+pub struct ByScrollResponse {
+    /// How long it took.
+    pub took: Duration,
+    /// Whether a search timed out.
+    pub timed_out: bool,
+    /// The final counts.
+    pub status: Status,
+    /// The failures that ended it early.
+    pub failures: Vec<Failure>,
+}
+
+/// A failure that ends a slice.
+#[derive(Clone, Debug)]
+pub enum Failure {
+    /// A document was not written.
+    Write {
+        /// The index that it was meant for.
+        index: String,
+        /// Its id, if it had one.
+        id: Option<String>,
+        /// The error.
+        cause: Box<Error>,
+    },
+    /// A shard was not read.
+    Search(ShardFailure),
+}
+
+/// Runs a request and waits for it. The task continues if the caller disconnects.
+///
+/// # Errors
+/// An invalid request, a missing permission or index, a failed script, a search or a bulk request that fails as a whole.
+#[tandem_common::boxed]
+pub async fn execute(services: &Services, context: &Context, request: ByScrollRequest) -> Result<ByScrollResponse> {
+    let job = Job::begin(services, context.clone(), request)?;
+    let (sender, outcome) = tokio::sync::oneshot::channel();
+    services.tasks.spawn("by-scroll", async move {
+        let outcome = job.run().await;
+        drop(job);
+        drop(sender.send(outcome));
+    });
+    outcome.await.unwrap_or_else(|_| Err(Error::named("node_closed_exception", 500, "the task ended with its node")))
+}
+
+/// Runs a request in the background, and stores its response as `render` writes it. Returns the task id.
+///
+/// # Errors
+/// An invalid request, or a missing permission.
+pub fn detach(services: &Services, context: &Context, request: ByScrollRequest, render: fn(&ByScrollResponse) -> Value) -> Result<u64> {
+    let task = services.task_manager.background_id();
+    let job = Job::begin(services, Context { task, ..context.clone() }, request)?;
+    services.tasks.spawn("by-scroll", async move {
+        let outcome = job.run().await;
+        job.guard.finish(outcome.map(|response| render(&response))).await;
+    });
+    Ok(task)
+}
+
+/// A request that is listed as a task.
+struct Job {
+    services: Services,
+    context: Context,
+    request: Arc<ByScrollRequest>,
+    progress: Arc<SliceProgress>,
+    guard: TaskGuard,
+}
+
+impl Job {
+    fn begin(services: &Services, context: Context, request: ByScrollRequest) -> Result<Self> {
+        request.validate()?;
+        permissions::check(services, &context, &request)?;
+        if let Some(remote) = &request.remote {
+            remote.check_allowed(&services.settings)?;
+        }
+        let manager = &services.task_manager;
+        if manager.count_with_progress() >= RUNNING_MAX {
+            return Err(Error::Rejected { reason: format!("this node already runs [{RUNNING_MAX}] reindex and by-query tasks") });
+        }
+        let progress =
+            Arc::new(SliceProgress::new(request.requests_per_second, request.search.source.slice.as_ref().map(|slice| slice.id)));
+        let guard = manager.begin_with_progress(&context, Arc::<SliceProgress>::clone(&progress));
+        manager.describe(context.task, || request.to_string());
+        Ok(Self { services: services.clone(), context, request: Arc::new(request), progress, guard })
+    }
+
+    #[tandem_common::boxed]
+    async fn run(&self) -> Result<ByScrollResponse> {
+        let began = clock::now();
+        let slices = self.request.plan(&self.services.cluster.state())?;
+        self.progress.divide(slices);
+        let workers = (0..slices).map(|slice| Worker::new(self, slice, slices).run());
+        let (mut timed_out, mut failures, mut written, mut error) = (false, Vec::new(), BTreeSet::new(), None);
+        for Ended { timed_out: late, failures: failed, written: indices, error: stopped } in futures::future::join_all(workers).await {
+            timed_out |= late;
+            failures.extend(failed);
+            written.extend(indices);
+            error = error.or(stopped);
+        }
+        if self.request.refresh && !written.is_empty() {
+            // Like the `refresh` of a write, this needs no permission of its own.
+            let options = IndicesOptions { ignore_unavailable: true, ..IndicesOptions::default() };
+            let (context, indices) = (Context::background(Action("indices:admin/refresh")), written.into_iter().collect());
+            broadcast::execute(&self.services, &context, IndexNames { names: indices, options }, BroadcastAction::Refresh).await?;
+        }
+        let status = self.progress.snapshot(self.guard.cancel_reason());
+        error.map_or(Ok(ByScrollResponse { took: clock::now().saturating_duration_since(began), timed_out, status, failures }), Err)
+    }
+}
+
+/// Changes the documents per second of a running task; `None` for no limit.
+#[tandem_common::boxed]
+pub async fn rethrottle(services: &Services, context: &Context, task: &TaskId, rate: Option<f64>) -> NodeTasks {
+    let Some(node) = nodes::all(services).into_iter().find(|node| node.id == task.node) else {
+        return NodeTasks { node: Err(task.node.clone()), tasks: Err(Error::NoSuchNode { node: task.node.to_string() }) };
+    };
+    // A node of an earlier release has no such tasks.
+    let has_them = services.cluster.state().nodes.get(&task.node).is_some_and(|node| node.feature_level >= 4);
+    let question = NodeQuestion::Reindex(Box::new(ReindexQuestion::Rethrottle(task.id, rate)));
+    let answer = if has_them { ask(services, context, &task.node, question, FIGURES_LIMIT).await } else { Ok(NodeAnswer::Done) };
+    let missing = || Error::ResourceNotFound { reason: format!("task [{}:{}] is missing", task.node, task.id) };
+    let tasks = answer.and_then(|answer| {
+        let NodeAnswer::Reindex(answer) = answer else { return Err(missing()) };
+        let ReindexAnswer::Rethrottled(found) = *answer;
+        Ok(vec![tasks::as_seen(services, context, found.ok_or_else(missing)?)])
+    });
+    NodeTasks { node: Ok(node), tasks }
+}
+
+/// A request to one node, sent as `NodeQuestion::Reindex`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum ReindexQuestion {
+    /// Sets the documents per second of the task with this id.
+    Rethrottle(u64, Option<f64>),
+}
+
+/// The response to a `ReindexQuestion`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum ReindexAnswer {
+    /// The task, if it is running and can be throttled.
+    Rethrottled(Option<TaskInfo>),
+}
+
+pub(crate) fn answer(services: &Services, question: &ReindexQuestion) -> ReindexAnswer {
+    let ReindexQuestion::Rethrottle(id, rate) = *question;
+    ReindexAnswer::Rethrottled(services.task_manager.rethrottle(id, rate))
+}

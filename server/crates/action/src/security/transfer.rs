@@ -1,0 +1,152 @@
+//! Import and export of the security document, in the format of OpenSearch's YAML files, keyed by configuration type.
+
+use super::caller::{CONFIG_UPDATE, Caller};
+use super::configs::Config;
+use super::edit::{Edited, Mode, edit};
+use super::{Kind, Refusal, document};
+use crate::Services;
+use serde_json::{Map, Value, json};
+use std::sync::Arc;
+use tandem_common::{Context, Settings};
+use tandem_security::audit;
+use tandem_security::authentication::passwords;
+use tandem_security::files::Contents;
+use tandem_state::security::SecurityDocument;
+
+/// The users that OpenSearch ships, with their names as their passwords.
+const DEMO_USERS: [&str; 7] = ["admin", "anomalyadmin", "kibanaro", "kibanaserver", "logstash", "readall", "snapshotrestore"];
+
+/// What an import does.
+#[derive(Debug)]
+pub struct Imported {
+    /// The operation (`CREATE` or `UPDATE`), type and name of each entry that changes.
+    pub changes: Vec<(&'static str, &'static str, String)>,
+    /// Notes on what was skipped or behaves differently than in OpenSearch.
+    pub notes: Vec<String>,
+}
+
+/// Whether an import is applied.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Run {
+    /// The changes are applied.
+    Real,
+    /// The changes are only reported.
+    Dry,
+}
+
+/// Atomically replaces the entries that `contents` names. Other entries are unchanged.
+///
+/// # Errors
+/// An entry is invalid, or the caller lacks the admin level.
+#[tandem_common::boxed]
+pub async fn import(services: &Services, context: &Context, contents: Contents, run: Run) -> Result<Imported, Refusal> {
+    require_admin(services, context)?;
+    let settings = Arc::clone(&services.settings);
+    let editor =
+        move |document: &mut SecurityDocument| merge(document, &settings, &contents).map(|notes| Edited { notes, ..Edited::default() });
+    let edited = edit(services, context, if run == Run::Dry { Mode::DryRun } else { Mode::Trusted }, Arc::new(editor)).await?;
+    Ok(Imported { changes: edited.changes, notes: edited.notes })
+}
+
+/// Returns everything that [`import`] takes, with hashes and keys.
+///
+/// # Errors
+/// The caller lacks the admin level.
+pub fn export(services: &Services, context: &Context) -> Result<Contents, Refusal> {
+    require_admin(services, context)?;
+    let contents = contents_of(&*document(services)?);
+    audit::security_exported(&services.cluster.state(), context);
+    Ok(contents)
+}
+
+fn require_admin(services: &Services, context: &Context) -> Result<(), Refusal> {
+    if Caller::of(services, context)?.is_admin(services, context, CONFIG_UPDATE) { Ok(()) } else { Err(Refusal::denied()) }
+}
+
+fn contents_of(document: &SecurityDocument) -> Contents {
+    let mut contents = Contents::new();
+    for kind in Kind::ALL {
+        let mut entries = Map::new();
+        for name in kind.names(document).into_iter().filter(|name| !kind.is_builtin(name)) {
+            let Some(mut entry) = kind.get(document, &name) else { continue };
+            if let Some(user) = document.users.get(&name).filter(|_| kind == Kind::Users) {
+                entry["hash"] = json!(user.hash);
+            }
+            entries.insert(name, entry);
+        }
+        contents.insert(kind.name().into(), Value::Object(entries));
+    }
+    contents.insert("config".into(), json!({"config": Config::SignIn.get(document)}));
+    contents.insert("audit".into(), json!({"config": Config::Audit.get(document)}));
+    contents
+}
+
+/// Merges `contents` into `document` and returns the notes. Blocks while it hashes passwords.
+pub(super) fn merge(document: &mut SecurityDocument, settings: &Settings, contents: &Contents) -> Result<Vec<String>, Refusal> {
+    let mut notes = Vec::new();
+    for (kind, entries) in contents {
+        let entries = entries.as_object().ok_or_else(|| Refusal::bad(format!("[{kind}] must be an object")))?;
+        for (name, entry) in entries {
+            let entry = if entry.is_null() { json!({}) } else { entry.clone() };
+            let merged = merge_entry(document, settings, kind, name, entry);
+            let found = merged.map_err(|refusal| Refusal::bad(format!("{kind} [{name}]: {refusal}")))?;
+            notes.extend(found.into_iter().map(|note| format!("{kind} [{name}]: {note}")));
+        }
+    }
+    Ok(notes)
+}
+
+fn merge_entry(document: &mut SecurityDocument, settings: &Settings, kind: &str, name: &str, entry: Value) -> Result<Vec<String>, Refusal> {
+    let note = |text: &str| Ok(vec![text.to_owned()]);
+    match (Kind::ALL.into_iter().find(|known| known.name() == kind), kind, name) {
+        (Some(kind), _, _) if kind.is_builtin(name) => note("left out, because it is built in"),
+        (Some(Kind::Users), _, _) if has_demo_hash(name, &entry) => note("refused, because its password is the well-known one of the demo"),
+        (Some(kind), _, _) => kind.put(document, settings, name, &entry).map(|()| Vec::new()),
+        (None, "config" | "audit", "config") => {
+            let (unusable, remarks) = (if kind == "config" { Config::SignIn } else { Config::Audit }).put(document, entry)?;
+            Ok(unusable.into_iter().map(|part| format!("not used: {part}")).chain(remarks).collect())
+        }
+        (None, "allowlist" | "whitelist", _) if entry["enabled"] == true => {
+            note("left out, because an allowlist is not supported; use roles")
+        }
+        (None, "allowlist" | "whitelist", _) => Ok(Vec::new()),
+        (None, _, _) => Err(Refusal::bad("unknown type or key")),
+    }
+}
+
+fn has_demo_hash(name: &str, entry: &Value) -> bool {
+    let hash = entry["hash"].as_str().unwrap_or_default();
+    DEMO_USERS.contains(&name) && passwords::check_hash(hash).is_ok() && passwords::verify(name, hash)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn merged(document: &mut SecurityDocument, contents: &Value) -> Result<Vec<String>, Refusal> {
+        merge(document, &Settings::new(), contents.as_object().unwrap())
+    }
+
+    #[test]
+    fn an_export_imports_to_the_same_document() {
+        let hash = bcrypt::hash("readall", 4).unwrap();
+        let mut document = SecurityDocument { audit: audit::default_config(), ..SecurityDocument::default() };
+        let contents = json!({
+            "internalusers": {"readall": {"hash": hash}, "ann": {"hash": hash, "hidden": true, "attributes": {"k8s-uid": 7}}},
+            "roles": {"all_access": {}, "empty": null, "logs": {"index_permissions": [{"index_patterns": ["l*"], "fls": ["~a"], "dls": ""}]}},
+            "rolesmapping": {"logs": {"backend_roles": [1000], "description": "d"}},
+            "actiongroups": {"mine": {"allowed_actions": ["read"], "type": "index"}},
+            "tenants": {"t": {"description": "d"}},
+            "nodesdn": {"west": {"nodes_dn": ["CN=a"]}},
+            "config": {"config": {"dynamic": tandem_security::authentication::config::default_config()}},
+        });
+        let notes = merged(&mut document, &contents).unwrap();
+        assert!(notes.len() == 2 && notes[0].starts_with("internalusers [readall]: refused"), "{notes:?}");
+        assert_eq!(document.users.keys().collect::<Vec<_>>(), ["ann"]);
+        let mut again = SecurityDocument::default();
+        merged(&mut again, &Value::Object(contents_of(&document))).unwrap();
+        assert_eq!(again, document);
+        let refusal = merged(&mut again, &json!({"roles": {"r": {"cluster_permisions": []}}})).unwrap_err();
+        assert_eq!(refusal.to_string(), r#"roles [r]: Invalid configuration, invalid_keys: "cluster_permisions""#);
+    }
+}

@@ -1,0 +1,125 @@
+//! Snapshots: the actions behind `_snapshot`, and the background work that carries them out.
+//!
+//! An action validates its request, commits a command and waits for the outcome. `jobs` derives the work from the cluster state, so the
+//! work continues if the coordinating node or the cluster manager dies.
+
+mod copy_shard;
+pub mod create;
+pub mod delete;
+mod finish;
+pub mod get;
+mod jobs;
+pub mod policies;
+pub mod repositories;
+pub mod restore;
+mod restore_plan;
+pub mod status;
+pub mod verify;
+
+pub use create::start_for_index;
+pub use get::{SnapshotState, state_of};
+pub use jobs::start;
+
+use super::Services;
+use super::ask::{FIGURES_LIMIT, ask};
+use super::questions::{NodeAnswer, NodeQuestion};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::{Context, Error, NodeId, Result};
+use tandem_indices::ShardKey;
+use tandem_state::command::Command;
+use tandem_state::command::snapshots::SnapshotCommand;
+use tandem_state::snapshots::{Outcome, RepositoryMetadata, ShardSnapshotStats};
+use tandem_state::{ClusterState, IndexOrigin};
+
+/// The `version_id` of every snapshot: that of the OpenSearch version whose API is served.
+pub const VERSION_ID: u32 = super::admin::create_index::VERSION_CREATED;
+
+/// How long a request waits for the end of a snapshot, restore or deletion. The work goes on afterwards.
+const COMPLETION_LIMIT: Duration = Duration::from_secs(7 * 24 * 3_600);
+
+/// A request to one node, sent as `NodeQuestion::Snapshot`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum SnapshotQuestion {
+    /// Opens a repository and, if it is writable, reads the probe at this key.
+    Verify(String, RepositoryMetadata, Option<String>),
+    /// The statistics of the shards that the node is copying.
+    Progress,
+    /// The snapshot or index from which the node's copy of a shard was recovered.
+    Origin(ShardKey),
+}
+
+/// The response to a `SnapshotQuestion`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum SnapshotAnswer {
+    /// Success, with no payload.
+    Done,
+    /// Statistics, by snapshot UUID, index name and shard.
+    Progress(Vec<((String, String, u32), ShardSnapshotStats)>),
+    /// The origin of a copy.
+    Origin(Option<IndexOrigin>),
+}
+
+pub(crate) async fn answer(services: &Services, _context: &Context, question: SnapshotQuestion) -> Result<SnapshotAnswer> {
+    Ok(match question {
+        SnapshotQuestion::Verify(name, metadata, probe) => {
+            let repository = services.repositories.open(&name, &metadata).await?;
+            if let Some(key) = probe {
+                Box::pin(repository.check_probe(&key)).await?;
+            }
+            SnapshotAnswer::Done
+        }
+        SnapshotQuestion::Progress => {
+            let copies = services.repositories.copies.lock();
+            SnapshotAnswer::Progress(copies.iter().map(|(shard, progress)| (shard.clone(), *progress.lock())).collect())
+        }
+        SnapshotQuestion::Origin(key) => SnapshotAnswer::Origin(services.indices.recovery_progress(&key).and_then(|found| found.origin())),
+    })
+}
+
+/// Asks a node from which snapshot or index its copy of a shard was recovered.
+#[tandem_common::boxed]
+pub async fn origin_of(services: &Services, context: &Context, node: &NodeId, key: ShardKey) -> Option<IndexOrigin> {
+    match ask_node(services, context, node, SnapshotQuestion::Origin(key), FIGURES_LIMIT).await {
+        Ok(SnapshotAnswer::Origin(origin)) => origin,
+        _ => None,
+    }
+}
+
+async fn ask_node(
+    services: &Services,
+    context: &Context,
+    node: &NodeId,
+    question: SnapshotQuestion,
+    limit: Duration,
+) -> Result<SnapshotAnswer> {
+    match ask(services, context, node, NodeQuestion::Snapshot(Box::new(question)), limit).await? {
+        NodeAnswer::Snapshot(answer) => Ok(*answer),
+        _ => Err(Error::internal("a node answered another question")),
+    }
+}
+
+/// Commits a command with a fresh timeout, because reading the repository may have used up the request's.
+async fn submit(services: &Services, context: &Context, command: SnapshotCommand) -> Result<Arc<ClusterState>> {
+    services.cluster.submit(&with_time(context, context.timeout), Command::Snapshot(Box::new(command))).await
+}
+
+fn with_time(context: &Context, limit: Duration) -> Context {
+    Context::with_timeout(context.subject.clone(), context.action, limit)
+}
+
+/// Waits until the snapshot, restore or deletion with this id has ended. This node must have applied its start.
+async fn completion(services: &Services, context: &Context, id: &str) -> Result<Outcome> {
+    let ended = |state: &ClusterState| {
+        let all = &state.snapshots;
+        let runs = all.running.contains_key(id) || all.restores.contains_key(id) || all.deletions.contains_key(id);
+        (!runs).then(|| all.outcome(id).cloned())
+    };
+    let outcome = services.cluster.wait_for(&with_time(context, COMPLETION_LIMIT), ended).await.flatten();
+    outcome.ok_or_else(|| Error::Timeout { reason: format!("the outcome of the snapshot operation [{id}] is not known on this node") })
+}
+
+fn missing(repository: &str, snapshot: &str) -> Error {
+    Error::named("snapshot_missing_exception", 404, format!("[{repository}:{snapshot}] is missing"))
+}

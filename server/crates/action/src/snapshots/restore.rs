@@ -1,0 +1,239 @@
+//! `cluster:admin/snapshot/restore`: restores indices and the global state from a snapshot.
+
+use super::restore_plan::{Selected, select, settings_of};
+use super::{completion, submit};
+use crate::Services;
+use crate::admin::create_index::check_version;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use tandem_analysis::AnalyzerRegistry;
+use tandem_common::ids::random_text_id;
+use tandem_common::settings::catalogue::{INDEX_UUID, RESTORE_CHECKS_TARGETS, USERS_MAY_RESTORE, warnings};
+use tandem_common::{Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings};
+use tandem_mapping::{Mapping, MappingRules};
+use tandem_repository::layout::{self, IndexRecord, Manifest};
+use tandem_script::renaming::Renaming;
+use tandem_security::access;
+use tandem_state::command::snapshots::{SnapshotCommand, StartRestore};
+use tandem_state::resolve::{self, IndexNames};
+use tandem_state::snapshots::{ShardOutcome, SnapshotSource};
+use tandem_state::{ClusterState, IndexMetadata, IndexOrigin, IndexState, ShardMetadata, index_names};
+
+/// The permissions that the user needs on each restored index.
+const TARGET_ACTIONS: [&str; 2] = ["indices:admin/create", "indices:data/write/index"];
+
+/// A request to restore a snapshot.
+#[derive(Clone, Debug, Default)]
+pub struct RestoreRequest {
+    /// The repository.
+    pub repository: String,
+    /// The name of the snapshot.
+    pub snapshot: String,
+    /// The indices and data streams in the snapshot.
+    pub indices: IndexNames,
+    /// A regular expression and its replacement, for the names of indices and data streams.
+    pub rename: Option<(String, String)>,
+    /// The same for aliases.
+    pub rename_aliases: Option<(String, String)>,
+    /// Settings that replace those in the snapshot.
+    pub index_settings: Settings,
+    /// Keys and patterns of settings that are not restored.
+    pub ignore_index_settings: Vec<String>,
+    /// Whether aliases are restored.
+    pub include_aliases: bool,
+    /// Whether the global state is restored.
+    pub include_global_state: bool,
+    /// Whether shards that the snapshot lacks may start empty.
+    pub partial: bool,
+    /// Whether to respond only when the primaries have started.
+    pub wait_for_completion: bool,
+}
+
+/// How a restore ended.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RestoreInfo {
+    /// The restored indices, under their new names.
+    pub indices: Vec<String>,
+    /// The number of their shards.
+    pub shards: u32,
+    /// How many were not restored.
+    pub failed_shards: u32,
+}
+
+/// Starts a restore. Returns its outcome if the request waits for it, or if there is nothing to wait for.
+///
+/// # Errors
+/// `snapshot_restore_exception`; no such repository or index; a bad name or setting; `security_exception`.
+#[tandem_common::boxed]
+pub async fn execute(services: &Services, context: &Context, request: RestoreRequest) -> Result<Option<RestoreInfo>> {
+    check_user(services, context, &request)?;
+    let state = services.cluster.read_index(context).await?;
+    resolve::refuse_read_only(&state)?;
+    let repository = services.repositories.get(&state, &request.repository).await?;
+    let manifest = find(&state, &repository.snapshots().await?, &request)?;
+    let plan = Plan::new(&request, &manifest)?;
+    let targets = plan.targets()?;
+    if RESTORE_CHECKS_TARGETS.get(&services.settings) {
+        targets.keys().try_for_each(|name| access::require_index(&services.access, context, &TARGET_ACTIONS, name))?;
+    }
+    for (name, selected) in &targets {
+        // Under another name, the saved objects of a tenant would be open to whoever has that name.
+        access::refuse_private(&services.access, context, "indices:data/read/search", &selected.name)?;
+        access::refuse_private(&services.access, context, "indices:data/write/index", name)?;
+    }
+    context.warnings.extend(warnings(&request.index_settings));
+    let mut indices = Vec::new();
+    for (name, selected) in &targets {
+        let record: IndexRecord = repository.require(&selected.listed.record).await?;
+        indices.push(plan.index(name, selected, record)?);
+    }
+    if RESTORE_CHECKS_TARGETS.get(&services.settings) {
+        indices.iter().try_for_each(|index| check_other_names(services, context, &state, index))?;
+    }
+    let mut aliases = indices.iter().flat_map(|index| index.aliases.keys());
+    aliases.try_for_each(|alias| access::refuse_private(&services.access, context, "indices:admin/aliases", alias))?;
+    let global_state = match request.include_global_state && manifest.header.include_global_state {
+        true => Some(repository.require(&layout::global_key(&manifest.header.uuid)).await?),
+        false => None,
+    };
+    let shards = indices.iter().map(IndexMetadata::number_of_shards).sum();
+    let restore = StartRestore {
+        id: plan.id.clone(),
+        repository: request.repository.clone(),
+        snapshot: request.snapshot.clone(),
+        snapshot_uuid: manifest.header.uuid.clone(),
+        indices,
+        keep_aliases: !request.include_aliases,
+        global_state,
+    };
+    submit(services, context, SnapshotCommand::StartRestore(restore)).await?;
+    if !request.wait_for_completion && shards > 0 {
+        return Ok(None);
+    }
+    let failed_shards = completion(services, context, &plan.id).await?.failed_shards;
+    Ok(Some(RestoreInfo { indices: targets.into_keys().collect(), shards, failed_shards }))
+}
+
+/// The global state holds settings and pipelines that affect all users, so restoring it requires unlimited permissions.
+fn check_user(services: &Services, context: &Context, request: &RestoreRequest) -> Result<()> {
+    let detail = if access::is_unlimited(&services.access, context) {
+        return Ok(());
+    } else if !USERS_MAY_RESTORE.get(&services.settings) {
+        "only an administrator may restore snapshots"
+    } else if request.include_global_state {
+        "only an administrator may restore the global state"
+    } else {
+        return Ok(());
+    };
+    Err(Error::named("security_exception", 403, format!("no permissions for [{}]: {detail}", context.action.0)))
+}
+
+/// Checks the names that come with a restored index: the data stream that it joins, and the aliases that it does not have already.
+fn check_other_names(services: &Services, context: &Context, state: &ClusterState, index: &IndexMetadata) -> Result<()> {
+    if let Some(stream) = index.backed_stream() {
+        access::require_index(&services.access, context, &TARGET_ACTIONS, stream)?;
+    }
+    let replaced = state.indices.get(&index.name);
+    let mut added = index.aliases.iter().filter(|(name, alias)| replaced.and_then(|closed| closed.aliases.get(*name)) != Some(*alias));
+    added.try_for_each(|(name, _)| access::require_alias_name(&services.access, context, name))
+}
+
+fn find(state: &ClusterState, manifests: &[Arc<Manifest>], request: &RestoreRequest) -> Result<Arc<Manifest>> {
+    let named = |manifest: &&Arc<Manifest>| {
+        manifest.header.name == request.snapshot && !state.snapshots.running.contains_key(&manifest.header.uuid)
+    };
+    let Some(manifest) = manifests.iter().rfind(named) else {
+        let reason = format!("[{}:{}] snapshot does not exist", request.repository, request.snapshot);
+        return Err(Error::named("snapshot_restore_exception", 500, reason));
+    };
+    state.require_feature_level(manifest.feature_level, &format!("the snapshot [{}]", request.snapshot))?;
+    Ok(Arc::clone(manifest))
+}
+
+/// Converts the indices of a snapshot into the indices to create.
+struct Plan<'a> {
+    id: String,
+    request: &'a RestoreRequest,
+    manifest: &'a Manifest,
+    indices: Renaming,
+    aliases: Renaming,
+}
+
+impl<'a> Plan<'a> {
+    fn new(request: &'a RestoreRequest, manifest: &'a Manifest) -> Result<Self> {
+        let (indices, aliases) = (Renaming::new(request.rename.as_ref())?, Renaming::new(request.rename_aliases.as_ref())?);
+        Ok(Self { id: random_text_id(), request, manifest, indices, aliases })
+    }
+
+    /// Returns the selected indices by their new names.
+    fn targets(&self) -> Result<BTreeMap<String, Selected>> {
+        let mut targets: BTreeMap<String, Selected> = BTreeMap::new();
+        for selected in select(self.manifest, &self.request.indices)? {
+            let name = selected.renamed(&self.indices)?;
+            index_names::validate(&name)?;
+            if let Some(other) = targets.get(&name) {
+                return Err(
+                    self.refusal(&format!("indices [{}] and [{}] are renamed into the same index [{name}]", selected.name, other.name))
+                );
+            }
+            if !self.request.partial && self.manifest.failures.iter().any(|missing| missing.index == selected.name) {
+                return Err(self.refusal(&format!("index [{}] wasn't fully snapshotted - cannot restore", selected.name)));
+            }
+            targets.insert(name, selected);
+        }
+        Ok(targets)
+    }
+
+    fn index(&self, name: &str, selected: &Selected, record: IndexRecord) -> Result<IndexMetadata> {
+        check_version(&selected.name, &record.settings).map_err(|_| self.refusal("the snapshot was created by a later version"))?;
+        let uuid = IndexUuid::random();
+        let mut settings = settings_of(record.settings, self.request, &|detail| self.refusal(detail))?;
+        settings.set(INDEX_UUID.key, uuid.as_str());
+        if !self.request.index_settings.is_empty() || !self.request.ignore_index_settings.is_empty() {
+            // Validate the analyzers now: with an invalid or missing one, the shards would fail to open.
+            AnalyzerRegistry::new(&settings)?;
+            Mapping::parse(&record.mapping.to_json(), &MappingRules::from_settings(&settings))?;
+        }
+        let mut aliases = BTreeMap::new();
+        for (alias, metadata) in record.aliases.into_iter().filter(|_| self.request.include_aliases) {
+            let alias = self.aliases.apply(&alias)?;
+            index_names::validate_alias(&alias)?;
+            aliases.insert(alias, metadata);
+        }
+        let source = SnapshotSource {
+            repository: self.request.repository.clone(),
+            snapshot: self.request.snapshot.clone(),
+            index: selected.name.clone(),
+            record: selected.listed.record.clone(),
+            restore: self.id.clone(),
+        };
+        Ok(IndexMetadata {
+            name: name.to_owned(),
+            uuid,
+            creation_date: record.creation_date,
+            state: IndexState::Open,
+            settings: Arc::new(settings),
+            settings_version: 1,
+            mapping: Arc::new(record.mapping),
+            aliases,
+            aliases_version: 1,
+            origin: IndexOrigin::Snapshot(Box::new(source)),
+            shards: record.shards.iter().map(shard_of).collect(),
+            rollover_info: record.rollover_info,
+        })
+    }
+
+    fn refusal(&self, detail: &str) -> Error {
+        let header = &self.manifest.header;
+        Error::named("snapshot_restore_exception", 500, format!("[{}:{}/{}] {detail}", self.request.repository, header.name, header.uuid))
+    }
+}
+
+/// Returns the metadata of a restored shard. The restore command assigns its history and a higher primary term.
+fn shard_of(outcome: &ShardOutcome) -> ShardMetadata {
+    let primary_term = match outcome {
+        ShardOutcome::Done { op_term, .. } => *op_term,
+        ShardOutcome::Failed { .. } => PrimaryTerm(0),
+    };
+    ShardMetadata { primary_term, in_sync: BTreeSet::new(), history: HistoryId(String::new()) }
+}

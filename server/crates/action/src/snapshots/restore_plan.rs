@@ -1,0 +1,137 @@
+//! The pure decisions of a restore: which indices of a snapshot it takes, under which names, and with which settings.
+
+use super::restore::RestoreRequest;
+use std::collections::BTreeMap;
+use tandem_common::settings::catalogue::{
+    AUTO_EXPAND_REPLICAS, CREATION_DATE, INDEX_UUID, INDEX_VERSION_CREATED, LEADER_INDEX, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS,
+    NUMBER_OF_SHARDS, VERIFIED_BEFORE_CLOSE, find,
+};
+use tandem_common::{Error, Result, SettingScope, Settings, pattern};
+use tandem_repository::layout::{ListedIndex, Manifest};
+use tandem_script::renaming::Renaming;
+use tandem_state::resolve::IndexNames;
+use tandem_state::settings::check_create;
+use tandem_state::streams::{backing_index_name, split_backing_name};
+
+/// An index of a snapshot that a request names.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Selected {
+    pub(super) name: String,
+    pub(super) listed: ListedIndex,
+    /// Whether it was selected through its data stream. If so, renaming applies to the name of the data stream.
+    by_stream: bool,
+}
+
+/// Returns the indices of a snapshot that match names, patterns and exclusions, sorted by name. A data stream stands for its backing indices.
+pub(super) fn select(manifest: &Manifest, wanted: &IndexNames) -> Result<Vec<Selected>> {
+    let mut parts: Vec<&str> = wanted.names.iter().map(|name| if name == "_all" { "*" } else { name.as_str() }).collect();
+    // Exclusions apply last, regardless of their position.
+    parts.sort_by_key(|part| part.starts_with('-'));
+    if parts.first().is_none_or(|first| first.starts_with('-')) {
+        parts.insert(0, "*");
+    }
+    let mut chosen = BTreeMap::new();
+    for part in parts {
+        let (excludes, part) = part.strip_prefix('-').map_or((false, part.trim_start_matches('+')), |rest| (true, rest));
+        let mut matched = false;
+        for (name, listed) in &manifest.indices {
+            let by_stream = split_backing_name(name).is_some_and(|(stream, _)| pattern::matches(part, stream));
+            if !by_stream && !pattern::matches(part, name) {
+                continue;
+            }
+            matched = true;
+            if excludes {
+                chosen.remove(name);
+            } else {
+                chosen.insert(name, Selected { name: name.clone(), listed: listed.clone(), by_stream });
+            }
+        }
+        let may_miss = if part.contains('*') { wanted.options.allow_no_indices } else { wanted.options.ignore_unavailable };
+        if !matched && !may_miss && !excludes {
+            return Err(Error::IndexNotFound { index: part.to_owned() });
+        }
+    }
+    Ok(chosen.into_values().collect())
+}
+
+/// Returns the settings of a restored index. A follower becomes a regular index.
+pub(super) fn settings_of(mut settings: Settings, request: &RestoreRequest, refusal: &dyn Fn(&str) -> Error) -> Result<Settings> {
+    let is_kept = |key: &str| is_fixed(key) || [NUMBER_OF_REPLICAS.key, AUTO_EXPAND_REPLICAS.key].contains(&key);
+    if let Some(key) = request.ignore_index_settings.iter().find(|key| is_kept(key)) {
+        let kind = if is_fixed(key) { "UnmodifiableOnRestore setting" } else { "setting" };
+        return Err(refusal(&format!("cannot remove {kind} [{key}] on restore")));
+    }
+    if let Some((key, _)) = request.index_settings.iter().find(|(key, _)| is_fixed(key)) {
+        return Err(refusal(&format!("cannot modify UnmodifiableOnRestore setting [{key}] on restore")));
+    }
+    check_create(&request.index_settings)?;
+    let is_ignored = |key: &str| !is_kept(key) && request.ignore_index_settings.iter().any(|ignored| pattern::matches(ignored, key));
+    settings = settings.iter().filter(|(key, _)| !is_ignored(key)).map(|(key, value)| (key.to_owned(), value.clone())).collect();
+    settings.apply(&request.index_settings);
+    settings.remove(LEADER_INDEX.key);
+    settings.remove(VERIFIED_BEFORE_CLOSE.key);
+    Ok(settings)
+}
+
+/// Whether a setting is part of the identity of an index, or of how its files are laid out.
+fn is_fixed(key: &str) -> bool {
+    let identity = [NUMBER_OF_SHARDS.key, NUMBER_OF_ROUTING_SHARDS.key, INDEX_UUID.key, CREATION_DATE.key, INDEX_VERSION_CREATED.key];
+    identity.contains(&key) || find(key).is_some_and(|setting| setting.scope == SettingScope::IndexFinal)
+}
+
+impl Selected {
+    /// Returns the name under which the index is restored.
+    pub(super) fn renamed(&self, renaming: &Renaming) -> Result<String> {
+        match split_backing_name(&self.name).filter(|_| self.by_stream) {
+            Some((stream, generation)) => Ok(backing_index_name(&renaming.apply(stream)?, generation)),
+            None => renaming.apply(&self.name),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tandem_common::IndexUuid;
+
+    fn selected(wanted: &str) -> Result<Vec<Selected>> {
+        let listed = ListedIndex { uuid: IndexUuid("u".into()), shards: 1, record: String::new() };
+        let indices = ["a1", "a2", "b", ".ds-logs-000007"].map(|name| (name.to_owned(), listed.clone())).into();
+        let manifest = Manifest {
+            header: Default::default(),
+            cluster_uuid: String::new(),
+            feature_level: 4,
+            end_millis: 0,
+            indices,
+            failures: Vec::new(),
+        };
+        select(&manifest, &IndexNames { names: wanted.split_terminator(',').map(str::to_owned).collect(), ..IndexNames::default() })
+    }
+
+    fn renaming(pattern: &str, replacement: &str) -> Result<Renaming> {
+        Renaming::new(Some(&(pattern.to_owned(), replacement.to_owned())))
+    }
+
+    #[test]
+    fn names_patterns_exclusions_and_streams_select_indices() {
+        for (wanted, expected) in [
+            ("", ".ds-logs-000007 a1 a2 b"),
+            ("a*,-a2", "a1"),
+            ("-a2,a*", "a1"),
+            ("-a*,-logs", "b"),
+            ("logs,b", ".ds-logs-000007 b"),
+            ("c*", ""),
+        ] {
+            let names: Vec<String> = selected(wanted).unwrap().into_iter().map(|index| index.name).collect();
+            assert_eq!(names.join(" "), expected, "{wanted}");
+        }
+        assert!(matches!(selected("c"), Err(Error::IndexNotFound { .. })));
+    }
+
+    #[test]
+    fn renaming_a_stream_renames_its_backing_indices() {
+        let renamed = |wanted| selected(wanted).unwrap()[0].renamed(&renaming("(.+)", "old-$1").unwrap()).unwrap();
+        assert_eq!(renamed("logs"), ".ds-old-logs-000007");
+        assert_eq!(renamed(".ds-logs-000007"), "old-.ds-logs-000007");
+    }
+}

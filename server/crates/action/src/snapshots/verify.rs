@@ -1,0 +1,31 @@
+//! `cluster:admin/snapshot/verify`: reads a snapshot back, on the node that gets the request.
+
+use super::missing;
+use crate::Services;
+use tandem_common::{Context, Result, log};
+
+use tandem_repository::integrity::Integrity;
+
+/// Checks every object of a finished snapshot.
+///
+/// # Errors
+/// No such repository; `snapshot_missing_exception`, also if it is deleted meanwhile; the store cannot be read.
+#[tandem_common::boxed]
+pub async fn execute(services: &Services, context: &Context, name: &str, snapshot: &str) -> Result<Integrity> {
+    let state = services.cluster.read_index(context).await?;
+    let repository = services.repositories.get(&state, name).await?;
+    let manifests = repository.snapshots().await?;
+    let manifest = manifests.iter().rfind(|manifest| manifest.header.name == snapshot).ok_or_else(|| missing(name, snapshot))?;
+    let found = repository.check_integrity(manifest).await?;
+    if found.damaged.is_empty() {
+        return Ok(found);
+    }
+    if !repository.catalog().await?.finished.contains(&manifest.header.uuid) {
+        return Err(missing(name, snapshot));
+    }
+    log::error!(repository = name, snapshot, objects = found.damaged.len(), "a snapshot is damaged");
+    if !repository.is_readonly() && state.followed_standby_group().is_none() {
+        repository.mark_damaged(&found.damaged).await?;
+    }
+    Ok(found)
+}

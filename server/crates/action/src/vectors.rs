@@ -1,0 +1,118 @@
+//! `cluster:admin/knn_*`: opens and closes the vectors of indices, and reports on their use.
+
+use super::copies::{StreamQuestion, tell_copies};
+use super::{Services, ShardsHeader};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::BTreeMap;
+use tandem_common::settings::catalogue::INDEX_KNN;
+use tandem_common::{Context, Error, Result, blocking};
+use tandem_index::vectors::usage::VectorCounts;
+use tandem_query::SearchSource;
+use tandem_security::access;
+use tandem_shard::IndexShard;
+use tandem_state::resolve::{self, IndexNames, Purpose};
+
+/// What every copy does with its vectors.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum VectorOrder {
+    /// It opens them, and reads them into the page cache.
+    Warm,
+    /// It closes them.
+    Close,
+}
+
+impl VectorOrder {
+    pub(crate) async fn carry_out(self, shard: &IndexShard) -> Result<()> {
+        let searcher = shard.searcher();
+        match self {
+            Self::Warm => blocking::run(move || searcher.warm_vectors()).await?,
+            Self::Close => searcher.close_vectors(),
+        }
+        Ok(())
+    }
+}
+
+/// Gives the order to the started copies of the matching indices. The header counts copies.
+///
+/// # Errors
+/// An index is missing or closed, or lacks `index.knn`; the user has no permission on it.
+#[tandem_common::boxed]
+pub async fn execute(services: &Services, context: &Context, names: IndexNames, order: VectorOrder) -> Result<ShardsHeader> {
+    let state = services.cluster.state();
+    state.require_feature_level(8, "warming and clearing vectors")?;
+    let found = resolve::indices(&state, &access::cut(&services.access, context, &[access::ANY_ACTION], &names)?, Purpose::Open)?;
+    let without: Vec<&str> = found.iter().filter(|index| !INDEX_KNN.get(&index.settings)).map(|index| index.name.as_str()).collect();
+    if !without.is_empty() {
+        let request = if order == VectorOrder::Warm { "Warm up" } else { "ClearCache" };
+        let reason = format!("{request} request rejected. One or more indices have 'index.knn' set to false: [{}]", without.join(", "));
+        return Err(Error::illegal_argument(reason));
+    }
+    Ok(tell_copies(services, context, &state, &found, &|uuid, shard| StreamQuestion::Vectors { uuid, shard, order }).await)
+}
+
+/// The vectors of one node.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct VectorFigures {
+    /// The counts since the node started.
+    pub counts: VectorCounts,
+    /// By index: how many fields of segments are open, and their bytes.
+    pub open: BTreeMap<String, (u64, u64)>,
+}
+
+impl VectorFigures {
+    pub(crate) fn of_node(services: &Services) -> Self {
+        let (state, mut open) = (services.cluster.state(), BTreeMap::<String, (u64, u64)>::new());
+        let uuids: Vec<_> = state.indices.values().filter(|index| INDEX_KNN.get(&index.settings)).map(|index| index.uuid.clone()).collect();
+        for (_, copy) in services.indices.open_copies(&uuids) {
+            for bytes in copy.searcher().open_vector_bytes() {
+                let sum = open.entry(copy.shard_id().index.clone()).or_default();
+                *sum = (sum.0 + 1, sum.1 + bytes);
+            }
+        }
+        Self { counts: VectorCounts::of_process(), open }
+    }
+}
+
+/// The vector queries that a node has coordinated.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct VectorQueries {
+    /// Those with `k`: all of them, and those with a filter.
+    pub nearest: (u64, u64),
+    /// Those with `min_score`, likewise.
+    pub min_score: (u64, u64),
+    /// Those with `max_distance`, likewise.
+    pub max_distance: (u64, u64),
+    /// The scripts `knn_score`.
+    pub scripts: u64,
+}
+
+impl VectorQueries {
+    /// Counts the queries of a search in the node's statistics, if it reads an index with `index.knn`.
+    pub(crate) fn count(services: &Services, searched: &[&str], source: &SearchSource) {
+        let state = services.cluster.state();
+        if searched.iter().filter_map(|name| state.indices.get(*name)).any(|index| INDEX_KNN.get(&index.settings)) {
+            source.visit_queries(&mut |query| {
+                let query = query.to_json();
+                services.requests.count_vector_queries(&|counts| counts.add(&query));
+            });
+        }
+    }
+
+    fn add(&mut self, query: &Value) {
+        let mut pending = vec![query];
+        while let Some(value) = pending.pop() {
+            self.scripts += u64::from(value["script"]["source"] == "knn_score");
+            for knn in value["knn"].as_object().into_iter().flat_map(|fields| fields.values()).filter(|knn| knn["vector"].is_array()) {
+                let counts = match (knn.get("min_score"), knn.get("max_distance")) {
+                    (Some(_), _) => &mut self.min_score,
+                    (_, Some(_)) => &mut self.max_distance,
+                    _ => &mut self.nearest,
+                };
+                *counts = (counts.0 + 1, counts.1 + u64::from(knn["filter"].is_object()));
+            }
+            let inner = value.as_array().into_iter().flatten().chain(value.as_object().into_iter().flat_map(|fields| fields.values()));
+            pending.extend(inner.filter(|inner| inner.is_object() || inner.is_array()));
+        }
+    }
+}

@@ -1,0 +1,114 @@
+//! Decides where the writes for an index go: to its own primaries, to another cluster, or nowhere.
+
+use tandem_common::{Error, IndexUuid, Result};
+use tandem_state::{ClusterState, IndexMetadata, IndexState, REPLICATION_BLOCK, ReplicationState, ShardDelta, resolve};
+
+/// The maximum number of clusters that a write passes through, including the first and the leader.
+const PATH_MAX: usize = 4;
+
+/// Where the writes for a shard go.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum Destination {
+    /// The index is a regular one.
+    Here,
+    /// The index is a follower that forwards.
+    Leader(Target),
+    /// The index is gone, closed or blocked.
+    Refused(Error),
+}
+
+/// The leader of a follower shard.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Target {
+    /// The connection to its cluster.
+    pub(super) alias: String,
+    /// The UUID of its cluster; empty if unknown.
+    pub(super) cluster: String,
+    pub(super) index: String,
+    pub(super) uuid: IndexUuid,
+    pub(super) promotions: u64,
+    /// The follower applies operations with a delay.
+    pub(super) is_delayed: bool,
+    /// The follower receives operations.
+    pub(super) is_running: bool,
+    /// The follower shard may be in a bootstrap or a delta resync, neither of which transfers operation ids.
+    pub(super) is_copying: bool,
+}
+
+impl Destination {
+    /// Looks up the index by its UUID.
+    pub(super) fn of(state: &ClusterState, index: &IndexMetadata, shard: u32) -> Self {
+        let Some(index) = state.index_by_uuid(&index.uuid) else {
+            return Self::Refused(Error::IndexNotFound { index: index.name.clone() });
+        };
+        if index.state == IndexState::Close {
+            return Self::Refused(Error::IndexClosed { index: index.name.clone(), uuid: index.uuid.clone() });
+        }
+        let target = Target::of(state, index, shard);
+        let mut blocks = state.write_blocks(index);
+        blocks.retain(|block| target.is_none() || block.id != REPLICATION_BLOCK);
+        match resolve::refuse_blocked(&index.name, blocks) {
+            Ok(()) => target.map_or(Self::Here, Self::Leader),
+            Err(error) => Self::Refused(error),
+        }
+    }
+}
+
+impl Target {
+    fn of(state: &ClusterState, index: &IndexMetadata, shard: u32) -> Option<Self> {
+        let entry = state.replications.get(&index.name).filter(|entry| entry.follows(index))?;
+        let group = state.group_of_follower(&index.name).filter(|group| group.options.forward_writes)?;
+        let is_started = state.primary(&index.uuid, shard).is_some_and(|copy| copy.is_started());
+        Some(Self {
+            alias: entry.leader_alias.clone(),
+            cluster: entry.leader_cluster.clone(),
+            index: entry.leader_index.clone(),
+            uuid: entry.leader_uuid.clone(),
+            promotions: group.promotions,
+            is_delayed: group.is_delayed(),
+            is_running: entry.state == ReplicationState::Running,
+            is_copying: !is_started || entry.deltas.get(&shard).and_then(ShardDelta::wanted).is_some(),
+        })
+    }
+}
+
+/// Returns the path of a write that the cluster `own` forwards to `next`.
+///
+/// # Errors
+/// A 503 if the write has already passed `next`, which happens while two clusters each consider the other the leader. A 400 if the path is
+/// too long.
+pub(super) fn extended(path: &[String], own: &str, next: &str) -> Result<Vec<String>> {
+    if path.iter().any(|passed| passed == next || passed == own) {
+        return Err(Error::UnavailableShards {
+            reason: "the write was forwarded in a circle, and no cluster on it leads the index".into(),
+        });
+    }
+    if path.len() + 2 > PATH_MAX {
+        return Err(Error::illegal_argument(format!(
+            "a forwarded write may pass at most [{PATH_MAX}] clusters; send it nearer to the leader"
+        )));
+    }
+    Ok(path.iter().cloned().chain([own.to_owned()]).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_has_at_most_four_clusters_and_none_twice() {
+        let table = [
+            ("", "a", "b", Ok(1)),
+            ("", "a", "", Ok(1)),
+            ("a b", "c", "d", Ok(3)),
+            ("a b c", "d", "e", Err(400)),
+            ("a", "b", "a", Err(503)),
+            ("a b", "a", "", Err(503)),
+        ];
+        for (path, own, next, expected) in table {
+            let path: Vec<String> = path.split_whitespace().map(str::to_owned).collect();
+            let outcome = extended(&path, own, next).map(|path| path.len()).map_err(|error| error.status());
+            assert_eq!(outcome, expected, "{path:?} {own} {next}");
+        }
+    }
+}

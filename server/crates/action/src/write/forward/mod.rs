@@ -1,0 +1,106 @@
+//! Forwarded writes: a follower cluster forwards document writes to the leader of their group, and returns the leader's response.
+//!
+//! The cluster that the client calls checks permissions, runs ingest pipelines and assigns the operation ids. Only that cluster retries. A
+//! retry reuses the ids and goes to the current leader, which may by then be the local cluster. The ids are replicated with the operations,
+//! so a new leader recognizes a write that it already received from the old one.
+
+mod attempt;
+mod destination;
+mod earlier_attempts;
+mod leader;
+mod names;
+
+pub use leader::answer;
+pub(super) use names::{create_on_leader, group_for_new, prepare};
+
+use super::route;
+use super::shard_bulk::{Outcome, ShardBulk, ShardItem};
+use crate::Services;
+use attempt::Attempt;
+use destination::Destination;
+use earlier_attempts::EarlierAttempts;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::ids::operation_id;
+use tandem_common::planted::{self, Bug};
+use tandem_common::{Backoff, Context, Error};
+use tandem_state::lead::is_lead_block;
+use tandem_state::{ClusterState, IndexMetadata, REPLICATION_BLOCK};
+
+/// The initial backoff, the maximum backoff and the maximum jitter of retries. A newer cluster state ends a backoff early.
+const PAUSE_MIN: Duration = Duration::from_millis(50);
+const PAUSE_MAX: Duration = Duration::from_millis(500);
+const PAUSE_SPREAD: Duration = Duration::from_millis(20);
+/// No retry begins later than this, whatever the request's timeout: a shard remembers an operation id for 90 seconds.
+const RETRIES_MAX: Duration = Duration::from_secs(80);
+/// How long a write to a regular index waits for the lead. Long enough for a handover, short enough that a partitioned cluster fails fast.
+const LEAD_WAIT: Duration = Duration::from_secs(2);
+
+/// Whether the index belongs to a group with `forward_writes`, on either side.
+pub(super) fn applies(state: &ClusterState, index: &IndexMetadata) -> bool {
+    !state.groups.is_empty() && state.group_of(index).is_some_and(|group| group.options.forward_writes)
+}
+
+/// Writes the items of one shard in the cluster that leads its index. Returns one outcome for each, in any order.
+#[tandem_common::boxed]
+pub(super) async fn execute(services: &Services, context: &Context, mut bulk: ShardBulk, wait_for: Option<&str>) -> Vec<Outcome> {
+    let began = clock::now();
+    let mut waiting: BTreeMap<usize, (ShardItem, EarlierAttempts)> =
+        std::mem::take(&mut bulk.items).into_iter().map(|(position, item)| (position, (item, EarlierAttempts::default()))).collect();
+    let mut done: Vec<Outcome> = Vec::with_capacity(waiting.len());
+    let mut backoff = Backoff::new(PAUSE_MIN, PAUSE_MAX, PAUSE_SPREAD);
+    let (mut was_forwarded, mut may_lack_ids) = (false, false);
+    loop {
+        let state = services.cluster.state();
+        let destination = Destination::of(&state, &bulk.index, bulk.shard);
+        let is_here = destination == Destination::Here;
+        if let Destination::Leader(target) = &destination {
+            was_forwarded = true;
+            may_lack_ids |= target.is_copying;
+        }
+        if is_here && may_lack_ids {
+            // A write that arrived by bootstrap or delta resync has no operation id here, so a retry would apply it twice.
+            for (position, (_, doubt)) in &waiting {
+                done.extend(doubt.error().map(|error| (*position, Err(error))));
+            }
+            waiting.retain(|_, (_, doubt)| doubt.error().is_none());
+            may_lack_ids = false;
+        }
+        if waiting.is_empty() {
+            return done;
+        }
+        let items = waiting.iter().map(|(position, (item, _))| (*position, item.clone())).collect();
+        let Attempt { outcomes, was_sent } =
+            attempt::make(services, context, &destination, ShardBulk { items, ..bulk.clone() }, wait_for, &[]).await;
+        let patience = if was_forwarded { RETRIES_MAX } else { LEAD_WAIT };
+        let pause = backoff.step();
+        let has_time = context.remaining() > pause && clock::now().saturating_duration_since(began) < patience;
+        for (position, outcome) in outcomes {
+            let Some((item, mut doubt)) = waiting.remove(&position) else { continue };
+            match outcome {
+                Err(error) if has_time && should_retry(&error, is_here, was_forwarded) => {
+                    if was_sent {
+                        doubt.note(error);
+                    }
+                    waiting.insert(position, (item, doubt));
+                }
+                Err(error) => done.push((position, Err(doubt.settle(error, was_sent)))),
+                Ok(response) => done.push((position, Ok(response))),
+            }
+        }
+        if waiting.is_empty() {
+            return done;
+        }
+        if planted::is(Bug::ForwardedUnderNewId) {
+            bulk.first_operation_id = operation_id();
+        }
+        clock::timeout(pause, route::newer_than(services.cluster.watch(), state.version)).await;
+    }
+}
+
+/// Whether another attempt may succeed. A write that was never forwarded is retried only during a handover of the lead.
+fn should_retry(error: &Error, is_here: bool, was_forwarded: bool) -> bool {
+    let became_follower = matches!(error, Error::ClusterBlock { blocks, .. } if blocks.iter().any(|block| block.id == REPLICATION_BLOCK));
+    is_lead_block(error) || (is_here && became_follower) || (was_forwarded && matches!(error.status(), 503 | 504))
+}

@@ -1,0 +1,104 @@
+//! Resolves names that a follower cannot resolve by itself: a write alias, for which `is_write_index` is off in the follower, and an index
+//! that does not exist yet.
+
+use super::{attempt, destination};
+use crate::Services;
+use crate::write::bulk::{self, Batch};
+use crate::write::{DocumentAction, DocumentWrite};
+use std::collections::BTreeMap;
+use tandem_common::{Context, Error, Result};
+use tandem_proto::region as message;
+use tandem_state::groups::Group;
+use tandem_state::{ClusterState, IndexMetadata, index_names};
+
+/// Makes the names of a request resolvable in this cluster. It runs before the ingest pipelines, which depend on the index.
+#[tandem_common::boxed]
+pub(in crate::write) async fn prepare(services: &Services, context: &Context, batch: &mut Batch) {
+    let state = services.cluster.state();
+    let mut created: BTreeMap<String, Result<()>> = BTreeMap::new();
+    for (position, write) in batch.writes.iter_mut().enumerate() {
+        if state.indices.contains_key(&write.index) || batch.settled.contains_key(&position) {
+            continue;
+        }
+        // A pipeline may choose another index. Then the index is created after the pipelines, as for any write.
+        let creates = write.pipeline.is_none() && !write.require_alias && !matches!(write.action, DocumentAction::Delete);
+        if creates && !created.contains_key(&write.index) && !index_names::exists(&state, &write.index) {
+            let outcome = match group_for_new(&state, &write.index) {
+                Some(_) => bulk::auto_create(services, context, &write.index).await,
+                None => Ok(()),
+            };
+            created.insert(write.index.clone(), outcome);
+        }
+        let outcome = match created.get(&write.index) {
+            Some(outcome) => outcome.clone(),
+            None => resolve_write_alias(&state, write),
+        };
+        if let Err(error) = outcome {
+            batch.settled.insert(position, Err(error));
+        }
+    }
+}
+
+/// Resolves an alias that has no local write index to the follower of the leader's write index.
+fn resolve_write_alias(state: &ClusterState, write: &mut DocumentWrite) -> Result<()> {
+    if index_names::write_index(state, &write.index).is_ok() {
+        return Ok(());
+    }
+    let Some(index) = state.alias(&write.index).into_iter().find(|index| is_leaders_write_index(state, index, &write.index)) else {
+        return Ok(());
+    };
+    if let Some(alias) = index.aliases.get(&write.index) {
+        write.routing = alias.routing_for(&write.index, write.routing.take())?;
+    }
+    write.index.clone_from(&index.name);
+    write.require_alias = false;
+    Ok(())
+}
+
+/// Whether the leader of `index` was the write index of `alias` when its metadata was last taken, or else in the newest moment.
+fn is_leaders_write_index(state: &ClusterState, index: &IndexMetadata, alias: &str) -> bool {
+    let group = state.group_of_follower(&index.name).filter(|group| group.options.forward_writes);
+    if group.is_some_and(|group| group.takes_metadata() && !group.may_hold_back()) {
+        return index.aliases.get(alias).is_some_and(|alias| alias.writes_when_promoted);
+    }
+    let moment = group.and_then(|group| group.moments.newest());
+    let place = moment.zip(state.replications.get(&index.name)).and_then(|(moment, entry)| moment.indices.get(&entry.leader_uuid));
+    place.is_some_and(|place| place.write_aliases.iter().any(|name| name == alias))
+}
+
+/// Returns the forwarding group that would follow a new leader index of this name under the same name.
+pub(in crate::write) fn group_for_new<'a>(state: &'a ClusterState, name: &str) -> Option<&'a Group> {
+    let takes = |group: &Group| {
+        group.is_followed()
+            && group.options.forward_writes
+            && group.covers_name(name)
+            && group.rule.follower_of(name).as_deref() == Some(name)
+    };
+    state.groups.values().map(|group| &**group).find(|group| takes(group))
+}
+
+/// Asks the leader of `group` to auto-create an index, and waits until it is followed here.
+///
+/// # Errors
+/// The leader refuses or cannot be reached; the follower index does not appear in time.
+#[tandem_common::boxed]
+pub(in crate::write) async fn create_on_leader(
+    services: &Services,
+    context: &Context,
+    group: &Group,
+    name: &str,
+    path: &[String],
+) -> Result<()> {
+    let unavailable = |why: &str| Error::UnavailableShards {
+        reason: format!("[{name}] is not followed by replication group [{}] {why}; nothing was written", group.name),
+    };
+    if group.is_paused() {
+        return Err(unavailable("while that is paused"));
+    }
+    let path = destination::extended(path, &services.cluster.state().cluster_uuid, &group.peer.uuid)?;
+    let remote = attempt::connect(services, context, &group.rule.leader_alias).await?;
+    let request = message::ForwardRequest { index: name.to_owned(), write: None, path, promotions: group.promotions };
+    attempt::call(context, &remote, request).await?;
+    let followed = services.cluster.wait_for(context, |state| index_names::write_index(state, name).ok().map(|_| ())).await;
+    followed.ok_or_else(|| unavailable("yet"))
+}

@@ -1,0 +1,164 @@
+//! Parses and validates the body of an update.
+
+use super::versioning::Versioning;
+use serde_json::Value;
+use tandem_common::json::{self, Fields, Node, NodeValue, token_name};
+use tandem_common::{Error, Result};
+use tandem_query::SourceFilter;
+use tandem_script::Script;
+use tandem_shard::Condition;
+
+/// The parsed body of an update.
+#[derive(Default)]
+pub(super) struct Update<'a> {
+    pub(super) script: Option<Script>,
+    pub(super) scripted_upsert: bool,
+    pub(super) doc: Fields<'a>,
+    pub(super) upsert: Option<Fields<'a>>,
+    pub(super) doc_as_upsert: bool,
+    pub(super) detect_noop: bool,
+    pub(super) source_filter: Option<SourceFilter>,
+    /// `if_seq_no` and `if_primary_term` from the body. They override the request parameters.
+    pub(super) condition: Option<Condition>,
+}
+
+fn shape_error(reason: String) -> Error {
+    Error::XContentParse { reason, cause: None }
+}
+
+/// Parses a body. `conditional` tells whether the request has `if_seq_no` outside of it.
+pub(super) fn parse(body: &[u8], conditional: bool) -> Result<Update<'_>> {
+    let mut update = Update { detect_noop: true, ..Update::default() };
+    let mut has_doc = false;
+    let (mut if_seq_no, mut if_primary_term) = (None, None);
+    if !body.iter().all(u8::is_ascii_whitespace) {
+        let root = json::parse_tree(body)?;
+        let NodeValue::Object(fields) = root.value else {
+            return Err(shape_error(format!("[1:1] [UpdateRequest] Expected START_OBJECT but was: {}", root.kind_name())));
+        };
+        for (key, node) in fields {
+            let value = match (&*key, node.value) {
+                ("doc", NodeValue::Object(doc)) => {
+                    (update.doc, has_doc) = (doc, true);
+                    continue;
+                }
+                ("upsert", NodeValue::Object(upsert)) => {
+                    update.upsert = Some(upsert);
+                    continue;
+                }
+                (_, option) => Node::from(option).to_value()?,
+            };
+            let place = position_of(body, &key);
+            match (&*key, value) {
+                ("script", value @ (Value::Object(_) | Value::String(_))) => {
+                    update.script = Some(Script::from_json(&value).map_err(|cause| parse_error(&key, place.1, Some(cause)))?);
+                }
+                ("doc_as_upsert", value) => update.doc_as_upsert = flag(&key, &value, place.1)?,
+                ("scripted_upsert", value) => update.scripted_upsert = flag(&key, &value, place.1)?,
+                ("detect_noop", value) => update.detect_noop = flag(&key, &value, place.1)?,
+                ("if_seq_no", value) => if_seq_no = Some(number(&key, &value, place.1)?),
+                ("if_primary_term", value) => if_primary_term = Some(number(&key, &value, place.1)?),
+                ("_source", value) if !value.is_null() && !value.is_number() => {
+                    let filter = SourceFilter::parse(&value).map_err(|cause| parse_error(&key, place.1, Some(cause)))?;
+                    update.source_filter = Some(filter);
+                }
+                (known @ ("doc" | "upsert" | "script" | "_source"), value) => {
+                    return Err(shape_error(format!(
+                        "[1:{}] [UpdateRequest] {known} doesn't support values of type: {}",
+                        place.1,
+                        token_name(&value)
+                    )));
+                }
+                (unknown, _) => return Err(shape_error(format!("[1:{}] [UpdateRequest] unknown field [{unknown}]", place.0))),
+            }
+        }
+    }
+    let has_script = update.script.is_some();
+    let mut reasons = Vec::new();
+    if !has_doc && !has_script {
+        reasons.push("script or doc is missing".to_owned());
+    }
+    if has_doc && has_script {
+        reasons.push("can't provide both script and doc".to_owned());
+    }
+    if !has_doc && update.doc_as_upsert {
+        reasons.push("doc must be specified if doc_as_upsert is enabled".to_owned());
+    }
+    match (Versioning { if_seq_no, if_primary_term, ..Versioning::default() }).condition(false) {
+        Ok(condition) => update.condition = Some(condition).filter(|condition| *condition != Condition::None),
+        Err(found) => reasons.extend(found),
+    }
+    let conditional = conditional || update.condition.is_some();
+    if conditional && update.doc_as_upsert {
+        reasons.push("compare and write operations can not be used with upsert".to_owned());
+    }
+    if conditional && update.upsert.is_some() {
+        reasons.push("upsert requests don't support `if_seq_no` and `if_primary_term`".to_owned());
+    }
+    if !reasons.is_empty() {
+        return Err(Error::ActionRequestValidation { reasons });
+    }
+    Ok(update)
+}
+
+fn parse_error(key: &str, column: usize, cause: Option<Error>) -> Error {
+    Error::XContentParse { reason: format!("[1:{column}] [UpdateRequest] failed to parse field [{key}]"), cause: cause.map(Box::new) }
+}
+
+fn number(key: &str, value: &Value, column: usize) -> Result<i64> {
+    let number = value.as_i64().or_else(|| value.as_str()?.parse().ok()).filter(|number| *number >= 0);
+    number.ok_or_else(|| parse_error(key, column, None))
+}
+
+fn flag(key: &str, value: &Value, column: usize) -> Result<bool> {
+    match value {
+        Value::Bool(flag) => Ok(*flag),
+        Value::String(text) => tandem_common::settings::parse_bool(text).map_err(|cause| parse_error(key, column, Some(cause))),
+        other => Err(shape_error(format!("[1:{column}] [UpdateRequest] {key} doesn't support values of type: {}", token_name(other)))),
+    }
+}
+
+/// Returns the 1-based columns of a top-level key and its value. Assumes a single-line body.
+fn position_of(body: &[u8], key: &str) -> (usize, usize) {
+    let text = String::from_utf8_lossy(body);
+    let quoted = format!("\"{key}\"");
+    match text.find(&quoted) {
+        Some(at) => {
+            let after = &text[at + quoted.len()..];
+            let skipped = after.len() - after.trim_start_matches([' ', '\t', ':', '\n', '\r']).len();
+            (at + 1, at + quoted.len() + skipped + 1)
+        }
+        None => (1, 1),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_invalid_body_gets_the_error_messages_of_opensearch() {
+        let reason = |body: &str| parse(body.as_bytes(), false).err().unwrap().to_string();
+        assert_eq!(reason("{}"), "Validation Failed: 1: script or doc is missing;");
+        assert_eq!(reason(r#"{"doc": 5}"#), "[1:9] [UpdateRequest] doc doesn't support values of type: VALUE_NUMBER");
+        assert_eq!(reason(r#"{"foo": {}}"#), "[1:2] [UpdateRequest] unknown field [foo]");
+        assert_eq!(reason(r#"{"doc": {}, "if_seq_no": 1}"#), "Validation Failed: 1: ifSeqNo is set, but primary term is [0];");
+        assert_eq!(
+            reason(r#"{"doc": {}, "upsert": {}, "if_seq_no": 1, "if_primary_term": 1}"#),
+            "Validation Failed: 1: upsert requests don't support `if_seq_no` and `if_primary_term`;"
+        );
+        assert_eq!(
+            reason(r#"{"doc": {}, "doc_as_upsert": true, "if_seq_no": 1, "if_primary_term": 1}"#),
+            "Validation Failed: 1: compare and write operations can not be used with upsert;"
+        );
+        assert_eq!(
+            reason(r#"{"doc":{},"doc_as_upsert":1}"#),
+            "[1:27] [UpdateRequest] doc_as_upsert doesn't support values of type: VALUE_NUMBER"
+        );
+        assert_eq!(reason("[]"), "[1:1] [UpdateRequest] Expected START_OBJECT but was: START_ARRAY");
+        assert_eq!(
+            reason(r#"{"doc_as_upsert": true}"#),
+            "Validation Failed: 1: script or doc is missing;2: doc must be specified if doc_as_upsert is enabled;"
+        );
+    }
+}

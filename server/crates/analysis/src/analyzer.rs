@@ -1,0 +1,151 @@
+//! One analyzer: char filters, a tokenizer and the filters after it.
+
+use super::chain::{Chain, Filter, Tokenizer};
+use super::char_filters::CharFilter;
+use super::token::{Token, Word};
+use std::sync::Arc;
+use tandem_common::budget;
+use tantivy::tokenizer::{BoxTokenStream, Token as IndexToken, TokenStream, Tokenizer as IndexTokenizerTrait};
+
+/// Char filters, a tokenizer and token filters.
+#[derive(Clone, Debug)]
+pub struct Analyzer {
+    pub(crate) char_filters: Vec<Arc<dyn CharFilter>>,
+    pub(crate) tokenizer: Arc<dyn Tokenizer>,
+    pub(crate) filters: Vec<Filter>,
+    /// The position gap between the values of a multi-valued field.
+    pub(crate) position_increment_gap: usize,
+    /// The offset gap between those values, in UTF-16 code units.
+    pub(crate) offset_gap: usize,
+    /// The named components of a custom analyzer or a normalizer.
+    pub(crate) parts: Option<Arc<super::components::AnalyzerComponents>>,
+}
+
+impl Analyzer {
+    pub(crate) fn new(tokenizer: Arc<dyn Tokenizer>, filters: Vec<Filter>) -> Self {
+        Analyzer { char_filters: Vec::new(), tokenizer, filters, position_increment_gap: 0, offset_gap: 1, parts: None }
+    }
+
+    /// Returns the tokens of `text`, with byte offsets.
+    pub fn tokens(&self, text: &str) -> Vec<Token> {
+        let mut chain = Chain::new(self, text, true);
+        let mut bytes = ByteOffsets { text, byte: 0, unit: 0, is_plain: text.is_ascii() };
+        let (mut word, mut tokens, mut next_position) = (Word::default(), Vec::new(), 0);
+        while chain.next(&mut word) {
+            budget::spend(1 + word.text.len() / 64);
+            next_position += word.increment;
+            tokens.push(Token {
+                text: std::mem::take(&mut word.text),
+                position: next_position.saturating_sub(1),
+                position_length: word.length,
+                start_offset: bytes.byte_of(word.start),
+                end_offset: bytes.byte_of(word.end),
+                kind: word.kind,
+                keyword: word.keyword,
+                frequency: word.frequency,
+                morpheme: word.morpheme.take(),
+            });
+        }
+        tokens
+    }
+
+    /// Applies only the filters that map characters, for text that must not be tokenized or stemmed.
+    pub fn normalize(&self, text: &str) -> String {
+        let text = self.char_filters.iter().fold(text.to_owned(), |text, filter| filter.apply(&text).text);
+        let mut word = Word { text, ..Word::default() };
+        for stage in super::chain::Stage::start(&self.filters) {
+            if let super::chain::Stage::Word { filter, .. } = stage
+                && filter.normalizes()
+            {
+                filter.apply(&mut word);
+            }
+        }
+        word.text
+    }
+
+    fn stream<'a>(&'a self, text: &'a str) -> Stream<'a> {
+        Stream { chain: Chain::new(self, text, false), word: Word::default(), token: IndexToken::default(), next_position: 0 }
+    }
+}
+
+/// Converts UTF-16 offsets to byte offsets. Efficient when the offsets are mostly ascending.
+struct ByteOffsets<'t> {
+    text: &'t str,
+    byte: usize,
+    unit: usize,
+    is_plain: bool,
+}
+
+impl ByteOffsets<'_> {
+    fn byte_of(&mut self, unit: usize) -> usize {
+        if self.is_plain {
+            return unit.min(self.text.len());
+        }
+        for letter in self.text.get(..self.byte).unwrap_or_default().chars().rev() {
+            if self.unit <= unit {
+                break;
+            }
+            self.unit = self.unit.saturating_sub(letter.len_utf16());
+            self.byte = self.byte.saturating_sub(letter.len_utf8());
+        }
+        for letter in self.text.get(self.byte..).unwrap_or_default().chars() {
+            if self.unit >= unit {
+                break;
+            }
+            self.unit += letter.len_utf16();
+            self.byte += letter.len_utf8();
+        }
+        self.byte
+    }
+}
+
+/// Adapts an analyzer to tantivy's tokenizer trait.
+#[derive(Clone)]
+pub(crate) struct IndexTokenizer {
+    pub(crate) analyzer: Arc<Analyzer>,
+    /// Returns the present form of an analyzer that may be replaced.
+    pub(crate) latest: Option<Arc<dyn Fn() -> Arc<Analyzer> + Send + Sync>>,
+}
+
+impl IndexTokenizerTrait for IndexTokenizer {
+    type TokenStream<'a> = BoxTokenStream<'a>;
+
+    fn token_stream<'a>(&'a mut self, text: &'a str) -> BoxTokenStream<'a> {
+        if let Some(latest) = &self.latest {
+            self.analyzer = latest();
+        }
+        BoxTokenStream::new(self.analyzer.stream(text))
+    }
+}
+
+struct Stream<'a> {
+    chain: Chain<'a>,
+    word: Word,
+    token: IndexToken,
+    /// The previous token's position plus one.
+    next_position: usize,
+}
+
+impl TokenStream for Stream<'_> {
+    fn advance(&mut self) -> bool {
+        // Swap the string buffers to avoid an allocation per token.
+        std::mem::swap(&mut self.word.text, &mut self.token.text);
+        if !self.chain.next(&mut self.word) {
+            return false;
+        }
+        std::mem::swap(&mut self.word.text, &mut self.token.text);
+        self.next_position += self.word.increment;
+        self.token.position = self.next_position.saturating_sub(1);
+        self.token.position_length = self.word.length;
+        (self.token.offset_from, self.token.offset_to) = (self.word.start, self.word.end);
+        true
+    }
+
+    fn token(&self) -> &IndexToken {
+        &self.token
+    }
+
+    fn token_mut(&mut self) -> &mut IndexToken {
+        &mut self.token
+    }
+}

@@ -1,0 +1,314 @@
+//! Runs a text through an analyzer's tokenizer and token filters. Tokens stream one at a time, so the tokens of a long text are never all
+//! in memory.
+
+use super::analyzer::Analyzer;
+use super::char_filters::Corrections;
+use super::token::Word;
+use std::borrow::Cow;
+use std::collections::VecDeque;
+use tandem_common::budget;
+
+/// The state of a tokenizer within one text.
+pub(crate) trait Cut: Send {
+    /// Fills `word` with the next token, with byte offsets into `text`. Returns false at the end.
+    fn next(&mut self, text: &str, word: &mut Word) -> bool;
+}
+
+/// Splits texts into tokens. One instance serves all texts.
+pub(crate) trait Tokenizer: Send + Sync + std::fmt::Debug {
+    /// Starts tokenizing a text.
+    fn start(&self) -> Box<dyn Cut + '_>;
+
+    /// An upper bound on the memory of the tokens of a text of this many bytes, as a multiple of that of one token per byte.
+    fn growth(&self, _bytes: f64) -> f64 {
+        1.0
+    }
+}
+
+/// Whether a filter keeps a token.
+pub(crate) enum FilterOutcome {
+    Kept,
+    /// The token is removed and leaves a position gap.
+    Dropped,
+}
+
+/// A stateless token filter.
+pub(crate) trait WordFilter: Send + Sync + std::fmt::Debug {
+    /// Changes the token in place, and returns whether it is kept.
+    fn apply(&self, word: &mut Word) -> FilterOutcome;
+
+    /// An upper bound on the factor by which a token grows.
+    fn growth(&self) -> f64 {
+        1.0
+    }
+
+    /// Whether the filter also applies to partial terms, such as a prefix in a query string.
+    fn normalizes(&self) -> bool {
+        false
+    }
+}
+
+/// The tokens that an expander has emitted and the next stage has not read yet.
+pub(crate) type Queue = VecDeque<Word>;
+
+/// The state, for one text, of a token filter that buffers, adds or reorders tokens.
+pub(crate) trait Expander: Send {
+    /// Consumes a token, and appends any finished tokens to `out`.
+    fn push(&mut self, word: Word, out: &mut Queue);
+    /// Puts the remaining tokens into `out`.
+    fn finish(&mut self, _out: &mut Queue, _end: &mut End) {}
+    /// Whether it needs no more tokens.
+    fn is_done(&self) -> bool {
+        false
+    }
+}
+
+/// The state at the end of a token stream.
+pub(crate) struct End {
+    /// The position gap after the last token.
+    pub(crate) trailing: usize,
+    /// The final offset, in UTF-16 units of the original text.
+    pub(crate) offset: usize,
+}
+
+/// Starts expanders, one per text.
+pub(crate) trait ExpanderFactory: Send + Sync + std::fmt::Debug {
+    /// Creates the expander for one text.
+    fn start(&self) -> Box<dyn Expander + '_>;
+
+    /// An upper bound on the factor by which the memory of the tokens of a text of this many bytes grows.
+    fn growth(&self, _bytes: f64) -> f64 {
+        4.0
+    }
+}
+
+/// One filter of an analyzer.
+#[derive(Clone, Debug)]
+pub(crate) enum Filter {
+    Word(std::sync::Arc<dyn WordFilter>),
+    Expand(std::sync::Arc<dyn ExpanderFactory>),
+    /// A sequence of filters under one name.
+    Both(Vec<Filter>),
+}
+
+impl Filter {
+    pub(crate) fn word(filter: impl WordFilter + 'static) -> Filter {
+        Filter::Word(std::sync::Arc::new(filter))
+    }
+
+    pub(crate) fn expand(filter: impl ExpanderFactory + 'static) -> Filter {
+        Filter::Expand(std::sync::Arc::new(filter))
+    }
+}
+
+/// A filter with its state for one text.
+pub(crate) enum Stage<'t> {
+    /// `skipped` is the position gap of the tokens that were dropped since the last one was kept.
+    Word {
+        filter: &'t dyn WordFilter,
+        skipped: usize,
+    },
+    Expand {
+        expander: Box<dyn Expander + 't>,
+        queue: Queue,
+        finished: bool,
+    },
+}
+
+impl<'t> Stage<'t> {
+    /// Starts the filters for one text.
+    pub(crate) fn start(filters: &'t [Filter]) -> Vec<Stage<'t>> {
+        let mut stages = Vec::with_capacity(filters.len());
+        for filter in filters {
+            match filter {
+                Filter::Word(filter) => stages.push(Stage::Word { filter: &**filter, skipped: 0 }),
+                Filter::Expand(factory) => {
+                    stages.push(Stage::Expand { expander: factory.start(), queue: Queue::new(), finished: false });
+                }
+                Filter::Both(inner) => stages.extend(Stage::start(inner)),
+            }
+        }
+        stages
+    }
+}
+
+/// The token stream of one text.
+pub(crate) struct Chain<'t> {
+    source: Source<'t>,
+    stages: Vec<Stage<'t>>,
+    trailing: usize,
+}
+
+struct Source<'t> {
+    text: Cow<'t, str>,
+    cut: Box<dyn Cut + 't>,
+    /// `None` if byte offsets equal UTF-16 offsets and no char filter changed the text.
+    offsets: Option<Offsets>,
+}
+
+/// Converts byte offsets in the tokenized text to UTF-16 offsets in the original text.
+struct Offsets {
+    corrections: Vec<Corrections>,
+    /// The last converted byte offset and its UTF-16 offset. Tokens come nearly in order, so counting resumes from here.
+    byte: usize,
+    unit: usize,
+}
+
+impl Offsets {
+    fn unit_of(&mut self, text: &str, byte: usize) -> usize {
+        if byte < self.byte {
+            self.unit = self.unit.saturating_sub(utf16_length(text.get(byte..self.byte).unwrap_or_default()));
+        } else {
+            self.unit += utf16_length(text.get(self.byte..byte).unwrap_or_default());
+        }
+        self.byte = byte;
+        self.corrections.iter().rev().fold(self.unit, |unit, corrections| corrections.original(unit))
+    }
+}
+
+/// The length of a text in UTF-16 units.
+pub(crate) fn utf16_length(text: &str) -> usize {
+    if text.is_ascii() { text.len() } else { text.chars().map(char::len_utf16).sum() }
+}
+
+impl<'t> Chain<'t> {
+    /// Starts analyzing a text. Without `with_offsets`, offsets may stay in bytes if no filter reads them.
+    pub(crate) fn new(analyzer: &'t Analyzer, text: &'t str, with_offsets: bool) -> Chain<'t> {
+        let mut text = Cow::Borrowed(text);
+        let mut corrections = Vec::new();
+        for filter in &analyzer.char_filters {
+            budget::spend(1 + text.len() / 16);
+            let filtered = filter.apply(&text);
+            text = Cow::Owned(filtered.text);
+            corrections.push(filtered.corrections);
+        }
+        let stages = Stage::start(&analyzer.filters);
+        let wanted = with_offsets || stages.iter().any(|stage| matches!(stage, Stage::Expand { .. }));
+        let counted = wanted && !(corrections.is_empty() && text.is_ascii());
+        let offsets = counted.then_some(Offsets { corrections, byte: 0, unit: 0 });
+        Chain { source: Source { text, cut: analyzer.tokenizer.start(), offsets }, stages, trailing: 0 }
+    }
+
+    /// Reads the next token. Returns false at the end.
+    pub(crate) fn next(&mut self, word: &mut Word) -> bool {
+        pull(&mut self.source, &mut self.stages, word, &mut self.trailing)
+    }
+
+    /// Returns the trailing position gap and the final offset in UTF-16 units. Call it after the last token.
+    pub(crate) fn end(&mut self) -> (usize, usize) {
+        (self.trailing, self.source.end())
+    }
+}
+
+/// A source of tokens.
+trait Feed {
+    /// Reads the next token. Returns false at the end.
+    fn next(&mut self, word: &mut Word) -> bool;
+    /// The final offset, in UTF-16 units of the original text.
+    fn end(&mut self) -> usize;
+}
+
+/// A source that replays a list of tokens.
+struct Ready {
+    words: std::vec::IntoIter<Word>,
+    end: usize,
+}
+
+impl Feed for Ready {
+    fn next(&mut self, word: &mut Word) -> bool {
+        self.words.next().map(|next| *word = next).is_some()
+    }
+
+    fn end(&mut self) -> usize {
+        self.end
+    }
+}
+
+/// Runs tokens through filters. Returns the resulting tokens and the trailing position gap.
+pub(crate) fn run(filters: &[Filter], words: Vec<Word>) -> (Vec<Word>, usize) {
+    let mut ready = Ready { end: words.last().map_or(0, |word| word.end), words: words.into_iter() };
+    let (mut stages, mut trailing, mut out, mut word) = (Stage::start(filters), 0, Vec::new(), Word::default());
+    while pull(&mut ready, &mut stages, &mut word, &mut trailing) {
+        budget::tick();
+        out.push(std::mem::take(&mut word));
+    }
+    (out, trailing)
+}
+
+impl Feed for Source<'_> {
+    fn end(&mut self) -> usize {
+        let Source { text, offsets, .. } = self;
+        let end = text.len();
+        offsets.as_mut().map_or(end, |offsets| offsets.unit_of(text, end))
+    }
+
+    fn next(&mut self, word: &mut Word) -> bool {
+        let Source { text, cut, offsets } = self;
+        if !cut.next(text, word) {
+            return false;
+        }
+        if let Some(offsets) = offsets {
+            word.start = offsets.unit_of(text, word.start);
+            word.end = offsets.unit_of(text, word.end);
+        }
+        true
+    }
+}
+
+fn pull<F: Feed>(source: &mut F, stages: &mut [Stage<'_>], word: &mut Word, trailing: &mut usize) -> bool {
+    // A loop and not a recursion, because an analyzer may have any number of filters. `at` is the stage that needs a token.
+    let mut at = stages.len();
+    loop {
+        let is_found = supply(source, stages, &mut at, word);
+        loop {
+            match stages.get_mut(at) {
+                None => return is_found,
+                Some(Stage::Word { skipped, .. }) if !is_found => *trailing += std::mem::take(skipped),
+                Some(Stage::Word { filter, skipped }) => match filter.apply(word) {
+                    FilterOutcome::Kept => word.increment += std::mem::take(skipped),
+                    FilterOutcome::Dropped => {
+                        *skipped += word.increment;
+                        break;
+                    }
+                },
+                Some(Stage::Expand { expander, queue, finished }) => {
+                    if is_found {
+                        expander.push(std::mem::take(word), queue);
+                    } else {
+                        *finished = true;
+                        let mut end = End { trailing: *trailing, offset: source.end() };
+                        expander.finish(queue, &mut end);
+                        *trailing = end.trailing;
+                    }
+                    at += 1;
+                    break;
+                }
+            }
+            at += 1;
+        }
+    }
+}
+
+/// Reads the nearest token that is ready before the stage `at`, and moves `at` back to the first stage that has not seen it. Returns false
+/// if the input of that stage has ended.
+#[inline]
+fn supply<F: Feed>(source: &mut F, stages: &mut [Stage<'_>], at: &mut usize, word: &mut Word) -> bool {
+    while let Some(before) = at.checked_sub(1) {
+        if let Some(Stage::Expand { expander, queue, finished }) = stages.get_mut(before) {
+            budget::tick();
+            if let Some(ready) = queue.pop_front() {
+                *word = ready;
+                return true;
+            }
+            if *finished {
+                return false;
+            }
+            if expander.is_done() {
+                *at = before;
+                return false;
+            }
+        }
+        *at = before;
+    }
+    source.next(word)
+}

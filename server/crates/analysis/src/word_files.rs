@@ -1,0 +1,129 @@
+//! Reads the files that analysis settings such as `synonyms_path` refer to. They must be inside the configuration folder of the process.
+//!
+//! A standby has copies of its leader's files. They are looked up by the text of the setting, and never touch the file system.
+
+use std::path::{Component, Path, PathBuf};
+use std::sync::{Arc, OnceLock};
+use tandem_common::env::fs;
+use tandem_common::{Error, Result};
+
+/// An absolute path. No file is read until it is set.
+static CONFIG_FOLDER: OnceLock<PathBuf> = OnceLock::new();
+
+/// Looks up the copy of a file by the path in a setting.
+type Copies = Box<dyn Fn(&str) -> Option<FileCopy> + Send + Sync>;
+
+static COPIES: OnceLock<Copies> = OnceLock::new();
+
+/// The copy of a file of another cluster. It is read instead of this node's file.
+pub struct FileCopy {
+    /// The contents.
+    pub text: Arc<str>,
+    /// This node's file is read if it was written after this time, in epoch milliseconds.
+    pub outdated_after_millis: i64,
+}
+
+/// Sets where this process finds the copies of files. Call it once, before any index is opened.
+pub fn set_file_copies(copies: Copies) {
+    COPIES.get_or_init(|| copies);
+}
+
+/// Sets the configuration folder of this process. Call it once, before any index is opened.
+///
+/// # Errors
+/// The path is relative and the process has no working directory.
+pub fn set_config_folder(folder: &Path) -> Result<()> {
+    let folder = normalized(&std::path::absolute(folder)?);
+    CONFIG_FOLDER.get_or_init(|| folder);
+    Ok(())
+}
+
+/// Whether the path in an analysis setting resolves to a file on this node, or to a copy.
+pub fn has_word_file(path: &str) -> bool {
+    current_copy(path).is_some() || config_file(path).is_some_and(|file| fs::exists(&file))
+}
+
+/// Returns the contents that an index gets for the path in an analysis setting.
+///
+/// # Errors
+/// A file that is outside of the configuration folder, cannot be read, is not UTF-8, or has more than `bytes_max` bytes.
+pub fn read_word_file(path: &str, bytes_max: u64) -> Result<Arc<str>> {
+    read(path, path, bytes_max)
+}
+
+/// Returns a number that changes with the contents for the path in an analysis setting; `None` if there are none.
+pub fn word_file_checksum(path: &str) -> Option<u32> {
+    current_copy(path).map(|text| crc32fast::hash(text.as_bytes())).or_else(|| read_bytes(path).ok().map(|bytes| crc32fast::hash(&bytes)))
+}
+
+/// Returns the trimmed, non-empty lines of the file that the setting `key` names.
+///
+/// # Errors
+/// A file that is outside of the configuration folder, cannot be read, or is not UTF-8.
+pub(crate) fn read_lines(key: &str, path: &str) -> Result<Vec<String>> {
+    let text = read(key, path, u64::MAX)?;
+    let lines = text.trim_start_matches('\u{feff}').split(['\n', '\r']).map(str::trim_ascii);
+    Ok(lines.filter(|line| !line.is_empty()).map(str::to_owned).collect())
+}
+
+/// Returns the bytes of a file that declares its own encoding, or why there are none. Such files have no copies.
+pub(crate) fn read_bytes(path: &str) -> Result<Vec<u8>, String> {
+    fs::read(&required_file(path)?).map_err(|error| error.to_string())
+}
+
+/// Returns the names in a folder below the configuration folder, or why there are none.
+pub(crate) fn list_folder(path: &str) -> Result<Vec<String>, String> {
+    fs::list(&required_file(path)?).map_err(|error| error.to_string())
+}
+
+fn required_file(path: &str) -> Result<PathBuf, String> {
+    config_file(path).ok_or_else(|| format!("[{path}] is not below the configuration folder"))
+}
+
+fn read(key: &str, path: &str, bytes_max: u64) -> Result<Arc<str>> {
+    if let Some(text) = current_copy(path) {
+        return Ok(text);
+    }
+    let unreadable = |why: String| Error::IllegalArgument {
+        reason: format!("IOException while reading {key}: file not readable"),
+        cause: Some(Box::new(Error::illegal_argument(why))),
+    };
+    let file = required_file(path).map_err(unreadable)?;
+    if fs::file_len(&file).is_ok_and(|bytes| bytes > bytes_max) {
+        return Err(unreadable(format!("[{path}] has more than [{bytes_max}] bytes")));
+    }
+    let bytes = fs::read(&file).map_err(|error| unreadable(error.to_string()))?;
+    // UTF-16 without a byte order mark may be valid UTF-8, with a zero beside each letter.
+    std::str::from_utf8(&bytes).ok().filter(|text| !text.contains('\0')).map(Arc::from).ok_or_else(|| {
+        Error::illegal_argument(format!("Unsupported character encoding detected while reading {key}: files must be UTF-8 encoded"))
+    })
+}
+
+/// Returns the copy of a file, unless this node's file has replaced it.
+fn current_copy(path: &str) -> Option<Arc<str>> {
+    let copy = COPIES.get()?(path)?;
+    let written = config_file(path).and_then(|file| fs::modified_millis(&file).ok());
+    written.is_none_or(|written| written <= copy.outdated_after_millis).then_some(copy.text)
+}
+
+/// Resolves a path in the configuration folder; `None` if it leads out of it.
+pub fn config_file(path: &str) -> Option<PathBuf> {
+    resolve_within(CONFIG_FOLDER.get()?, path)
+}
+
+/// Resolves `path`, unless it leaves `folder`. Symbolic links are trusted and may point anywhere, as those of a mounted ConfigMap do.
+fn resolve_within(folder: &Path, path: &str) -> Option<PathBuf> {
+    Some(normalized(&folder.join(path))).filter(|file| file.starts_with(folder))
+}
+
+/// Removes `..` from an absolute path.
+fn normalized(path: &Path) -> PathBuf {
+    let mut normal = PathBuf::new();
+    for component in path.components() {
+        match component {
+            Component::ParentDir => drop(normal.pop()),
+            other => normal.push(other),
+        }
+    }
+    normal
+}

@@ -1,0 +1,155 @@
+//! The checks of nodes: quorum, responsiveness, disks, file limits, host names, versions, certificates.
+
+use super::Severity::{Problem, Warning};
+use super::{Facts, Report};
+use crate::answer::{entries, items, number, reason, text, texts};
+use crate::words::{counted, grouped, listed};
+use std::collections::BTreeMap;
+use tandem_common::Settings;
+use tandem_common::settings::catalogue::{DISK_FLOOD, DISK_HIGH, DISK_LOW, HTTP_ALLOWED_HOSTS};
+use tandem_common::units::{format_bytes, iso_time};
+use tandem_state::DiskLevel;
+use tandem_state::allocation::watermarks::pressure;
+
+/// A limit on open files below this is too low for more than a few shards and clients.
+const FILES_MIN: u64 = 4_096;
+/// Using this percentage of that limit, or more, is a problem.
+const FILES_USED_MAX: u64 = 80;
+const DAY_MILLIS: i64 = 24 * 3_600_000;
+/// The days before a certificate expires at which it becomes a warning (as in `_cluster/health`) and a problem.
+const CERTIFICATE_DAYS: (i64, i64) = (30, 7);
+
+pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
+    if let Some(why) = &facts.silence {
+        report.add(Problem, "node_unreachable", format!("the node cannot be asked: {why}"));
+        report.advise("Check that it runs, and that this is its REST port (http.port, 9200), not its transport port (9300).");
+        report.advise("If it has ended, its log says why. The other nodes may be well: ask one of them with --url.");
+    }
+    quorum(facts, report);
+    for failure in items(&facts.node_stats["_nodes"]["failures"]).iter().filter(|_| facts.no_manager.is_none()) {
+        let message = format!("the node {} does not answer: {}", name_of(facts, text(&failure["node_id"])), reason(&failure["caused_by"]));
+        report.add(Problem, "node_unreachable", message).advise("Check its load, its log and the network; restart it if it hangs.");
+    }
+    disks(facts, report);
+    files(facts, report);
+    hosts(facts, report);
+    versions(facts, report);
+    certificates(facts, report);
+}
+
+fn name_of<'a>(facts: &'a Facts, id: &'a str) -> &'a str {
+    facts.state["nodes"][id]["name"].as_str().unwrap_or(id)
+}
+
+fn quorum(facts: &Facts, report: &mut Report<'_>) {
+    let voters = texts(&facts.state["metadata"]["cluster_coordination"]["last_committed_config"]);
+    // The name of a voter that has left the cluster is unknown, so list the voters that respond.
+    let mut present: Vec<&str> = voters.iter().filter_map(|id| facts.node_stats["nodes"][*id]["name"].as_str()).collect();
+    present.sort_unstable();
+    let (all, needed, is_known) = (voters.len(), voters.len() / 2 + 1, !facts.node_stats.is_null() && !voters.is_empty());
+    let count = format!("{} of {} ({}), and a quorum is {needed}", present.len(), counted(all as u64, "voting node"), listed(&present));
+    if let Some(why) = &facts.no_manager {
+        report.add(Problem, "no_quorum", format!("there is no cluster manager: {why}"));
+        if voters.is_empty() {
+            report.advise("This node has not joined a cluster. Start the nodes of cluster.initial_cluster_manager_nodes.");
+            report.advise("Check that discovery.seed_hosts names their transport ports, and that cluster.name is the same on all.");
+            return;
+        }
+        if is_known {
+            report.advise(&format!("This node reaches {count}."));
+        }
+    } else if is_known && present.len() < needed {
+        report.add(Problem, "no_quorum", format!("the quorum is lost: this node reaches {count}"));
+    } else if is_known && present.len() < all {
+        report.add(Warning, "voting_node_missing", format!("this node reaches only {count}"));
+    } else {
+        return;
+    }
+    report.advise("Start the other nodes with their data, or mend the network to them.");
+}
+
+fn disks(facts: &Facts, report: &mut Report<'_>) {
+    let mut watermarks = Settings::new();
+    for setting in [DISK_LOW, DISK_HIGH, DISK_FLOOD] {
+        // Default watermarks have a maximum headroom on large disks, so a default must not be treated as explicitly set.
+        if let Some((value, _)) = facts.setting(setting.key).filter(|(value, kind)| *kind != "defaults" || *value != setting.default) {
+            watermarks.set(setting.key, value);
+        }
+    }
+    for (_, node) in entries(&facts.node_stats["nodes"]) {
+        let (total, available) = (number(&node["fs"]["total"]["total_in_bytes"]), number(&node["fs"]["total"]["available_in_bytes"]));
+        let (severity, effect) = match pressure(&watermarks, total, available).map(|pressure| pressure.level) {
+            None => continue,
+            Some(DiskLevel::Low) => (Warning, "above the low watermark: it gets no more replicas"),
+            Some(DiskLevel::High) => (Problem, "above the high watermark: shards are moved away"),
+            Some(DiskLevel::Flood) => (Problem, "at the flood stage: indices with a copy on it take no writes"),
+        };
+        let (name, available, total) = (text(&node["name"]), format_bytes(available), format_bytes(total));
+        report.add(severity, "disk", format!("the disk of {name} has {available} of {total} free, {effect}"));
+        report.advise("Free or add space, add a node, or delete indices. History that is retained for absent followers takes space too.");
+        report.command("cat indices --sort store.size:desc");
+    }
+}
+
+fn files(facts: &Facts, report: &mut Report<'_>) {
+    for (_, node) in entries(&facts.node_stats["nodes"]) {
+        let (open, limit) = (number(&node["process"]["open_file_descriptors"]), number(&node["process"]["max_file_descriptors"]));
+        let is_near = open.saturating_mul(100) >= limit.saturating_mul(FILES_USED_MAX);
+        if limit > 0 && (is_near || limit < FILES_MIN) {
+            let message = format!("{} has {} files open, and may open only {}", text(&node["name"]), grouped(open), grouped(limit));
+            report.add(if is_near { Problem } else { Warning }, "file_limit", message);
+            report
+                .advise("Raise the limit to 65535 and restart the node: LimitNOFILE in systemd, --ulimit nofile in Docker, or ulimit -n.");
+        }
+    }
+}
+
+fn hosts(facts: &Facts, report: &mut Report<'_>) {
+    for (_, node) in entries(&facts.node_info["nodes"]).filter(|(_, node)| node["settings"][HTTP_ALLOWED_HOSTS.key] == "*") {
+        let message = format!("{} answers under any host name, so a web page can reach it by DNS rebinding", text(&node["name"]));
+        report.add(Warning, "any_host", message);
+        report.advise(&format!("Set {HTTP_ALLOWED_HOSTS} to the names that its proxies use, or to localhost, and restart the node."));
+    }
+}
+
+fn versions(facts: &Facts, report: &mut Report<'_>) {
+    let mut by_version: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (_, node) in entries(&facts.node_info["nodes"]) {
+        by_version.entry(text(&node["build_hash"])).or_default().push(text(&node["name"]));
+    }
+    if by_version.len() > 1 {
+        let each: Vec<String> = by_version.iter().map(|(version, names)| format!("{version} on {}", listed(names))).collect();
+        report.add(Warning, "mixed_versions", format!("the nodes run different versions: {}", each.join("; ")));
+        report.advise("Finish the upgrade, one node at a time. New features are refused until the last node has it.");
+    }
+}
+
+fn certificates(facts: &Facts, report: &mut Report<'_>) {
+    // Times in this form compare as text.
+    let in_days = |days: i64| iso_time(facts.now_millis + days * DAY_MILLIS);
+    let (now, warning, problem) = (in_days(0), in_days(CERTIFICATE_DAYS.0), in_days(CERTIFICATE_DAYS.1));
+    // Nodes share their certificate authority, so each certificate is reported once.
+    let mut expiring: BTreeMap<(&str, &str), Vec<&str>> = BTreeMap::new();
+    for (_, node) in entries(&facts.certificates["nodes"]) {
+        for one in entries(&node["certificates"]).flat_map(|(_, chain)| items(chain)) {
+            let (until, subject) = (text(&one["not_after"]), text(&one["subject_dn"]));
+            // A node renews self-issued certificates automatically, however short their lifetime.
+            let renews_itself = one["has_private_key"] == true && text(&one["issuer_dn"]).contains("O=Tandem");
+            if until < if renews_itself { now.as_str() } else { warning.as_str() } {
+                let names = expiring.entry((until, subject)).or_default();
+                names.push(text(&node["name"]));
+                names.dedup();
+            }
+        }
+    }
+    for ((until, subject), names) in &expiring {
+        let verb = if *until < now.as_str() { "has expired" } else { "expires" };
+        let message = format!("the certificate [{subject}] of {} {verb} at {until}", listed(names));
+        report.add(if *until < problem.as_str() { Problem } else { Warning }, "certificate", message);
+        report.advise("Replace its PEM files. A node reads them again by itself, or at once with:").command("certs renew");
+    }
+    let is_told = |warning: &&str| !facts.certificates.is_null() && warning.contains("is valid only until");
+    for warning in texts(&facts.health["tls"]["warnings"]).into_iter().filter(|warning| !is_told(warning)) {
+        report.add(Warning, "certificate", warning.to_owned());
+    }
+}

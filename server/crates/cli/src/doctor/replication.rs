@@ -1,0 +1,136 @@
+//! The checks of replication: connections, followers, rules, retention leases.
+
+use super::Severity::{Problem, Warning};
+use super::{Facts, Report};
+use crate::answer::{entries, items, number, text, texts};
+use crate::api::segment;
+use crate::remote;
+use crate::replication::{Follower, Overview};
+use crate::words::{counted, listed, millis, quoted, seconds};
+use serde_json::json;
+use std::time::Duration;
+use tandem_common::units::format_bytes;
+
+/// A follower renews its lease far more often than this.
+const RENEWAL_MILLIS_MAX: u64 = 10 * 60_000;
+
+/// The remedies for a paused follower, from docs/failover.md: (substring of the pause reason, advice, options for the following `resume`).
+const REMEDIES: [(&str, &str, &str); 8] = [
+    ("IndexNotFoundException", "The leader index is gone or was made anew. Keep this copy with `stop`, or take the new one:", " --force"),
+    ("restored from a snapshot", "The leader index was restored. Keep the newer documents with `stop`, or take its state:", " --force"),
+    ("HistoryMismatchException", "The leader has lost what was followed. Keep this side with `stop`, or take the leader's:", " --force"),
+    ("RetentionLeaseNotFoundException", "Its retention lease has expired. Resume it; if that is refused, add --force:", ""),
+    ("OpenSearchSecurityException", "Grant its role the permission again, then:", ""),
+    ("IndexClosedException", "Open the leader index, then:", ""),
+    ("NoSuchRemoteClusterException", "Add the connection again with `tandem remote add`, then:", ""),
+    ("OpenSearchStatusException", "Allow this cluster in plugins.replication.leader.allowed_followers of the leader, then:", ""),
+];
+
+pub(super) fn check(facts: &Facts, lag_max: Duration, report: &mut Report<'_>) {
+    connections(facts, report);
+    // A paused group is one finding.
+    let is_paused = |name: &str| facts.replication.groups.iter().any(|group| group.name == name && group.state() == "PAUSED");
+    for follower in facts.replication.followers.iter().filter(|follower| !follower.group().is_some_and(is_paused)) {
+        if facts.replication.is_held_deletion(follower) {
+            continue;
+        }
+        // An unreachable cluster is one finding, not one for each of its followers.
+        if follower.is_halted() || facts.remotes[follower.alias()]["connected"] != false {
+            one_follower(follower, lag_max, report);
+        }
+    }
+    rules(facts, report);
+    leases(&facts.replication, report);
+}
+
+fn connections(facts: &Facts, report: &mut Report<'_>) {
+    for (alias, connection) in entries(&facts.remotes).filter(|(_, connection)| connection["connected"] != true) {
+        let followers: Vec<&Follower> = facts.replication.followers.iter().filter(|follower| follower.alias() == alias).collect();
+        let message = format!("the cluster {alias} does not answer: {}", remote::failure(connection));
+        report.add(if followers.is_empty() { Warning } else { Problem }, "remote_unreachable", message);
+        report.advise(&format!("Check that it runs, and the network to its transport port at {}.", listed(&remote::addresses(connection))));
+        if !followers.is_empty() {
+            let names: Vec<&str> = followers.iter().map(|follower| follower.index.as_str()).collect();
+            report.advise(&format!("Its followers get nothing, and go on by themselves when it is back: {}.", listed(&names)));
+            // One command takes either indices or a group.
+            let chosen: Vec<String> = match followers.iter().find(|follower| follower.group().is_some()) {
+                Some(member) => vec![selection(member)],
+                None => followers.iter().map(|follower| selection(follower)).collect(),
+            };
+            let chosen = if names.len() == facts.replication.followers.len() { "--all".to_owned() } else { chosen.join(" ") };
+            report.advise("If it is lost, fail over; this shows the plan first:").command(&format!("replication promote {chosen}"));
+        }
+    }
+}
+
+/// Returns the command-line arguments that select a follower.
+fn selection(follower: &Follower) -> String {
+    follower.group().map_or_else(|| quoted(&follower.index), |group| format!("--group {}", quoted(group)))
+}
+
+fn one_follower(follower: &Follower, lag_max: Duration, report: &mut Report<'_>) {
+    let (index, word, why) = (&follower.index, selection(follower), follower.reason());
+    let failure = follower.failure();
+    if follower.state() == "FAILED" {
+        report.add(Problem, "follower_failed", format!("the replication of {index} has failed: {why}"));
+        let leader = format!("--from {} --leader-index {}", quoted(follower.alias()), quoted(follower.leader_index()));
+        report.advise("Mend the cause, and start it again:").command(&format!("replication start {} {leader}", quoted(index)));
+    } else if follower.state() == "PAUSED" {
+        let remedy = REMEDIES.iter().find(|(part, ..)| why.contains(part));
+        let severity = if remedy.is_some() || why.starts_with("AutoPaused") { Problem } else { Warning };
+        let (advice, options) =
+            remedy.map_or(("Resume it before its retention lease at the leader expires:", ""), |remedy| (remedy.1, remedy.2));
+        report.add(severity, "follower_paused", format!("the follower {index} is paused: {why}"));
+        report.advise(advice).command(&format!("replication resume {word}{options}"));
+    } else if follower.is_cut_off() || !failure.is_empty() {
+        let why = if failure.is_empty() { "its leader does not answer" } else { failure.as_str() };
+        report.add(Problem, "follower_interrupted", format!("the follower {index} gets nothing from {}: {why}", follower.alias()));
+        report.advise("It tries again by itself. Run the doctor on the leader cluster, whose index may lack a primary.");
+    } else if let Some((operations, behind)) = follower.lag().filter(|lag| lag.1 > lag_max.as_secs_f64()) {
+        let message = format!("the follower {index} is {} and {} behind", seconds(behind), counted(operations, "operation"));
+        report.add(Warning, "follower_lag", message);
+        report.advise("If that does not shrink, the disks or processors here, or the link, are too slow for the leader's writes.");
+        report.command(&format!("replication status {word} --watch"));
+    }
+}
+
+fn rules(facts: &Facts, report: &mut Report<'_>) {
+    for rule in items(&facts.rules["autofollow_stats"]) {
+        let (name, own) = (text(&rule["name"]), &rule["tandem"]);
+        for index in texts(&rule["failed_indices"]) {
+            let why = text(&own["indices"][index]["reason"]);
+            report.add(Warning, "rule_failed", format!("the auto-follow rule {name} could not start {index}: {why}"));
+            let start = format!("replication start {} --from {}", quoted(index), quoted(text(&rule["leader_alias"])));
+            report.advise("A rule never replicates onto an index that exists. To start it by hand:").command(&start);
+        }
+        if let Some(why) = own["template_failure"].as_str() {
+            report.add(Warning, "rule_failed", format!("the auto-follow rule {name} cannot copy templates and the like: {why}"));
+            report.advise("Indices that are made after a failover would lack them. The rule tries again by itself.");
+        }
+    }
+}
+
+fn leases(replication: &Overview, report: &mut Report<'_>) {
+    for (index, follower) in replication.leases() {
+        let (left, age) = Overview::lease_times(follower);
+        // Less than a quarter of the lease is left.
+        let is_near = left.saturating_mul(3) < age;
+        if !is_near && age < RENEWAL_MILLIS_MAX {
+            continue;
+        }
+        let (cluster, name) = (text(&follower["follower_cluster"]), text(&follower["follower_index"]));
+        let message = format!(
+            "the retention lease of {cluster}:{name} on {index} expires in {}; it was last renewed {} ago",
+            millis(left),
+            millis(age)
+        );
+        report.add(if is_near { Problem } else { Warning }, "lease_expiring", message);
+        report.advise(&format!("Resume or start that follower, or raise index.soft_deletes.retention_lease.period of {index}."));
+        report.advise(&format!(
+            "If it will not come back, release the {} that are retained for it:",
+            format_bytes(number(&follower["retained_bytes"]))
+        ));
+        let path = format!("/_plugins/_replication/{}/_forget_follower", segment(index));
+        report.request("POST", &path, &json!({"follower_cluster": cluster, "follower_index": name}));
+    }
+}

@@ -1,0 +1,166 @@
+//! The checks of data: red and yellow indices, blocks, snapshots.
+
+use super::Severity::{Problem, Warning};
+use super::{Facts, Report};
+use crate::answer::{entries, items, number, text};
+use crate::api::segment;
+use crate::words::{counted, listed, quoted};
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+
+const ALLOCATION: &str = "cluster.routing.allocation.enable";
+
+/// Indices with the same problem, and the allocation explanation of the first.
+type Alike<'a> = (Vec<&'a str>, Option<&'a Value>);
+
+pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
+    if facts.no_manager.is_none() {
+        health(facts, report);
+    }
+    if let Some((value, kind)) = facts.setting(ALLOCATION).filter(|(value, _)| !value.eq_ignore_ascii_case("all")) {
+        report.add(Warning, "allocation_disabled", format!("{ALLOCATION} is {value}, so lost copies are not made again"));
+        report.advise("Once the maintenance is over:").request("PUT", "/_cluster/settings", &reset(kind, ALLOCATION, "all".into()));
+    }
+    blocks(facts, report);
+    snapshots(facts, report);
+}
+
+/// Returns the request body that resets a cluster setting. A setting from the node configuration can only be overridden.
+fn reset(kind: &str, key: &str, default: Value) -> Value {
+    if kind == "defaults" { json!({"persistent": {key: default}}) } else { json!({kind: {key: null}}) }
+}
+
+/// Returns why a copy is unassigned, and the deciders that say no.
+fn obstacle(explanation: &Value) -> (String, BTreeSet<&str>) {
+    let decisions = items(&explanation["node_allocation_decisions"]).iter().flat_map(|node| items(&node["deciders"]));
+    let refusals: Vec<&Value> = decisions.filter(|decider| decider["decision"] == "NO").collect();
+    let deciders: BTreeSet<&str> = refusals.iter().map(|decider| text(&decider["decider"])).collect();
+    // Prefer other deciders to `same_shard`, which always rejects some node.
+    let why = match refusals.iter().find(|decider| decider["decider"] != "same_shard") {
+        _ if explanation["can_allocate"] == "allocation_delayed" => "its node has left, and is waited for",
+        Some(decider) => text(&decider["explanation"]),
+        None if !refusals.is_empty() && explanation["can_allocate"] == "no" => "every data node has a copy already",
+        None => text(&explanation["allocate_explanation"]),
+    };
+    (why.to_owned(), deciders)
+}
+
+fn health(facts: &Facts, report: &mut Report<'_>) {
+    // Indices with the same problem are one finding.
+    let mut alike: BTreeMap<(&str, String), Alike<'_>> = BTreeMap::new();
+    for (index, health) in entries(&facts.health["indices"]).filter(|(_, health)| health["status"] != "green") {
+        let explanation = facts.explanations.iter().find(|explanation| explanation["index"] == index);
+        let why = match explanation {
+            Some(explanation) => obstacle(explanation).0,
+            None if number(&health["initializing_shards"]) > 0 => "a copy is being recovered".to_owned(),
+            None => "a copy is unassigned".to_owned(),
+        };
+        alike.entry((text(&health["status"]), why)).or_insert((Vec::new(), explanation)).0.push(index);
+    }
+    let status = text(&facts.health["status"]);
+    if matches!(status, "red" | "yellow") && !alike.keys().any(|(found, _)| *found == status) {
+        let (severity, check) = if status == "red" { (Problem, "red_index") } else { (Warning, "yellow_index") };
+        report.add(severity, check, format!("an index is {status} that this user may not see"));
+        report.advise("Run the doctor as a user who may monitor all indices.");
+    }
+    for ((status, why), (indices, explanation)) in &alike {
+        let (severity, check, copy) =
+            if *status == "red" { (Problem, "red_index", "primary") } else { (Warning, "yellow_index", "replica") };
+        let verbs = if indices.len() == 1 { format!("is {status} and lacks") } else { format!("are {status} and lack") };
+        report.add(severity, check, format!("{} {verbs} a {copy}: {why}", listed(indices)));
+        match explanation {
+            Some(explanation) => advise_on(explanation, indices, facts, report),
+            None => _ = report.advise("To see the copies and their recoveries:").command("cat shards").command("cat recovery"),
+        }
+    }
+}
+
+fn advise_on(explanation: &Value, indices: &[&str], facts: &Facts, report: &mut Report<'_>) {
+    let (info, deciders) = (&explanation["unassigned_info"], obstacle(explanation).1);
+    let details = info["details"].as_str().map(|details| format!(" ({details})")).unwrap_or_default();
+    report.advise(&format!("Unassigned since {}: {}{details}.", text(&info["at"]), text(&info["reason"])));
+    if explanation["can_allocate"] == "no_valid_shard_copy" {
+        report
+            .advise("Start the node that had the shard. If it is lost for good, restore the index from a snapshot, or promote a follower.");
+    } else if explanation["can_allocate"] == "allocation_delayed" {
+        report.advise(
+            "Start that node again. After index.unassigned.node_left.delayed_timeout the copy is made elsewhere, if there is room.",
+        );
+    } else if deciders.contains("max_retry") {
+        report.advise("Mend the cause of the failure, then try again:").command("req POST '/_cluster/reroute?retry_failed=true' --quiet");
+    } else if deciders.contains("disk_threshold") {
+        report.advise("Free or add disk space.");
+    } else if deciders.iter().eq(&["same_shard"]) {
+        let replicas = number(&facts.health["number_of_data_nodes"]).saturating_sub(1);
+        let (body, followers) = (json!({"index.number_of_replicas": replicas}), &facts.replication.followers);
+        let (following, plain): (Vec<&str>, Vec<&str>) =
+            indices.iter().copied().partition(|index| followers.iter().any(|one| one.index == *index));
+        report.advise("Add a data node, or ask for fewer replicas:");
+        if !plain.is_empty() {
+            report.request("PUT", &format!("/{}/_settings", segment(&plain.join(","))), &body);
+        }
+        for index in following {
+            report.request("PUT", &format!("/_plugins/_replication/{}/_update", segment(index)), &body);
+        }
+    } else {
+        let body = json!({"index": explanation["index"], "shard": explanation["shard"], "primary": explanation["primary"]});
+        report.advise("To see what each node says:").request("POST", "/_cluster/allocation/explain?pretty", &body);
+    }
+}
+
+fn blocks(facts: &Facts, report: &mut Report<'_>) {
+    for (id, block) in entries(&facts.state["blocks"]["global"]) {
+        let key = match id {
+            "6" => "cluster.blocks.read_only",
+            "13" => "cluster.blocks.read_only_allow_delete",
+            _ => continue,
+        };
+        let kind = facts.setting(key).map_or("persistent", |(_, kind)| kind);
+        report.add(Problem, "block", format!("the whole cluster is blocked: {}", text(&block["description"])));
+        report.advise("To lift the block:").request("PUT", "/_cluster/settings", &reset(kind, key, false.into()));
+    }
+    for (id, name) in [("12", "read_only_allow_delete"), ("5", "read_only"), ("8", "write"), ("7", "read"), ("9", "metadata")] {
+        let blocked = entries(&facts.state["blocks"]["indices"]).filter(|(_, blocks)| !blocks[id].is_null());
+        let (indices, key): (Vec<&str>, _) = (blocked.map(|(index, _)| index).collect(), format!("index.blocks.{name}"));
+        let Some(first) = indices.first() else { continue };
+        let message = format!("{key} is set on {}: {}", counted(indices.len() as u64, "index"), listed(&indices));
+        if id == "12" {
+            report.add(Problem, "block", message);
+            report.advise("A full disk sets it, and it goes when the disk is below the high watermark. If it was set by hand:");
+        } else {
+            report.add(Warning, "block", message).advise("A person, a lifecycle policy or a failback has set it. If it is not wanted:");
+        }
+        report.request("PUT", &format!("/{}/_settings", segment(first)), &json!({key: null}));
+    }
+}
+
+fn snapshots(facts: &Facts, report: &mut Report<'_>) {
+    for (repository, answer) in &facts.snapshots {
+        let verify = format!("snapshot repositories verify {}", quoted(repository));
+        let snapshots = match answer {
+            Ok(answer) => items(&answer["snapshots"]),
+            Err(error) => {
+                report.add(Problem, "snapshot", format!("the repository {repository} cannot be read: {error}"));
+                report.advise("Check that every node reaches it:").command(&verify);
+                continue;
+            }
+        };
+        let ended = || snapshots.iter().filter(|snapshot| snapshot["state"] != "IN_PROGRESS");
+        let began = |snapshot: &&Value| number(&snapshot["start_time_in_millis"]);
+        // A failure no longer matters once a later snapshot has succeeded.
+        let Some(last) = ended().max_by_key(began).filter(|last| last["state"] != "SUCCESS") else { continue };
+        let why = [&last["reason"], &last["failures"][0]["reason"]].into_iter().find_map(Value::as_str).unwrap_or("no reason is recorded");
+        let (name, state) = (text(&last["snapshot"]), text(&last["state"]));
+        report.add(
+            if state == "FAILED" { Problem } else { Warning },
+            "snapshot",
+            format!("the last snapshot, {repository}/{name}, is {state}: {why}"),
+        );
+        let good = ended().filter(|snapshot| snapshot["state"] == "SUCCESS").max_by_key(began);
+        report.advise(&good.map_or_else(
+            || "There is no complete one.".to_owned(),
+            |good| format!("The last complete one is of {}.", text(&good["start_time"])),
+        ));
+        report.advise("Mend the cause, and take another:").command(&verify).command(&format!("snapshot create {}", quoted(repository)));
+    }
+}

@@ -1,0 +1,271 @@
+//! `tandem replication group`: creates, edits, shows and deletes the definitions of groups.
+
+use super::{API, FOLLOWER_ROLE, LEADER_ROLE};
+use crate::answer::{entries, items, text, texts};
+use crate::api::{Api, segment};
+use crate::output::{Output, Page, Tone};
+use crate::plan::{Consent, Plan};
+use crate::words::{listed, parse_name, parse_setting, parse_time, quoted};
+use serde_json::{Value, json};
+use std::process::ExitCode;
+use std::time::Duration;
+use tandem_common::{Error, Result};
+
+#[derive(Debug, clap::Subcommand)]
+pub(super) enum Define {
+    /// Makes this cluster follow a new group
+    Create(Box<Definition>),
+    /// Changes the options that are given, and keeps the others
+    Edit(Box<Definition>),
+    /// Shows the definition of a group, or of all
+    Show {
+        /// The group
+        #[arg(value_parser = parse_name)]
+        name: Option<String>,
+    },
+    /// Deletes a group; its indices go on following, each by itself
+    Delete {
+        /// The group
+        #[arg(value_parser = parse_name)]
+        name: String,
+        /// Delete a synchronous group although the other cluster cannot be told
+        #[arg(long)]
+        accept_data_loss: bool,
+        #[command(flatten)]
+        consent: Consent,
+    },
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Definition {
+    /// The group
+    #[arg(value_parser = parse_name)]
+    name: String,
+    /// The connection to the leader
+    #[arg(long, value_name = "ALIAS")]
+    from: Option<String>,
+    /// The leader's indices and data streams to follow, such as 'shop-*'
+    #[arg(long)]
+    pattern: Option<String>,
+    /// Patterns to leave out; like all lists, separated by commas, and '' for none
+    #[arg(long, value_name = "PATTERNS")]
+    exclude: Option<String>,
+    /// The names of the followers, such as 'copy-{{leader_index}}'; '' for those of the leader
+    #[arg(long, value_name = "PATTERN")]
+    follower_pattern: Option<String>,
+    /// An index setting of the followers; without a value, removes it
+    #[arg(long = "setting", value_name = "KEY=VALUE", value_parser = parse_setting)]
+    settings: Vec<(String, String)>,
+    /// The leader's templates to keep
+    #[arg(long, value_name = "PATTERNS")]
+    templates: Option<String>,
+    /// Its ingest pipelines to keep
+    #[arg(long, value_name = "PATTERNS")]
+    pipelines: Option<String>,
+    /// Its stored scripts to keep
+    #[arg(long, value_name = "PATTERNS")]
+    scripts: Option<String>,
+    /// Its lifecycle policies to keep
+    #[arg(long, value_name = "PATTERNS")]
+    policies: Option<String>,
+    /// Whether this cluster also takes the leader's users, roles and all other definitions
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    standby: Option<bool>,
+    /// Whether the leader acknowledges a write only when this cluster has it
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    synchronous: Option<bool>,
+    /// Whether writes to this cluster go on to the leader
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    forward_writes: Option<bool>,
+    /// How much later operations are applied; 0s for at once
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    apply_delay: Option<Duration>,
+    /// Whether this cluster takes over by itself
+    #[arg(long, value_name = "MODE", value_parser = ["automatic", "observe", "off"])]
+    failover: Option<String>,
+    /// The connection to the witness of the failover
+    #[arg(long, value_name = "ALIAS")]
+    witness: Option<String>,
+    /// How long the lead lasts without a renewal
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    lease: Option<Duration>,
+    /// How far behind this cluster may be, and still take over
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    max_loss: Option<Duration>,
+    /// Whether a former leader follows the new one by itself
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    rejoin: Option<bool>,
+    /// The role in the leader cluster, if that is secured; default: the built-in one
+    #[arg(long, value_name = "ROLE")]
+    leader_role: Option<String>,
+    /// The role in this cluster, if it is secured; default: the built-in one
+    #[arg(long, value_name = "ROLE")]
+    follower_role: Option<String>,
+    #[command(flatten)]
+    consent: Consent,
+}
+
+impl Define {
+    pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
+        match self {
+            Define::Create(definition) => definition.put(api, false, output).await?,
+            Define::Edit(definition) => definition.put(api, true, output).await?,
+            Define::Show { name } => {
+                let answer = api.get(&name.as_deref().map_or_else(|| format!("{API}/_group"), path)).await?;
+                let mut page = Page::default();
+                for group in if name.is_some() { std::slice::from_ref(&answer) } else { items(&answer["groups"]) } {
+                    let does = if group["role"] == "follower" { "followed from" } else { "led for" };
+                    page.gap();
+                    page.toned(Tone::Heading, &format!("{}, {does} {}", text(&group["name"]), text(&group["peer"]["cluster_name"])));
+                    add_definition(&mut page, &group["definition"]);
+                }
+                output.print(&answer, &page);
+            }
+            Define::Delete { name, accept_data_loss, consent } => {
+                let group = api.get(&path(name)).await?;
+                let mut plan = Plan { fields: json!({"group": name}), ..Plan::default() };
+                plan.subject.line(&format!("{name}: {}", listed(&texts(&group["indices"]))));
+                plan.steps.push(format!("Delete the group {name}. Its indices stay, and no longer act as one."));
+                if consent.is_given(&plan, output)? {
+                    let answer = api.call("DELETE", &format!("{}?accept_data_loss={accept_data_loss}", path(name)), None).await?;
+                    output.print_line(&answer, &format!("group {name} is deleted"));
+                }
+            }
+        }
+        Ok(ExitCode::SUCCESS)
+    }
+}
+
+fn path(name: &str) -> String {
+    format!("{API}/_group/{}", segment(name))
+}
+
+fn add_definition(page: &mut Page, definition: &Value) {
+    entries(definition)
+        .for_each(|(key, value)| page.line(&format!("  {key}: {}", value.as_str().map_or_else(|| value.to_string(), str::to_owned))));
+}
+
+impl Definition {
+    async fn put(&self, api: &Api, edits: bool, output: Output) -> Result<()> {
+        let name = &self.name;
+        let before = match api.get(&path(name)).await {
+            Err(error) if error.status() == 404 && !edits => Value::Null,
+            found => found?,
+        };
+        // Putting a group that is led here would reverse its direction.
+        if before["role"] == "leader" {
+            let rejoin = api.command(&format!("replication rejoin --group {}", quoted(name)));
+            return Err(Error::illegal_argument(format!(
+                "this cluster leads the group [{name}]. Edit it on its follower; or follow it: {rejoin}"
+            )));
+        }
+        if !edits && !before.is_null() {
+            return Err(Error::AlreadyExists { reason: format!("the group [{name}] exists; `replication group edit` changes it") });
+        }
+        let definition = self.applied_to(if edits { before["definition"].clone() } else { json!({}) })?;
+        let mut plan = Plan { fields: json!({"group": name, "definition": definition}), ..Plan::default() };
+        add_definition(&mut plan.subject, &definition);
+        plan.steps.push(format!("{} the group {name}.", if edits { "Change" } else { "Follow" }));
+        plan.warnings = warnings(api, &before, &definition).await?;
+        if (self.consent.dry_run || !plan.warnings.is_empty()) && !self.consent.is_given(&plan, output)? {
+            return Ok(());
+        }
+        let answer = api.call("PUT", &path(name), Some(&definition)).await?;
+        output.print_line(&answer, &format!("group {name} follows {}", text(&definition["leader_alias"])));
+        Ok(())
+    }
+
+    /// Returns the body of `PUT _group/{name}`: `body` with the options that are given. Pure.
+    fn applied_to(&self, mut body: Value) -> Result<Value> {
+        let list = |names: &Option<String>| names.as_ref().map(|names| names.split(',').filter(|name| !name.is_empty()).collect::<Value>());
+        let time = |time: Option<Duration>| time.map(|time| format!("{}ms", time.as_millis()));
+        let given = json!({
+            "leader_alias": self.from, "pattern": self.pattern, "follower_index_pattern": self.follower_pattern,
+            "filters": list(&self.exclude).map(|patterns| json!({"exclude_index": patterns})),
+            "templates": list(&self.templates), "pipelines": list(&self.pipelines), "scripts": list(&self.scripts),
+            "policies": list(&self.policies), "standby": self.standby, "synchronous": self.synchronous,
+            "forward_writes": self.forward_writes, "apply_delay": time(self.apply_delay),
+        });
+        overlay(&mut body, &given);
+        for (key, value) in &self.settings {
+            let key = if key.starts_with("index.") { key.clone() } else { format!("index.{key}") };
+            body["settings"][key] = value.as_str().into();
+            body["settings"].as_object_mut().into_iter().for_each(|settings| settings.retain(|_, value| value != ""));
+        }
+        let failover = json!({
+            "mode": self.failover, "witnesses": self.witness.as_ref().map(|alias| [alias]), "lease": time(self.lease),
+            "max_loss": time(self.max_loss), "rejoin": self.rejoin,
+        });
+        overlay(&mut body["failover"], &failover);
+        if body["failover"]["mode"] == "off" {
+            body["failover"] = Value::Null;
+        }
+        if body["use_roles"].is_null() {
+            body["use_roles"] = json!({"leader_cluster_role": LEADER_ROLE, "follower_cluster_role": FOLLOWER_ROLE});
+        }
+        overlay(&mut body["use_roles"], &json!({"leader_cluster_role": self.leader_role, "follower_cluster_role": self.follower_role}));
+        body.as_object_mut().into_iter().for_each(|fields| fields.retain(|_, value| !value.is_null() && value != ""));
+        if body["leader_alias"].is_null() || body["pattern"].is_null() {
+            return Err(Error::illegal_argument("a group needs --from and --pattern"));
+        }
+        if !body["failover"].is_null() && body["failover"]["witnesses"].is_null() {
+            return Err(Error::illegal_argument("failover needs --witness"));
+        }
+        Ok(body)
+    }
+}
+
+/// Copies the fields of `given` that are not null.
+fn overlay(body: &mut Value, given: &Value) {
+    entries(given).filter(|(_, value)| !value.is_null()).for_each(|(key, value)| body[key] = value.clone());
+}
+
+/// Returns what this cluster may lose by a definition. `before` is the group as it is, or null.
+async fn warnings(api: &Api, before: &Value, definition: &Value) -> Result<Vec<String>> {
+    let (mut warnings, old) = (Vec::new(), &before["definition"]);
+    if ["leader_alias", "pattern", "filters", "follower_index_pattern"].iter().any(|key| old[key] != definition[key]) {
+        let renamed = definition["follower_index_pattern"].as_str().unwrap_or("{{leader_index}}");
+        let (pattern, members) = (renamed.replace("{{leader_index}}", text(&definition["pattern"])), texts(&before["indices"]));
+        let mut own = super::open_indices(api).await?;
+        own.retain(|index| super::matches(&pattern, index) && !members.contains(&index.as_str()));
+        if !own.is_empty() {
+            let own = listed(&own.iter().map(String::as_str).collect::<Vec<_>>());
+            warnings.push(format!("Indices of this cluster match the pattern. They take the leader's state, or are retired: {own}."));
+        }
+    }
+    if definition["standby"] == true && old["standby"] != true {
+        warnings.push("The users, roles and other definitions of this cluster are replaced by the leader's.".to_owned());
+    }
+    if !old.is_null() && old["apply_delay"] != "0s" && definition["apply_delay"] == "0ms" {
+        warnings.push("All that the delay holds back is applied, mistakes included.".to_owned());
+    }
+    Ok(warnings)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use clap::Parser as _;
+
+    #[derive(clap::Parser)]
+    struct Line {
+        #[command(flatten)]
+        definition: Definition,
+    }
+
+    fn applied(words: &str, before: Value) -> Result<Value> {
+        Line::parse_from(["edit", "shop"].into_iter().chain(words.split(' '))).definition.applied_to(before)
+    }
+
+    #[test]
+    fn an_edit_changes_only_what_is_given() {
+        let words = "--from east --pattern s* --synchronous --standby --witness w --lease 2s --exclude a,b --setting number_of_replicas=0";
+        let created = applied(words, json!({})).unwrap();
+        assert_eq!(created["failover"], json!({"witnesses": ["w"], "lease": "2000ms"}));
+        assert_eq!((&created["filters"], &created["standby"]), (&json!({"exclude_index": ["a", "b"]}), &json!(true)));
+        let edited = applied("--synchronous=false --failover off --setting number_of_replicas= --exclude=", created.clone()).unwrap();
+        assert_eq!((&edited["synchronous"], edited.get("failover"), &edited["settings"]), (&json!(false), None, &json!({})));
+        assert_eq!((&edited["pattern"], &edited["filters"]), (&created["pattern"], &json!({"exclude_index": []})));
+        assert!(applied("--from east", json!({})).is_err() && applied("--failover observe", edited).is_err());
+    }
+}

@@ -1,0 +1,132 @@
+//! A replication group, as its `_status` reports it.
+
+use super::{API, Follower};
+use crate::answer::{entries, items, number, reason, text, texts};
+use crate::api::{Api, segment};
+use crate::output::{Page, Tone};
+use crate::words::{counted, listed, seconds};
+use futures::future::join_all;
+use serde_json::Value;
+use tandem_common::Result;
+
+/// One group that this cluster follows or leads.
+#[derive(Clone, Debug)]
+pub(crate) struct Group {
+    pub(crate) name: String,
+    pub(crate) status: Value,
+}
+
+impl Group {
+    /// The path of a verb of a group, such as `_pause`.
+    pub(super) fn path(name: &str, verb: &str) -> String {
+        format!("{API}/_group/{}/{verb}", segment(name))
+    }
+
+    pub(super) async fn named(api: &Api, name: &str) -> Result<Group> {
+        Ok(Group { name: name.to_owned(), status: api.get(&Self::path(name, "_status")).await? })
+    }
+
+    /// The groups that the user may see. An older release has none.
+    pub(super) async fn all(api: &Api) -> Result<Vec<Group>> {
+        let listed = match api.get(&format!("{API}/_group")).await {
+            Err(error) if matches!(error.status(), 400 | 403..=405) => return Ok(Vec::new()),
+            other => other?,
+        };
+        let found = join_all(items(&listed["groups"]).iter().map(|group| Self::named(api, text(&group["name"])))).await;
+        found.into_iter().filter(|group| !group.as_ref().is_err_and(|error| matches!(error.status(), 403 | 404))).collect()
+    }
+
+    /// `SYNCING`, `BOOTSTRAPPING`, `DEGRADED`, `PAUSED` or `LEADING`.
+    pub(crate) fn state(&self) -> &str {
+        text(&self.status["status"])
+    }
+
+    pub(crate) fn is_followed(&self) -> bool {
+        self.status["role"] == "follower"
+    }
+
+    pub(super) fn has(&self, index: &str) -> bool {
+        !self.status["indices"][index].is_null()
+    }
+
+    /// Its indices, if it is followed.
+    pub(super) fn followers(&self) -> Vec<Follower> {
+        if self.is_followed() { Follower::list(&self.status) } else { Vec::new() }
+    }
+
+    /// `tandem.lead`, which only a group with failover has.
+    pub(crate) fn lead(&self) -> &Value {
+        &self.status["tandem"]["lead"]
+    }
+
+    /// The leader indices that the group should follow but does not, each with the reason.
+    pub(crate) fn not_followed(&self) -> Vec<(&str, String)> {
+        entries(&self.status["tandem"]["group"]["not_followed"]).map(|(index, why)| (index, reason(why))).collect()
+    }
+
+    /// The indices that the leader has deleted but the delay still keeps. They are paused, which is expected.
+    pub(crate) fn held_deletions(&self) -> Vec<&str> {
+        texts(&self.status["tandem"]["delay"]["held_deletions"])
+    }
+
+    /// Whether it is paused, or a member is paused or has failed.
+    pub(super) fn is_halted(&self) -> bool {
+        let deleted = self.held_deletions();
+        self.state() == "PAUSED" || self.followers().iter().any(|member| member.is_halted() && !deleted.contains(&member.index.as_str()))
+    }
+
+    pub(super) fn is_healthy(&self) -> bool {
+        !self.is_halted()
+            && self.status["tandem"]["synchronous"]["state"] != "alone"
+            && self.not_followed().is_empty()
+            && !matches!(text(&self.lead()["state"]), "no_quorum" | "deposed")
+    }
+
+    fn row(&self) -> (Tone, Vec<String>) {
+        let (own, lead) = (&self.status["tandem"], self.lead());
+        let failover = if lead.is_null() { String::new() } else { format!("{}:{}", text(&lead["mode"]), text(&lead["state"])) };
+        let cells = vec![
+            self.name.clone(),
+            text(&self.status["peer"]["cluster_name"]).to_owned(),
+            self.state().to_lowercase(),
+            entries(&self.status["indices"]).count().to_string(),
+            own["group"]["common"]["age_seconds"].as_f64().map(seconds).unwrap_or_default(),
+            text(&own["delay"]["apply_delay"]).to_owned(),
+            text(&own["synchronous"]["state"]).to_owned(),
+            failover,
+        ];
+        (if self.is_healthy() { Tone::Plain } else { Tone::Warning }, cells)
+    }
+
+    /// Returns the details that do not fit in a table row.
+    fn notes(&self) -> Vec<String> {
+        let (name, delay, mut notes) = (&self.name, &self.status["tandem"]["delay"], Vec::new());
+        notes.extend(self.not_followed().iter().map(|(index, why)| format!("{name} does not follow {index}: {why}")));
+        if let Some(earliest) = delay["earliest"]["at"].as_str() {
+            let held = counted(number(&delay["held_operations"]), "operation");
+            notes.push(format!("{name} holds back {held}, and can be promoted to a time from {earliest} on"));
+        }
+        let deleted = self.held_deletions();
+        notes.extend((!deleted.is_empty()).then(|| format!("{name} still has what its leader has deleted: {}", listed(&deleted))));
+        for voter in items(&self.lead()["voters"]).iter().filter(|voter| voter["reachable"] == false) {
+            notes.push(format!("{name} cannot reach the {} [{}]", text(&voter["role"]), text(&voter["name"])));
+        }
+        notes
+    }
+}
+
+/// Adds the table of groups.
+pub(super) fn add_table(page: &mut Page, groups: &[Group]) {
+    let headings = ["GROUP", "PEER", "STATE", ">INDICES", ">COMMON AGE", ">DELAY", "SYNCHRONOUS", "FAILOVER"];
+    page.table(&headings, &groups.iter().map(Group::row).collect::<Vec<_>>());
+    let notes: Vec<String> = groups.iter().flat_map(Group::notes).collect();
+    if !notes.is_empty() {
+        page.gap();
+    }
+    notes.iter().for_each(|note| page.line(note));
+}
+
+/// The `_status` of each group, by its name.
+pub(super) fn to_json(groups: &[Group]) -> Value {
+    Value::Object(groups.iter().map(|group| (group.name.clone(), group.status.clone())).collect())
+}

@@ -1,0 +1,61 @@
+//! `tandem replication readiness`: what would be missing if the leader were lost now.
+
+use super::operations::call_new;
+use super::{API, Group};
+use crate::answer::{items, number, text};
+use crate::api::Api;
+use crate::output::{Output, Page, Tone, trouble_if};
+use crate::words::{self, grouped, listed, seconds};
+use serde_json::Value;
+use std::process::ExitCode;
+use std::time::Duration;
+use tandem_common::Result;
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Readiness {
+    /// Only this replication group
+    #[arg(long, value_name = "NAME", value_parser = words::parse_name)]
+    group: Option<String>,
+    /// The lag that is no problem
+    #[arg(long, default_value = "30s", value_name = "TIME", value_parser = words::parse_time)]
+    max_lag: Duration,
+}
+
+impl Readiness {
+    pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
+        let path = self.group.as_ref().map_or_else(|| format!("{API}/_readiness"), |name| Group::path(name, "_readiness"));
+        let answer = call_new(api, "GET", &format!("{path}?max_lag={}ms", self.max_lag.as_millis()), None).await?;
+        let (all, mut page) = (if self.group.is_some() { vec![&answer] } else { subjects(&answer) }, Page::default());
+        page.table(&["LEADER", "GROUP", "READY", ">LAG", ">OPERATIONS", "TAKEOVER"], &all.iter().map(|one| row(one)).collect::<Vec<_>>());
+        page.gap();
+        for one in &all {
+            let subject = one["group"].as_str().unwrap_or_else(|| text(&one["leader_alias"]));
+            items(&one["problems"])
+                .iter()
+                .for_each(|problem| page.toned(Tone::Warning, &format!("{subject}: {}", text(&problem["reason"]))));
+        }
+        let retired: Vec<&str> = items(&answer["retired"]).iter().map(|one| text(&one["index"])).collect();
+        if !retired.is_empty() {
+            page.line(&format!("Retired: {}", listed(&retired)));
+        }
+        if all.is_empty() {
+            page.toned(Tone::Warning, "This cluster follows no other; is --url that of the follower cluster?");
+        } else if answer["ready"] == true {
+            page.toned(Tone::Good, "Nothing would be missing beyond the lag.");
+        }
+        output.print(&answer, &page);
+        Ok(trouble_if(answer["ready"] != true))
+    }
+}
+
+/// Returns each leader of a response of `_readiness`, followed by its groups.
+pub(crate) fn subjects(answer: &Value) -> Vec<&Value> {
+    items(&answer["leaders"]).iter().flat_map(|leader| std::iter::once(leader).chain(items(&leader["groups"]))).collect()
+}
+
+fn row(one: &Value) -> (Tone, Vec<String>) {
+    let (tone, ready) = if one["ready"] == true { (Tone::Plain, "yes") } else { (Tone::Warning, "no") };
+    let takeover = if one["takeover"]["would_happen"] == true { "automatic" } else { "by hand" };
+    let (behind, operations) = (seconds(one["lag"]["seconds"].as_f64().unwrap_or_default()), grouped(number(&one["lag"]["operations"])));
+    (tone, vec![text(&one["leader_alias"]).into(), text(&one["group"]).into(), ready.into(), behind, operations, takeover.into()])
+}

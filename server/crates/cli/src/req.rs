@@ -1,0 +1,140 @@
+//! `tandem req`: sends one request, and prints the response on standard output.
+
+use super::client::Request;
+use super::output::Output;
+use super::target::Target;
+use super::{complain, say, stdin};
+use flate2::read::MultiGzDecoder;
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::time::Duration;
+use tandem_common::env::{clock, fs};
+use tandem_common::{Error, Result, blocking};
+
+/// The response timeout.
+const ANSWER_WAIT_MAX: Duration = Duration::from_secs(600);
+/// How long a PUT or POST waits for data on a pipe. After that the pipe counts as merely inherited, as under `ssh`, and not as a body.
+const PIPE_WAIT_WRITE: Duration = Duration::from_secs(5);
+/// The same wait for other methods.
+const PIPE_WAIT_READ: Duration = Duration::from_secs(1);
+
+#[derive(Debug, clap::Args)]
+pub struct Arguments {
+    /// GET, PUT, POST, DELETE, HEAD
+    method: String,
+    /// The path with its query, such as /_cat/indices?v
+    path: String,
+    /// `-` reads the body from standard input, whatever it is and however long it takes; piped JSON is read without it
+    #[arg(value_parser = ["-"], conflicts_with_all = ["body", "body_file", "gzip_file"])]
+    stdin: Option<String>,
+    #[command(flatten)]
+    target: Target,
+    /// The body
+    #[arg(long, conflicts_with_all = ["body_file", "gzip_file"])]
+    body: Option<String>,
+    /// A file with the body; `-` is standard input
+    #[arg(long, value_name = "FILE", conflicts_with = "gzip_file")]
+    body_file: Option<PathBuf>,
+    /// A gzip file; it is decompressed and sent
+    #[arg(long, value_name = "FILE")]
+    gzip_file: Option<PathBuf>,
+    /// The content type; default: JSON, or NDJSON for _bulk and _msearch
+    #[arg(long, value_name = "TYPE")]
+    content_type: Option<String>,
+    /// Print nothing but failures
+    #[arg(long)]
+    quiet: bool,
+    /// Print the status on a line of its own before the response
+    #[arg(long)]
+    with_status: bool,
+    /// Print the value of this response header instead of the body
+    #[arg(long, value_name = "NAME", conflicts_with = "quiet")]
+    print_header: Option<String>,
+    /// The one status that counts as success; default: every status below 400
+    #[arg(long, value_name = "STATUS")]
+    expect: Option<u16>,
+}
+
+impl Arguments {
+    /// Whether the request needs a body of JSON lines.
+    fn takes_lines(&self) -> bool {
+        let path = self.path.split('?').next().unwrap_or_default();
+        path.ends_with("_bulk") || path.ends_with("_msearch")
+    }
+}
+
+/// Sends the request.
+pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
+    let default_type = if arguments.takes_lines() { "application/x-ndjson" } else { "application/json" };
+    let request = Request {
+        method: arguments.method.to_ascii_uppercase(),
+        path: arguments.path.clone(),
+        body: body(arguments).await?,
+        content_type: arguments.content_type.clone().unwrap_or_else(|| default_type.to_owned()),
+        accepts_json: output == Output::Json,
+        ..Request::default()
+    };
+    let response = arguments.target.send(request, ANSWER_WAIT_MAX).await?;
+    let succeeded = arguments.expect.map_or(response.status < 400, |expected| response.status == expected);
+    if arguments.with_status {
+        say(format!("{}\n", response.status).as_bytes());
+    }
+    if let Some(name) = arguments.print_header.as_ref().filter(|_| succeeded) {
+        let value = response.header(name).ok_or_else(|| Error::illegal_argument(format!("the answer has no header [{name}]")))?;
+        say(format!("{value}\n").as_bytes());
+    } else if !arguments.quiet || !succeeded {
+        say(&response.body);
+        if !response.body.is_empty() && !response.body.ends_with(b"\n") {
+            say(b"\n");
+        }
+    }
+    if !succeeded {
+        complain(&format!("{} {} answered {}", arguments.method.to_ascii_uppercase(), arguments.path, response.status));
+    }
+    Ok(if succeeded { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
+
+/// Returns whether the body is piped to standard input without an explicit argument.
+async fn is_piped(arguments: &Arguments) -> Result<bool> {
+    if arguments.body_file.is_some() || arguments.gzip_file.is_some() {
+        return Ok(false);
+    }
+    let wait = match arguments.method.to_ascii_uppercase().as_str() {
+        _ if arguments.takes_lines() => ANSWER_WAIT_MAX,
+        "PUT" | "POST" => PIPE_WAIT_WRITE,
+        _ => PIPE_WAIT_READ,
+    };
+    let Some(first) = clock::timeout(wait, blocking::run(|| Ok(stdin::peek()?))).await.transpose()? else {
+        complain(&format!("standard input was silent for {wait:?}, so no body is sent; `-` waits for one, `</dev/null` for none"));
+        return Ok(false);
+    };
+    Ok(first.trim_ascii_start().starts_with(b"{") || (arguments.content_type.is_some() && !first.is_empty()))
+}
+
+async fn body(arguments: &Arguments) -> Result<Vec<u8>> {
+    if let Some(text) = &arguments.body {
+        return Ok(text.clone().into_bytes());
+    }
+    let from_stdin = arguments.stdin.is_some() || arguments.body_file.as_deref() == Some(Path::new("-")) || is_piped(arguments).await?;
+    let (plain, gzipped) = (arguments.body_file.clone(), arguments.gzip_file.clone());
+    blocking::run(move || {
+        if from_stdin {
+            let mut bytes = Vec::new();
+            std::io::stdin().lock().read_to_end(&mut bytes)?;
+            return Ok(bytes);
+        }
+        match (plain, gzipped) {
+            (Some(path), _) => Ok(fs::read(&path)?),
+            (None, Some(path)) => {
+                let mut bytes = Vec::new();
+                let compressed = fs::read(&path)?;
+                let named = |error: std::io::Error| Error::Io { reason: format!("[{}] is not gzip: {error}", path.display()) };
+                MultiGzDecoder::new(compressed.as_slice()).read_to_end(&mut bytes).map_err(named)?;
+                Ok(bytes)
+            }
+            (None, None) => Ok(Vec::new()),
+        }
+    })
+    .await
+}

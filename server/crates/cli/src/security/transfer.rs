@@ -1,0 +1,136 @@
+//! `tandem security import` and `export`.
+
+use crate::answer::{items, text};
+use crate::complain;
+use crate::output::{Output, Page};
+use crate::target::{Target, succeeded};
+use serde_json::{Value, json};
+use std::io::IsTerminal as _;
+use std::path::PathBuf;
+use std::process::ExitCode;
+use tandem_common::env::user::write_secret;
+use tandem_common::{Error, Result};
+use tandem_security::files::{self, FILES};
+
+const IMPORT: &str = "/_plugins/_security/api/import";
+const EXPORT: &str = "/_plugins/_security/api/export";
+
+/// The files: a folder, or one of them.
+#[derive(Debug, clap::Args)]
+struct Place {
+    /// The folder of the files, such as config/opensearch-security
+    #[arg(value_name = "FOLDER", required_unless_present_any = ["file", "dir"], conflicts_with_all = ["file", "dir"])]
+    folder: Option<PathBuf>,
+    /// The same as FOLDER; also written -cd
+    #[arg(short = 'd', long, value_name = "FOLDER", conflicts_with = "file")]
+    dir: Option<PathBuf>,
+    /// The first half of -cd.
+    #[arg(short = 'c', hide = true)]
+    _half_of_cd: bool,
+    /// One file instead of a folder
+    #[arg(short, long)]
+    file: Option<PathBuf>,
+    /// Its type: config, internalusers, roles, rolesmapping, actiongroups, tenants, nodesdn or audit
+    #[arg(short = 't', long = "type", value_name = "TYPE", requires = "file")]
+    kind: Option<String>,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Import {
+    #[command(flatten)]
+    place: Place,
+    /// Only show the changes
+    #[arg(long)]
+    dry_run: bool,
+    /// Do not ask on a terminal
+    #[arg(long, short)]
+    yes: bool,
+    #[command(flatten)]
+    target: Target,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Export {
+    #[command(flatten)]
+    place: Place,
+    #[command(flatten)]
+    target: Target,
+}
+
+impl Place {
+    fn folder(&self) -> PathBuf {
+        self.folder.clone().or_else(|| self.dir.clone()).unwrap_or_default()
+    }
+}
+
+impl Import {
+    pub(super) async fn run(&self, output: Output) -> Result<ExitCode> {
+        let contents = match &self.place.file {
+            Some(file) => files::read_file(file, self.place.kind.as_deref())?,
+            None => files::read_folder(&self.place.folder())?,
+        };
+        if contents.is_empty() {
+            return Err(Error::illegal_argument(format!("[{}] has no security file, such as roles.yml", self.place.folder().display())));
+        }
+        let contents = Value::Object(contents);
+        let plan = succeeded(self.target.json("POST", &format!("{IMPORT}?dry_run=true"), Some(&contents)).await?)?;
+        items(&plan["notes"]).iter().for_each(|note| complain(text(note)));
+        let mut changes = Page::default();
+        for change in items(&plan["changes"]) {
+            changes.line(&format!("{} {} {}", text(&change["operation"]).to_lowercase(), text(&change["type"]), text(&change["name"])));
+        }
+        if items(&plan["changes"]).is_empty() {
+            output.print_line(&plan, "nothing to change");
+        } else if self.dry_run {
+            output.print(&plan, &changes);
+        } else {
+            output.tell(&changes);
+            if !self.yes && output == Output::Json {
+                changes.plain().lines().for_each(complain);
+            }
+            if !self.yes && !is_confirmed()? {
+                return Err(Error::illegal_argument("nothing was changed"));
+            }
+            let done = succeeded(self.target.json("POST", IMPORT, Some(&contents)).await?)?;
+            output.print_line(&done, &format!("changes applied: {}", items(&done["changes"]).len()));
+        }
+        Ok(ExitCode::SUCCESS)
+    }
+}
+
+impl Export {
+    pub(super) async fn run(&self, output: Output) -> Result<ExitCode> {
+        let contents = succeeded(self.target.json("POST", EXPORT, None).await?)?;
+        let exported = FILES.into_iter().filter(|(kind, _)| contents.get(*kind).is_some());
+        let chosen: Vec<(&str, PathBuf)> = match &self.place.file {
+            Some(file) => {
+                let is_meant = |kind: &str, name: &str| self.place.kind.as_deref().map_or(file.ends_with(name), |given| given == kind);
+                exported.filter(|(kind, name)| is_meant(kind, name)).map(|(kind, _)| (kind, file.clone())).collect()
+            }
+            None => exported.map(|(kind, name)| (kind, self.place.folder().join(name))).collect(),
+        };
+        if chosen.is_empty() {
+            return Err(Error::illegal_argument("--type must name what to export, such as internalusers or roles"));
+        }
+        let (mut written, mut page) = (Vec::new(), Page::default());
+        for (kind, path) in chosen {
+            write_secret(&path, files::to_yaml(kind, &contents[kind])?.as_bytes())?;
+            let path = path.display().to_string();
+            page.line(&path);
+            written.push(path);
+        }
+        output.print(&json!({"files": written}), &page);
+        Ok(ExitCode::SUCCESS)
+    }
+}
+
+/// Asks for confirmation on a terminal. Without a terminal, as in a deployment job, it does not ask.
+fn is_confirmed() -> Result<bool> {
+    if !std::io::stdin().is_terminal() {
+        return Ok(true);
+    }
+    complain("apply these changes? [y/N]");
+    let mut answer = String::new();
+    std::io::stdin().read_line(&mut answer)?;
+    Ok(matches!(answer.trim(), "y" | "Y" | "yes"))
+}

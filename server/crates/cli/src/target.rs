@@ -1,0 +1,226 @@
+//! The node that a client command calls, and the credentials for it.
+//!
+//! On the machine of a secured node no options are needed: its data directory has the certificate authority and the initial password.
+
+use super::api::Api;
+use super::client::{Access, Request, Response, send, split_url};
+use base64::Engine as _;
+use serde_json::Value;
+use std::net::IpAddr;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use tandem_common::env::fs;
+use tandem_common::escape::escaped;
+use tandem_common::settings::catalogue::{HTTP_TLS, SECURITY_DISABLED};
+use tandem_common::{Error, Result};
+use tandem_config::{Config, ConfigSources};
+use tandem_tls::{Folder, Issued};
+
+/// The response timeout of [`Target::json`].
+const ANSWER_WAIT_MAX: Duration = Duration::from_secs(120);
+const HEADING: &str = "Connection";
+const LEADER_HEADING: &str = "Connection to the leader";
+
+/// The options of every command that calls a node.
+#[derive(Debug, Default, clap::Args)]
+pub(crate) struct Target {
+    /// The URL of a node; default: $TANDEM_URL, or port 9200 of this machine
+    #[arg(long, global = true, help_heading = HEADING)]
+    url: Option<String>,
+    /// The certificate authorities to trust, in PEM; default: $TANDEM_CACERT, the local node's, or the system's
+    #[arg(long, value_name = "FILE", global = true, help_heading = HEADING)]
+    cacert: Option<PathBuf>,
+    /// Who signs in; default: $TANDEM_USER, or admin. The password may also be in $TANDEM_PASSWORD
+    #[arg(long, short, value_name = "NAME[:PASSWORD]", global = true, help_heading = HEADING)]
+    user: Option<String>,
+    /// A file with the password
+    #[arg(long, value_name = "FILE", global = true, help_heading = HEADING)]
+    password_file: Option<PathBuf>,
+    /// A client certificate, in PEM
+    #[arg(long, value_name = "FILE", requires = "key", global = true, help_heading = HEADING)]
+    cert: Option<PathBuf>,
+    /// Its key
+    #[arg(long, value_name = "FILE", requires = "cert", global = true, help_heading = HEADING)]
+    key: Option<PathBuf>,
+    /// The data directory of a node on this machine, for its authority and first password; default: path.data
+    #[arg(long, value_name = "FOLDER", global = true, help_heading = HEADING)]
+    data: Option<PathBuf>,
+}
+
+/// The options of a command that also calls the leader's cluster.
+#[derive(Debug, clap::Args)]
+pub(crate) struct LeaderTarget {
+    /// The URL of a node of the cluster that leads now, to give its consent if it is secured
+    #[arg(long, value_name = "URL", help_heading = LEADER_HEADING)]
+    leader_url: Option<String>,
+    /// As --cacert, which is the default
+    #[arg(long, value_name = "FILE", help_heading = LEADER_HEADING)]
+    leader_cacert: Option<PathBuf>,
+    /// As --user, which is the default
+    #[arg(long, value_name = "NAME[:PASSWORD]", help_heading = LEADER_HEADING)]
+    leader_user: Option<String>,
+    /// As --password-file, which is the default
+    #[arg(long, value_name = "FILE", help_heading = LEADER_HEADING)]
+    leader_password_file: Option<PathBuf>,
+    /// As --cert, which is the default
+    #[arg(long, value_name = "FILE", requires = "leader_key", help_heading = LEADER_HEADING)]
+    leader_cert: Option<PathBuf>,
+    /// Its key
+    #[arg(long, value_name = "FILE", requires = "leader_cert", help_heading = LEADER_HEADING)]
+    leader_key: Option<PathBuf>,
+    /// As --data
+    #[arg(long, value_name = "FOLDER", help_heading = LEADER_HEADING)]
+    leader_data: Option<PathBuf>,
+}
+
+impl LeaderTarget {
+    /// The API of the leader's cluster, if its URL is given. Credentials are those of `own` unless any are given for the leader.
+    ///
+    /// # Errors
+    /// As [`Target::resolve`].
+    pub(crate) fn api(&self, own: &Target) -> Result<Option<Api>> {
+        let Some(url) = &self.leader_url else { return Ok(None) };
+        let mut target = Target {
+            url: Some(url.clone()),
+            cacert: self.leader_cacert.clone().or_else(|| own.cacert.clone().filter(|_| self.leader_data.is_none())),
+            user: self.leader_user.clone(),
+            password_file: self.leader_password_file.clone(),
+            cert: self.leader_cert.clone(),
+            key: self.leader_key.clone(),
+            data: self.leader_data.clone(),
+        };
+        if target.password_file.is_some() && target.user.is_none() {
+            target.user = own.user.as_deref().and_then(|user| user.split(':').next()).map(str::to_owned);
+        } else if target.user.is_none() && target.cert.is_none() && target.data.is_none() {
+            (target.user, target.password_file) = (own.user.clone(), own.password_file.clone());
+            (target.cert, target.key) = (own.cert.clone(), own.key.clone());
+        }
+        target.api().map(Some)
+    }
+}
+
+impl Target {
+    /// Returns the URL to call, and the TLS settings and credentials for it.
+    ///
+    /// # Errors
+    /// A file cannot be read; a user has no password.
+    pub(crate) fn resolve(&self) -> Result<(String, Access)> {
+        let config = Config::load(&ConfigSources { file: variable("TANDEM_CONFIG").map(PathBuf::from), ..super::environment() });
+        // A client command must work even if the node configuration is invalid.
+        let config = config.unwrap_or_default();
+        let folder = Folder::of(&self.data.clone().unwrap_or_else(|| config.data_path()));
+        let is_plain = HTTP_TLS.explicit(&config) == Some(false) || SECURITY_DISABLED.explicit(&config) == Some(true);
+        let scheme = if folder.is_secured() && !is_plain { "https" } else { "http" };
+        let url = self.url.clone().or_else(|| variable("TANDEM_URL")).unwrap_or_else(|| format!("{scheme}://127.0.0.1:9200"));
+        let given = self.cacert.clone().or_else(|| variable("TANDEM_CACERT").map(PathBuf::from));
+        let is_local = self.data.is_some() || is_loopback(&split_url(&url)?.0);
+        let is_own = url.starts_with("https://") && is_local && given.is_none() && fs::exists(&folder.authority_file());
+        let trusted = given.or_else(|| is_own.then(|| folder.authority_file())).map(|path| fs::read(&path)).transpose()?;
+        let certificate = match (&self.cert, &self.key) {
+            (Some(certificate), Some(key)) => Some(Issued { certificate: text(certificate)?, key: text(key)? }),
+            _ => None,
+        };
+        // The initial password is sent only to a server that is verified to belong to the same cluster.
+        let first_password = (is_own && certificate.is_none()).then(|| text(&folder.password_file()).ok()).flatten();
+        Ok((url, Access { trusted, certificate, authorization: self.authorization(first_password)? }))
+    }
+
+    /// The API of the node.
+    ///
+    /// # Errors
+    /// As [`Self::resolve`].
+    pub(crate) fn api(&self) -> Result<Api> {
+        let (url, access) = self.resolve()?;
+        let path = |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
+        let options = [
+            ("--url", self.url.clone()),
+            ("--cacert", path(&self.cacert)),
+            // The password is never included.
+            ("--user", self.user.as_deref().and_then(|user| user.split(':').next()).map(str::to_owned)),
+            ("--password-file", path(&self.password_file)),
+            ("--cert", path(&self.cert)),
+            ("--key", path(&self.key)),
+            ("--data", path(&self.data)),
+        ];
+        Ok(Api::new(url, access).reached_by(&options.into_iter().filter_map(|(name, value)| Some((name, value?))).collect::<Vec<_>>()))
+    }
+
+    fn authorization(&self, first_password: Option<String>) -> Result<Option<String>> {
+        let user = self.user.clone().or_else(|| variable("TANDEM_USER"));
+        let (name, typed) = match user.as_deref().map(|user| (user, user.split_once(':'))) {
+            Some((_, Some((name, password)))) => (name, Some(password.to_owned())),
+            Some((name, None)) => (name, None),
+            None => ("admin", None),
+        };
+        let from_file = self.password_file.as_deref().map(text).transpose()?;
+        let password = typed.or(from_file).or_else(|| variable("TANDEM_PASSWORD")).or_else(|| first_password.filter(|_| name == "admin"));
+        match password {
+            Some(password) => {
+                let pair = format!("{name}:{}", password.trim_end_matches(['\r', '\n']));
+                Ok(Some(format!("Basic {}", base64::engine::general_purpose::STANDARD.encode(pair))))
+            }
+            None if user.is_some() => Err(Error::illegal_argument(format!("[{name}] needs --password-file or $TANDEM_PASSWORD"))),
+            None => Ok(None),
+        }
+    }
+
+    /// Sends a request whose `url` this target fills in.
+    ///
+    /// # Errors
+    /// As [`Self::resolve`]; no response within `limit`.
+    pub(crate) async fn send(&self, request: Request, limit: Duration) -> Result<Response> {
+        let (url, access) = self.resolve()?;
+        send(&Request { url, ..request }, &access, limit).await
+    }
+
+    /// Sends a request with an optional JSON body, and returns the status and the response. A response that is not JSON becomes a string.
+    ///
+    /// # Errors
+    /// As [`Self::send`].
+    pub(crate) async fn json(&self, method: &str, path: &str, body: Option<&Value>) -> Result<(u16, Value)> {
+        let request = Request {
+            method: method.to_owned(),
+            path: path.to_owned(),
+            body: body.map(|body| body.to_string().into_bytes()).unwrap_or_default(),
+            content_type: "application/json".to_owned(),
+            ..Request::default()
+        };
+        let response = self.send(request, ANSWER_WAIT_MAX).await?;
+        let answer = serde_json::from_slice(&response.body).unwrap_or_else(|_| Value::from(String::from_utf8_lossy(&response.body)));
+        Ok((response.status, answer))
+    }
+}
+
+/// Returns the response of a successful request, or else the server's reason as an error.
+pub(crate) fn succeeded((status, answer): (u16, Value)) -> Result<Value> {
+    if status < 400 {
+        return Ok(answer);
+    }
+    let reason = [&answer["error"]["reason"], &answer["error"], &answer["message"], &answer].into_iter().find_map(Value::as_str);
+    let reason = escaped(&reason.map_or_else(|| answer.to_string(), str::to_owned), &[]);
+    Err(Error::named(answer["error"]["type"].as_str().unwrap_or("exception"), status, format!("status {status}: {reason}")))
+}
+
+fn is_loopback(authority: &str) -> bool {
+    let host = authority.rsplit_once(':').map_or(authority, |(host, _)| host).trim_matches(['[', ']']);
+    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
+}
+
+fn variable(name: &str) -> Option<String> {
+    std::env::var(name).ok().filter(|value| !value.is_empty())
+}
+
+fn text(path: &Path) -> Result<String> {
+    Ok(String::from_utf8_lossy(&fs::read(path)?).into_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_suggested_command_reaches_the_same_node_and_has_no_password() {
+        let target = Target { url: Some("http://a:1".to_owned()), user: Some("joe:secret".to_owned()), ..Target::default() };
+        assert_eq!(target.api().unwrap().command("doctor"), "tandem doctor --url http://a:1 --user joe");
+    }
+}

@@ -1,0 +1,70 @@
+//! A node that is about to stop hands over the role of cluster manager and its primaries, so that nobody has to detect its failure.
+//!
+//! Both are skipped unless the other nodes have a quorum, as when the whole cluster stops. If a step fails, fault detection does the same
+//! a little later.
+
+use super::quorum;
+use crate::service::ClusterService;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::{Action, Context, NodeId, Subject, log};
+use tandem_state::command::{Command, NodeLeft};
+use tandem_state::{ClusterState, CopyState, ShardRouting};
+
+/// How long the election of a successor may take.
+const ELECTION_LIMIT: Duration = Duration::from_secs(4);
+/// How long a node waits for the recovery of replicas of which it has the only started copy.
+const RECOVERY_LIMIT: Duration = Duration::from_secs(5);
+/// How long the cluster may take to record that the node has left.
+const LEAVE_LIMIT: Duration = Duration::from_secs(1);
+const LOOK_INTERVAL: Duration = Duration::from_millis(50);
+const ACTION: Action = Action("internal:cluster/coordination/leave");
+
+impl ClusterService {
+    /// Lets another node become cluster manager, and recovering replicas catch up. This node serves as before meanwhile.
+    #[tandem_common::boxed]
+    pub async fn prepare_to_leave(&self) {
+        if !self.has_successors().await {
+            return;
+        }
+        self.raft.resign();
+        self.wait_for_successors(ELECTION_LIMIT, &|| self.raft.leader().is_none_or(|leader| leader.is_me)).await;
+        self.wait_for_successors(RECOVERY_LIMIT, &|| is_awaited(&self.state(), &self.node.id)).await;
+    }
+
+    /// Takes this node out of the cluster state for the rest of this process, which promotes the replicas of its primaries.
+    #[tandem_common::boxed]
+    pub async fn leave(&self) {
+        self.is_leaving.store(true, Ordering::Relaxed);
+        if self.raft.leader().is_none_or(|leader| leader.is_me) || !self.has_successors().await {
+            return;
+        }
+        let left = NodeLeft { node: self.node.id.clone(), session: self.node.session, reason: "shut down".to_owned() };
+        match self.submit(&Context::with_timeout(Subject::Node, ACTION, LEAVE_LIMIT), Command::NodeLeft(left)).await {
+            Ok(_) => log::info!("this node has left the cluster"),
+            Err(error) => log::info!(%error, "the cluster has not confirmed that this node leaves"),
+        }
+    }
+
+    async fn has_successors(&self) -> bool {
+        self.is_member() && quorum::remains_without_this_node(self).await
+    }
+
+    async fn wait_for_successors(&self, limit: Duration, condition: &(dyn Fn() -> bool + Sync)) {
+        let end = clock::now() + limit;
+        while condition() && clock::now() < end && self.has_successors().await {
+            clock::sleep(LOOK_INTERVAL).await;
+        }
+    }
+}
+
+/// Whether `node` has the only started copy of a shard of which another is recovering, or is about to.
+fn is_awaited(state: &ClusterState, node: &NodeId) -> bool {
+    let is_here = |copy: &ShardRouting| copy.node.as_ref() == Some(node);
+    state.routing.values().flat_map(|routing| &routing.shards).any(|copies| {
+        let is_sole =
+            copies.iter().any(|copy| copy.is_started() && is_here(copy)) && copies.iter().filter(|copy| copy.is_started()).count() == 1;
+        is_sole && copies.iter().any(|copy| copy.state == CopyState::Initializing || copy.is_throttled())
+    })
+}

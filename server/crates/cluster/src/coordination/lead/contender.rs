@@ -1,0 +1,224 @@
+//! A contender is one of the two clusters that have the data of a group. While it holds the lead, it renews its lease and revises the
+//! record. Otherwise it waits to stand for election.
+
+use super::election::Election;
+use super::renewal::Renewals;
+use super::{Ask, Held, Reply, Request, Standing};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::env::clock::Instant;
+use tandem_state::lead::{Change, Mode, Phase, Record, Seat, Terms};
+
+/// How long the holder may be without any active primary before it hands the lead to an heir.
+const STALL_LIMIT: Duration = Duration::from_secs(30);
+/// How long the winner of an election may take to promote its indices before it releases the lead.
+const PROMOTION_LIMIT: Duration = Duration::from_secs(60);
+/// How long a `_promote` claim lasts beyond the time for an election. It must expire, because the requesting node may have died.
+const CLAIM_LIMIT: Duration = Duration::from_secs(120);
+
+/// What a contender needs to know about its cluster, besides the stored lead.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Situation {
+    /// Whether the group is followed here.
+    pub follows: bool,
+    /// Whether the indices could accept writes: on a follower, after a promotion; on a leader, on at least one shard.
+    pub is_fit: bool,
+    /// Whether the other contender has every acknowledged write, and all further ones wait for it.
+    pub is_complete: bool,
+    /// An upper bound on this follower's lag; `None` if unknown.
+    pub lag: Option<Duration>,
+    /// Whether this cluster's own voter could vote for it.
+    pub is_free: bool,
+    /// The latest `Lead::fence` that is in effect: every node that can still acknowledge writes knows of it.
+    pub fenced: u64,
+}
+
+/// An action for the caller. Except for `Send`, a step is returned repeatedly until the stored state shows that it is done.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Step {
+    /// Send a request, and pass its outcome to [`Contender::hear`].
+    Send(Request),
+    /// Commit a change.
+    Commit(Change),
+    /// Wait until all nodes know of this `Lead::fence`.
+    Fence(u64),
+    /// Promote the indices of the group.
+    Promote,
+    /// Follow the other contender.
+    Rejoin,
+}
+
+/// The cluster manager's in-memory state as the contender for one group.
+#[derive(Debug, Default)]
+pub struct Contender {
+    renewals: Renewals,
+    election: Election,
+    /// The highest epoch that any voter has voted in.
+    highest_epoch: u64,
+    /// The newest record that a voter has sent.
+    newest: Option<Arc<Record>>,
+    /// The epoch and phase of the record, and when they were first seen.
+    phase: Option<(u64, Phase, Instant)>,
+    unfit_since: Option<Instant>,
+    claimed_since: Option<Instant>,
+}
+
+impl Contender {
+    /// Returns the steps to run now.
+    pub fn poll(&mut self, seat: Seat<'_>, situation: &Situation, now: Instant) -> Vec<Step> {
+        let record = &seat.vote.record;
+        self.note_times(seat, situation, now);
+        if let Some(newer) = self.newest.as_ref().filter(|newest| newest.version() > record.version()) {
+            return vec![Step::Commit(Change::Learn(Arc::clone(newer)))];
+        }
+        let mut steps = Vec::new();
+        if lasts(self.claimed_since, CLAIM_LIMIT + record.terms.lease * 2, now) {
+            steps.push(Step::Commit(Change::Claim(false)));
+        }
+        if seat.is_holder() {
+            steps.extend(self.hold(seat, situation, now));
+            steps.extend(self.renewals.due(record, now).into_iter().map(Step::Send));
+        } else if record.terms.mode == Mode::Off && (situation.follows || !seat.lead.is_enforced) {
+            return vec![Step::Commit(Change::Leave)];
+        } else if record.phase == Phase::Open && record.terms.rejoin && seat.lead.is_enforced && !situation.follows {
+            steps.push(Step::Rejoin);
+        }
+        self.elect(seat, situation, now, &mut steps);
+        steps
+    }
+
+    /// Records the reply to a request that was sent at `sent`. `None` means that no reply arrived in time.
+    pub fn hear(&mut self, request: &Request, reply: Option<&Reply>, sent: Instant, now: Instant) {
+        match request.ask {
+            Ask::Renew(_) => self.renewals.hear(request, reply, sent, now),
+            Ask::PreVote | Ask::Vote(_) => self.election.hear(request, reply, sent),
+        }
+        let Some(reply) = reply else { return };
+        self.highest_epoch = self.highest_epoch.max(reply.epoch);
+        if reply.newer.as_ref().map(|newer| newer.version()) > self.newest.as_ref().map(|newest| newest.version()) {
+            self.newest.clone_from(&reply.newer);
+        }
+    }
+
+    /// Returns the lease that the voters have granted in the record's epoch.
+    pub fn lease(&self, record: &Record) -> Option<Held> {
+        self.renewals.lease(record)
+    }
+
+    /// Whether a quorum would vote for this cluster now.
+    pub fn could_win(&self, record: &Record, now: Instant) -> bool {
+        self.election.has_quorum(record, now)
+    }
+
+    fn note_times(&mut self, seat: Seat<'_>, situation: &Situation, now: Instant) {
+        let record = seat.record();
+        if self.phase.is_none_or(|(epoch, phase, _)| (epoch, phase) != (record.epoch, record.phase)) {
+            self.phase = Some((record.epoch, record.phase, now));
+        }
+        self.unfit_since = (!situation.is_fit).then(|| self.unfit_since.unwrap_or(now));
+        self.claimed_since = seat.lead.is_claimed.then(|| self.claimed_since.unwrap_or(now));
+        self.highest_epoch = self.highest_epoch.max(seat.vote.epoch);
+    }
+
+    fn phase_lasts(&self, duration: Duration, now: Instant) -> bool {
+        lasts(self.phase.map(|(.., since)| since), duration, now)
+    }
+
+    /// Returns the holder's next step. The holder changes the record only after a quorum has stored the current version.
+    fn hold(&self, seat: Seat<'_>, situation: &Situation, now: Instant) -> Option<Step> {
+        let (record, lead) = (seat.record(), seat.lead);
+        let is_stored = self.renewals.have_stored(record);
+        if is_stored && (!seat.is_settled() || lead.is_forced) {
+            return Some(Step::Commit(Change::Settle(record.version())));
+        }
+        // After a vote in a higher epoch, any revision would be rejected, and proposing one would starve the election's own commit.
+        if seat.vote.epoch > record.epoch || !(is_stored || lead.is_forced) {
+            return None;
+        }
+        match record.phase {
+            Phase::Released => None,
+            Phase::Open => self.lead(seat, situation, now),
+            _ if !situation.follows => {
+                Some(propose(record, Record { phase: Phase::Open, heirs: BTreeSet::from([seat.me.to_owned()]), ..record.revised() }))
+            }
+            Phase::Taken if !self.phase_lasts(PROMOTION_LIMIT, now) => Some(Step::Promote),
+            Phase::TakenByHand if lead.is_claimed => None,
+            _ => Some(propose(record, Record { phase: Phase::Released, ..record.revised() })),
+        }
+    }
+
+    /// Returns the next step in the `Open` phase. Removing an heir has priority, because writes are blocked until that is stored.
+    fn lead(&self, seat: Seat<'_>, situation: &Situation, now: Instant) -> Option<Step> {
+        let (record, lead) = (seat.record(), seat.lead);
+        let is_heir = record.heirs.contains(seat.other());
+        let fence = (situation.fenced < lead.fence).then_some(Step::Fence(lead.fence));
+        let wanted = lead.wanted.as_ref().filter(|wanted| **wanted != record.terms);
+        if record.terms.mode == Mode::Off {
+            (!self.renewals.are_waiting()).then_some(Step::Commit(Change::Leave))
+        } else if situation.follows {
+            // A rejoin that an earlier cluster manager began has been committed late.
+            Some(Step::Promote)
+        } else if is_heir && !situation.is_complete {
+            Some(propose(record, Record { heirs: BTreeSet::from([seat.me.to_owned()]), ..record.revised() }))
+        } else if lead.is_yielding {
+            fence.or_else(|| Some(propose(record, Record { phase: Phase::Released, ..record.revised() })))
+        } else if is_heir && record.is_automatic() && lasts(self.unfit_since, STALL_LIMIT, now) {
+            Some(Step::Commit(Change::Yield(record.epoch)))
+        } else if record.old_witness.is_some() {
+            Some(propose(record, Record { old_witness: None, ..record.revised() }))
+        } else if let Some(terms) = wanted {
+            let is_armed_now = terms.mode == Mode::Automatic && !record.is_automatic();
+            fence.filter(|_| is_armed_now).or_else(|| Some(propose(record, with_terms(record, terms))))
+        } else if !is_heir && situation.is_complete {
+            let heirs = record.contenders.iter().map(|contender| contender.uuid.clone()).collect();
+            Some(propose(record, Record { heirs, ..record.revised() }))
+        } else {
+            None
+        }
+    }
+
+    /// Runs the election. While the leader is healthy, a follower still sends a pre-vote once per lease, to learn of newer records and
+    /// unreachable voters.
+    fn elect(&mut self, seat: Seat<'_>, situation: &Situation, now: Instant, steps: &mut Vec<Step>) {
+        let record = &seat.vote.record;
+        self.election.review(record, self.highest_epoch, now);
+        let is_needed = match record.phase {
+            _ if !seat.is_holder() => situation.is_free,
+            // After a release, give the other contender time to win first.
+            Phase::Released => seat.lead.is_claimed || self.phase_lasts(record.terms.lease * 2, now),
+            // A voter that has voted in a failed election no longer grants leases in this epoch.
+            _ => self.highest_epoch > record.epoch,
+        };
+        if seat.is_holder() && !is_needed {
+            return;
+        }
+        let standing = Standing::of(seat, situation);
+        let stands = standing.may_stand() && (record.is_automatic() || standing == Standing::Holder);
+        if stands && self.election.has_quorum(record, now) {
+            match self.election.epoch() {
+                None if is_needed => self.election.begin(Some((self.highest_epoch + 1, now + record.terms.lease))),
+                Some(epoch) if seat.vote.epoch == epoch && seat.vote.candidate == seat.me => {
+                    steps.push(propose(record, standing.first_record(seat.me, record, epoch)));
+                }
+                _ => {}
+            }
+        }
+        let interval = if is_needed { record.terms.retry_pause() } else { record.terms.lease };
+        steps.extend(self.election.due(record, interval, now).into_iter().map(Step::Send));
+    }
+}
+
+fn propose(record: &Record, next: Record) -> Step {
+    Step::Commit(Change::Propose(record.version(), Arc::new(next)))
+}
+
+/// Returns the next revision, with `terms`. If the witness changes, both the old and the new one vote at first.
+fn with_terms(record: &Record, terms: &Terms) -> Record {
+    let old_witness = (terms.witness.uuid != record.terms.witness.uuid).then(|| record.terms.witness.clone());
+    Record { terms: terms.clone(), old_witness, ..record.revised() }
+}
+
+fn lasts(since: Option<Instant>, duration: Duration, now: Instant) -> bool {
+    since.is_some_and(|since| now >= since + duration)
+}

@@ -1,0 +1,37 @@
+//! The lead as a lease, and the two checks that a request has to pass.
+
+use tandem_common::env::clock::Instant;
+use tandem_common::planted::{self, Bug};
+use tandem_state::lead::{Blocked, Seat};
+
+/// A lease on the lead, timed by the local node's clock. A later epoch or expiry compares greater.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Held {
+    /// The epoch in which it is valid.
+    pub epoch: u64,
+    /// When it expires.
+    pub until: Instant,
+}
+
+/// Checks that a node holds the lead, and returns its epoch.
+///
+/// # Errors
+/// The reason why the node does not hold the lead.
+pub fn may_serve(seat: Seat<'_>, held: Option<Held>, now: Instant) -> Result<u64, Blocked> {
+    let epoch = seat.open_epoch()?;
+    match held.filter(|held| held.epoch == epoch) {
+        None => Err(Blocked::Opening),
+        Some(held) if now >= held.until => Err(Blocked::Expired),
+        Some(_) => Ok(epoch),
+    }
+}
+
+/// Checks that a write may be acknowledged. Call it after the write's last wait. `is_complete` means that the other contender is known to
+/// have the write.
+///
+/// # Errors
+/// The lead is not held, or the other contender could take over without the write.
+pub fn may_acknowledge(seat: Seat<'_>, held: Option<Held>, now: Instant, is_complete: bool) -> Result<u64, Blocked> {
+    let epoch = if planted::is(Bug::LeadCheckedBeforeWait) { seat.record().epoch } else { may_serve(seat, held, now)? };
+    if is_complete || !seat.other_may_be_heir() { Ok(epoch) } else { Err(Blocked::Heirs) }
+}

@@ -1,0 +1,149 @@
+//! Tests of specific message orders, and of decisions that the simulation does not reach.
+
+use super::{Ask, Contender, Decision, Reply, Request, Situation, Standing, Step, Voter};
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::env::clock::{self, Instant};
+use tandem_state::groups::Peer;
+use tandem_state::lead::{Change, Leads, Mode, Phase, Record, Terms, VOTES_MAX};
+
+fn peer(uuid: &str) -> Peer {
+    Peer { uuid: uuid.into(), name: uuid.into() }
+}
+
+/// East leads with a lease of 16 s, which binds a voter for 17 s.
+fn record() -> Record {
+    let lease = Duration::from_secs(16);
+    let terms = Terms { mode: Mode::Automatic, witness: peer("w"), lease, max_loss: Duration::ZERO, rejoin: true, roles: None };
+    Record { terms: terms.clone(), ..Record::first("id".into(), "shop".into(), peer("east"), peer("west"), terms) }
+}
+
+fn request(record: &Record, ask: Ask) -> Request {
+    Request { to: "w".into(), record: Arc::new(record.clone()), ask }
+}
+
+struct Witness {
+    leads: Leads,
+    voter: Voter,
+    origin: Instant,
+}
+
+impl Witness {
+    /// Its first ticket is 7.
+    fn new() -> Self {
+        Self { leads: Leads::default(), voter: Voter::new(7), origin: clock::now() }
+    }
+
+    fn ask(&mut self, second: u64, caller: &str, record: &Record, ask: Ask) -> Reply {
+        let now = self.origin + Duration::from_secs(second);
+        loop {
+            match self.voter.decide(self.leads.votes.get("id"), caller, &request(record, ask), now, now) {
+                Decision::Reply(reply) => return reply,
+                Decision::Store(change) => self.leads.apply("w", "id", &change).unwrap(),
+            }
+        }
+    }
+}
+
+#[test]
+fn a_holder_that_receives_no_replies_does_not_block_the_voter() {
+    let (mut witness, record) = (Witness::new(), record());
+    assert!(witness.ask(0, "east", &record, Ask::Renew(7)).is_granted);
+    assert!(!witness.ask(10, "east", &record, Ask::Renew(7)).is_granted);
+    assert!(!witness.ask(16, "west", &record, Ask::Vote(2)).is_granted);
+    assert!(witness.ask(17, "west", &record, Ask::Vote(2)).is_granted);
+    assert!(!witness.ask(17, "east", &record, Ask::Renew(8)).is_granted);
+}
+
+#[test]
+fn a_new_cluster_manager_waits_a_whole_lease_unless_the_lead_is_released() {
+    let (mut witness, record) = (Witness::new(), record());
+    witness.ask(0, "east", &record, Ask::Renew(7));
+    witness.voter = Voter::new(9);
+    assert!(!witness.ask(100, "west", &record, Ask::PreVote).is_granted);
+    assert!(!witness.ask(116, "west", &record, Ask::Vote(2)).is_granted);
+    assert!(witness.ask(116, "west", &Record { phase: Phase::Released, ..record.revised() }, Ask::Vote(2)).is_granted);
+}
+
+#[test]
+fn an_old_record_neither_replaces_a_newer_one_nor_wins_a_vote() {
+    let longer = Record { heirs: ["east".to_owned(), "west".to_owned()].into(), ..record() };
+    let (mut witness, shorter) = (Witness::new(), record().revised());
+    witness.ask(0, "east", &shorter, Ask::Renew(7));
+    assert!(!witness.ask(1, "east", &longer, Ask::Renew(8)).is_granted);
+    let reply = witness.ask(100, "west", &longer, Ask::Vote(2));
+    assert_eq!((reply.is_granted, reply.newer.as_deref()), (false, Some(&shorter)));
+}
+
+#[test]
+fn a_voter_answers_only_the_contenders_of_the_record_that_it_has_stored() {
+    let (mut witness, record) = (Witness::new(), record());
+    witness.ask(0, "east", &record, Ask::PreVote);
+    let check = |me: &str, caller: &str, record: &Record| {
+        Voter::check(me, witness.leads.votes.get("id"), caller, &request(record, Ask::PreVote)).map_err(|error| error.status())
+    };
+    assert_eq!(check("w", "west", &record), Ok(()));
+    assert_eq!(check("w", "north", &record), Err(403));
+    assert_eq!(check("w", "north", &Record { contenders: [peer("east"), peer("north")], ..record.revised() }), Err(403));
+    assert_eq!(check("wiped", "west", &record), Err(400));
+    assert_eq!(check("w", "west", &Record { epoch: u64::MAX, ..record.clone() }), Err(400));
+    assert_eq!(check("w", "west", &Record { terms: Terms { lease: Duration::MAX, ..record.terms.clone() }, ..record }), Err(400));
+}
+
+#[test]
+fn while_the_witness_changes_one_contender_needs_both_witnesses() {
+    let joint = Record { old_witness: Some(peer("old")), ..record() };
+    let is_quorum = |voters: &[&str]| joint.is_quorum(&|voter| voters.contains(&voter));
+    assert!(is_quorum(&["east", "west"]) && is_quorum(&["west", "old", "w"]));
+    assert!(!is_quorum(&["east", "w"]) && !is_quorum(&["east", "old"]) && !is_quorum(&["old", "w"]));
+}
+
+#[test]
+fn a_follower_that_is_no_heir_stands_only_within_max_loss_or_by_hand() {
+    let standing = |max_loss: u64, lag: Option<u64>, claim: Change| {
+        let (mut leads, mut record) = (Leads::default(), record());
+        record.terms.max_loss = Duration::from_secs(max_loss);
+        leads.apply("west", "id", &Change::Join(Arc::new(record))).unwrap();
+        leads.apply("west", "id", &claim).unwrap();
+        let situation = Situation { follows: true, is_fit: true, lag: lag.map(Duration::from_secs), ..Situation::default() };
+        Standing::of(leads.seat("west", "shop").unwrap(), &situation)
+    };
+    assert_eq!(standing(0, Some(0), Change::Claim(false)), Standing::NoHeir);
+    assert_eq!(standing(30, Some(30), Change::Claim(false)), Standing::WithinMaxLoss);
+    assert_eq!(standing(30, Some(31), Change::Claim(false)), Standing::NoHeir);
+    assert_eq!(standing(30, None, Change::Claim(false)), Standing::NoHeir);
+    assert_eq!(standing(0, None, Change::Claim(true)), Standing::ByHand);
+}
+
+#[test]
+fn a_holder_that_has_voted_in_a_higher_epoch_proposes_no_revision() {
+    let (mut leads, mut contender, now) = (Leads::default(), Contender::default(), clock::now());
+    leads.apply("east", "id", &Change::Join(Arc::new(record()))).unwrap();
+    // The follower is complete, so the holder has a revision to propose once its record is granted.
+    let situation = Situation { is_fit: true, is_complete: true, ..Situation::default() };
+    for step in contender.poll(leads.seat("east", "shop").unwrap(), &situation, now) {
+        if let Step::Send(request) = step {
+            contender.hear(&request, Some(&Reply { is_granted: true, ticket: 1, epoch: 1, newer: None }), now, now);
+        }
+    }
+    let mut commits = |leads: &Leads| {
+        contender.poll(leads.seat("east", "shop").unwrap(), &situation, now).iter().any(|step| matches!(step, Step::Commit(_)))
+    };
+    assert!(commits(&leads));
+    leads.apply("east", "id", &Change::Promise(2, "east".into())).unwrap();
+    assert!(!commits(&leads));
+}
+
+#[test]
+fn a_full_witness_makes_room_only_by_dropping_a_failover_that_is_off() {
+    let mut leads = Leads::default();
+    let mut learn = |number: usize, revision: u64, mode: Mode| {
+        let mut record = Record { id: number.to_string(), revision, ..record() };
+        record.terms.mode = mode;
+        leads.apply("w", &number.to_string(), &Change::Learn(Arc::new(record))).is_ok()
+    };
+    assert!((0..VOTES_MAX).all(|number| learn(number, 0, Mode::Automatic)));
+    assert!(!learn(VOTES_MAX, 0, Mode::Automatic));
+    assert!(learn(5, 1, Mode::Off) && learn(VOTES_MAX, 0, Mode::Automatic));
+    assert!(leads.votes.len() == VOTES_MAX && !leads.votes.contains_key("5"));
+}

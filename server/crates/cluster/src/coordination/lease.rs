@@ -1,0 +1,128 @@
+//! The node lease, which a node needs to serve writes. It bounds how long a node can serve without knowing that it was fenced.
+//!
+//! The cluster manager grants leases only to members, and only after a quorum has confirmed its leadership in a round that began after the
+//! request arrived. The lease is timed from when the request was *sent*. It takes effect once this node has applied everything committed
+//! before the response. So any change that fences this node is either known to it or newer than the start of the lease.
+//!
+//! The leads of replication groups are delivered with the node lease, and are timed in the same way.
+
+use super::discovery::JOIN_LIMIT;
+use super::fault_detection;
+use crate::service::ClusterService;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+use tandem_common::env::clock::{self, Instant};
+use tandem_common::{Action, Context, Error, NodeId, Result, Tasks, log};
+use tandem_proto::cluster as wire;
+use tandem_state::NODE_LEASE;
+use tokio::sync::watch;
+
+/// How often the lease is renewed. A failed renewal is retried sooner.
+const RENEW_INTERVAL: Duration = Duration::from_secs(1);
+const RETRY_INTERVAL: Duration = Duration::from_millis(30);
+/// The time from one renewal to the next if the cluster manager changes in between.
+const FRESH_FOR: Duration = Duration::from_secs(4);
+/// How long one renewal may take.
+const RENEW_LIMIT: Duration = Duration::from_secs(2);
+/// The timeout for probing a node that requests a lease but is not a member.
+const PROBE_LIMIT: Duration = Duration::from_millis(500);
+/// The type of the error for a caller that the cluster manager does not count as a member.
+const NOT_A_MEMBER: &str = "not_a_member_exception";
+
+/// The expiry time of this node's lease.
+#[derive(Debug)]
+pub(crate) struct Lease {
+    until: watch::Sender<Option<Instant>>,
+}
+
+impl Default for Lease {
+    fn default() -> Self {
+        Self { until: watch::channel(None).0 }
+    }
+}
+
+impl Lease {
+    /// Whether the lease is valid.
+    pub(crate) fn runs(&self) -> bool {
+        self.until.borrow().is_some_and(|until| clock::now() < until)
+    }
+
+    /// Whether the lease was renewed within the time that an election takes.
+    pub(crate) fn is_fresh(&self) -> bool {
+        self.until.borrow().is_some_and(|until| clock::now() + NODE_LEASE < until + FRESH_FOR)
+    }
+
+    /// Waits up to `limit` for a valid lease. Returns whether there is one.
+    pub(crate) async fn wait(&self, limit: Duration) -> bool {
+        if self.runs() {
+            return true;
+        }
+        let mut until = self.until.subscribe();
+        let running = async { until.wait_for(|until| until.is_some_and(|until| clock::now() < until)).await.is_ok() };
+        clock::timeout(limit, running).await == Some(true)
+    }
+
+    fn extend(&self, sent: Instant) {
+        self.until.send_modify(|until| *until = Some(until.map_or(sent + NODE_LEASE, |before| before.max(sent + NODE_LEASE))));
+    }
+}
+
+/// Renews the lease for as long as the node runs.
+pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
+    let service = service.clone();
+    tasks.spawn("cluster-manager-lease", async move {
+        loop {
+            let (sent, was_member) = (clock::now(), service.is_member());
+            let pause = match clock::timeout(RENEW_LIMIT, renew(&service)).await {
+                Some(Ok(())) => {
+                    service.lease.extend(sent);
+                    RENEW_INTERVAL
+                }
+                Some(Err(error)) if error.type_name() == NOT_A_MEMBER && was_member && service.is_member() => {
+                    if join_again(&service).await.is_ok() { RETRY_INTERVAL } else { RENEW_INTERVAL }
+                }
+                Some(Err(_)) | None => RETRY_INTERVAL,
+            };
+            service.until_leads_are_due(pause).await;
+        }
+    });
+}
+
+/// Rejoins the cluster. A removed non-voter receives no more log entries, so its own cluster state may never show the removal.
+async fn join_again(service: &ClusterService) -> Result<()> {
+    let address = service.manager_address()?.filter(|_| !service.is_leaving.load(Ordering::Relaxed));
+    let address = address.ok_or_else(crate::raft::not_discovered)?;
+    log::warn!("the cluster manager has removed this node; rejoining");
+    service.peers.join(&address, service.join_request()?, JOIN_LIMIT).await.map(drop)
+}
+
+/// Requests a lease from the cluster manager, then waits until this node has applied everything committed before the grant.
+pub(crate) async fn renew(service: &ClusterService) -> Result<()> {
+    let request = wire::LeaseRequest { node_id: service.node.id.to_string(), session: service.node.session.0 };
+    let sent = clock::lease_now();
+    let wire::LeaseResponse { version, leads } = match service.manager_address()? {
+        None => grant(service, &request).await?,
+        Some(address) => service.peers.lease(&address, request, RENEW_LIMIT).await?,
+    };
+    let context = Context::with_timeout(tandem_common::Subject::Node, Action("internal:cluster/lease"), RENEW_LIMIT);
+    let reached = service.wait_for(&context, |state| (state.version >= version).then_some(())).await;
+    reached.ok_or_else(crate::raft::not_discovered)?;
+    service.note_leads(leads, sent);
+    Ok(())
+}
+
+/// Grants a lease to a member. The response names the cluster state version that the member must apply first.
+pub(crate) async fn grant(service: &ClusterService, request: &wire::LeaseRequest) -> Result<wire::LeaseResponse> {
+    service.raft.confirm_leadership().await?;
+    let state = service.state();
+    let member = state.nodes.values().any(|node| node.id.as_str() == request.node_id && node.session.0 == request.session);
+    if member {
+        return Ok(wire::LeaseResponse { version: state.version, leads: service.leads_left(&state) });
+    }
+    // Tell only a reachable process to rejoin. One that is stopping, or is behind a one-way partition, would be removed again.
+    let address = service.address_of(NodeId(request.node_id.clone()).raft_id()).ok_or_else(crate::raft::not_discovered)?;
+    match fault_detection::ask(service, &address, PROBE_LIMIT).await {
+        Some(node) if node.session.0 == request.session => Err(Error::named(NOT_A_MEMBER, 503, "the node is not a member of the cluster")),
+        _ => Err(crate::raft::not_discovered()),
+    }
+}

@@ -1,0 +1,69 @@
+//! Detects a Raft log that was rolled back, by a restored disk or by lost writes, before the node takes part in Raft.
+//!
+//! Every log entry records how far each node had acknowledged the log, so a restarting node asks its peers for its own position.
+
+use super::discovery::{DiscoveryConfig, is_another_cluster, probe_all};
+use super::quorum::is_majority;
+use crate::raft::{LogPosition, not_discovered};
+use crate::service::ClusterService;
+use futures::stream::StreamExt as _;
+use std::collections::BTreeSet;
+use std::pin::pin;
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::{Error, Result, log};
+
+/// How long to wait for each further response once a quorum has responded.
+const LAST_WAIT: Duration = Duration::from_millis(300);
+
+/// Lets this node take part in Raft, unless a peer reports that it acknowledged more than its log holds.
+///
+/// # Errors
+/// No quorum answers yet; `illegal_state_exception` for a rollback, unless `discovery.accept_old_metadata` is set.
+pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig) -> Result<()> {
+    let (voters, _) = service.raft.members();
+    let (remembered, cluster_uuid) = (service.raft.remembered(), service.state().cluster_uuid.clone());
+    let mut heard = BTreeSet::from([service.node.id.raft_id()]);
+    let mut confirmed = None;
+    // The voters may have changed, so a peer that has a cluster manager counts as a quorum.
+    let mut managed = false;
+    let mut answers = pin!(probe_all(service, config));
+    loop {
+        let enough = managed || is_majority(&heard, &voters);
+        // A slow peer may be the only one that knows the position.
+        let next = if enough { clock::timeout(LAST_WAIT, answers.next()).await.flatten() } else { answers.next().await };
+        let Some((node, answer)) = next else {
+            if enough {
+                break;
+            }
+            return Err(not_discovered());
+        };
+        if is_another_cluster(&cluster_uuid, &answer.cluster_uuid) {
+            continue;
+        }
+        managed |= !answer.manager_address.is_empty();
+        heard.insert(node.raft_id);
+        // Ignore parse errors: another release may encode the position differently.
+        confirmed = confirmed.max(serde_json::from_slice::<LogPosition>(&answer.confirmed).ok());
+    }
+    let owed = confirmed.filter(|confirmed| Some(*confirmed) > remembered);
+    if let Some(owed) = owed {
+        let forgotten = rollback_error(remembered, owed);
+        if !config.accept_old_metadata {
+            return Err(forgotten);
+        }
+        log::warn!(%forgotten, "this node joins anyway, as configured");
+    }
+    service.raft.take_part(!managed, owed).await;
+    Ok(())
+}
+
+fn rollback_error(remembered: Option<LogPosition>, confirmed: LogPosition) -> Error {
+    let end = remembered.map_or_else(|| "is empty".to_owned(), |position| format!("ends at entry [{position}]"));
+    let reason = format!(
+        "the metadata of this node are older than what it has confirmed to its cluster: its Raft log {end}, but it has confirmed entry \
+         [{confirmed}]. Its data folder was restored from a copy, or its disk has lost writes. If other nodes have copies of its shards, \
+         empty the folder, and it joins as a new node. With [discovery.accept_old_metadata: true] it joins with the data that it has"
+    );
+    Error::IllegalState { reason }
+}

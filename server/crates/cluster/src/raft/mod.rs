@@ -1,0 +1,401 @@
+//! Consensus on the cluster state: openraft behind a small interface.
+//!
+//! - *What it is*: [`RaftNode`].
+//! - *Types to know*: [`log_store::LogStore`], [`state_machine::StateMachine`].
+//! - **Invariants**: no openraft type leaves this module. Log entries and the vote are synced before they are acknowledged. Waiting
+//!   commands are batched into one entry.
+//! - *How it fails*: `cluster_manager_not_discovered` while there is no Raft leader.
+//! - *How it is tested*: restarts on the same folder, torn and corrupt logs.
+
+mod log_store;
+mod network;
+mod participation;
+mod runtime;
+mod snapshot_file;
+mod state_machine;
+
+use crate::transport::Peers;
+use log_store::LogStore;
+use openraft::error::Fatal;
+use openraft::raft::{InstallSnapshotRequest, VoteRequest};
+use openraft::{BasicNode, ChangeMembers, Config, Raft, ServerState, SnapshotPolicy};
+use participation::Participation;
+use serde::{Deserialize, Serialize};
+use state_machine::StateMachine;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::Cursor;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::env::{clock, rng};
+use tandem_common::{Error, NodeId, Result, blocking, log};
+use tandem_proto::cluster::RaftKind;
+use tandem_state::ClusterState;
+use tandem_state::command::Command;
+use tokio::sync::watch;
+
+pub(crate) use participation::LogPosition;
+
+/// A submitted command. The id makes retries idempotent.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Submission {
+    pub(crate) id: u64,
+    pub(crate) command: Command,
+}
+
+/// The commands of one log entry, with the random seed and the time that they are applied with.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Batch {
+    submissions: Vec<Submission>,
+    seed: u64,
+    at_millis: i64,
+    /// The last entry that each node had acknowledged when the batch was proposed.
+    #[serde(default)]
+    confirmed: Confirmed,
+}
+
+/// Acknowledged log positions by Raft node id.
+pub(crate) type Confirmed = BTreeMap<u64, LogPosition>;
+
+/// One outcome for each change of a batch, and the version of the state that holds them.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct BatchOutcome {
+    pub(crate) outcomes: Vec<Result<()>>,
+    pub(crate) version: u64,
+}
+
+openraft::declare_raft_types!(
+    /// The type configuration for openraft.
+    pub(crate) TypeConfig: D = Batch, R = BatchOutcome, AsyncRuntime = runtime::SeamRuntime,
+);
+
+/// The Raft heartbeat interval, in milliseconds.
+const HEARTBEAT: u64 = 100;
+/// The minimum election timeout, in milliseconds. Voters also reject other candidates for this long after a heartbeat.
+const ELECTION_MIN: u64 = 400;
+const ELECTION_MAX: u64 = 600;
+/// The timeout for a small message.
+const CALL_LIMIT: Duration = Duration::from_secs(1);
+/// The timeout for a snapshot chunk. The response to the last chunk waits until the snapshot is installed.
+const SNAPSHOT_CHUNK_LIMIT: Duration = Duration::from_secs(60);
+
+/// The retry interval while the disk is full.
+const SPACE_RETRY: Duration = Duration::from_millis(250);
+/// The shutdown timeout. Raft does not stop while it waits for disk space.
+const STOP_LIMIT: Duration = Duration::from_secs(2);
+
+/// Retries `attempt` while the disk is full. Failing would take the node out of the cluster, along with data that is still readable.
+async fn once_there_is_space<T, A: Future<Output = Result<T>>>(what: &str, mut attempt: impl FnMut() -> A) -> Result<T> {
+    let mut told = false;
+    loop {
+        match attempt().await {
+            Err(Error::DiskFull { reason }) => {
+                if !std::mem::replace(&mut told, true) {
+                    log::error!(what, reason, "waiting for space on the disk");
+                }
+                clock::sleep(SPACE_RETRY).await;
+            }
+            outcome => return outcome,
+        }
+    }
+}
+
+/// This node's Raft instance.
+#[derive(Clone)]
+pub(crate) struct RaftNode {
+    raft: Raft<TypeConfig>,
+    state: watch::Receiver<Arc<ClusterState>>,
+    confirmed: watch::Receiver<Confirmed>,
+    part: Arc<Participation>,
+    /// Where the log of this node ended when it started.
+    remembered: Option<LogPosition>,
+    /// Whether this node was the Raft leader when it last stopped.
+    led: bool,
+    me: u64,
+}
+
+/// A raft leader, as far as this node knows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Leader {
+    /// The leader's Raft id.
+    pub(crate) id: u64,
+    /// Whether the leader is this node.
+    pub(crate) is_me: bool,
+}
+
+impl RaftNode {
+    /// Opens the log under `folder`. A node with existing Raft state stays silent until [`Self::take_part`] is called.
+    pub(crate) async fn open(node: &NodeId, folder: &Path, peers: Peers) -> Result<Self> {
+        let (publish, state) = watch::channel(Arc::new(ClusterState::default()));
+        let (publish_confirmed, confirmed) = watch::channel(Confirmed::new());
+        let folder = folder.to_owned();
+        let (log, machine) = blocking::run(move || {
+            let machine = StateMachine::open(&folder, publish, publish_confirmed)?;
+            Ok((LogStore::open(&folder)?, machine))
+        })
+        .await?;
+        let config = Config {
+            cluster_name: "tandem".into(),
+            heartbeat_interval: HEARTBEAT,
+            election_timeout_min: ELECTION_MIN,
+            election_timeout_max: ELECTION_MAX,
+            snapshot_policy: SnapshotPolicy::LogsSinceLast(1_000),
+            max_in_snapshot_log_to_keep: 100,
+            snapshot_max_chunk_size: network::MESSAGE_BYTES as u64,
+            install_snapshot_timeout: SNAPSHOT_CHUNK_LIMIT.as_secs() * 1_000,
+            enable_elect: false,
+            ..Config::default()
+        };
+        let config = Arc::new(config.validate().map_err(|error| Error::internal(format!("raft configuration: {error}")))?);
+        let me = node.raft_id();
+        let (led, remembered) = (log.step_down(me), log.end().max(machine.end()));
+        let part = Arc::new(Participation::silent());
+        let network = network::Network { peers, part: Arc::clone(&part), state: state.clone() };
+        let raft = Raft::new(me, config, network, log, machine).await.map_err(fatal)?;
+        let raft = Self { raft, state, confirmed, part, remembered, led, me };
+        if !raft.is_initialized().await? {
+            raft.take_part(false, None).await;
+        }
+        Ok(raft)
+    }
+
+    /// Where the log of this node ended when it started.
+    pub(crate) fn remembered(&self) -> Option<LogPosition> {
+        self.remembered
+    }
+
+    /// Whether this node takes part in Raft.
+    pub(crate) fn takes_part(&self) -> bool {
+        self.part.is_taken()
+    }
+
+    /// Lets this node take part in Raft. If the cluster is `leaderless` and this node led before its restart, it stands for election at
+    /// once. `owed` is a position that the node acknowledged but no longer has in its log.
+    pub(crate) async fn take_part(&self, leaderless: bool, owed: Option<LogPosition>) {
+        self.raft.runtime_config().elect(owed.is_none());
+        self.part.take(owed);
+        if leaderless && self.led {
+            self.elect().await;
+        }
+    }
+
+    /// Returns the last log position that node `id` is known to have acknowledged.
+    pub(crate) fn confirmed_by(&self, id: u64) -> Option<LogPosition> {
+        self.confirmed.borrow().get(&id).copied()
+    }
+
+    /// Whether this node has any Raft state.
+    pub(crate) async fn is_initialized(&self) -> Result<bool> {
+        self.raft.is_initialized().await.map_err(fatal)
+    }
+
+    /// Bootstraps a cluster with these voters. One node does this, once.
+    pub(crate) async fn begin_cluster(&self, voters: BTreeMap<u64, String>) -> Result<()> {
+        let members: BTreeMap<u64, BasicNode> = voters.into_iter().map(|(id, address)| (id, BasicNode::new(address))).collect();
+        self.raft.initialize(members).await.map_err(fatal)
+    }
+
+    /// Returns the watch channel of the locally applied cluster state.
+    pub(crate) fn state(&self) -> &watch::Receiver<Arc<ClusterState>> {
+        &self.state
+    }
+
+    /// Whether this node is the Raft leader, that is, the cluster manager. False once no quorum has acknowledged it for twice the maximum
+    /// election timeout.
+    pub(crate) fn is_manager(&self) -> bool {
+        let metrics = self.raft.metrics();
+        let metrics = metrics.borrow();
+        metrics.state == ServerState::Leader && !has_lost_quorum(&metrics)
+    }
+
+    /// Returns the current term if this node is the leader but has no recent acknowledgement from a quorum.
+    pub(crate) fn term_without_quorum(&self) -> Option<u64> {
+        let metrics = self.raft.metrics();
+        let metrics = metrics.borrow();
+        let unacknowledged = metrics.millis_since_quorum_ack.is_none() || has_lost_quorum(&metrics);
+        (metrics.state == ServerState::Leader && unacknowledged).then_some(metrics.current_term)
+    }
+
+    /// Stops sending heartbeats and entries as the leader of `term`. `None` unmutes.
+    pub(crate) fn mute(&self, term: Option<u64>) {
+        self.part.mute(term);
+    }
+
+    /// Stops leading and standing for election for good, so that the other voters elect one of them.
+    pub(crate) fn resign(&self) {
+        self.raft.runtime_config().elect(false);
+        self.part.resign();
+    }
+
+    /// The raft leader, if one is known.
+    pub(crate) fn leader(&self) -> Option<Leader> {
+        let id = self.raft.metrics().borrow().current_leader?;
+        Some(Leader { id, is_me: id == self.me })
+    }
+
+    /// Returns a channel that signals possible changes of leader or membership.
+    pub(crate) fn changes(&self) -> watch::Receiver<openraft::RaftMetrics<u64, BasicNode>> {
+        self.raft.metrics()
+    }
+
+    /// Returns the voters, and the addresses of all Raft members.
+    pub(crate) fn members(&self) -> (BTreeSet<u64>, BTreeMap<u64, String>) {
+        let metrics = self.raft.metrics();
+        let metrics = metrics.borrow();
+        let membership = metrics.membership_config.membership();
+        let all = membership.nodes().map(|(id, node)| (*id, node.addr.clone())).collect();
+        (membership.voter_ids().collect(), all)
+    }
+
+    /// Returns the voter sets that each need a quorum: one set, or the old and the new in a joint configuration.
+    pub(crate) fn voting_configurations(&self) -> Vec<BTreeSet<u64>> {
+        self.raft.metrics().borrow().membership_config.membership().get_joint_config().clone()
+    }
+
+    /// Returns the term and candidate of this node's last vote, unless it voted for itself.
+    pub(crate) fn voted_for_another(&self) -> Option<(u64, u64)> {
+        let vote = self.raft.metrics().borrow().vote;
+        vote.leader_id.voted_for().filter(|node| *node != self.me).map(|node| (vote.leader_id.term, node))
+    }
+
+    /// Returns the current Raft term.
+    pub(crate) fn raft_term(&self) -> u64 {
+        self.raft.metrics().borrow().current_term
+    }
+
+    /// Adds a node as a learner, or updates the address of an existing member.
+    pub(crate) async fn add_member(&self, id: u64, address: &str) -> Result<()> {
+        let (_, known) = self.members();
+        match known.get(&id) {
+            Some(old) if old == address => Ok(()),
+            Some(_) => self.change(ChangeMembers::SetNodes(BTreeMap::from([(id, BasicNode::new(address))]))).await,
+            None => self.raft.add_learner(id, BasicNode::new(address), false).await.map(|_| ()).map_err(|error| refused(&error)),
+        }
+    }
+
+    /// Replaces the voters. Former voters become learners.
+    pub(crate) async fn set_voters(&self, voters: BTreeSet<u64>) -> Result<()> {
+        self.change(ChangeMembers::ReplaceAllVoters(voters)).await
+    }
+
+    /// Removes a learner.
+    pub(crate) async fn remove_member(&self, id: u64) -> Result<()> {
+        self.change(ChangeMembers::RemoveNodes(BTreeSet::from([id]))).await
+    }
+
+    async fn change(&self, change: ChangeMembers<u64, BasicNode>) -> Result<()> {
+        self.raft.change_membership(change, true).await.map(|_| ()).map_err(|error| refused(&error))
+    }
+
+    /// Stands for election now, unless this node still lacks entries that it acknowledged.
+    pub(crate) async fn elect(&self) {
+        if self.part.owes() || self.part.has_resigned() {
+            return;
+        }
+        if let Err(error) = self.raft.trigger().elect().await {
+            log::debug!(%error, "an election was not begun");
+        }
+    }
+
+    /// Confirms with a quorum that this node is still the leader. Fails at once if it has already lost its quorum.
+    pub(crate) async fn confirm_leadership(&self) -> Result<()> {
+        if !self.is_manager() {
+            return Err(not_discovered());
+        }
+        self.raft.ensure_linearizable().await.map(|_| ()).map_err(|error| {
+            log::debug!(%error, "not the cluster manager");
+            not_discovered()
+        })
+    }
+
+    /// Commits a batch and returns one outcome per submission, in order.
+    pub(crate) async fn propose(&self, submissions: Vec<Submission>) -> Result<BatchOutcome> {
+        let batch = Batch { submissions, seed: rng::next_u64(), at_millis: clock::wall_millis(), confirmed: self.confirmed_now() };
+        match self.raft.client_write(batch).await {
+            Ok(response) => Ok(response.data),
+            Err(error) => {
+                log::debug!(%error, "a change of the cluster state was not agreed on");
+                Err(not_discovered())
+            }
+        }
+    }
+
+    /// Returns the leader's view of each node's durable log position.
+    fn confirmed_now(&self) -> Confirmed {
+        let metrics = self.raft.metrics();
+        let metrics = metrics.borrow();
+        let nodes = metrics.replication.iter().flatten();
+        nodes.filter_map(|(id, last)| Some((*id, LogPosition::from((*last)?)))).collect()
+    }
+
+    /// Handles a Raft message from another node, once this node takes part.
+    pub(crate) async fn answer(&self, kind: RaftKind, message: &[u8], data: Vec<u8>) -> Result<Vec<u8>> {
+        self.part.taken().await?;
+        let broken = |error: serde_json::Error| Error::illegal_argument(format!("a message of Raft cannot be read: {error}"));
+        let answer = match kind {
+            RaftKind::Append | RaftKind::Append2 | RaftKind::Append3 | RaftKind::Append5 => {
+                serde_json::to_vec(&self.raft.append_entries(serde_json::from_slice(message).map_err(broken)?).await)
+            }
+            RaftKind::Vote => {
+                let request: VoteRequest<u64> = serde_json::from_slice(message).map_err(broken)?;
+                if !self.part.may_vote_for(request.last_log_id.map(LogPosition::from)) {
+                    return Err(not_discovered());
+                }
+                serde_json::to_vec(&self.raft.vote(request).await)
+            }
+            RaftKind::Snapshot | RaftKind::Snapshot2 | RaftKind::Snapshot3 | RaftKind::Snapshot5 => {
+                let mut request: InstallSnapshotRequest<TypeConfig> = serde_json::from_slice(message).map_err(broken)?;
+                request.data = data;
+                serde_json::to_vec(&self.raft.install_snapshot(request).await)
+            }
+        };
+        if self.part.settle(self.raft.metrics().borrow().last_applied.map(LogPosition::from)) {
+            self.raft.runtime_config().elect(true);
+        }
+        answer.map_err(broken)
+    }
+
+    /// Waits for a fatal Raft error, such as a failed log or snapshot write, and returns it. A node whose durable state is unknown must not
+    /// continue.
+    pub(crate) async fn failed(&self) -> Error {
+        let mut metrics = self.raft.metrics();
+        let reason = loop {
+            let state = metrics.borrow_and_update().running_state.clone();
+            match state {
+                Err(Fatal::Stopped) => std::future::pending().await,
+                Err(fatal) => break fatal.to_string(),
+                Ok(()) => {}
+            }
+            if metrics.changed().await.is_err() {
+                std::future::pending::<()>().await;
+            }
+        };
+        Error::Io { reason: format!("the metadata of the cluster cannot be written any more: {reason}") }
+    }
+
+    /// Shuts Raft down.
+    pub(crate) async fn stop(&self) {
+        match clock::timeout(STOP_LIMIT, self.raft.shutdown()).await {
+            Some(Ok(())) => {}
+            Some(Err(error)) => log::warn!(%error, "raft did not stop cleanly"),
+            None => log::warn!("raft did not stop in time"),
+        }
+    }
+}
+
+fn has_lost_quorum(metrics: &openraft::RaftMetrics<u64, BasicNode>) -> bool {
+    metrics.millis_since_quorum_ack.is_some_and(|millis| millis > 2 * ELECTION_MAX)
+}
+
+fn refused(error: &dyn std::fmt::Display) -> Error {
+    log::debug!(%error, "a change of the members was not agreed on");
+    not_discovered()
+}
+
+pub(crate) fn not_discovered() -> Error {
+    Error::ClusterManagerNotDiscovered { reason: "the cluster manager is not known".into() }
+}
+
+fn fatal(error: impl std::fmt::Display) -> Error {
+    Error::internal(format!("raft: {error}"))
+}

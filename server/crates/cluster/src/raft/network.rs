@@ -1,0 +1,200 @@
+//! The Raft transport. Messages are sent as JSON, snapshot data as raw bytes.
+//!
+//! openraft keeps one call per follower in flight and sends no heartbeat meanwhile, so a slow link or disk could cause an election. To
+//! prevent that, a slow append stays in flight across openraft's calls. Until it completes, each call returns a heartbeat's response.
+
+use super::participation::Participation;
+use super::{CALL_LIMIT, HEARTBEAT, SNAPSHOT_CHUNK_LIMIT, TypeConfig, not_discovered};
+use crate::transport::Peers;
+use bytes::Bytes;
+use futures::future::{BoxFuture, FutureExt as _, Shared};
+use openraft::error::{InstallSnapshotError, NetworkError, RPCError, RaftError, RemoteError, Unreachable};
+use openraft::network::{Backoff, RPCOption, RaftNetwork, RaftNetworkFactory};
+use openraft::raft::{
+    AppendEntriesRequest, AppendEntriesResponse, InstallSnapshotRequest, InstallSnapshotResponse, VoteRequest, VoteResponse,
+};
+use openraft::{BasicNode, LogId, Vote};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::json::to_bytes;
+use tandem_proto::cluster::{RaftKind, RaftRequest};
+use tandem_state::ClusterState;
+use tokio::sync::watch;
+
+/// Entries are added to a message until it has this size; also the size of a snapshot's chunks.
+pub(super) const MESSAGE_BYTES: usize = 1 << 20;
+/// Heartbeats are sent in parallel with a message that takes longer than this.
+const SLOW: Duration = Duration::from_millis(2 * HEARTBEAT);
+/// The backoff for a peer that is unreachable, or whose address now belongs to another node.
+const UNREACHABLE_PAUSE: Duration = Duration::from_millis(100);
+
+/// Creates connections to other Raft members.
+#[derive(Clone)]
+pub(super) struct Network {
+    pub(super) peers: Peers,
+    pub(super) part: Arc<Participation>,
+    pub(super) state: watch::Receiver<Arc<ClusterState>>,
+}
+
+/// Sends messages to one peer.
+struct Link {
+    target: u64,
+    /// The address from the Raft membership. An address that the peer has announced since takes precedence.
+    address: String,
+    network: Network,
+}
+
+/// A connection to one peer.
+pub(super) struct Connection {
+    link: Arc<Link>,
+    in_flight: Option<InFlight>,
+}
+
+/// Entries that were sent and are not acknowledged yet.
+#[derive(Clone)]
+struct InFlight {
+    vote: Vote<u64>,
+    previous: Option<LogId<u64>>,
+    last: Option<LogId<u64>>,
+    answer: Shared<BoxFuture<'static, tandem_common::Result<Bytes>>>,
+}
+
+type Append = AppendEntriesRequest<TypeConfig>;
+type RpcResult<T, E = RaftError<u64>> = Result<T, RPCError<u64, BasicNode, E>>;
+
+impl RaftNetworkFactory<TypeConfig> for Network {
+    type Network = Connection;
+
+    async fn new_client(&mut self, target: u64, node: &BasicNode) -> Connection {
+        Connection { link: Arc::new(Link { target, address: node.addr.clone(), network: self.clone() }), in_flight: None }
+    }
+}
+
+impl Link {
+    async fn send(&self, kind: RaftKind, vote: Vote<u64>, message: &impl Serialize, data: Bytes) -> tandem_common::Result<Bytes> {
+        let Network { peers, part, state } = &self.network;
+        part.taken().await?;
+        if part.is_muted(vote.leader_id.term) {
+            return Err(not_discovered());
+        }
+        let limit = if kind == RaftKind::Snapshot { SNAPSHOT_CHUNK_LIMIT } else { CALL_LIMIT };
+        let feature_level = state.borrow().feature_level;
+        let kind = match (kind, feature_level) {
+            (RaftKind::Append, 2) => RaftKind::Append2,
+            (RaftKind::Snapshot, 2) => RaftKind::Snapshot2,
+            (RaftKind::Append, 3 | 4) => RaftKind::Append3,
+            (RaftKind::Snapshot, 3 | 4) => RaftKind::Snapshot3,
+            (RaftKind::Append, 5..) => RaftKind::Append5,
+            (RaftKind::Snapshot, 5..) => RaftKind::Snapshot5,
+            _ => kind,
+        };
+        let message = to_bytes(message)?;
+        let request =
+            RaftRequest { target: self.target, kind: kind.into(), message, data, cluster_uuid: peers.cluster_uuid(), feature_level };
+        let address = peers.address_of(self.target).unwrap_or_else(|| self.address.clone());
+        Ok(peers.raft(&address, request, limit).await?.message)
+    }
+
+    async fn append(&self, rpc: &Append) -> tandem_common::Result<Bytes> {
+        self.send(RaftKind::Append, rpc.vote, rpc, Bytes::new()).await
+    }
+
+    /// Waits for a response and parses it.
+    async fn receive<A, E>(&self, answer: impl Future<Output = tandem_common::Result<Bytes>>) -> RpcResult<A, E>
+    where
+        A: DeserializeOwned,
+        E: std::error::Error + DeserializeOwned,
+    {
+        let answer = answer.await.map_err(|error| Unreachable::new(&error))?;
+        let outcome: Result<A, E> = serde_json::from_slice(&answer).map_err(|error| NetworkError::new(&error))?;
+        Ok(outcome.map_err(|error| RemoteError::new(self.target, error))?)
+    }
+
+    /// Sends heartbeats without a log position, to keep a follower from standing for election. Never returns.
+    async fn keep_alive(&self, vote: Vote<u64>) -> Infallible {
+        loop {
+            // The concurrent main call reports failures.
+            let _ = self.append(&Append { vote, prev_log_id: None, leader_commit: None, entries: Vec::new() }).await;
+            clock::sleep(SLOW).await;
+        }
+    }
+}
+
+impl InFlight {
+    /// Sends as many entries as fit in one message.
+    fn begin(link: Arc<Link>, mut rpc: Append) -> Self {
+        let mut bytes = 0;
+        let but_last = rpc.entries.iter().take(rpc.entries.len().saturating_sub(1));
+        let count = 1 + but_last
+            .take_while(|entry| {
+                bytes += to_bytes(entry).map_or(0, |entry| entry.len());
+                bytes < MESSAGE_BYTES
+            })
+            .count();
+        rpc.entries.truncate(count);
+        let (vote, previous, last) = (rpc.vote, rpc.prev_log_id, rpc.entries.last().map(|entry| entry.log_id));
+        Self { vote, previous, last, answer: async move { link.append(&rpc).await }.boxed().shared() }
+    }
+
+    fn is_start_of(&self, rpc: &Append) -> bool {
+        (self.vote, self.previous) == (rpc.vote, rpc.prev_log_id) && rpc.entries.iter().any(|entry| Some(entry.log_id) == self.last)
+    }
+}
+
+/// Turns a success into a partial success up to `last`, because openraft's request may have had more entries than were sent.
+fn matched_up_to(answer: AppendEntriesResponse<u64>, last: Option<LogId<u64>>) -> AppendEntriesResponse<u64> {
+    if answer.is_success() { AppendEntriesResponse::PartialSuccess(last) } else { answer }
+}
+
+impl RaftNetwork<TypeConfig> for Connection {
+    async fn append_entries(&mut self, rpc: Append, _: RPCOption) -> RpcResult<AppendEntriesResponse<u64>> {
+        let link = &self.link;
+        if rpc.entries.is_empty() {
+            return link.receive(link.append(&rpc)).await;
+        }
+        let heartbeat = Append { entries: Vec::new(), ..rpc };
+        let sent = self.in_flight.take().filter(|sent| sent.is_start_of(&rpc)).unwrap_or_else(|| InFlight::begin(Arc::clone(link), rpc));
+        self.in_flight = Some(sent.clone());
+        let beat = async {
+            clock::sleep(SLOW).await;
+            // openraft does not accept a success that matched no entry.
+            if heartbeat.prev_log_id.is_none() {
+                link.keep_alive(heartbeat.vote).await;
+            }
+            link.append(&heartbeat).await
+        };
+        tokio::select! {
+            biased;
+            answer = link.receive(sent.answer) => {
+                self.in_flight = None;
+                Ok(matched_up_to(answer?, sent.last))
+            }
+            answer = link.receive(beat) => Ok(matched_up_to(answer?, sent.previous)),
+        }
+    }
+
+    async fn install_snapshot(
+        &mut self,
+        mut rpc: InstallSnapshotRequest<TypeConfig>,
+        _: RPCOption,
+    ) -> RpcResult<InstallSnapshotResponse<u64>, RaftError<u64, InstallSnapshotError>> {
+        let data = Bytes::from(std::mem::take(&mut rpc.data));
+        tokio::select! {
+            biased;
+            answer = self.link.receive(self.link.send(RaftKind::Snapshot, rpc.vote, &rpc, data)) => answer,
+            never = self.link.keep_alive(rpc.vote) => match never {},
+        }
+    }
+
+    async fn vote(&mut self, rpc: VoteRequest<u64>, _: RPCOption) -> RpcResult<VoteResponse<u64>> {
+        self.link.receive(self.link.send(RaftKind::Vote, rpc.vote, &rpc, Bytes::new())).await
+    }
+
+    fn backoff(&self) -> Backoff {
+        Backoff::new(std::iter::repeat(UNREACHABLE_PAUSE))
+    }
+}

@@ -1,0 +1,595 @@
+//! The interface that higher layers use to read the cluster state and submit changes.
+
+mod changes;
+mod confirmed;
+mod guarded;
+mod lead;
+mod limits;
+mod pending;
+
+use crate::coordination::contacts::Contacts;
+use crate::coordination::lease::{self, Lease};
+use crate::coordination::{discovery, duties, fault_detection, quorum};
+use crate::raft::{RaftNode, not_discovered};
+use crate::transport::Peers;
+use changes::{QUEUE_MAX, Waiting, run_batches};
+use pending::PendingChanges;
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::json::to_bytes;
+use tandem_common::planted::{self, Bug};
+use tandem_common::settings::catalogue::NO_CLUSTER_MANAGER_BLOCK;
+use tandem_common::{Action, Context, Error, NodeId, Result, Settings, Tasks};
+use tandem_proto::cluster as wire;
+use tandem_state::command::{Command, NodeJoined};
+use tandem_state::settings::{check_cluster, decided_by_manager};
+use tandem_state::{ClusterState, DiscoveryNode};
+use tandem_tls::Tls;
+use tokio::sync::{mpsc, watch};
+
+pub use crate::coordination::discovery::DiscoveryConfig;
+pub use pending::PendingChange;
+
+/// How long a write waits for the lease of its node.
+const LEASE_WAIT: Duration = Duration::from_secs(3);
+/// The pause before the cluster manager is asked again.
+const RETRY_PAUSE: Duration = Duration::from_millis(20);
+
+/// A node's configuration for the cluster service.
+#[derive(Clone, Debug)]
+pub struct ClusterConfig {
+    /// The cluster's name.
+    pub cluster_name: String,
+    /// This node.
+    pub node: DiscoveryNode,
+    /// Where log, vote and snapshot are kept.
+    pub folder: PathBuf,
+    /// The discovery configuration.
+    pub discovery: DiscoveryConfig,
+    /// The node's full configuration. While the node is the cluster manager, the cluster settings in it apply unless a persistent or
+    /// transient setting overrides them.
+    pub settings: Settings,
+}
+
+/// A handle on the cluster. Cheap to clone.
+#[derive(Clone)]
+pub struct ClusterService {
+    pub(crate) raft: RaftNode,
+    pub(crate) node: Arc<DiscoveryNode>,
+    pub(crate) cluster_name: Arc<str>,
+    pub(crate) peers: Peers,
+    tls: Option<Arc<Tls>>,
+    pub(crate) lease: Arc<Lease>,
+    leads: Arc<lead::LeadLeases>,
+    pub(crate) contacts: Arc<Contacts>,
+    /// The settings from this node's configuration that apply cluster-wide while it is the cluster manager.
+    pub(crate) configured: Arc<Settings>,
+    queue: mpsc::Sender<Waiting>,
+    pending: Arc<PendingChanges>,
+    /// Held during Raft membership changes, so that a joining node is not mistaken for a non-member.
+    pub(crate) membership_turn: Arc<tokio::sync::Mutex<()>>,
+    /// Set when the node leaves its cluster on purpose, and so must not rejoin.
+    pub(crate) is_leaving: Arc<AtomicBool>,
+}
+
+/// The Raft term and the voting configuration.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Coordination {
+    /// The current Raft term.
+    pub raft_term: u64,
+    /// The voters' node ids. A voter that has left is listed by its Raft id.
+    pub voters: Vec<String>,
+}
+
+impl ClusterService {
+    /// Opens the Raft log and snapshot, and starts discovery and the other background tasks.
+    ///
+    /// # Errors
+    /// A damaged log or snapshot; a configured setting that the cluster would refuse.
+    #[tandem_common::boxed]
+    pub async fn open(config: ClusterConfig, tasks: &Tasks) -> Result<Self> {
+        Self::open_with(config, None, tasks).await
+    }
+
+    /// Like [`Self::open`], for a node that may have TLS.
+    ///
+    /// # Errors
+    /// As [`Self::open`].
+    #[tandem_common::boxed]
+    pub async fn open_with(config: ClusterConfig, tls: Option<Arc<Tls>>, tasks: &Tasks) -> Result<Self> {
+        let configured = decided_by_manager(&config.settings);
+        check_cluster(&configured, "node")?;
+        let peers = Peers::new(&config.cluster_name).with_tls(tls.clone());
+        let raft = RaftNode::open(&config.node.id, &config.folder, peers.clone()).await?;
+        peers.follow(raft.state().clone());
+        let (queue, waiting) = mpsc::channel(QUEUE_MAX);
+        let service = Self {
+            raft,
+            queue,
+            pending: Arc::default(),
+            node: Arc::new(config.node),
+            cluster_name: config.cluster_name.into(),
+            peers,
+            tls,
+            lease: Arc::default(),
+            leads: Arc::default(),
+            contacts: Arc::new(Contacts::new()),
+            configured: Arc::new(configured),
+            membership_turn: Arc::default(),
+            is_leaving: Arc::default(),
+        };
+        service.peers.set_cluster_uuid(&service.state().cluster_uuid);
+        tasks.spawn("cluster-state-changes", run_batches(service.clone(), waiting, tasks.clone()));
+        discovery::start(&service, config.discovery, tasks);
+        fault_detection::start(&service, tasks);
+        quorum::start(&service, tasks);
+        duties::start(&service, tasks);
+        lease::start(&service, tasks);
+        Ok(service)
+    }
+
+    /// Waits until this process is a member.
+    ///
+    /// # Errors
+    /// The node has not joined by the context's deadline.
+    #[tandem_common::boxed]
+    pub async fn joined(&self, context: &Context) -> Result<()> {
+        let member = self.wait_for(context, |state| discovery::is_member(state, &self.node).then_some(())).await;
+        member.ok_or_else(|| self.contacts.not_discovered())
+    }
+
+    /// Like `joined`, but fails early if no known host responds.
+    ///
+    /// # Errors
+    /// [`Error::ClusterManagerNotDiscovered`], with each host and its error.
+    #[tandem_common::boxed]
+    pub async fn joined_unless_isolated(&self, context: &Context) -> Result<()> {
+        tokio::select! {
+            biased;
+            joined = self.joined(context) => joined,
+            () = self.contacts.isolated() => Err(self.contacts.not_discovered()),
+        }
+    }
+
+    /// Whether this process has been a member at any time.
+    pub fn has_joined(&self) -> bool {
+        self.contacts.has_joined()
+    }
+
+    /// [`Self::open`] and [`Self::joined`].
+    ///
+    /// # Errors
+    /// A damaged log or snapshot; no cluster within a minute.
+    #[tandem_common::boxed]
+    pub async fn start(config: ClusterConfig, tasks: &Tasks) -> Result<Self> {
+        let service = Self::open(config, tasks).await?;
+        service.joined(&Context::background(Action("internal:cluster/coordination/join"))).await?;
+        Ok(service)
+    }
+
+    /// Returns the locally applied cluster state.
+    pub fn state(&self) -> Arc<ClusterState> {
+        self.raft.state().borrow().clone()
+    }
+
+    /// Returns a watch channel of the cluster state.
+    pub fn watch(&self) -> watch::Receiver<Arc<ClusterState>> {
+        self.raft.state().clone()
+    }
+
+    /// This node.
+    pub fn local_node(&self) -> &DiscoveryNode {
+        &self.node
+    }
+
+    /// Connections to the other nodes.
+    pub fn peers(&self) -> &Peers {
+        &self.peers
+    }
+
+    /// This node's TLS configuration; `None` if it runs without TLS.
+    pub fn tls(&self) -> Option<&Arc<Tls>> {
+        self.tls.as_ref()
+    }
+
+    /// Whether this process is a member according to its local state. Before it joins, that state is left over from an earlier process.
+    pub fn is_member(&self) -> bool {
+        discovery::is_member(&self.state(), &self.node)
+    }
+
+    /// Whether this node is the cluster manager.
+    pub fn is_manager(&self) -> bool {
+        self.raft.is_manager()
+    }
+
+    /// Whether a cluster manager is known.
+    pub fn manager_known(&self) -> bool {
+        self.raft.leader().is_some_and(|leader| !leader.is_me || self.is_manager())
+    }
+
+    /// Whether a cluster manager is known, or has renewed this node's lease so recently that only an election can lie in between.
+    pub fn has_manager_or_lease(&self) -> bool {
+        self.manager_known() || self.lease.is_fresh()
+    }
+
+    /// Returns the cluster manager, if one is known.
+    pub fn manager(&self) -> Option<DiscoveryNode> {
+        let leader = self.raft.leader()?;
+        self.state().nodes.values().find(|node| node.id.raft_id() == leader.id).cloned()
+    }
+
+    /// Returns the cluster state changes that are queued or being committed on this node, in order.
+    pub fn pending_changes(&self) -> Vec<PendingChange> {
+        self.pending.list()
+    }
+
+    /// Returns this node's view of the Raft term and the voters.
+    pub fn coordination(&self) -> Coordination {
+        let state = self.state();
+        let named: BTreeMap<u64, &str> = state.nodes.keys().map(|id| (id.raft_id(), id.as_str())).collect();
+        let (voters, _) = self.raft.members();
+        let name = |id: u64| named.get(&id).map_or_else(|| format!("{id:016x}"), |id| (*id).to_owned());
+        Coordination { raft_term: self.raft.raft_term(), voters: voters.into_iter().map(name).collect() }
+    }
+
+    /// Waits until none of `nodes` is a voter.
+    ///
+    /// # Errors
+    /// [`Error::Timeout`] if one is still a voter at the context's deadline.
+    #[tandem_common::boxed]
+    pub async fn wait_until_not_voters(&self, context: &Context, nodes: &[NodeId]) -> Result<()> {
+        let mut changes = self.raft.changes();
+        let gone = async {
+            loop {
+                changes.borrow_and_update();
+                let (voters, _) = self.raft.members();
+                if !nodes.iter().any(|node| voters.contains(&node.raft_id())) || changes.changed().await.is_err() {
+                    return;
+                }
+            }
+        };
+        let waited = clock::timeout(context.remaining(), gone).await;
+        waited.ok_or_else(|| Error::Timeout { reason: "timed out waiting for voting config exclusions to take effect".into() })
+    }
+
+    /// Checks that this node may serve reads. Under `cluster.no_cluster_manager_block: all`, reads need a valid node lease.
+    ///
+    /// # Errors
+    /// The no-cluster-manager block.
+    pub fn check_reads(&self) -> Result<()> {
+        if NO_CLUSTER_MANAGER_BLOCK.text(&self.state()) == "all" { self.check_lease() } else { Ok(()) }
+    }
+
+    /// Checks that this node has a valid node lease, and so may accept writes.
+    ///
+    /// # Errors
+    /// The no-cluster-manager block.
+    pub fn check_lease(&self) -> Result<()> {
+        if self.lease.runs() || planted::is(Bug::LeaseIgnored) { Ok(()) } else { Err(no_manager_block()) }
+    }
+
+    /// Like `check_lease`, but waits briefly: a node that has just started or found a new cluster manager gets its lease soon.
+    ///
+    /// # Errors
+    /// The no-cluster-manager block.
+    #[tandem_common::boxed]
+    pub async fn wait_for_lease(&self, context: &Context) -> Result<()> {
+        match self.check_lease() {
+            Err(_) if self.lease.wait(LEASE_WAIT.min(context.remaining())).await => Ok(()),
+            checked => checked,
+        }
+    }
+
+    /// Waits up to `limit` for a valid node lease, which implies that the local cluster state is recent.
+    ///
+    /// # Errors
+    /// [`Error::ClusterManagerNotDiscovered`] on timeout.
+    #[tandem_common::boxed]
+    pub async fn wait_for_manager(&self, limit: Duration) -> Result<()> {
+        if self.lease.wait(limit).await { Ok(()) } else { Err(not_discovered()) }
+    }
+
+    /// Returns the cluster manager's address, or `None` if this node is the cluster manager.
+    ///
+    /// # Errors
+    /// No cluster manager is known.
+    pub(crate) fn manager_address(&self) -> Result<Option<String>> {
+        let leader = self.raft.leader().ok_or_else(not_discovered)?;
+        if leader.is_me {
+            return Ok(None);
+        }
+        self.address_of(leader.id).map(Some).ok_or_else(not_discovered)
+    }
+
+    /// Returns the address that a node announced, or else its address in the Raft membership.
+    pub(crate) fn address_of(&self, raft_id: u64) -> Option<String> {
+        self.peers.address_of(raft_id).or_else(|| self.raft.members().1.remove(&raft_id))
+    }
+
+    pub(crate) fn join_request(&self) -> Result<wire::JoinRequest> {
+        Ok(wire::JoinRequest {
+            node: to_bytes(&*self.node)?,
+            cluster_name: self.cluster_name.to_string(),
+            cluster_uuid: self.state().cluster_uuid.clone(),
+        })
+    }
+
+    /// Waits until `done` returns `Some` for a cluster state. Returns `None` at the context's deadline.
+    pub async fn wait_for<T>(&self, context: &Context, mut done: impl FnMut(&ClusterState) -> Option<T>) -> Option<T> {
+        let mut states = self.watch();
+        let search = async {
+            loop {
+                if let Some(found) = done(&states.borrow_and_update()) {
+                    return Some(found);
+                }
+                if states.changed().await.is_err() {
+                    return None;
+                }
+            }
+        };
+        clock::timeout(context.remaining(), search).await.flatten()
+    }
+
+    /// Runs a call to another node, and cancels it if that node leaves the cluster, since a hung process never responds.
+    ///
+    /// # Errors
+    /// The call's error; `connect_transport_exception` if the node has left.
+    pub async fn while_member<T>(&self, address: &str, call: impl Future<Output = Result<T>>) -> Result<T> {
+        let member = |state: &ClusterState| state.nodes.values().any(|node| node.transport_address == address);
+        let left = || Error::unreachable(format!("[{address}] the node has left"));
+        self.while_holds(call, member, left).await
+    }
+
+    /// Runs `call`, and cancels it as soon as `holds` is false for the cluster state.
+    ///
+    /// # Errors
+    /// The call's error; the error from `otherwise` if the call is cancelled.
+    pub async fn while_holds<T>(
+        &self,
+        call: impl Future<Output = Result<T>>,
+        mut holds: impl FnMut(&ClusterState) -> bool,
+        otherwise: impl FnOnce() -> Error,
+    ) -> Result<T> {
+        let mut states = self.watch();
+        tokio::select! {
+            biased;
+            outcome = call => outcome,
+            _ = states.wait_for(|state| !holds(state)) => Err(otherwise()),
+        }
+    }
+
+    /// Reads the cluster state linearizably. A quorum confirms the cluster manager after this call begins, so the result includes every
+    /// change committed before the call.
+    ///
+    /// # Errors
+    /// No cluster manager is confirmed before the deadline.
+    #[tandem_common::boxed]
+    pub async fn read_index(&self, context: &Context) -> Result<Arc<ClusterState>> {
+        let asked = async {
+            while lease::renew(self).await.is_err() {
+                clock::sleep(RETRY_PAUSE).await;
+            }
+            self.state()
+        };
+        clock::timeout(context.remaining(), asked).await.ok_or_else(timed_out)
+    }
+
+    /// Waits until the metadata can no longer be persisted. The process must then exit, because a node whose durable Raft state is unknown
+    /// must not vote.
+    #[tandem_common::boxed]
+    pub async fn failed(&self) -> Error {
+        self.raft.failed().await
+    }
+
+    /// Shuts Raft down.
+    #[tandem_common::boxed]
+    pub async fn stop(&self) {
+        self.raft.stop().await;
+    }
+}
+
+/// Handlers for requests from other nodes.
+impl ClusterService {
+    /// Handles a discovery request: returns this node's identity and the cluster manager that it knows.
+    ///
+    /// # Errors
+    /// The caller's node description cannot be parsed.
+    #[tandem_common::boxed]
+    pub async fn answer_discover(&self, _context: &Context, request: wire::DiscoverRequest) -> Result<wire::DiscoverResponse> {
+        let caller = read_node(&request.node)?;
+        if caller.id != self.node.id {
+            self.peers.note_address(caller.id.raft_id(), &caller.transport_address);
+        }
+        let manager = match self.manager_address() {
+            Ok(None) => self.node.transport_address.clone(),
+            Ok(Some(address)) => address,
+            Err(_) => String::new(),
+        };
+        Ok(wire::DiscoverResponse {
+            node: to_bytes(&*self.node)?,
+            initialized: self.raft.is_initialized().await?,
+            cluster_name: self.cluster_name.to_string(),
+            cluster_uuid: self.state().cluster_uuid.clone(),
+            manager_address: manager,
+            seed_nodes: self.contacts.seed_nodes(),
+            confirmed: self.raft.confirmed_by(caller.id.raft_id()).map(|place| to_bytes(&place)).transpose()?.unwrap_or_default(),
+        })
+    }
+
+    /// Handles another node's join request.
+    ///
+    /// # Errors
+    /// This node is not the cluster manager; the caller belongs to another cluster.
+    #[tandem_common::boxed]
+    pub async fn answer_join(&self, _context: &Context, request: wire::JoinRequest) -> Result<()> {
+        self.admit_node(request, false).await
+    }
+
+    /// Admits a node, which may be this one. `full_restart` means that no process of an earlier member is still running.
+    pub(crate) async fn admit_node(&self, request: wire::JoinRequest, full_restart: bool) -> Result<()> {
+        let node = read_node(&request.node)?;
+        if !self.is_manager() {
+            return Err(not_discovered());
+        }
+        let state = self.state();
+        if request.cluster_name != *self.cluster_name {
+            return Err(Error::IllegalState {
+                reason: format!("handshake failed: the node's cluster name [{}] is not [{}]", request.cluster_name, self.cluster_name),
+            });
+        }
+        if discovery::is_another_cluster(&request.cluster_uuid, &state.cluster_uuid) {
+            return Err(discovery::another_cluster(&request.cluster_uuid, &state.cluster_uuid));
+        }
+        state.check_feature_level(&node)?;
+        let _turn = self.membership_turn.lock().await;
+        self.peers.note_address(node.id.raft_id(), &node.transport_address);
+        self.raft.add_member(node.id.raft_id(), &node.transport_address).await?;
+        let cluster_uuid_if_new = tandem_common::ids::random_text_id();
+        let joined = NodeJoined { node, cluster_name: self.cluster_name.to_string(), cluster_uuid_if_new, full_restart };
+        let context = Context::background(Action("internal:cluster/coordination/join"));
+        self.submit(&context, Command::NodeJoined(joined)).await.map(|_| ())
+    }
+
+    /// Handles a Raft message.
+    ///
+    /// # Errors
+    /// The message is for another node, or comes from another cluster.
+    #[tandem_common::boxed]
+    pub async fn answer_raft(&self, _context: &Context, request: wire::RaftRequest) -> Result<wire::RaftResponse> {
+        let mine = self.peers.cluster_uuid();
+        if request.target != self.node.id.raft_id() || discovery::is_another_cluster(&request.cluster_uuid, &mine) {
+            return Err(Error::IllegalState { reason: "the message is for another node, or from another cluster".into() });
+        }
+        if request.feature_level > self.node.feature_level {
+            return Err(Error::IllegalState { reason: format!("this node does not support feature level [{}]", request.feature_level) });
+        }
+        let kind = wire::RaftKind::try_from(request.kind).map_err(|_| Error::illegal_argument("an unknown message of Raft"))?;
+        let message = self.raft.answer(kind, &request.message, request.data.to_vec()).await?;
+        Ok(wire::RaftResponse { message: message.into() })
+    }
+
+    /// Handles a member's request for a node lease.
+    ///
+    /// # Errors
+    /// This node is not the cluster manager, or the caller is not a member.
+    #[tandem_common::boxed]
+    pub async fn answer_lease(&self, _context: &Context, request: &wire::LeaseRequest) -> Result<wire::LeaseResponse> {
+        lease::grant(self, request).await
+    }
+
+    /// The interval of fault detection heartbeats.
+    pub const HEARTBEAT_INTERVAL: Duration = fault_detection::HEARTBEAT_INTERVAL;
+}
+
+pub(crate) fn read_node(bytes: &[u8]) -> Result<DiscoveryNode> {
+    serde_json::from_slice(bytes).map_err(|error| Error::illegal_argument(format!("the description of a node cannot be read: {error}")))
+}
+
+fn timed_out() -> Error {
+    Error::ClusterManagerNotDiscovered { reason: "the cluster manager did not answer in time".into() }
+}
+
+/// Returns the block error of a node without a cluster manager.
+fn no_manager_block() -> Error {
+    let block =
+        tandem_common::error::BlockReason { id: 2, description: "no cluster-manager".into(), status_name: "SERVICE_UNAVAILABLE".into() };
+    Error::ClusterBlock { index: None, blocks: vec![block], status: 503 }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::path::Path;
+    use std::time::Duration;
+    use tandem_common::SessionId;
+    use tandem_state::FEATURE_LEVEL;
+    use tandem_state::command::UpdateClusterSettings;
+
+    fn config(folder: &Path) -> ClusterConfig {
+        let node = DiscoveryNode {
+            id: NodeId("n1".into()),
+            name: "one".into(),
+            session: SessionId::random(),
+            transport_address: "127.0.0.1:9300".into(),
+            http_address: "127.0.0.1:9200".into(),
+            roles: vec!["cluster_manager".into(), "data".into()],
+            attributes: Default::default(),
+            feature_level: FEATURE_LEVEL,
+        };
+        let discovery = DiscoveryConfig { alone: true, ..DiscoveryConfig::default() };
+        ClusterConfig { cluster_name: "c".into(), node, folder: folder.to_owned(), discovery, settings: Settings::new() }
+    }
+
+    fn set(key: &str, value: &str) -> Command {
+        let mut persistent = Settings::new();
+        persistent.set(key, value);
+        Command::UpdateClusterSettings(UpdateClusterSettings { persistent, transient: Settings::new() })
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_restart_keeps_every_committed_change() {
+        let folder = tempfile::tempdir().unwrap();
+        let tasks = Tasks::new();
+        let service = ClusterService::start(config(folder.path()), &tasks).await.unwrap();
+        let context = Context::background(Action("t"));
+        for n in 0..50 {
+            service.submit(&context, set("a.b", &n.to_string())).await.unwrap();
+        }
+        let uuid = service.state().cluster_uuid.clone();
+        service.stop().await;
+        tasks.stop(Duration::from_secs(5)).await;
+
+        let tasks = Tasks::new();
+        let service = ClusterService::start(config(folder.path()), &tasks).await.unwrap();
+        assert_eq!(service.state().persistent.text("a.b"), Some("49"));
+        assert_eq!(service.state().cluster_uuid, uuid);
+        service.stop().await;
+        tasks.stop(Duration::from_secs(5)).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_snapshot_replaces_the_log_entries_that_it_covers() {
+        let folder = tempfile::tempdir().unwrap();
+        let tasks = Tasks::new();
+        let service = ClusterService::start(config(folder.path()), &tasks).await.unwrap();
+        let context = Context::background(Action("t"));
+        for n in 0..1_300 {
+            service.submit(&context, set("a.b", &n.to_string())).await.unwrap();
+        }
+        service.stop().await;
+        tasks.stop(Duration::from_secs(5)).await;
+        assert!(tandem_common::env::fs::exists(&folder.path().join("snapshot.json")));
+
+        let tasks = Tasks::new();
+        let service = ClusterService::start(config(folder.path()), &tasks).await.unwrap();
+        assert_eq!(service.state().persistent.text("a.b"), Some("1299"));
+        service.stop().await;
+        tasks.stop(Duration::from_secs(5)).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn the_managers_configuration_applies_unless_a_cluster_setting_overrides_it() {
+        const KEY: &str = "cluster.routing.allocation.enable";
+        let folder = tempfile::tempdir().unwrap();
+        let tasks = Tasks::new();
+        let mut config = config(folder.path());
+        config.settings.set(KEY, "primaries");
+        config.settings.set("path.data", "elsewhere");
+        let service = ClusterService::start(config.clone(), &tasks).await.unwrap();
+        let context = Context::with_timeout(tandem_common::Subject::Node, Action("t"), Duration::from_secs(30));
+        let is = |value: &'static str| move |state: &ClusterState| (state.effective_settings().text(KEY) == Some(value)).then_some(());
+        service.wait_for(&context, is("primaries")).await.unwrap();
+        assert_eq!(service.state().configured.iter().count(), 1);
+        service.submit(&context, set(KEY, "none")).await.unwrap();
+        service.wait_for(&context, is("none")).await.unwrap();
+        service.stop().await;
+        tasks.stop(Duration::from_secs(5)).await;
+
+        config.settings.set(KEY, "never");
+        assert!(matches!(ClusterService::open(config, &Tasks::new()).await, Err(Error::Settings { .. } | Error::IllegalArgument { .. })));
+    }
+}

@@ -1,0 +1,213 @@
+//! Delays the response to a change of metadata until the follower of a synchronous group has it. As with a write, only the response waits:
+//! the change is committed and in effect first.
+
+use super::ClusterService;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::planted::{self, Bug};
+use tandem_common::settings::catalogue::{ALONE_AFTER, SYNCHRONOUS_FOLLOWERS};
+use tandem_common::{Context, Error, Result, units};
+use tandem_state::command::groups::GroupCommand;
+use tandem_state::command::{Command, changed_by};
+use tandem_state::groups::Group;
+use tandem_state::{ClusterState, IndexMetadata};
+
+/// How long a change waits for the follower if no write of the group does.
+const JOINING_WAIT: Duration = Duration::from_secs(1);
+/// How long the response waits for the follower to copy an index that begins with documents. A small one is then protected at once.
+const COPY_WAIT: Duration = Duration::from_secs(5);
+/// How often a waiting change checks that this cluster still holds the lead.
+const LOOK_INTERVAL: Duration = Duration::from_millis(250);
+/// A wait ends this long before the deadline, so that its own error reaches the client.
+const RESPONSE_TIME: Duration = Duration::from_millis(100);
+
+/// A change that a follower may have to confirm.
+pub(super) struct Change {
+    /// The state before it, which has the indices that it deletes.
+    before: Arc<ClusterState>,
+    /// The indices that it changes.
+    names: Vec<String>,
+    /// Names the definitions that it changes, if a standby takes them.
+    definitions: Option<String>,
+}
+
+impl Change {
+    /// Returns `None` if no follower has to confirm the command.
+    pub(super) fn of(before: Arc<ClusterState>, context: &Context, command: &Command) -> Option<Change> {
+        // A write that creates an index or adds a field is itself confirmed, and brings both along.
+        if !before.tracks_metadata() || context.action.0.starts_with("indices:data/write/") || planted::is(Bug::AliasesOneByOne) {
+            return None;
+        }
+        // These are how an operator goes on without the follower.
+        let is_about_follower = |key: &str| key == ALONE_AFTER.key || key == SYNCHRONOUS_FOLLOWERS.key;
+        if matches!(command, Command::UpdateIndexSettings(update) if update.changes.iter().all(|(key, _)| is_about_follower(key))) {
+            return None;
+        }
+        let (named, _) = changed_by(&before, command);
+        let expanded = |name: String| before.data_streams.get(&name).map_or(vec![name], |stream| stream.indices.clone());
+        let names: Vec<String> = named.into_iter().flat_map(expanded).collect();
+        let definitions = command.carried_definitions(&before);
+        (!names.is_empty() || definitions.is_some()).then_some(Change { before, names, definitions })
+    }
+
+    /// Returns the indices of a group that the change is about, each with the last state that has it.
+    fn members<'a>(&'a self, after: &'a ClusterState, group: &Group) -> Vec<(&'a ClusterState, &'a IndexMetadata)> {
+        let latest = |name: &String| [after, &*self.before].into_iter().find_map(|state| Some((state, &**state.indices.get(name)?)));
+        let is_member = |(state, index): &(&ClusterState, &IndexMetadata)| group.covers(index) && state.is_leader_index(index);
+        self.names.iter().filter_map(latest).filter(is_member).collect()
+    }
+}
+
+impl ClusterService {
+    /// For a request that finds nothing to change: waits until the follower has what an earlier attempt changed in these indices.
+    ///
+    /// # Errors
+    /// As a change that the follower does not confirm.
+    #[tandem_common::boxed]
+    pub async fn wait_until_confirmed(&self, context: &Context, names: Vec<String>) -> Result<()> {
+        let state = self.state();
+        self.wait_for_follower(context, &Change { before: Arc::clone(&state), names, definitions: None }, &state).await
+    }
+
+    /// As [`Self::wait_until_confirmed`], for the definitions that a standby takes. `what` names them.
+    ///
+    /// # Errors
+    /// As a change that the follower does not confirm.
+    #[tandem_common::boxed]
+    pub async fn wait_for_standby(&self, context: &Context, what: &str) -> Result<()> {
+        let state = self.state();
+        let change = Change { before: Arc::clone(&state), names: Vec::new(), definitions: Some(what.to_owned()) };
+        self.wait_for_follower(context, &change, &state).await
+    }
+
+    /// Returns when a committed change may be acknowledged: the follower has it, or can no longer take over by itself without it.
+    #[tandem_common::boxed]
+    pub(super) async fn wait_for_follower(&self, context: &Context, change: &Change, after: &ClusterState) -> Result<()> {
+        for group in after.groups.values() {
+            let Some(part) = group.awaited_metadata() else { continue };
+            let members = change.members(after, group);
+            let definitions = change.definitions.as_deref().filter(|_| group.options.standby);
+            if members.is_empty() && definitions.is_none() {
+                continue;
+            }
+            let wait =
+                Wait { cluster: self, context, group, definitions, names: members.iter().map(|(_, index)| index.name.as_str()).collect() };
+            let is_confirmed = |now: &ClusterState| {
+                let confirmed = now.groups.get(&group.name).and_then(|group| group.confirmed.as_ref());
+                confirmed.is_some_and(|now| now.confirmed >= part.changed && !wait.names.iter().any(|name| now.unfollowed.contains(*name)))
+            };
+            let patience = patience(after, group, &members).map(|limit| if part.is_awaited { limit } else { Duration::ZERO });
+            if !wait.until(patience, &is_confirmed).await? {
+                self.submit(context, Command::Group(Box::new(GroupCommand::MetadataAlone(group.name.clone())))).await?;
+                wait.until(None, &|now| is_confirmed(now) || !may_be_heir(now, group)).await?;
+                wait.warn();
+                continue;
+            }
+            wait.for_copies(&change.before).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Returns how long a change waits before it is acknowledged without the follower: as long as a write to its indices would, or to the
+/// group's if they are new. `None` if one of them is strict, or if the group has none that could say otherwise. Pure.
+fn patience(after: &ClusterState, group: &Group, members: &[(&ClusterState, &IndexMetadata)]) -> Option<Duration> {
+    let holds_writes = |(state, index): &(&ClusterState, &IndexMetadata)| {
+        let mut parts = state.synchronous.parts_of(&index.uuid);
+        parts.find(|(key, _)| **key == group.peer.uuid).map(|(_, part)| part.state.holds_writes())
+    };
+    let mut deciding = members.to_vec();
+    if members.iter().all(|member| holds_writes(member).is_none()) {
+        deciding = after.members_of(group).into_iter().map(|index| (after, &**index)).collect();
+    }
+    if deciding.is_empty() {
+        return group.awaited_metadata().is_none_or(|part| !part.is_awaited).then_some(Duration::ZERO);
+    }
+    deciding.retain(|member| holds_writes(member) == Some(true));
+    let limits: Option<Vec<Duration>> = deciding.iter().map(|(_, index)| ALONE_AFTER.get(&index.settings)).collect();
+    Some(limits?.into_iter().max().unwrap_or(JOINING_WAIT))
+}
+
+fn may_be_heir(state: &ClusterState, group: &Group) -> bool {
+    state.seat(&group.name).is_some_and(|seat| state.enforces_lead(seat) && seat.other_may_be_heir())
+}
+
+/// The wait of one change for the follower of one group.
+struct Wait<'a> {
+    cluster: &'a ClusterService,
+    context: &'a Context,
+    group: &'a Group,
+    names: Vec<&'a str>,
+    definitions: Option<&'a str>,
+}
+
+impl Wait<'_> {
+    /// A restored or resized index has documents that the follower has yet to copy. Until it has, it must not be an heir.
+    async fn for_copies(&self, before: &ClusterState) -> Result<()> {
+        let (group, peer) = (self.group, &self.group.peer.uuid);
+        let has_copies = |now: &ClusterState| {
+            self.names.iter().filter_map(|name| now.indices.get(*name)).all(|index| now.is_follower_complete(index, peer))
+        };
+        if has_copies(&self.cluster.state()) {
+            return Ok(());
+        }
+        if before.is_group_complete(&group.name, peer) {
+            let is_heir = |now: &ClusterState| now.seat(&group.name).is_none_or(|seat| seat.is_settled() && seat.other_may_be_heir());
+            self.until(Some(COPY_WAIT.min(self.context.remaining() / 2)), &|now| has_copies(now) && is_heir(now)).await?;
+        }
+        self.until(None, &|now| has_copies(now) || !may_be_heir(now, group)).await?;
+        if !has_copies(&self.cluster.state()) {
+            self.warn();
+        }
+        Ok(())
+    }
+
+    /// Waits until `is_done` holds. Returns `false` if `limit` passes first.
+    ///
+    /// # Errors
+    /// The deadline of the request passes, or this cluster stops leading the group.
+    async fn until(&self, limit: Option<Duration>, is_done: &(dyn Fn(&ClusterState) -> bool + Sync)) -> Result<bool> {
+        let (began, mut states) = (clock::now(), self.cluster.watch());
+        loop {
+            let state = Arc::clone(&states.borrow_and_update());
+            self.names.iter().try_for_each(|name| self.cluster.check_still_holds_lead(name))?;
+            match state.groups.get(&self.group.name) {
+                Some(group) if group.is_followed() => return Err(self.unconfirmed(&state)),
+                Some(group) if group.awaited_metadata().is_some() && !is_done(&state) => {}
+                _ => return Ok(true),
+            }
+            let patience = limit.map_or(Duration::MAX, |limit| limit.saturating_sub(clock::now().saturating_duration_since(began)));
+            let left = self.context.remaining().saturating_sub(RESPONSE_TIME);
+            if patience.is_zero() {
+                return Ok(false);
+            } else if left.is_zero() {
+                return Err(self.unconfirmed(&state));
+            }
+            if let Some(Err(_)) = clock::timeout(patience.min(left).min(LOOK_INTERVAL), states.changed()).await {
+                return Err(self.unconfirmed(&state));
+            }
+        }
+    }
+
+    fn unconfirmed(&self, state: &ClusterState) -> Error {
+        let (group, follower, timeout) = (&self.group.name, &self.group.peer.name, units::format_time(self.context.timeout));
+        let part = state.groups.get(group).and_then(|group| group.confirmed.as_ref());
+        let why = match self.names.iter().find(|name| part.is_some_and(|part| part.unfollowed.contains(**name))) {
+            Some(name) => format!("cannot take the change of [{name}], for the reason in its status of replication group [{group}]"),
+            None => format!("did not confirm the change of replication group [{group}] within [{timeout}]"),
+        };
+        // Not `Error::Timeout`, after which callers try again.
+        Error::named("timeout_exception", 504, format!("follower cluster [{follower}] {why}; it is made here, and may or may not last"))
+    }
+
+    fn warn(&self) {
+        self.context.warnings.extend(
+            self.names
+                .first()
+                .copied()
+                .or(self.definitions)
+                .map(|name| format!("[{name}] acknowledged without [{}]", self.group.peer.name)),
+        );
+    }
+}

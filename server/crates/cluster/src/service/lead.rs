@@ -1,0 +1,221 @@
+//! The leads of replication groups on this node: their delivery with the node lease, and the checks that requests must pass.
+
+use super::{ClusterService, LEASE_WAIT};
+use crate::coordination::lead::{Held, may_acknowledge, may_serve};
+use crate::raft::not_discovered;
+use futures::FutureExt as _;
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::env::clock::{self, Instant};
+use tandem_common::planted::{self, Bug};
+use tandem_common::{Context, Error, Result};
+use tandem_proto::cluster as wire;
+use tandem_state::ClusterState;
+use tandem_state::lead::{Blocked, LEASE_MAX, Seat};
+use tokio::sync::watch;
+
+/// Leases on leads, by the id of the record.
+#[derive(Debug, Default)]
+pub(super) struct LeadLeases {
+    /// The leases that the voters have granted to this node as the cluster manager.
+    granted: Mutex<BTreeMap<String, Held>>,
+    /// The leases that this node has received with its node lease.
+    held: watch::Sender<BTreeMap<String, Held>>,
+}
+
+/// The checks that requests must pass. They cost nothing in a cluster without failover.
+impl ClusterService {
+    /// Checks that this node holds the lead over an index, and waits briefly for one that is about to arrive.
+    ///
+    /// # Errors
+    /// The block [`tandem_state::lead::LEAD_BLOCK`].
+    pub fn wait_for_lead<'a>(&'a self, context: &'a Context, index: &'a str) -> impl Future<Output = Result<()>> + Send + 'a {
+        self.checked(context, index, Self::serves)
+    }
+
+    /// Waits briefly while [`Self::check_lead`] would fail for a transient reason, such as a change of the heirs. The caller must run the
+    /// check afterwards, together with its other conditions.
+    pub fn wait_for_heirs<'a>(&'a self, context: &'a Context, index: &'a str) -> impl Future<Output = ()> + Send + 'a {
+        self.checked(context, index, Self::acknowledges).map(drop)
+    }
+
+    /// Checks that a write to an index may be acknowledged. Returns the epoch, if the index needs a lead. Call it after the last wait.
+    ///
+    /// # Errors
+    /// The block [`tandem_state::lead::LEAD_BLOCK`].
+    pub fn check_lead(&self, index: &str) -> Result<Option<u64>> {
+        self.check(index, Self::acknowledges).map_err(|(_, error)| error)
+    }
+
+    /// Checks that this node still holds the lead over an index, regardless of the heirs.
+    ///
+    /// # Errors
+    /// The block [`tandem_state::lead::LEAD_BLOCK`].
+    pub fn check_still_holds_lead(&self, index: &str) -> Result<()> {
+        if planted::is(Bug::LeadCheckedBeforeWait) {
+            return Ok(());
+        }
+        self.check(index, Self::serves).map(drop).map_err(|(_, error)| error)
+    }
+
+    /// Returns the epoch in which this cluster leads an index, according to the local cluster state.
+    pub fn lead_epoch(&self, index: &str) -> Option<u64> {
+        self.state().lead_over(index)?.open_epoch().ok()
+    }
+
+    /// Returns the remaining time of this node's lease on the lead of a group.
+    ///
+    /// # Errors
+    /// The reason why this node does not hold the lead.
+    pub fn lead_left(&self, seat: Seat<'_>) -> std::result::Result<Duration, Blocked> {
+        let (held, now) = (self.held(seat), clock::lease_now());
+        may_serve(seat, held, now)?;
+        Ok(held.map_or(Duration::ZERO, |held| held.until.saturating_duration_since(now)))
+    }
+
+    /// Waits until the cluster `follower` can no longer be elected as an heir of the group of `index`.
+    ///
+    /// # Errors
+    /// A quorum of voters has not stored its removal by the context's deadline.
+    #[tandem_common::boxed]
+    pub async fn wait_until_no_heir(&self, context: &Context, index: &str, follower: &str) -> Result<()> {
+        let is_heir = |seat: Seat<'_>| seat.other() == follower && seat.other_may_be_heir();
+        let done = self.wait_for(context, |state| (!state.lead_over(index).is_some_and(is_heir)).then_some(())).await;
+        done.ok_or_else(|| Error::Timeout { reason: format!("the voters of the group of [{index}] have not stored its heirs in time") })
+    }
+
+    fn serves(&self, _state: &ClusterState, seat: Seat<'_>, _index: &str) -> Checked {
+        may_serve(seat, self.held(seat), clock::lease_now())
+    }
+
+    fn acknowledges(&self, state: &ClusterState, seat: Seat<'_>, index: &str) -> Checked {
+        let is_complete = state.indices.get(index).is_none_or(|index| state.is_follower_complete(index, seat.other()));
+        may_acknowledge(seat, self.held(seat), clock::lease_now(), is_complete)
+    }
+
+    fn held(&self, seat: Seat<'_>) -> Option<Held> {
+        self.leads.held.borrow().get(&seat.lead.id).copied()
+    }
+
+    fn check(&self, index: &str, check: Check) -> std::result::Result<Option<u64>, (Blocked, Error)> {
+        let state = self.state();
+        if state.leads.groups.is_empty() {
+            return Ok(None);
+        }
+        // The index may have become a follower while the request waited.
+        let followed = || state.seat(&state.group_of_follower(index)?.name).filter(|seat| state.enforces_lead(*seat));
+        let Some(seat) = state.lead_over(index).or_else(followed) else { return Ok(None) };
+        check(self, &state, seat, index).map(Some).map_err(|blocked| (blocked, seat.block(index, blocked)))
+    }
+
+    async fn checked(&self, context: &Context, index: &str, check: Check) -> Result<()> {
+        let passes = || self.check(index, check).is_err_and(|(blocked, _)| blocked.is_brief());
+        match self.check(index, check) {
+            Err((blocked, _)) if blocked.is_brief() => {
+                Box::pin(clock::timeout(LEASE_WAIT.min(context.remaining()), self.wait_while(&passes))).await;
+                self.check(index, check).map(drop).map_err(|(_, error)| error)
+            }
+            checked => checked.map(drop).map_err(|(_, error)| error),
+        }
+    }
+
+    async fn wait_while(&self, holds: &(dyn Fn() -> bool + Sync)) {
+        let (mut states, mut held) = (self.watch(), self.leads.held.subscribe());
+        while holds() {
+            let changed = tokio::select! {
+                changed = states.changed() => changed,
+                changed = held.changed() => changed,
+            };
+            if changed.is_err() {
+                return;
+            }
+        }
+    }
+}
+
+type Checked = std::result::Result<u64, Blocked>;
+type Check = fn(&ClusterService, &ClusterState, Seat<'_>, &str) -> Checked;
+
+/// Delivery of leads from the voters to the nodes.
+impl ClusterService {
+    /// Returns the Raft term in which this node is the cluster manager, if it is.
+    pub fn manager_term(&self) -> Option<u64> {
+        let term = self.raft.raft_term();
+        (self.is_manager() && self.raft.raft_term() == term).then_some(term)
+    }
+
+    /// Confirms with a quorum that this node is the cluster manager and has applied every committed entry. Returns the Raft term.
+    ///
+    /// # Errors
+    /// It is not the cluster manager.
+    #[tandem_common::boxed]
+    pub async fn confirm_manager(&self) -> Result<u64> {
+        let term = self.manager_term().ok_or_else(not_discovered)?;
+        self.raft.confirm_leadership().await?;
+        self.manager_term().filter(|now| *now == term).ok_or_else(not_discovered)
+    }
+
+    /// How long a partitioned node may keep acknowledging writes without knowing of a newly committed change.
+    pub const STALE_NODE_LIMIT: Duration = tandem_state::NODE_LEASE.saturating_add(Duration::from_millis(625));
+
+    /// Records on the cluster manager the lease that the voters have granted for the record `id`.
+    pub fn extend_lead(&self, id: &str, lease: Held) {
+        extend(&mut self.leads.granted.lock(), id.to_owned(), lease);
+    }
+
+    /// Returns the remaining time of each lead, for the response to a node lease request.
+    pub(crate) fn leads_left(&self, state: &ClusterState) -> Vec<wire::LeadLease> {
+        let mut granted = self.leads.granted.lock();
+        granted.retain(|id, _| state.leads.votes.contains_key(id));
+        let left = |seat: Seat<'_>| {
+            let epoch = seat.open_epoch().ok()?;
+            let left = match seat.needs_no_grants() {
+                true => seat.record().terms.lease,
+                false => granted.get(&seat.lead.id).filter(|held| held.epoch == epoch)?.until.saturating_duration_since(clock::lease_now()),
+            };
+            Some(wire::LeadLease { id: seat.lead.id.clone(), epoch, left_micros: u64::try_from(left.as_micros()).ok()? })
+        };
+        state.leads.groups.keys().filter_map(|group| left(state.seat(group)?)).collect()
+    }
+
+    /// Records the leads that came with a node lease. `sent` is when the lease was requested.
+    pub(crate) fn note_leads(&self, leads: Vec<wire::LeadLease>, sent: Instant) {
+        if leads.is_empty() {
+            return;
+        }
+        let state = self.state();
+        self.leads.held.send_modify(|held| {
+            held.retain(|id, _| state.leads.votes.contains_key(id));
+            for lead in leads {
+                let until = sent + Duration::from_micros(lead.left_micros).min(LEASE_MAX);
+                extend(held, lead.id, Held { epoch: lead.epoch, until });
+            }
+        });
+    }
+
+    /// Waits for `pause`, or less if a lead needs an earlier renewal or the leads in the cluster state change.
+    pub(crate) async fn until_leads_are_due(&self, pause: Duration) {
+        let mut states = self.watch();
+        let state = Arc::clone(&states.borrow_and_update());
+        let seats = state.leads.groups.keys().filter_map(|group| state.seat(group)).filter(|seat| seat.open_epoch().is_ok());
+        let interval = |seat: Seat<'_>| {
+            let terms = &seat.record().terms;
+            // The remaining time is shorter than usual while the voters are slow, or right after a cluster manager election.
+            (self.lead_left(seat).unwrap_or_default() / 4).clamp(terms.retry_pause(), terms.heartbeat())
+        };
+        let pause = seats.map(interval).fold(pause, Duration::min);
+        let changed = async {
+            if states.wait_for(|now| !Arc::ptr_eq(&now.leads, &state.leads)).await.is_err() {
+                std::future::pending::<()>().await;
+            }
+        };
+        clock::timeout(pause, changed).await;
+    }
+}
+
+fn extend(leases: &mut BTreeMap<String, Held>, id: String, lease: Held) {
+    let held = leases.entry(id).or_insert(lease);
+    *held = lease.max(*held);
+}

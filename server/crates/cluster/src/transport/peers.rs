@@ -1,0 +1,262 @@
+//! The addresses of the other nodes of this cluster, and the clients that call them.
+//!
+//! Raft, lease and liveness calls, and document traffic each have a connection of their own, so that a large batch does not delay a
+//! heartbeat. A node is identified by its Raft id. Its address may change, and the address that it announces overrides the one that was
+//! committed earlier.
+
+use super::channels::{Identity, connect_when_called, request_of, unary};
+use super::history_calls::HistoryCalls;
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::{Result, SessionId};
+use tandem_proto::cluster::cluster_client::ClusterClient;
+use tandem_proto::shard::shard_client::ShardClient;
+use tandem_proto::{cluster as wire, shard as shard_wire};
+use tandem_state::ClusterState;
+use tandem_tls::{Dialer, Tls};
+use tokio::sync::watch;
+use tonic::transport::Channel;
+
+/// What a connection carries.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Purpose {
+    Raft,
+    Control,
+    /// Large changes of the cluster state, and its snapshots.
+    State,
+    Documents,
+}
+
+/// A message of this size would delay the heartbeats behind it.
+const LARGE_BYTES: usize = 32 << 10;
+/// The slowest link that the timeout of a large message allows for: one megabit per second.
+const BYTES_PER_MILLISECOND_MIN: usize = 125;
+
+/// Returns the connection and the timeout for a message of `bytes`, given those for a small message.
+fn by_size(bytes: usize, purpose: Purpose, limit: Duration) -> (Purpose, Duration) {
+    if bytes < LARGE_BYTES {
+        (purpose, limit)
+    } else {
+        (Purpose::State, limit + Duration::from_millis((bytes / BYTES_PER_MILLISECOND_MIN) as u64))
+    }
+}
+
+/// Connections to the nodes of this cluster. Cheap to clone.
+#[derive(Clone, Default)]
+pub struct Peers {
+    inner: Arc<Mutex<Inner>>,
+}
+
+#[derive(Default)]
+struct Inner {
+    identity: Identity,
+    dialer: Dialer,
+    addresses: BTreeMap<u64, String>,
+    /// Each with the processes that the cluster state had at its address when it was created.
+    channels: BTreeMap<(String, Purpose), (Channel, Vec<SessionId>)>,
+    state: Option<watch::Receiver<Arc<ClusterState>>>,
+}
+
+type Outcome<A> = std::result::Result<tonic::Response<A>, tonic::Status>;
+
+impl Peers {
+    /// Creates the pool, without any connections yet.
+    pub fn new(cluster_name: &str) -> Self {
+        let peers = Self::default();
+        peers.inner.lock().identity = Identity { cluster_name: cluster_name.to_owned(), is_member: true, ..Identity::default() };
+        peers
+    }
+
+    /// Makes every connection use TLS, if the node has it.
+    pub(crate) fn with_tls(self, tls: Option<Arc<Tls>>) -> Self {
+        self.inner.lock().dialer = tls.map_or(Dialer::Plain, Dialer::Node);
+        self
+    }
+
+    /// Sets the cluster UUID once it is known.
+    pub(crate) fn set_cluster_uuid(&self, uuid: &str) {
+        let mut inner = self.inner.lock();
+        if inner.identity.cluster_uuid != uuid {
+            uuid.clone_into(&mut inner.identity.cluster_uuid);
+        }
+    }
+
+    /// The cluster that this node belongs to; empty before it has one.
+    pub(crate) fn cluster_uuid(&self) -> String {
+        self.inner.lock().identity.cluster_uuid.clone()
+    }
+
+    /// Records the address that a node has announced.
+    pub(crate) fn note_address(&self, raft_id: u64, address: &str) {
+        self.inner.lock().addresses.insert(raft_id, address.to_owned());
+    }
+
+    /// The address that a node has announced, if any.
+    pub(crate) fn address_of(&self, raft_id: u64) -> Option<String> {
+        self.inner.lock().addresses.get(&raft_id).cloned()
+    }
+
+    /// Every address that is known.
+    pub(crate) fn addresses(&self) -> Vec<String> {
+        self.inner.lock().addresses.values().cloned().collect()
+    }
+
+    /// Tells from where to learn that a node has restarted.
+    pub(crate) fn follow(&self, state: watch::Receiver<Arc<ClusterState>>) {
+        self.inner.lock().state = Some(state);
+    }
+
+    /// A channel fails one more call after its peer was gone, because it keeps the last error or a dead connection. So a new process of a
+    /// member gets a new channel for documents. The other channels are called until they answer, and must not break off at a join.
+    fn channel(&self, address: &str, purpose: Purpose) -> Result<(Channel, Identity)> {
+        let mut inner = self.inner.lock();
+        let state = inner.state.as_ref().filter(|_| purpose == Purpose::Documents).map(|state| Arc::clone(&state.borrow()));
+        let members = state.iter().flat_map(|state| state.nodes.values()).filter(|node| node.transport_address == address);
+        let sessions: Vec<SessionId> = members.map(|node| node.session).collect();
+        let (key, identity) = ((address.to_owned(), purpose), inner.identity.clone());
+        if let Some((channel, _)) = inner.channels.get(&key).filter(|(_, known)| *known == sessions) {
+            return Ok((channel.clone(), identity));
+        }
+        let channel = connect_when_called(address, inner.dialer.clone())?;
+        inner.channels.insert(key, (channel.clone(), sessions));
+        Ok((channel, identity))
+    }
+
+    async fn cluster<Q, A>(
+        &self,
+        address: &str,
+        purpose: Purpose,
+        limit: Duration,
+        message: Q,
+        rpc: impl AsyncFnOnce(ClusterClient<Channel>, tonic::Request<Q>) -> Outcome<A>,
+    ) -> Result<A> {
+        let (channel, identity) = self.channel(address, purpose)?;
+        unary(channel, address, &identity, limit, message, rpc).await
+    }
+
+    pub(crate) async fn discover(&self, address: &str, request: wire::DiscoverRequest, limit: Duration) -> Result<wire::DiscoverResponse> {
+        self.cluster(address, Purpose::Control, limit, request, async |mut client, request| client.discover(request).await).await
+    }
+
+    pub(crate) async fn join(&self, address: &str, request: wire::JoinRequest, limit: Duration) -> Result<wire::JoinResponse> {
+        self.cluster(address, Purpose::Control, limit, request, async |mut client, request| client.join(request).await).await
+    }
+
+    pub(crate) async fn submit(&self, address: &str, request: wire::SubmitRequest, limit: Duration) -> Result<wire::SubmitResponse> {
+        let (purpose, limit) = by_size(request.submissions.iter().map(|one| one.command.len()).sum(), Purpose::Control, limit);
+        self.cluster(address, purpose, limit, request, async |mut client, request| client.submit(request).await).await
+    }
+
+    pub(crate) async fn lease(&self, address: &str, request: wire::LeaseRequest, limit: Duration) -> Result<wire::LeaseResponse> {
+        self.cluster(address, Purpose::Control, limit, request, async |mut client, request| client.lease(request).await).await
+    }
+
+    pub(crate) async fn raft(&self, address: &str, request: wire::RaftRequest, limit: Duration) -> Result<wire::RaftResponse> {
+        let (purpose, limit) = by_size(request.message.len() + request.data.len(), Purpose::Raft, limit);
+        self.cluster(address, purpose, limit, request, async |mut client, request| client.raft(request).await).await
+    }
+
+    /// Opens the heartbeat stream of a node, which lasts as long as its process.
+    pub(crate) async fn watch(&self, address: &str) -> Result<tonic::Streaming<wire::Beat>> {
+        let (channel, identity) = self.channel(address, Purpose::Control)?;
+        let request = request_of(wire::WatchRequest {}, &identity, None);
+        match ClusterClient::new(channel).watch(request).await {
+            Ok(response) => Ok(response.into_inner()),
+            Err(status) => Err(super::status::to_error(&status, address)),
+        }
+    }
+
+    /// The history service of a node.
+    ///
+    /// # Errors
+    /// The address is invalid.
+    pub fn history(&self, address: &str) -> Result<HistoryCalls> {
+        let (channel, identity) = self.channel(address, Purpose::Documents)?;
+        Ok(HistoryCalls::new(address.to_owned(), channel, identity))
+    }
+
+    /// The shard service of a node.
+    pub fn shards(&self, address: &str) -> ShardCalls {
+        ShardCalls { peers: self.clone(), address: address.to_owned() }
+    }
+}
+
+/// Calls to the shard copies of one node.
+#[derive(Clone)]
+pub struct ShardCalls {
+    peers: Peers,
+    address: String,
+}
+
+macro_rules! shard_call {
+    ($(#[$doc:meta])* $name:ident, $request:ident, $response:ident) => {
+        $(#[$doc])*
+        ///
+        /// # Errors
+        /// The node's own error; `connect_transport_exception` when it cannot be reached; a timeout.
+        #[tandem_common::boxed]
+        pub async fn $name(&self, request: shard_wire::$request, limit: Duration) -> Result<shard_wire::$response> {
+            let (channel, identity) = self.peers.channel(&self.address, Purpose::Documents)?;
+            let rpc = async |mut client: ShardClient<Channel>, request| client.$name(request).await;
+            unary(channel, &self.address, &identity, limit, request, rpc).await
+        }
+    };
+}
+
+impl ShardCalls {
+    /// The address of the node.
+    pub fn address(&self) -> &str {
+        &self.address
+    }
+
+    shard_call!(
+        /// Sends writes to a primary.
+        write, WriteRequest, WriteResponse
+    );
+    shard_call!(
+        /// Finds the last operation that a copy shares with the primary.
+        r#match, MatchRequest, MatchResponse
+    );
+    shard_call!(
+        /// Sends the next operations to a replica.
+        replicate, ReplicateRequest, ReplicateResponse
+    );
+    shard_call!(
+        /// Asks how a copy can be recovered.
+        plan_recovery, PlanRecoveryRequest, PlanRecoveryResponse
+    );
+    shard_call!(
+        /// Makes the acknowledged writes searchable.
+        refresh, RefreshRequest, RefreshResponse
+    );
+    shard_call!(
+        /// Gets one document.
+        get, GetRequest, GetResponse
+    );
+    shard_call!(
+        /// The query phase.
+        query, QueryRequest, QueryResponse
+    );
+    shard_call!(
+        /// A read of one copy other than a get or a search.
+        read, AskRequest, AskResponse
+    );
+    shard_call!(
+        /// Opens, searches or frees reader contexts.
+        ask_contexts, AskRequest, AskResponse
+    );
+    shard_call!(
+        /// The fetch phase.
+        fetch, FetchRequest, FetchResponse
+    );
+    shard_call!(
+        /// Asks a node for its cross-cluster replication status.
+        ask_replication, AskRequest, AskResponse
+    );
+    shard_call!(
+        /// Asks a node about its shard copies, or runs an action on them.
+        ask, AskRequest, AskResponse
+    );
+}

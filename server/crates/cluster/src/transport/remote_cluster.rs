@@ -1,0 +1,465 @@
+//! One connection per remote cluster alias, opened on first use and reopened at the next address after a failure. In `sniff` mode the
+//! addresses are the seeds and the nodes that the remote cluster reports. In `proxy` mode there is only one address.
+
+use super::channels::{Identity, connect};
+use super::history_calls::HistoryCalls;
+use super::lanes::Lanes;
+use super::remote_probe::{self, OtherService};
+use super::remote_settings::{PREFIX, RemoteMode, RemoteSettings};
+use parking_lot::{Mutex, MutexGuard};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::env::clock::{self, Instant};
+use tandem_common::{Backoff, Error, Result, Settings, log};
+use tandem_proto::history as wire;
+use tandem_proto::shard::{AskRequest, AskResponse};
+use tandem_state::ClusterState;
+use tandem_state::trust::trusted_clusters;
+use tandem_tls::{Dialer, RemoteTrust, Tls};
+use tonic::codec::CompressionEncoding;
+use tonic::transport::Channel;
+
+/// The backoff after no address could be reached.
+const RECONNECT_WAIT: Duration = Duration::from_millis(500);
+/// The maximum jitter added to the backoff, so that nodes disconnected together do not all reconnect at once.
+const RECONNECT_SPREAD: Duration = Duration::from_millis(500);
+
+/// How often the remote node addresses are fetched again. Over time, all the original nodes may be replaced.
+const NODES_INTERVAL: Duration = Duration::from_secs(30);
+
+/// Timeout for the `DescribeCluster` handshake.
+const GREETING_LIMIT: Duration = Duration::from_secs(5);
+
+/// Timeout for the connection test during a settings update.
+const TEST_LIMIT: Duration = Duration::from_secs(2);
+
+/// All remote clusters defined in the settings.
+#[derive(Clone, Default)]
+pub struct RemoteClusters {
+    /// Settings from the node configuration. Cluster settings override them.
+    configured: Arc<Settings>,
+    tls: Option<Arc<Tls>>,
+    open: Arc<Mutex<Open>>,
+}
+
+/// The remote clusters of one cluster state version. Cached, because every follower pull looks one up.
+#[derive(Default)]
+struct Open {
+    version: Option<u64>,
+    clusters: BTreeMap<String, Arc<RemoteCluster>>,
+}
+
+/// A remote cluster.
+pub struct RemoteCluster {
+    alias: String,
+    settings: RemoteSettings,
+    dialer: Dialer,
+    cluster_uuid: String,
+    cluster_name: String,
+    connection: tokio::sync::Mutex<Connection>,
+    contact: Mutex<Contact>,
+    nodes: Mutex<Nodes>,
+}
+
+#[derive(Default)]
+struct Connection {
+    calls: Option<HistoryCalls>,
+    /// When the last attempt to connect failed, and why.
+    failure: Option<(Instant, Error)>,
+    /// Index of the address to try first, modulo the number of addresses.
+    next: usize,
+}
+
+/// The node addresses that the remote cluster last reported.
+#[derive(Default)]
+struct Nodes {
+    addresses: Vec<String>,
+    /// When the addresses were last requested.
+    asked: Option<Instant>,
+}
+
+impl Nodes {
+    /// Returns all known addresses, seeds first.
+    fn after(&self, seeds: &[String]) -> Vec<String> {
+        let others = self.addresses.iter().filter(|node| !seeds.contains(node));
+        seeds.iter().chain(others).cloned().collect()
+    }
+}
+
+/// The status of the connection to a remote cluster.
+#[derive(Clone, Debug, Default)]
+pub struct Contact {
+    /// Whether a connection is open, as last observed.
+    pub is_connected: bool,
+    /// How many connections were made.
+    pub connects: u64,
+    /// The round-trip time of the last successful `DescribeCluster` request.
+    pub round_trip: Option<Duration>,
+    /// The last error and its time, in epoch milliseconds.
+    pub failure: Option<(Error, i64)>,
+}
+
+impl RemoteClusters {
+    /// Creates the registry. `configured` holds the node's static settings, such as `cluster.remote.<alias>.seeds`.
+    pub fn new(configured: Arc<Settings>) -> Self {
+        Self { configured, tls: None, open: Arc::default() }
+    }
+
+    /// Makes the connections use TLS, if the node has it.
+    #[must_use]
+    pub fn with_tls(self, tls: Option<Arc<Tls>>) -> Self {
+        Self { tls, ..self }
+    }
+
+    /// Returns all remote clusters, sorted by alias.
+    pub fn list(&self, state: &ClusterState) -> Vec<Arc<RemoteCluster>> {
+        self.up_to_date(state).clusters.values().cloned().collect()
+    }
+
+    fn up_to_date(&self, state: &ClusterState) -> MutexGuard<'_, Open> {
+        let mut open = self.open.lock();
+        if open.version == Some(state.version) {
+            return open;
+        }
+        let wanted = self.named_by(&state.effective_settings());
+        open.clusters.retain(|alias, cluster| wanted.get(alias) == Some(&cluster.settings) && cluster.is_current(state));
+        for (alias, settings) in wanted {
+            open.clusters.entry(alias.clone()).or_insert_with(|| Arc::new(RemoteCluster::new(state, alias, settings, self.tls.as_ref())));
+        }
+        open.version = Some(state.version);
+        open
+    }
+
+    fn named_by(&self, cluster_settings: &Settings) -> BTreeMap<String, RemoteSettings> {
+        let mut settings = self.configured.under(PREFIX);
+        settings.apply(&cluster_settings.under(PREFIX));
+        RemoteSettings::all(&settings)
+    }
+
+    /// Tests the connections that get new addresses when the cluster settings become `proposed`. A cluster that is down passes.
+    ///
+    /// # Errors
+    /// `illegal_argument_exception` for a connection whose addresses are all REST ports.
+    #[tandem_common::boxed]
+    pub async fn test_changed(&self, state: &ClusterState, proposed: &Settings) -> Result<()> {
+        let present = self.named_by(&state.effective_settings());
+        let mut changed = self.named_by(proposed);
+        changed.retain(|alias, new| present.get(alias).is_none_or(|old| old.addresses != new.addresses));
+        let tests = changed.into_iter().map(|(alias, settings)| RemoteCluster::new(state, alias, settings, self.tls.as_ref()).test());
+        futures::future::try_join_all(tests).await.map(drop)
+    }
+
+    /// Connects to `alias` as it would be with the cluster settings `proposed`, and returns how that cluster describes itself.
+    ///
+    /// # Errors
+    /// The cluster cannot be reached, is not trusted, or does not trust this one.
+    #[tandem_common::boxed]
+    pub async fn try_out(&self, state: &ClusterState, proposed: &Settings, alias: &str) -> Result<wire::DescribeClusterResponse> {
+        let settings = self.named_by(proposed).remove(alias).ok_or_else(|| Error::NoSuchRemoteCluster { alias: alias.to_owned() })?;
+        let cluster = RemoteCluster::new(state, alias.to_owned(), settings, self.tls.as_ref());
+        let calls = cluster.calls().await?;
+        calls.describe_cluster(GREETING_LIMIT).await
+    }
+
+    /// Returns the remote cluster with this alias.
+    ///
+    /// # Errors
+    /// `no_such_remote_cluster_exception`.
+    pub fn get(&self, state: &ClusterState, alias: &str) -> Result<Arc<RemoteCluster>> {
+        self.up_to_date(state).clusters.get(alias).cloned().ok_or_else(|| Error::NoSuchRemoteCluster { alias: alias.to_owned() })
+    }
+}
+
+/// Why no connection to an address was made.
+enum OpenFailure {
+    Unavailable(Error),
+    WrongService(OtherService),
+}
+
+impl OpenFailure {
+    fn into_error(self, address: &str) -> Error {
+        match self {
+            OpenFailure::Unavailable(error) => error,
+            OpenFailure::WrongService(service) => Error::unreachable(format!("[{address}] {service}")),
+        }
+    }
+}
+
+impl RemoteCluster {
+    fn new(state: &ClusterState, alias: String, settings: RemoteSettings, tls: Option<&Arc<Tls>>) -> Self {
+        let dialer = tls.filter(|_| !settings.is_plain).map_or(Dialer::Plain, |tls| {
+            let trust = RemoteTrust {
+                fingerprints: settings.fingerprints.clone(),
+                trusted_cas: settings.trusted_cas.clone(),
+                server_name: settings.server_name.clone(),
+                known: trusted_clusters(state).values().map(|cluster| cluster.certificates.clone()).collect(),
+            };
+            Dialer::Remote(Arc::clone(tls), Arc::new(trust))
+        });
+        Self {
+            alias,
+            settings,
+            dialer,
+            cluster_uuid: state.cluster_uuid.clone(),
+            cluster_name: state.cluster_name.clone(),
+            connection: tokio::sync::Mutex::default(),
+            contact: Mutex::default(),
+            nodes: Mutex::default(),
+        }
+    }
+
+    /// Whether this cluster's UUID and its trusted clusters are unchanged since the connection was set up.
+    fn is_current(&self, state: &ClusterState) -> bool {
+        let trusts_same = match &self.dialer {
+            Dialer::Remote(_, trust) => trust.known.iter().eq(trusted_clusters(state).values().map(|cluster| &cluster.certificates)),
+            _ => true,
+        };
+        trusts_same && self.cluster_uuid == state.cluster_uuid
+    }
+
+    /// Tries the first addresses and logs the failures. Returns an error only if all are REST ports, which can never work.
+    async fn test(self) -> Result<()> {
+        const TESTED_MAX: usize = 32;
+        let (alias, addresses) = (&self.alias, &self.settings.addresses[..self.settings.addresses.len().min(TESTED_MAX)]);
+        let outcomes = futures::future::join_all(addresses.iter().map(|address| clock::timeout(TEST_LIMIT, self.open(address)))).await;
+        let mut rest_ports = Vec::new();
+        for (address, outcome) in addresses.iter().zip(outcomes) {
+            let silent = || OpenFailure::Unavailable(Error::Timeout { reason: format!("[{address}] did not answer in time") });
+            let Err(failure) = outcome.unwrap_or_else(|| Err(silent())) else { continue };
+            let is_rest_port = matches!(failure, OpenFailure::WrongService(OtherService::Rest { .. }));
+            let error = failure.into_error(address);
+            log::warn!(alias, error = %error.cause().unwrap_or(&error), "cannot connect to a remote cluster");
+            rest_ports.extend(is_rest_port.then(|| error.to_string()));
+        }
+        if rest_ports.len() < addresses.len() {
+            return Ok(());
+        }
+        Err(Error::illegal_argument(format!("cannot connect to remote cluster [{alias}]: {}", rest_ports.join(", "))))
+    }
+
+    /// Returns the local alias of the remote cluster.
+    pub fn alias(&self) -> &str {
+        &self.alias
+    }
+
+    /// Returns the connection settings.
+    pub fn settings(&self) -> &RemoteSettings {
+        &self.settings
+    }
+
+    /// Returns the connection status.
+    pub fn contact(&self) -> Contact {
+        self.contact.lock().clone()
+    }
+
+    /// Sends a `DescribeCluster` request and updates the connection status.
+    ///
+    /// # Errors
+    /// The remote cluster is unreachable, or the request fails.
+    #[tandem_common::boxed]
+    pub async fn greet(&self) -> Result<()> {
+        let calls = self.calls().await?;
+        let greeted = self.greeted(&calls).await;
+        self.noted(&calls, greeted).await
+    }
+
+    async fn greeted(&self, calls: &HistoryCalls) -> Result<()> {
+        let began = clock::now();
+        self.nodes.lock().asked = Some(began);
+        let answer = calls.describe_cluster(GREETING_LIMIT).await?;
+        self.contact.lock().round_trip = Some(clock::now().saturating_duration_since(began));
+        if self.settings.mode == RemoteMode::Sniff && !answer.addresses.is_empty() {
+            self.nodes.lock().addresses = answer.addresses;
+        }
+        Ok(())
+    }
+
+    /// Waits until a connection is open, retrying with backoff. All waiters share that connection.
+    #[tandem_common::boxed]
+    pub async fn reachable(&self) {
+        let mut backoff = Backoff::new(RECONNECT_WAIT, RECONNECT_WAIT, RECONNECT_SPREAD);
+        while self.connected().await.is_err() {
+            clock::sleep(backoff.step()).await;
+        }
+    }
+
+    /// Returns the metadata of a remote index.
+    #[tandem_common::boxed]
+    pub async fn describe_index(&self, request: wire::DescribeIndexRequest, limit: Duration) -> Result<wire::DescribeIndexResponse> {
+        self.ask(request, move |calls, request| async move { calls.describe_index(request, limit).await }).await
+    }
+
+    /// Reads a shard's operations, starting at a sequence number.
+    #[tandem_common::boxed]
+    pub async fn read_operations(&self, request: wire::ReadOperationsRequest, limit: Duration) -> Result<wire::ReadOperationsResponse> {
+        self.ask(request, move |calls, request| async move { calls.read_operations(request, limit).await }).await
+    }
+
+    /// Changes or queries whether the writes of the remote cluster wait for this one.
+    #[tandem_common::boxed]
+    pub async fn change_synchronous(
+        &self,
+        request: wire::ChangeSynchronousRequest,
+        limit: Duration,
+    ) -> Result<wire::ChangeSynchronousResponse> {
+        self.ask(request, move |calls, request| async move { calls.change_synchronous(request, limit).await }).await
+    }
+
+    /// Renews and advances a retention lease.
+    #[tandem_common::boxed]
+    pub async fn renew_lease(&self, request: wire::RenewLeaseRequest, limit: Duration) -> Result<wire::RenewLeaseResponse> {
+        self.ask(request, move |calls, request| async move { calls.renew_lease(request, limit).await }).await
+    }
+
+    /// Removes a retention lease.
+    #[tandem_common::boxed]
+    pub async fn remove_lease(&self, request: wire::RemoveLeaseRequest, limit: Duration) -> Result<wire::RemoveLeaseResponse> {
+        self.ask(request, move |calls, request| async move { calls.remove_lease(request, limit).await }).await
+    }
+
+    /// Long-polls for a change in the list of remote indices.
+    #[tandem_common::boxed]
+    pub async fn watch_indices(&self, request: wire::WatchIndicesRequest, limit: Duration) -> Result<wire::WatchIndicesResponse> {
+        self.ask(request, move |calls, request| async move { calls.watch_indices(request, limit).await }).await
+    }
+
+    /// Pins a searcher on a remote shard.
+    #[tandem_common::boxed]
+    pub async fn pin_searcher(&self, request: wire::PinSearcherRequest, limit: Duration) -> Result<wire::PinSearcherResponse> {
+        self.ask(request, move |calls, request| async move { calls.pin_searcher(request, limit).await }).await
+    }
+
+    /// Releases a pinned searcher.
+    #[tandem_common::boxed]
+    pub async fn release_searcher(&self, request: wire::ReleaseSearcherRequest, limit: Duration) -> Result<wire::ReleaseSearcherResponse> {
+        self.ask(request, move |calls, request| async move { calls.release_searcher(request, limit).await }).await
+    }
+
+    /// Returns the digest of a range of documents in a pinned searcher.
+    #[tandem_common::boxed]
+    pub async fn digest_range(&self, request: wire::DigestRangeRequest, limit: Duration) -> Result<wire::DigestRangeResponse> {
+        self.ask(request, move |calls, request| async move { calls.digest_range(request, limit).await }).await
+    }
+
+    /// Finds the last operation that a local copy shares with a remote shard.
+    #[tandem_common::boxed]
+    pub async fn compare_history(&self, request: wire::CompareHistoryRequest, limit: Duration) -> Result<wire::CompareHistoryResponse> {
+        self.ask(request, move |calls, request| async move { calls.compare_history(request, limit).await }).await
+    }
+
+    /// Sends one step of a cross-cluster search.
+    #[tandem_common::boxed]
+    pub async fn search(&self, request: AskRequest, limit: Duration) -> Result<AskResponse> {
+        self.ask(request, move |calls, request| async move { calls.search(&self.alias, request, limit).await }).await
+    }
+
+    /// Sends an idempotent request, with one retry after a connection error: only a request reveals that a node is gone, and another node
+    /// can serve it.
+    async fn ask<Q: Clone, A, F: Future<Output = Result<A>>>(&self, request: Q, call: impl Fn(HistoryCalls, Q) -> F) -> Result<A> {
+        let calls = self.calls().await?;
+        match self.noted(&calls, Box::pin(call(calls.clone(), request.clone())).await).await {
+            Err(Error::ConnectTransport { .. }) => {
+                let calls = self.calls().await?;
+                self.noted(&calls, Box::pin(call(calls.clone(), request)).await).await
+            }
+            outcome => outcome,
+        }
+    }
+
+    /// Returns a client for related calls that must go to the same remote node. Pass their results to [`Self::noted`].
+    ///
+    /// # Errors
+    /// No address can be reached.
+    #[tandem_common::boxed]
+    pub async fn calls(&self) -> Result<HistoryCalls> {
+        let calls = self.connected().await?;
+        let asked = self.nodes.lock().asked;
+        let is_old = asked.is_none_or(|asked| clock::now().saturating_duration_since(asked) > NODES_INTERVAL);
+        if is_old && self.settings.mode == RemoteMode::Sniff {
+            // Ignore a failure: the caller's own request will detect an unresponsive node.
+            self.greeted(&calls).await.ok();
+        }
+        Ok(calls)
+    }
+
+    fn calls_over(&self, address: String, channel: Channel) -> HistoryCalls {
+        let identity = Identity { cluster_uuid: self.cluster_uuid.clone(), cluster_name: self.cluster_name.clone(), is_member: false };
+        HistoryCalls::new(address, channel, identity).encoded(self.settings.compress.then_some(CompressionEncoding::Gzip))
+    }
+
+    /// Returns `outcome` unchanged. If the node was unreachable or timed out, drops the connection so that the next call reconnects.
+    pub async fn noted<A>(&self, calls: &HistoryCalls, outcome: Result<A>) -> Result<A> {
+        if let Some(error) = outcome.as_ref().err().filter(|error| error.is_unreachable_or_timeout()) {
+            self.forget(calls, error).await;
+        }
+        outcome
+    }
+
+    async fn connected(&self) -> Result<HistoryCalls> {
+        let began = clock::now();
+        let mut connection = self.connection.lock().await;
+        if let Some(open) = &connection.calls {
+            return Ok(open.clone());
+        }
+        // All who have waited for an attempt share its failure. There may be one for each shard.
+        if let Some((_, error)) = connection.failure.as_ref().filter(|(at, _)| *at > began) {
+            return Err(error.clone());
+        }
+        let mut last = Error::unreachable(format!("[{}] has no seeds", self.alias));
+        let addresses = self.nodes.lock().after(&self.settings.addresses);
+        for attempt in 0..addresses.len() {
+            let address = &addresses[(connection.next + attempt) % addresses.len()];
+            match self.open(address).await {
+                Ok(channel) => {
+                    let mut contact = self.contact.lock();
+                    contact.is_connected = true;
+                    contact.connects += 1;
+                    let lanes = Lanes::new(channel.clone(), address.clone(), self.settings.ping_schedule, self.dialer.clone());
+                    let mut calls = self.calls_over(address.clone(), channel);
+                    calls.lanes = Some(Arc::new(lanes));
+                    calls.connection = contact.connects;
+                    return Ok(connection.calls.insert(calls).clone());
+                }
+                Err(failure) => last = failure.into_error(address),
+            }
+        }
+        self.contact.lock().failure = Some((last.clone(), clock::wall_millis()));
+        connection.failure = Some((clock::now(), last.clone()));
+        Err(last)
+    }
+
+    /// Connects to `address` and checks that the node responds to the handshake.
+    async fn open(&self, address: &str) -> Result<Channel, OpenFailure> {
+        let channel = connect(address, self.settings.ping_schedule, self.dialer.clone()).await.map_err(OpenFailure::Unavailable)?;
+        match self.greeted(&self.calls_over(address.to_owned(), channel.clone())).await {
+            Ok(()) => Ok(channel),
+            Err(error @ Error::ConnectTransport { .. }) => {
+                Err(Box::pin(remote_probe::identify(address)).await.map_or(OpenFailure::Unavailable(error), OpenFailure::WrongService))
+            }
+            Err(error) => Err(OpenFailure::Unavailable(error)),
+        }
+    }
+
+    /// Drops the connection of `failed`, but not a newer one: the calls of a broken connection fail one after another.
+    async fn forget(&self, failed: &HistoryCalls, error: &Error) {
+        let mut connection = self.connection.lock().await;
+        if connection.calls.take_if(|open| open.connection == failed.connection).is_some() {
+            connection.next += 1;
+            let mut contact = self.contact.lock();
+            contact.is_connected = false;
+            contact.failure = Some((error.clone(), clock::wall_millis()));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nodes_that_the_cluster_names_come_after_the_seeds() {
+        let nodes = Nodes { addresses: ["b:1", "a:1", "c:1"].map(str::to_owned).to_vec(), asked: None };
+        assert_eq!(nodes.after(&["a:1".to_owned()]), ["a:1", "b:1", "c:1"]);
+    }
+}

@@ -1,0 +1,39 @@
+//! The shared types: ids, errors, settings, units and the context of a call. Sockets, files, time and randomness are accessed
+//! only through [`mod@env`].
+//!
+//! Code belongs in this crate only if at least two higher crates use it.
+#![warn(missing_docs)]
+
+pub mod backoff;
+pub mod blocking;
+pub mod budget;
+pub mod charset;
+pub mod checked_file;
+pub mod civil;
+pub mod context;
+pub mod env;
+pub mod error;
+pub mod escape;
+pub mod ids;
+pub mod json;
+pub mod locale;
+pub mod log;
+pub mod pattern;
+pub mod planted;
+pub mod script;
+pub mod script_failure;
+pub mod security;
+pub mod settings;
+pub mod sync_queue;
+pub mod tasks;
+pub mod units;
+
+pub use backoff::Backoff;
+pub use context::{Action, Context, Subject};
+pub use error::{Error, Result};
+pub use ids::{AllocationId, Checkpoint, HistoryId, IndexUuid, NodeId, PrimaryTerm, SeqNo, SessionId, ShardId};
+pub use settings::{Setting, SettingScope, Settings};
+/// Boxes the future of an `async fn`. An unboxed body is compiled by every crate that awaits it, so each `pub async fn` of the higher
+/// crates has this attribute. It cuts the build time by a third, and costs one allocation per call.
+pub use tandem_macros::boxed;
+pub use tasks::Tasks;

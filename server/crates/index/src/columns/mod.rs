@@ -1,0 +1,190 @@
+//! Numeric access to the doc values of segments. Columns stay open as long as a searcher uses the segment.
+//!
+//! Opening a column reads the headers of all its blocks, which takes longer than most searches do. A segment never changes, so its open
+//! columns are reused by later searchers.
+//!
+//! [`SegmentView::numbers`] returns a [`NumberColumn`]. It knows the minimum and maximum of each block of 512 rows without reading the
+//! block, and decodes a block at once. Code that visits many documents should work block by block.
+
+mod derived;
+mod files;
+mod filter_cache;
+mod masked;
+mod numbers;
+mod packed;
+mod runs;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use derived::Derived;
+pub use filter_cache::CacheLookup;
+pub use filter_cache::CachedMatches;
+pub(crate) use filter_cache::FilterCache;
+pub(crate) use masked::MaskedColumn;
+pub use numbers::BlockBits;
+pub use numbers::GROUP;
+pub use numbers::NumberColumn;
+pub use numbers::first_bits;
+pub use numbers::places;
+pub use packed::BLOCK;
+pub use packed::Steps;
+pub use runs::Run;
+
+use super::vectors::{SegmentVectors, usage};
+use files::SegmentFiles;
+use parking_lot::Mutex;
+use std::collections::HashMap;
+use std::sync::{Arc, OnceLock};
+use tandem_common::{Error, Result};
+use tantivy::columnar::{DynamicColumn, DynamicColumnHandle, StrColumn};
+use tantivy::index::SegmentId;
+use tantivy::schema::Field;
+use tantivy::{DocId, SegmentReader};
+
+fn failed(error: impl std::fmt::Display) -> Error {
+    Error::internal(format!("cannot read the index: {error}"))
+}
+
+/// Reads the sequence number of a document's last change from the `_seq_no` column.
+pub fn seq_no_of(numbers: Option<&NumberColumn>, doc: DocId) -> i64 {
+    numbers.and_then(|numbers| numbers.first(doc)).map_or(i64::MAX, tantivy::u64_to_i64)
+}
+
+/// How field-level security restricts a column.
+pub(crate) enum ColumnRule {
+    Hidden,
+    Masked(MaskedColumn),
+}
+
+/// The vector fields of one segment.
+type OpenVectors = Arc<[Arc<SegmentVectors>]>;
+
+/// The open columns of one segment.
+#[derive(Default)]
+pub struct SegmentView {
+    /// By path; `None` where the segment has no such column.
+    numbers: Mutex<HashMap<Box<str>, Option<Arc<NumberColumn>>>>,
+    texts: Mutex<HashMap<Box<str>, Option<StrColumn>>>,
+    runs: OnceLock<Option<Box<[Run]>>>,
+    vectors: Mutex<Option<OpenVectors>>,
+    /// The matches of filters that came repeatedly.
+    pub filters: FilterCache,
+    /// Whatever else searches have computed from the segment.
+    pub derived: Derived,
+    /// The files of the segment.
+    pub files: SegmentFiles,
+    /// By path.
+    rules: HashMap<Box<str>, ColumnRule>,
+}
+
+impl SegmentView {
+    /// Returns a view of the same segment that obeys these rules, and shares no cache with this one.
+    pub(crate) fn under(&self, rules: HashMap<Box<str>, ColumnRule>) -> SegmentView {
+        SegmentView { files: self.files.clone(), rules, ..SegmentView::default() }
+    }
+
+    fn handles(&self, segment: &SegmentReader, path: &str) -> Result<Vec<DynamicColumnHandle>> {
+        match self.rules.get(path) {
+            None => segment.fast_fields().dynamic_column_handles(path).map_err(failed),
+            Some(ColumnRule::Hidden) => Ok(Vec::new()),
+            Some(ColumnRule::Masked(column)) => column.handles(&self.files, path),
+        }
+    }
+
+    /// Returns the column of a field as numbers, or `None` if no document has a value. The first call blocks.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    pub fn numbers(&self, segment: &SegmentReader, path: &str) -> Result<Option<Arc<NumberColumn>>> {
+        if let Some(known) = self.numbers.lock().get(path) {
+            return Ok(known.clone());
+        }
+        let handles = self.handles(segment, path)?;
+        let opened = match handles.first() {
+            Some(handle) => NumberColumn::open(handle, segment.max_doc())?.map(Arc::new),
+            None => None,
+        };
+        self.numbers.lock().insert(path.into(), opened.clone());
+        Ok(opened)
+    }
+
+    /// Returns the column of a string field with its dictionary. The first call blocks.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    pub fn texts(&self, segment: &SegmentReader, path: &str) -> Result<Option<StrColumn>> {
+        if let Some(known) = self.texts.lock().get(path) {
+            return Ok(known.clone());
+        }
+        let opened = match self.rules.contains_key(path) {
+            false => segment.fast_fields().str(path).map_err(failed)?,
+            true => match self.handles(segment, path)?.first().map(DynamicColumnHandle::open).transpose()? {
+                Some(DynamicColumn::Str(column)) => Some(column),
+                _ => None,
+            },
+        };
+        self.texts.lock().insert(path.into(), opened.clone());
+        Ok(opened)
+    }
+
+    /// Returns the vectors of a field, or `None` if no document has one. The first call blocks.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    pub fn vectors(&self, field: Field) -> Result<Option<Arc<SegmentVectors>>> {
+        Ok(self.all_vectors()?.iter().find(|vectors| vectors.field() == field).cloned())
+    }
+
+    pub(crate) fn all_vectors(&self) -> Result<OpenVectors> {
+        if let Some(open) = self.open_vectors() {
+            usage::HITS.count();
+            return Ok(open);
+        }
+        let opened = SegmentVectors::of_files(&|extension| self.files.open(extension)).inspect_err(|_| usage::FAILED_LOADS.count());
+        let opened: OpenVectors = opened.map_err(failed)?.into_iter().map(Arc::new).collect();
+        usage::LOADS.count();
+        Ok(Arc::clone(self.vectors.lock().insert(opened)))
+    }
+
+    pub(crate) fn open_vectors(&self) -> Option<OpenVectors> {
+        self.vectors.lock().clone()
+    }
+
+    pub(crate) fn close_vectors(&self) {
+        *self.vectors.lock() = None;
+    }
+
+    /// Returns the runs of documents with increasing sequence numbers, or `None` if there are too many to be useful. The first call blocks.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    pub fn runs(&self, segment: &SegmentReader) -> Result<Option<&[Run]>> {
+        if let Some(known) = self.runs.get() {
+            return Ok(known.as_deref());
+        }
+        let column = self.numbers(segment, "_seq_no")?;
+        Ok(self.runs.get_or_init(|| column.and_then(|column| runs::find(&column))).as_deref())
+    }
+}
+
+/// The segment views of a shard.
+#[derive(Default)]
+pub struct SegmentViews {
+    kept: Mutex<HashMap<SegmentId, Arc<SegmentView>>>,
+}
+
+impl SegmentViews {
+    /// Returns the views of a searcher's segments, in order. Views of other segments are evicted, and live on only while a searcher holds
+    /// them.
+    pub fn of(&self, segments: &[SegmentReader]) -> Arc<[Arc<SegmentView>]> {
+        let mut kept = self.kept.lock();
+        kept.retain(|_, view| view.files.is_complete());
+        let new = |segment: &SegmentReader| Arc::new(SegmentView { files: SegmentFiles::of(segment), ..SegmentView::default() });
+        let views: Arc<[Arc<SegmentView>]> =
+            segments.iter().map(|segment| Arc::clone(kept.entry(segment.segment_id()).or_insert_with(|| new(segment)))).collect();
+        if kept.len() > segments.len() {
+            kept.retain(|id, _| segments.iter().any(|segment| segment.segment_id() == *id));
+        }
+        views
+    }
+}

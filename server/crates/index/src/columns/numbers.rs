@@ -1,0 +1,366 @@
+//! Reads a column of any type as numbers that preserve the order of its values.
+//!
+//! Numbers, dates and booleans are read as the `u64` that tantivy stores for them ([`tantivy::i64_to_u64`] and the like). Strings are read
+//! as their ordinals in the segment, and IP addresses as their compact codes.
+
+use super::packed::{BLOCK, Packed, Steps};
+use std::io;
+use std::sync::{Arc, OnceLock};
+use tantivy::DocId;
+use tantivy::columnar::column_index::MultiValueIndex;
+use tantivy::columnar::column_values::CompactSpaceU64Accessor;
+use tantivy::columnar::{Cardinality, Column, ColumnIndex, ColumnType, ColumnValues, DynamicColumnHandle};
+use tantivy::directory::OwnedBytes;
+
+/// A bit for each document of a block.
+pub type BlockBits = [u64; BLOCK / 64];
+
+/// The number of blocks in a group, the upper level of a column's skip index. Low in tests, so that small segments have several groups.
+pub const GROUP: usize = if cfg!(debug_assertions) { 2 } else { 32 };
+
+/// A column of one segment. It has one row per value, in document order. If each document has exactly one value, row numbers equal doc ids.
+pub struct NumberColumn {
+    index: ColumnIndex,
+    values: Values,
+    documents: u32,
+    /// A bit for each document that has a value. Used only if some documents have none.
+    present: OnceLock<Box<[u64]>>,
+    document_bounds: OnceLock<Box<[DocumentBounds]>>,
+    group_bounds: OnceLock<Box<[DocumentBounds]>>,
+}
+
+/// The value bounds of the documents in a block or in a group of blocks.
+struct DocumentBounds {
+    ends: Option<(u64, u64)>,
+    all_present: bool,
+}
+
+enum Values {
+    Packed(Packed),
+    /// A column format that only tantivy can decode.
+    Library(Arc<dyn ColumnValues<u64>>),
+}
+
+/// Returns the encoded values of a column file, and whether each document has exactly one. Returns `None` if tantivy must decode the file.
+fn numbers_of(handle: &DynamicColumnHandle) -> io::Result<Option<(OwnedBytes, bool)>> {
+    if handle.column_type() == ColumnType::IpAddr {
+        return Ok(None);
+    }
+    let bytes = handle.file_slice().read_bytes()?;
+    // The length of the first part is stored at the end.
+    let split = |bytes: &OwnedBytes| -> Option<(OwnedBytes, OwnedBytes)> {
+        let (front, length) = bytes.split_last_chunk::<4>()?;
+        let length = u32::from_le_bytes(*length) as usize;
+        (length <= front.len()).then(|| (bytes.slice(0..length), bytes.slice(length..front.len())))
+    };
+    let column = match handle.column_type() {
+        // A dictionary comes first.
+        ColumnType::Str | ColumnType::Bytes => split(&bytes).map(|(_, column)| column),
+        _ => Some(bytes),
+    };
+    let parts = column.and_then(|column| split(&column));
+    Ok(parts.map(|(index, numbers)| (numbers, index.as_slice() == [Cardinality::Full as u8])))
+}
+
+impl NumberColumn {
+    /// Opens a column of a segment with the given document count. Returns `None` if the column cannot be read as numbers.
+    pub(super) fn open(handle: &DynamicColumnHandle, documents: u32) -> io::Result<Option<NumberColumn>> {
+        let new = |index, values| {
+            Ok(Some(NumberColumn {
+                index,
+                values,
+                documents,
+                present: OnceLock::new(),
+                document_bounds: OnceLock::new(),
+                group_bounds: OnceLock::new(),
+            }))
+        };
+        let (packed, is_full) = match numbers_of(handle)? {
+            Some((numbers, is_full)) => (Packed::open(&numbers), is_full),
+            None => (None, false),
+        };
+        let packed = match packed {
+            Some(packed) if is_full && packed.rows() == documents => return new(ColumnIndex::Full, Values::Packed(packed)),
+            packed => packed,
+        };
+        let Some(Column { index, values }) = handle.open_u64_lenient()? else { return Ok(None) };
+        let values = match packed.filter(|packed| packed.rows() == values.num_vals()) {
+            Some(packed) => Values::Packed(packed),
+            None => Values::Library(values),
+        };
+        new(index, values)
+    }
+
+    /// Whether each document has one value, at most one, or any number.
+    pub fn cardinality(&self) -> Cardinality {
+        self.index.get_cardinality()
+    }
+
+    /// How many values there are.
+    pub fn rows(&self) -> u32 {
+        match &self.values {
+            Values::Packed(packed) => packed.rows(),
+            Values::Library(values) => values.num_vals(),
+        }
+    }
+
+    /// How many documents have a value.
+    pub fn documents(&self) -> u32 {
+        match &self.index {
+            ColumnIndex::Empty { .. } => 0,
+            ColumnIndex::Full => self.documents,
+            ColumnIndex::Optional(index) => index.num_non_nulls(),
+            ColumnIndex::Multivalued(MultiValueIndex::MultiValueIndexV2(index)) => index.optional_index.num_non_nulls(),
+            ColumnIndex::Multivalued(_) => self.present.get_or_init(|| self.present_words()).iter().map(|word| word.count_ones()).sum(),
+        }
+    }
+
+    /// Returns a lower bound on the values.
+    pub fn least(&self) -> u64 {
+        match &self.values {
+            Values::Packed(packed) => packed.least(),
+            Values::Library(values) => values.min_value(),
+        }
+    }
+
+    /// Returns an upper bound on the values.
+    pub fn most(&self) -> u64 {
+        match &self.values {
+            Values::Packed(packed) => packed.most(),
+            Values::Library(values) => values.max_value(),
+        }
+    }
+
+    /// Returns inclusive bounds on the values in a block of rows. Cheap.
+    pub fn bounds(&self, block: usize) -> (u64, u64) {
+        match &self.values {
+            Values::Packed(packed) => packed.bounds(block),
+            Values::Library(values) => (values.min_value(), values.max_value()),
+        }
+    }
+
+    /// Returns the first value of a block if its values are consecutive integers.
+    pub(crate) fn counted_from(&self, block: usize) -> Option<u64> {
+        match &self.values {
+            Values::Packed(packed) => packed.counted_from(block),
+            Values::Library(_) => None,
+        }
+    }
+
+    /// Returns the value of a row.
+    pub fn get(&self, row: u32) -> u64 {
+        match &self.values {
+            Values::Packed(packed) => packed.get(row),
+            Values::Library(values) => values.get_val(row),
+        }
+    }
+
+    /// Returns the documents with a value in `low..=high`, as one bit set per block. Applies only to single-valued columns that tantivy
+    /// decodes, because its range search is faster than reading their values. Returns `None` for other columns.
+    pub fn find_between(&self, low: u64, high: u64) -> Option<Vec<BlockBits>> {
+        let (Values::Library(values), ColumnIndex::Full) = (&self.values, &self.index) else { return None };
+        let (low, high) = (low.max(values.min_value()), high.min(values.max_value()));
+        let (mut blocks, mut rows) = (vec![[0; BLOCK / 64]; (self.documents as usize).div_ceil(BLOCK)], Vec::new());
+        if low <= high {
+            values.get_row_ids_for_value_range(low..=high, 0..self.documents, &mut rows);
+        }
+        for row in rows {
+            let (block, place) = (row as usize / BLOCK, row as usize % BLOCK);
+            if let Some(word) = blocks.get_mut(block).and_then(|block| block.get_mut(place / 64)) {
+                *word |= 1 << (place % 64);
+            }
+        }
+        Some(blocks)
+    }
+
+    /// Reads the values of the rows starting at `first_row`. The rows must exist.
+    pub fn read(&self, first_row: u32, into: &mut [u64]) {
+        match &self.values {
+            Values::Packed(packed) => packed.read(first_row, into),
+            Values::Library(values) => values.get_range(u64::from(first_row), into),
+        }
+    }
+
+    /// Returns a reader of the values as steps above the minimum, if the steps fit in 32 bits. Steps take half the work to compare and sum.
+    pub fn steps(&self) -> Option<StepReader<'_>> {
+        match &self.values {
+            Values::Packed(packed) if packed.has_steps() => Some(StepReader(packed)),
+            _ => None,
+        }
+    }
+
+    /// The mapping from its codes to IP addresses, if it is an IP column.
+    pub fn addresses(&self) -> Option<&CompactSpaceU64Accessor> {
+        match &self.values {
+            Values::Packed(_) => None,
+            Values::Library(values) => values.downcast_ref(),
+        }
+    }
+
+    /// The first value of a document.
+    pub fn first(&self, doc: DocId) -> Option<u64> {
+        self.values(doc).next()
+    }
+
+    /// How many values a document has.
+    pub fn count(&self, doc: DocId) -> u32 {
+        let rows = if doc < self.documents { self.index.value_row_ids(doc) } else { 0..0 };
+        rows.end - rows.start
+    }
+
+    /// The values of a document, in no order.
+    pub fn values(&self, doc: DocId) -> impl Iterator<Item = u64> + '_ {
+        let rows = if doc < self.documents { self.index.value_row_ids(doc) } else { 0..0 };
+        rows.map(|row| self.get(row))
+    }
+
+    /// Returns inclusive bounds on the values of a block's documents (`None` if there are no values), and whether every document has a
+    /// value. Bounds that the file does not store are computed once and cached.
+    pub fn document_bounds(&self, block: usize) -> (Option<(u64, u64)>, bool) {
+        if let (ColumnIndex::Full, Values::Packed(packed)) = (&self.index, &self.values)
+            && packed.has_lines()
+        {
+            return (Some(packed.bounds(block)), true);
+        }
+        let bounds = self.document_bounds.get_or_init(|| self.read_document_bounds());
+        bounds.get(block).map_or((None, false), |bounds| (bounds.ends, bounds.all_present))
+    }
+
+    /// [`Self::document_bounds`] of a group of [`GROUP`] blocks.
+    pub fn group_bounds(&self, group: usize) -> (Option<(u64, u64)>, bool) {
+        let bounds = self.group_bounds.get_or_init(|| {
+            let blocks: Vec<_> = (0..(self.documents as usize).div_ceil(BLOCK)).map(|block| self.document_bounds(block)).collect();
+            let groups = blocks.chunks(GROUP).map(|blocks| DocumentBounds {
+                ends: blocks.iter().filter_map(|(ends, _)| *ends).reduce(|all, one| (all.0.min(one.0), all.1.max(one.1))),
+                all_present: blocks.iter().all(|(_, all_present)| *all_present),
+            });
+            groups.collect()
+        });
+        bounds.get(group).map_or((None, false), |bounds| (bounds.ends, bounds.all_present))
+    }
+
+    fn read_document_bounds(&self) -> Box<[DocumentBounds]> {
+        let mut numbers = Vec::new();
+        let read = |first: usize| {
+            let first = u32::try_from(first).unwrap_or(u32::MAX);
+            let end = first.saturating_add(BLOCK as u32).min(self.documents);
+            let rows = self.index.docid_range_to_rowids(first..end);
+            numbers.resize(rows.len(), 0);
+            self.read(rows.start, &mut numbers);
+            let ends = numbers.iter().min().copied().zip(numbers.iter().max().copied());
+            let present: u32 = self.present(first as usize / BLOCK).iter().map(|word| word.count_ones()).sum();
+            DocumentBounds { ends, all_present: present == end - first }
+        };
+        (0..self.documents as usize).step_by(BLOCK).map(read).collect()
+    }
+
+    /// Which documents of a block have a value.
+    pub fn present(&self, block: usize) -> BlockBits {
+        let first = block * BLOCK;
+        let count = (self.documents as usize).saturating_sub(first).min(BLOCK);
+        if matches!(self.index, ColumnIndex::Full) {
+            return first_bits(count);
+        }
+        let words = self.present.get_or_init(|| self.present_words());
+        let mut found = [0; BLOCK / 64];
+        found.iter_mut().zip(words.get(first / 64..).unwrap_or_default()).for_each(|(to, from)| *to = *from);
+        found
+    }
+
+    fn present_words(&self) -> Box<[u64]> {
+        let mut words = vec![0; (self.documents as usize).div_ceil(64)];
+        let mut set = |doc: DocId| {
+            if let Some(word) = words.get_mut(doc as usize / 64) {
+                *word |= 1 << (doc % 64);
+            }
+        };
+        match &self.index {
+            ColumnIndex::Empty { .. } => {}
+            ColumnIndex::Optional(index) => index.iter_non_null_docs().for_each(&mut set),
+            ColumnIndex::Full | ColumnIndex::Multivalued(_) => {
+                (0..self.documents).filter(|doc| self.index.has_value(*doc)).for_each(&mut set);
+            }
+        }
+        words.into()
+    }
+
+    /// Reads the first value of each document of a block, and returns which documents have one. The other entries of `into` are
+    /// unspecified.
+    pub fn read_documents(&self, block: usize, into: &mut [u64; BLOCK]) -> BlockBits {
+        let present = self.present(block);
+        let first = u32::try_from(block * BLOCK).unwrap_or(u32::MAX).min(self.documents);
+        let end = first.saturating_add(BLOCK as u32).min(self.documents);
+        match &self.index {
+            ColumnIndex::Empty { .. } => {}
+            ColumnIndex::Full => self.read(first, into.get_mut(..(end - first) as usize).unwrap_or_default()),
+            ColumnIndex::Optional(_) => {
+                let rows = self.index.docid_range_to_rowids(first..end);
+                let mut row = rows.len();
+                self.read(rows.start, into.get_mut(..row).unwrap_or_default());
+                // Work backwards, because a row's index is at most that of its document.
+                for (at, word) in present.iter().enumerate().rev() {
+                    let mut word = *word;
+                    while word != 0 && row > 0 {
+                        let bit = 63 - word.leading_zeros() as usize;
+                        row -= 1;
+                        into.copy_within(row..=row, at * 64 + bit);
+                        word ^= 1 << bit;
+                    }
+                }
+            }
+            ColumnIndex::Multivalued(_) => {
+                for (doc, into) in (first..end).zip(into) {
+                    *into = self.first(doc).unwrap_or(*into);
+                }
+            }
+        }
+        present
+    }
+}
+
+/// Returns a bit set with the lowest `count` bits set.
+pub fn first_bits(count: usize) -> BlockBits {
+    let mut bits = [0; BLOCK / 64];
+    for (at, word) in bits.iter_mut().enumerate() {
+        *word = match count.saturating_sub(at * 64) {
+            0 => 0,
+            part @ 1..64 => (1 << part) - 1,
+            _ => u64::MAX,
+        };
+    }
+    bits
+}
+
+/// Returns the offsets within a block of the documents whose bits are set.
+pub fn places(bits: &BlockBits) -> impl Iterator<Item = usize> + '_ {
+    bits.iter().enumerate().flat_map(|(at, word)| {
+        let mut word = *word;
+        std::iter::from_fn(move || {
+            let bit = word.trailing_zeros() as usize;
+            word &= word.wrapping_sub(1);
+            (bit < 64).then_some(at * 64 + bit)
+        })
+    })
+}
+
+/// Reads values as steps above the column's minimum.
+#[derive(Clone, Copy)]
+pub struct StepReader<'c>(&'c Packed);
+
+impl StepReader<'_> {
+    /// Reads the steps of a block, and returns its number of rows.
+    pub fn read(self, block: usize, steps: &mut Steps) -> usize {
+        self.0.read_steps(block, steps)
+    }
+
+    /// Converts the value range `low..=high` to steps. Returns `None` if no value can be in the range.
+    pub fn between(self, low: u64, high: u64) -> Option<(u32, u32)> {
+        let (least, most) = (self.0.least(), self.0.most());
+        if low > high || high < least || low > most {
+            return None;
+        }
+        let first = low.max(least).wrapping_sub(least).div_ceil(self.0.divisor());
+        let last = (high.min(most) - least) / self.0.divisor();
+        Some((u32::try_from(first).ok()?, u32::try_from(last).ok()?)).filter(|(first, last)| first <= last)
+    }
+}

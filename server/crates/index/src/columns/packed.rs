@@ -1,0 +1,278 @@
+//! Decodes a bit-packed doc values column in blocks of 512 values.
+//!
+//! tantivy reads values one at a time. Its blockwise linear format stores, for each block, a line and the bit width of the offsets above
+//! that line. This gives the bounds of a block without decoding it, and lets a block be unpacked in bulk.
+//!
+//! A value is `least + divisor * steps`. Steps usually fit in 32 bits, and are compared and summed without conversion.
+
+use crate::vint::take_number;
+use bitpacking::{BitPacker as _, BitPacker1x};
+use tantivy::directory::OwnedBytes;
+
+/// The number of values in a block. The last block of a column may have fewer.
+pub const BLOCK: usize = 512;
+
+/// The values of a block, as steps above the column's minimum.
+pub type Steps = [u32; BLOCK];
+
+/// How many numbers are unpacked at once.
+const GROUP: usize = BitPacker1x::BLOCK_LEN;
+
+/// The ids of the two codecs in use: bit-packed and blockwise linear.
+const PLAIN: u8 = 0;
+const LINES: u8 = 2;
+
+/// Larger steps could be confused with negative, wrapped values of a line.
+const RANGE_MAX: u64 = 1 << 62;
+
+/// The header of a block.
+#[derive(Clone, Copy, Default)]
+struct Head {
+    /// Fixed point, in units of 2^-32.
+    slope: u64,
+    intercept: u64,
+    /// The byte offset of the block's packed data.
+    start: usize,
+    bits: u8,
+    /// Inclusive bounds on the steps in the block.
+    low: u64,
+    high: u64,
+}
+
+impl Head {
+    /// Computes `low` and `high` for a block of `count` values. `range` is the column's maximum in steps.
+    fn find_ends(&mut self, count: usize, range: u64) {
+        (self.low, self.high) = (0, range);
+        let (first, last) = (self.line(0) as i64, self.line(count.saturating_sub(1)) as i64);
+        let (low, high) = (first.min(last), first.max(last));
+        let is_near = |end: i64| end.unsigned_abs() < RANGE_MAX;
+        if range < RANGE_MAX && self.bits <= 56 && is_near(low) && is_near(high) {
+            self.low = u64::try_from(low).unwrap_or(0).min(range);
+            self.high = u64::try_from(high + mask(self.bits) as i64).unwrap_or(0).min(range);
+        }
+    }
+
+    /// Evaluates the line at index `at` of the block. Negative results wrap.
+    fn line(&self, at: usize) -> u64 {
+        let rise = ((at as u64).wrapping_mul(self.slope) >> 32) as u32 as i32;
+        self.intercept.wrapping_add(i64::from(rise) as u64)
+    }
+}
+
+enum Heads {
+    /// No lines: all blocks store their steps directly, with this bit width.
+    Plain(u8),
+    Lines(Box<[Head]>),
+}
+
+/// A numeric column, in row order.
+pub(super) struct Packed {
+    data: OwnedBytes,
+    heads: Heads,
+    least: u64,
+    divisor: u64,
+    /// The maximum value, in steps.
+    range: u64,
+    rows: u32,
+}
+
+fn mask(bits: u8) -> u64 {
+    if bits == 0 { 0 } else { u64::MAX >> (64 - u32::from(bits.min(64))) }
+}
+
+/// Reads `bits` bits at bit offset `at`. tantivy never uses widths of 57 to 63, so a value spans at most eight bytes.
+fn bits_at(data: &[u8], at: usize, bits: u8) -> u64 {
+    let bytes = data.get(at / 8..).unwrap_or_default();
+    let word = match bytes.first_chunk::<8>() {
+        Some(word) => u64::from_le_bytes(*word),
+        // Fewer than eight bytes remain at the end of the data.
+        None => bytes.iter().rev().fold(0, |word, byte| word << 8 | u64::from(*byte)),
+    };
+    word >> (at % 8) & mask(bits)
+}
+
+impl Packed {
+    /// Parses the column's metadata. Returns `None` for another codec or malformed data.
+    pub(super) fn open(bytes: &OwnedBytes) -> Option<Packed> {
+        let mut rest = bytes.as_slice();
+        let (kind, after) = rest.split_first()?;
+        rest = after;
+        let (least, divisor) = (take_number(&mut rest)?, take_number(&mut rest)?);
+        let (range, rows) = (take_number(&mut rest)?, u32::try_from(take_number(&mut rest)?).ok()?);
+        if divisor == 0 {
+            return None;
+        }
+        least.checked_add(range.checked_mul(divisor)?)?;
+        let data = bytes.slice(bytes.len() - rest.len()..bytes.len());
+        let (heads, used) = match *kind {
+            PLAIN => {
+                let bits = 64 - range.leading_zeros() as u8;
+                let bits = if bits > 56 { 64 } else { bits };
+                (Heads::Plain(bits), (rows as usize * usize::from(bits)).div_ceil(8))
+            }
+            LINES => Self::read_heads(&data, range, rows)?,
+            _ => return None,
+        };
+        (data.len() >= used).then_some(Packed { data, heads, least, divisor, range, rows })
+    }
+
+    /// Parses the block headers. They follow the blocks, and are followed by their total length.
+    fn read_heads(data: &[u8], range: u64, rows: u32) -> Option<(Heads, usize)> {
+        let (front, length) = data.split_last_chunk::<4>()?;
+        let mut rest = front.get(front.len().checked_sub(u32::from_le_bytes(*length) as usize)?..)?;
+        let packed = front.len() - rest.len();
+        let mut start = 0;
+        let mut heads = Vec::with_capacity((rows as usize).div_ceil(BLOCK));
+        for first in (0..rows as usize).step_by(BLOCK) {
+            let (slope, intercept) = (take_number(&mut rest)?, take_number(&mut rest)?);
+            let (bits, after) = rest.split_first()?;
+            rest = after;
+            let count = BLOCK.min(rows as usize - first);
+            let mut head = Head { slope, intercept, start, bits: *bits, low: 0, high: 0 };
+            head.find_ends(count, range);
+            heads.push(head);
+            start += (count * usize::from(*bits)).div_ceil(8);
+        }
+        (start <= packed).then_some((Heads::Lines(heads.into()), start))
+    }
+
+    pub(super) fn rows(&self) -> u32 {
+        self.rows
+    }
+
+    pub(super) fn least(&self) -> u64 {
+        self.least
+    }
+
+    pub(super) fn divisor(&self) -> u64 {
+        self.divisor
+    }
+
+    pub(super) fn most(&self) -> u64 {
+        self.number(self.range)
+    }
+
+    /// Whether its steps fit in 32 bits.
+    pub(super) fn has_steps(&self) -> bool {
+        u32::try_from(self.range).is_ok()
+    }
+
+    pub(super) fn number(&self, steps: u64) -> u64 {
+        self.least.wrapping_add(steps.wrapping_mul(self.divisor))
+    }
+
+    fn head(&self, block: usize) -> Head {
+        match &self.heads {
+            Heads::Plain(bits) => Head { start: block * BLOCK / 8 * usize::from(*bits), bits: *bits, ..Head::default() },
+            Heads::Lines(heads) => heads.get(block).copied().unwrap_or_default(),
+        }
+    }
+
+    fn count(&self, block: usize) -> usize {
+        BLOCK.min((self.rows as usize).saturating_sub(block * BLOCK))
+    }
+
+    /// Whether the column is blockwise linear, and so has bounds per block.
+    pub(super) fn has_lines(&self) -> bool {
+        matches!(self.heads, Heads::Lines(_))
+    }
+
+    /// Returns inclusive bounds on the values of a block.
+    pub(super) fn bounds(&self, block: usize) -> (u64, u64) {
+        match &self.heads {
+            Heads::Lines(heads) => {
+                heads.get(block).map_or((self.least, self.least), |head| (self.number(head.low), self.number(head.high)))
+            }
+            Heads::Plain(_) => (self.least, self.most()),
+        }
+    }
+
+    /// Returns the first value of a block if its values are consecutive integers.
+    pub(super) fn counted_from(&self, block: usize) -> Option<u64> {
+        let head = self.head(block);
+        let rises = self.count(block) == 1 || head.slope == 1 << 32;
+        (self.divisor == 1 && head.bits == 0 && rises).then(|| self.number(head.intercept))
+    }
+
+    fn steps_at(&self, row: usize) -> u64 {
+        let head = self.head(row / BLOCK);
+        let at = row % BLOCK;
+        let packed = bits_at(self.data.get(head.start..).unwrap_or_default(), at * usize::from(head.bits), head.bits);
+        head.line(at).wrapping_add(packed)
+    }
+
+    /// Returns the value of one row.
+    pub(super) fn get(&self, row: u32) -> u64 {
+        self.number(self.steps_at(row as usize))
+    }
+
+    /// Decodes the steps of a block and returns their count. Requires `has_steps`.
+    pub(super) fn read_steps(&self, block: usize, steps: &mut Steps) -> usize {
+        let head = self.head(block);
+        let count = self.count(block);
+        let data = self.data.get(head.start..).unwrap_or_default();
+        let bits = usize::from(head.bits);
+        if bits == 0 {
+            steps.fill(0);
+        } else if bits <= 32 {
+            for (group, into) in steps.chunks_exact_mut(GROUP).enumerate().take(count.div_ceil(GROUP)) {
+                let length = GROUP / 8 * bits;
+                let packed = data.get(group * length..).unwrap_or_default();
+                if packed.len() >= length {
+                    BitPacker1x.decompress(packed, into, head.bits);
+                } else {
+                    // Pad the incomplete group at the end of the data.
+                    let mut padded = [0; GROUP * 4];
+                    for (to, from) in padded.iter_mut().zip(packed) {
+                        *to = *from;
+                    }
+                    BitPacker1x.decompress(&padded, into, head.bits);
+                }
+            }
+        } else {
+            for (at, into) in steps.iter_mut().enumerate().take(count) {
+                *into = bits_at(data, at * bits, head.bits) as u32;
+            }
+        }
+        let intercept = head.intercept as u32;
+        if head.slope != 0 {
+            for (at, into) in steps.iter_mut().enumerate() {
+                let rise = ((at as u64).wrapping_mul(head.slope) >> 32) as u32;
+                *into = into.wrapping_add(intercept).wrapping_add(rise);
+            }
+        } else if intercept != 0 {
+            steps.iter_mut().for_each(|step| *step = step.wrapping_add(intercept));
+        }
+        count
+    }
+
+    /// Fills `into` with the values starting at `first_row`.
+    pub(super) fn read(&self, first_row: u32, into: &mut [u64]) {
+        let mut row = first_row as usize;
+        let mut rest = into;
+        let mut steps = [0; BLOCK];
+        while !rest.is_empty() {
+            let at = row % BLOCK;
+            let (part, after) = rest.split_at_mut(rest.len().min(BLOCK - at));
+            // Unpacking a whole block costs as much as reading about 80 single values.
+            if self.has_steps() && part.len() > 80 {
+                self.read_steps(row / BLOCK, &mut steps);
+                let read = steps.get(at..).unwrap_or_default();
+                part.iter_mut().zip(read).for_each(|(to, step)| *to = self.number(u64::from(*step)));
+            } else {
+                self.read_one_by_one(row, part);
+            }
+            row += part.len();
+            rest = after;
+        }
+    }
+
+    /// As [`Self::read`], within a block.
+    fn read_one_by_one(&self, first_row: usize, into: &mut [u64]) {
+        let head = self.head(first_row / BLOCK);
+        let data = self.data.get(head.start..).unwrap_or_default();
+        for (at, to) in (first_row % BLOCK..).zip(into) {
+            *to = self.number(head.line(at).wrapping_add(bits_at(data, at * usize::from(head.bits), head.bits)));
+        }
+    }
+}

@@ -1,0 +1,429 @@
+//! Derives the tantivy schema from a mapping, and builds tantivy documents from parsed documents.
+//!
+//! The schema is append-only: it depends on the mapping and on the schema before it, so that an index can be reopened
+//! with more fields while its old segments stay as they are.
+//!
+//! Every leaf is a field of its own, named by its path. A text field has frequencies, positions and norms. Keywords, integers and booleans
+//! have terms and doc values. Floats and dates have only doc values, on which range and term queries are as fast. Some leaves have a second
+//! field: the upper bounds of a range, the values of a flat object with their paths, and the suggestions of a completion field, prefixed
+//! with their analyzed form. Its name is that of the first plus `..` and a suffix, which no path of a mapping can contain. `exists` and the
+//! document count for scoring come from the doc values of a leaf. For leaves without them, `_field_names` holds the path of every leaf in
+//! which a document has a value.
+
+mod analyze;
+mod fields;
+mod in_memory;
+
+pub use analyze::count_words;
+
+use super::index_document::{IndexDocument, IndexValue, Overlaps};
+use bytes::Bytes;
+use fields::{Appender, has_norms, raw_text};
+use smallvec::SmallVec;
+use std::collections::HashMap;
+use std::sync::Arc;
+use tandem_analysis::AnalyzerRegistry;
+use tandem_common::{PrimaryTerm, SeqNo};
+use tandem_mapping::field_types::split_flat_entry;
+use tandem_mapping::{FieldType, FieldValue, Mapping, ParsedDocument, PositionedToken, RangeBounds, Suggestion};
+use tantivy::schema::{FAST, Field, FieldEntry, FieldType as TypeOfField, IndexRecordOption, NumericOptions, STORED, Schema};
+use tantivy::tokenizer::{PreTokenizedString, Token};
+
+/// The maximum number of text fields with norms. Each costs a byte per document, whether or not the document has the field.
+const NORMED_FIELDS_MAX: usize = 256;
+
+/// About how many values a document has beside those of its leaves.
+const SYSTEM_VALUES: usize = 12;
+
+/// The fields of one index. Field numbers are never reused.
+pub struct ShardSchema {
+    schema: Schema,
+    mapping: Arc<Mapping>,
+    /// The field of each leaf, by the leaf's number; `None` if it is neither searched nor sorted.
+    leaf_fields: Vec<Option<Field>>,
+    /// The second field of the leaves that have two, by the leaf's number.
+    second_fields: HashMap<u32, Field>,
+    /// Whether a leaf is named in `_field_names`, by the leaf's number.
+    named_leaves: Vec<bool>,
+    /// The numbers of the leaves whose values are computed from their tokens: token counts and suggestions.
+    analyzed_values: Vec<u32>,
+    /// The numbers of the leaves whose texts give their own term frequencies.
+    with_frequencies: Vec<u32>,
+    overlaps: Overlaps,
+    id: Field,
+    source: Field,
+    seq_no: Field,
+    op_term: Field,
+    version: Field,
+    routing: Field,
+    field_names: Field,
+    ignored: Field,
+    /// `_doc_count`: how many documents this one counts as in aggregations, if given.
+    doc_count: Field,
+    nested: Option<NestedFields>,
+}
+
+/// The metadata fields of nested documents. Only indices with nested objects have them.
+#[derive(Clone, Copy, Debug)]
+pub struct NestedFields {
+    /// `_nested_path`: the path of the object. Root documents do not have it.
+    pub path: Field,
+    /// `_root`: the id of the root document. Replacing that document deletes its nested documents by this term.
+    pub root: Field,
+}
+
+/// The metadata of an operation that is indexed with its document.
+#[derive(Clone, Debug)]
+pub struct DocumentMeta<'a> {
+    /// The document's id.
+    pub id: &'a str,
+    /// Its routing, if it was given.
+    pub routing: Option<&'a str>,
+    /// The sequence number of the operation.
+    pub seq_no: SeqNo,
+    /// The primary term under which it was first sequenced.
+    pub op_term: PrimaryTerm,
+    /// The document's version.
+    pub version: i64,
+    /// The document as it was sent.
+    pub source: Bytes,
+}
+
+pub(crate) const FIELD_NAMES: &str = "_field_names";
+
+/// The `_field_names` term for a text without tokens. The field exists, but does not count in the statistics for scoring.
+pub(crate) fn wordless(path: &str) -> String {
+    format!("\u{0}{path}")
+}
+
+/// The name of the column with the upper bounds of a range field.
+pub fn upper_name(path: &str) -> String {
+    format!("{path}..upper")
+}
+
+/// The name of the field of a flat object's values with their paths.
+pub fn entries_name(path: &str) -> String {
+    format!("{path}..entries")
+}
+
+/// The name of the field with the suggestions of a completion field.
+pub(crate) fn suggestions_name(path: &str) -> String {
+    format!("{path}..suggestions")
+}
+
+fn token_of(word: PositionedToken) -> Token {
+    Token { text: word.text, position: word.position, position_length: word.length, ..Token::default() }
+}
+
+/// Whether every document with a value in the field has a doc value. A normalizer may produce no token for a value.
+fn is_counted(entry: &FieldEntry) -> bool {
+    match entry.field_type() {
+        TypeOfField::Str(options) => options.get_fast_field_tokenizer_name() == Some("raw"),
+        other => other.is_fast(),
+    }
+}
+
+impl ShardSchema {
+    /// The schema for `mapping` in an index without analysis settings, keeping every field of `previous` at its number.
+    pub fn derive(mapping: Arc<Mapping>, previous: Option<&Schema>) -> ShardSchema {
+        Self::derive_with(mapping, previous, AnalyzerRegistry::built_in())
+    }
+
+    /// As [`Self::derive`], in an index with these analyzers and similarities.
+    pub fn derive_with(mapping: Arc<Mapping>, previous: Option<&Schema>, analysis: &AnalyzerRegistry) -> ShardSchema {
+        let mut fields = Appender::new(previous);
+        let column = NumericOptions::default().set_fast();
+        let id = fields.text("_id", raw_text().set_stored());
+        let source = fields.field(FieldEntry::new_bytes("_source".to_owned(), STORED.into()));
+        let seq_no = fields.number("_seq_no", FieldEntry::new_i64, column.clone());
+        let op_term = fields.field(FieldEntry::new_u64("_primary_term".to_owned(), FAST.into()));
+        let version = fields.number("_version", FieldEntry::new_i64, column.clone());
+        let routing = fields.text("_routing", raw_text().set_stored());
+        let field_names = fields.text(FIELD_NAMES, raw_text());
+        let ignored = fields.text("_ignored", raw_text().set_stored());
+        let doc_count = fields.number("_doc_count", FieldEntry::new_i64, column);
+        let nested = (!mapping.nested_paths().is_empty())
+            .then(|| NestedFields { path: fields.text("_nested_path", raw_text()), root: fields.text("_root", raw_text()) });
+        let mut normed = 0;
+        let mut second_fields = HashMap::new();
+        let mut leaf_fields = Vec::with_capacity(mapping.leaves().len());
+        let (mut analyzed_values, mut counting_overlaps) = (Vec::new(), Vec::new());
+        for (number, leaf) in (0..).zip(mapping.leaves()) {
+            normed += usize::from(has_norms(leaf));
+            let field = fields.leaf(leaf, normed <= NORMED_FIELDS_MAX, analysis);
+            counting_overlaps
+                .extend(field.filter(|_| has_norms(leaf) && analysis.similarities().counts_overlaps(leaf.options().similarity.as_deref())));
+            leaf_fields.push(field);
+            if field.is_some()
+                && let Some(second) = fields.second(leaf)
+            {
+                second_fields.insert(number, second);
+            }
+            if matches!(leaf.field_type, FieldType::TokenCount | FieldType::Completion) {
+                analyzed_values.push(number);
+            }
+        }
+        let schema = fields.builder.build();
+        let is_named = |field: &Option<Field>| field.is_none_or(|field| !is_counted(schema.get_field_entry(field)));
+        let named_leaves = leaf_fields.iter().map(is_named).collect();
+        let lacks_positions =
+            |field: &Field| schema.get_field_entry(*field).field_type().index_record_option() == Some(IndexRecordOption::WithFreqs);
+        let with_frequencies =
+            (0..).zip(&leaf_fields).filter_map(|(number, field)| field.filter(lacks_positions).map(|_| number)).collect();
+        let overlaps = match (mapping.discounts_overlaps(), counting_overlaps.is_empty()) {
+            (false, _) => Overlaps::Counted,
+            (true, true) => Overlaps::Discounted,
+            (true, false) => Overlaps::CountedIn(counting_overlaps.into()),
+        };
+        ShardSchema {
+            schema,
+            mapping,
+            leaf_fields,
+            named_leaves,
+            second_fields,
+            analyzed_values,
+            with_frequencies,
+            overlaps,
+            id,
+            source,
+            seq_no,
+            op_term,
+            version,
+            routing,
+            field_names,
+            ignored,
+            doc_count,
+            nested,
+        }
+    }
+
+    /// The tantivy schema.
+    pub fn tantivy(&self) -> &Schema {
+        &self.schema
+    }
+
+    /// The mapping that it was derived from.
+    pub fn mapping(&self) -> &Arc<Mapping> {
+        &self.mapping
+    }
+
+    /// The field of a leaf, by the leaf's number; `None` if it is neither searched nor sorted.
+    pub fn leaf_field(&self, leaf: u32) -> Option<Field> {
+        self.leaf_fields.get(usize::try_from(leaf).ok()?).copied().flatten()
+    }
+
+    /// The second field of a leaf, by the leaf's number: the upper ends of a range, the entries of a flat object.
+    pub fn second_field(&self, leaf: u32) -> Option<Field> {
+        self.second_fields.get(&leaf).copied()
+    }
+
+    /// `_id`: one unanalyzed term, stored.
+    pub fn id(&self) -> Field {
+        self.id
+    }
+
+    /// `_source`: stored bytes.
+    pub fn source(&self) -> Field {
+        self.source
+    }
+
+    /// `_seq_no`: a fast `i64`.
+    pub fn seq_no(&self) -> Field {
+        self.seq_no
+    }
+
+    /// `_primary_term` of the operation: a fast `u64`.
+    pub fn op_term(&self) -> Field {
+        self.op_term
+    }
+
+    /// `_version`: a fast `i64`.
+    pub fn version(&self) -> Field {
+        self.version
+    }
+
+    /// `_routing`: one unanalyzed term, stored.
+    pub fn routing(&self) -> Field {
+        self.routing
+    }
+
+    /// `_field_names`: the paths without a column that a document has values in.
+    pub fn field_names(&self) -> Field {
+        self.field_names
+    }
+
+    /// `_ignored`: the paths whose values were left out, stored.
+    pub fn ignored(&self) -> Field {
+        self.ignored
+    }
+
+    /// Whether the column of a leaf says which documents have a value in it; otherwise `_field_names` does.
+    pub fn is_counted(&self, path: &str) -> bool {
+        self.schema.get_field(path).is_ok_and(|field| is_counted(self.schema.get_field_entry(field)))
+    }
+
+    /// The `_field_names` terms for a path without doc values: one for a value, and one for a value without tokens.
+    pub fn field_name_terms(&self, path: &str) -> (tantivy::Term, tantivy::Term) {
+        (tantivy::Term::from_field_text(self.field_names, path), tantivy::Term::from_field_text(self.field_names, &wordless(path)))
+    }
+
+    /// The fields of nested documents, if the mapping has nested objects.
+    pub fn nested(&self) -> Option<NestedFields> {
+        self.nested
+    }
+
+    /// The index documents for a parsed document: those of its nested objects, then its own. They must stay together, in
+    /// this order.
+    pub fn documents(&self, parsed: ParsedDocument, meta: DocumentMeta<'_>) -> Vec<IndexDocument> {
+        let mut documents = Vec::with_capacity(1 + parsed.nested.len());
+        for nested in parsed.nested {
+            let Some(fields) = self.nested else { break };
+            let mut values = Vec::with_capacity(nested.values.len() + SYSTEM_VALUES);
+            values.push((fields.path, IndexValue::Shared(nested.path)));
+            values.push((fields.root, IndexValue::Text(meta.id.to_owned())));
+            self.add_values(&mut values, nested.values);
+            documents.push(IndexDocument::new(values, None).with_overlaps(self.overlaps.clone()));
+        }
+        let mut values = Vec::with_capacity(parsed.values.len() + SYSTEM_VALUES);
+        values.push((self.id, IndexValue::Text(meta.id.to_owned())));
+        values.push((self.seq_no, IndexValue::Long(meta.seq_no.0)));
+        values.push((self.op_term, IndexValue::Unsigned(meta.op_term.0)));
+        values.push((self.version, IndexValue::Long(meta.version)));
+        values.extend(meta.routing.map(|routing| (self.routing, IndexValue::Text(routing.to_owned()))));
+        values.extend(parsed.ignored.into_iter().map(|path| (self.ignored, IndexValue::Text(path))));
+        values.extend(parsed.doc_count.map(|count| (self.doc_count, IndexValue::Long(count))));
+        self.add_values(&mut values, parsed.values);
+        documents.push(IndexDocument::new(values, Some((self.source, meta.source))).with_overlaps(self.overlaps.clone()));
+        documents
+    }
+
+    fn is_named(&self, leaf: u32) -> bool {
+        usize::try_from(leaf).ok().and_then(|leaf| self.named_leaves.get(leaf).copied()).unwrap_or(true)
+    }
+
+    fn add_values(&self, document: &mut Vec<(Field, IndexValue)>, values: Vec<(u32, FieldValue)>) {
+        let mut present: SmallVec<[u32; 32]> = SmallVec::new();
+        for (number, value) in values {
+            let Some(field) = self.leaf_field(number) else { continue };
+            let value = match value {
+                FieldValue::Text(text) => IndexValue::Text(text),
+                FieldValue::Long(value) => IndexValue::Long(value),
+                FieldValue::Double(value) => IndexValue::Double(value),
+                FieldValue::Bool(value) => IndexValue::Bool(value),
+                FieldValue::Unsigned(value) => IndexValue::Unsigned(value),
+                FieldValue::Ip(address) => IndexValue::Ip(address),
+                FieldValue::Words(words) => {
+                    let tokens = words.into_iter().map(token_of).collect();
+                    IndexValue::Words(Box::new(PreTokenizedString { text: String::new(), tokens }))
+                }
+                FieldValue::Suggestion(suggestion) => {
+                    let Suggestion { input, mut entries, contexts, .. } = *suggestion;
+                    if !contexts.is_empty() {
+                        entries =
+                            contexts.iter().flat_map(|context| entries.iter().map(move |entry| format!("{context}{entry}"))).collect();
+                    }
+                    if let Some(second) = self.second_field(number) {
+                        document.extend(entries.into_iter().map(|entry| (second, IndexValue::Text(entry))));
+                    }
+                    IndexValue::Text(input)
+                }
+                FieldValue::Packed(words) => {
+                    let Some((last, others)) = words.split_last() else { continue };
+                    document.extend(others.iter().map(|word| (field, IndexValue::Unsigned(*word))));
+                    IndexValue::Unsigned(*last)
+                }
+                FieldValue::Flat(entry) => {
+                    let value = split_flat_entry(&entry).1.to_owned();
+                    document.extend(self.second_field(number).map(|entries| (entries, IndexValue::Text(entry))));
+                    IndexValue::Text(value)
+                }
+                FieldValue::Range(bounds) => {
+                    let Some(upper) = self.second_field(number) else { continue };
+                    let (low, high) = match *bounds {
+                        RangeBounds::Number(low, high) => (IndexValue::Long(low), IndexValue::Long(high)),
+                        RangeBounds::Ip(low, high) => (IndexValue::Ip(low), IndexValue::Ip(high)),
+                    };
+                    document.push((upper, high));
+                    low
+                }
+            };
+            document.push((field, value));
+            if self.is_named(number) && !present.iter().rev().any(|known| *known == number) {
+                present.push(number);
+            }
+        }
+        let names = present.into_iter().filter_map(|number| self.mapping.leaf(number));
+        document.extend(names.map(|leaf| (self.field_names, IndexValue::Shared(leaf.path.clone()))));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+    use tandem_mapping::{MappingRules, ParseMode};
+    use tantivy::collector::Count;
+    use tantivy::query::TermQuery;
+    use tantivy::{Index, IndexWriter, Term};
+
+    fn mapping(body: &serde_json::Value) -> Arc<Mapping> {
+        Arc::new(Mapping::parse(body, &MappingRules::default()).unwrap())
+    }
+
+    #[test]
+    fn fields_keep_their_numbers() {
+        let before = mapping(&json!({"properties": {"b": {"type": "text"}, "c": {"type": "long"}}}));
+        let more = json!({"properties": {"a": {"type": "keyword", "normalizer": "lowercase"}, "d": {"type": "date"}}});
+        let after = Arc::new(before.merge(&more, &MappingRules::default()).unwrap());
+        let first = ShardSchema::derive(before, None);
+        let second = ShardSchema::derive(after, Some(first.tantivy()));
+        let names = |schema: &ShardSchema| schema.tantivy().fields().map(|(_, entry)| entry.name().to_owned()).collect::<Vec<_>>();
+        assert_eq!(names(&second)[..names(&first).len()], names(&first));
+        assert_eq!(names(&second)[names(&first).len()..], ["a", "d"]);
+        for (field, entry) in first.tantivy().fields() {
+            assert_eq!(second.tantivy().get_field_entry(field), entry);
+        }
+        // A schema that is read back from disk gives the same result.
+        let text = serde_json::to_string(second.tantivy()).unwrap();
+        let read: Schema = serde_json::from_str(&text).unwrap();
+        assert_eq!(ShardSchema::derive(Arc::clone(second.mapping()), Some(&read)).tantivy(), second.tantivy());
+    }
+
+    #[test]
+    fn numbers_have_no_lengths() {
+        let body = json!({"properties": {"l": {"type": "long"}, "f": {"type": "float"}, "b": {"type": "boolean"}, "k": {"type": "keyword"},
+            "t": {"type": "text"}, "off": {"type": "long", "index": false, "doc_values": false}}});
+        let schema = ShardSchema::derive(mapping(&body), None);
+        for (_, entry) in schema.tantivy().fields() {
+            assert_eq!(entry.has_fieldnorms(), entry.name() == "t", "{}", entry.name());
+        }
+        assert!(schema.tantivy().get_field("off").is_err());
+    }
+
+    #[test]
+    fn documents_say_which_fields_without_a_column_they_have() {
+        let body = json!({"properties": {"t": {"type": "text"}, "k": {"type": "keyword"},
+            "n": {"type": "keyword", "normalizer": "lowercase"}, "l": {"type": "long", "ignore_malformed": true, "doc_values": false}}});
+        let schema = ShardSchema::derive(mapping(&body), None);
+        let index = Index::create_in_ram(schema.tantivy().clone());
+        AnalyzerRegistry::default().register(index.tokenizers());
+        AnalyzerRegistry::default().register(index.fast_field_tokenizer());
+        let mut writer: IndexWriter<IndexDocument> = index.writer_with_num_threads(1, 20_000_000).unwrap();
+        for (id, source) in [("1", r#"{"t":"a b","k":"x","n":"X"}"#), ("2", r#"{"t":"...","l":"z"}"#), ("3", r#"{"l":[1,2]}"#)] {
+            let parsed = schema.mapping().parse_document(id, source.as_bytes(), ParseMode::Strict).unwrap();
+            let meta = DocumentMeta { id, routing: None, seq_no: SeqNo(0), op_term: PrimaryTerm(1), version: 1, source: source.into() };
+            crate::segment_writer::add_segment(&writer, schema.documents(parsed, meta)).unwrap();
+        }
+        writer.commit().unwrap();
+        let searcher = index.reader().unwrap().searcher();
+        let count = |term: Term| searcher.search(&TermQuery::new(term, IndexRecordOption::Basic), &Count).unwrap();
+        assert_eq!(count(schema.field_name_terms("t").0), 2);
+        assert_eq!(count(schema.field_name_terms("t").1), 1);
+        assert_eq!(count(schema.field_name_terms("l").0), 1);
+        assert_eq!(count(schema.field_name_terms("k").0), 0);
+        assert_eq!(count(schema.field_name_terms("n").0), 1);
+        assert_eq!(["t", "k", "n", "l"].map(|path| schema.is_counted(path)), [false, true, false, false]);
+        assert_eq!(count(Term::from_field_text(schema.ignored(), "l")), 1);
+        assert_eq!(count(Term::from_field_text(schema.id(), "2")), 1);
+    }
+}

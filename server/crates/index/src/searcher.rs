@@ -1,0 +1,264 @@
+//! An immutable point-in-time view of a shard for readers.
+
+mod field_rules;
+mod mask;
+mod reopen;
+mod restricted;
+mod statistics;
+
+pub use field_rules::FieldRules;
+pub(crate) use mask::Mask;
+pub use restricted::Shown;
+pub use statistics::VisibleCounts;
+
+use super::columns::{Derived, SegmentView, SegmentViews};
+use super::field_data::FieldDataCache;
+use super::schema::ShardSchema;
+use crate::stored_document::GetResult;
+use restricted::Restricted;
+use std::collections::{BTreeMap, HashSet};
+use std::path::Path;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
+use tandem_analysis::{AnalyzerRegistry, Similarities};
+use tandem_common::env::fs;
+use tandem_common::{Error, NodeId, PrimaryTerm, Result, SeqNo, ShardId};
+use tandem_mapping::{DerivedFields, FieldType};
+use tantivy::columnar::Column;
+use tantivy::schema::IndexRecordOption;
+use tantivy::{DocAddress, DocSet as _, InvertedIndexReader, SegmentReader, TERMINATED, Term};
+
+/// The number of searchers created in this process.
+static SEARCHERS: AtomicU64 = AtomicU64::new(0);
+
+/// The snapshot of a shard that searches run on. Cheap to clone.
+#[derive(Clone)]
+pub struct ShardSearcher {
+    /// The shard.
+    pub shard: ShardId,
+    /// The aliases of the index, and its data stream. The engine does not know them, so the caller sets them before a search.
+    pub aliases: Arc<[String]>,
+    /// The node that has the shard. The caller sets it, like the aliases.
+    pub node: Option<NodeId>,
+    /// The derived fields of the mapping. They change without a refresh, so the caller may set newer ones.
+    pub derived: Arc<DerivedFields>,
+    /// The tantivy searcher.
+    pub searcher: tantivy::Searcher,
+    /// The tantivy schema and the mapping it was built from.
+    pub schema: Arc<ShardSchema>,
+    /// The index contains every operation up to this sequence number, and none above it.
+    pub checkpoint: SeqNo,
+    /// The analyzers of the index.
+    pub analysis: Arc<AnalyzerRegistry>,
+    /// The similarities that score text fields.
+    pub similarities: Arc<Similarities>,
+    /// The fielddata cache for text fields.
+    pub field_data: Arc<FieldDataCache>,
+    /// An id that is unique within the process.
+    pub number: u64,
+    /// Indexed by segment ordinal.
+    opened: Arc<[Opened]>,
+    /// Indexed by segment ordinal.
+    views: Arc<[Arc<SegmentView>]>,
+    /// Set if it shows only what a user's roles allow.
+    restricted: Option<Arc<Restricted>>,
+    /// The cache of restricted searchers derived from this one.
+    restrictions: Arc<Derived>,
+}
+
+/// A segment's readers for lookups by id. Cached, because opening them costs more than a lookup.
+#[derive(Default)]
+struct Opened {
+    ids: OnceLock<Arc<InvertedIndexReader>>,
+    operations: OnceLock<OperationColumns>,
+}
+
+/// The doc values that describe the last operation on each document of a segment.
+struct OperationColumns {
+    seq_no: Column<i64>,
+    op_term: Column<u64>,
+    version: Column<i64>,
+}
+
+/// The address of a document and the metadata of its last operation.
+#[derive(Clone, Copy, Debug)]
+pub struct Found {
+    address: DocAddress,
+    /// The sequence number of its last operation.
+    pub seq_no: SeqNo,
+    /// The op term of that operation.
+    pub op_term: PrimaryTerm,
+    /// Its version.
+    pub version: i64,
+}
+
+fn failed(error: impl std::fmt::Display) -> Error {
+    Error::internal(format!("cannot read the index: {error}"))
+}
+
+impl std::fmt::Debug for ShardSearcher {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "ShardSearcher({})", self.number)
+    }
+}
+
+impl ShardSearcher {
+    /// Wraps a tantivy searcher that contains the operations up to `checkpoint`.
+    pub fn new(
+        shard: ShardId,
+        searcher: tantivy::Searcher,
+        schema: Arc<ShardSchema>,
+        checkpoint: SeqNo,
+        (analysis, field_data, views): (Arc<AnalyzerRegistry>, Arc<FieldDataCache>, Arc<SegmentViews>),
+    ) -> Self {
+        let opened = searcher.segment_readers().iter().map(|_| Opened::default()).collect();
+        let number = SEARCHERS.fetch_add(1, Ordering::Relaxed);
+        let views = views.of(searcher.segment_readers());
+        let similarities = Arc::clone(analysis.similarities());
+        let (restricted, restrictions) = (None, Arc::default());
+        ShardSearcher {
+            shard,
+            aliases: Arc::default(),
+            node: None,
+            derived: Arc::new(schema.mapping().derived().clone()),
+            searcher,
+            schema,
+            checkpoint,
+            analysis,
+            similarities,
+            field_data,
+            number,
+            opened,
+            views,
+            restricted,
+            restrictions,
+        }
+    }
+
+    /// Returns the number of documents in all segments, including deleted ones.
+    pub fn documents(&self) -> u64 {
+        self.searcher.segment_readers().iter().map(|segment| u64::from(segment.max_doc())).sum()
+    }
+
+    /// Returns the names by which a query on `_index` finds this shard. In a search from another cluster they begin with `cluster:`.
+    pub fn index_names(&self) -> impl Iterator<Item = String> {
+        let cluster = self.shard.index.rfind(':').and_then(|colon| self.shard.index.get(..=colon)).unwrap_or_default();
+        std::iter::once(self.shard.index.clone()).chain(self.aliases.iter().map(move |alias| format!("{cluster}{alias}")))
+    }
+
+    /// Returns what searches keep with a segment.
+    pub fn view(&self, segment: &SegmentReader) -> Arc<SegmentView> {
+        let id = segment.segment_id();
+        let found = self.searcher.segment_readers().iter().zip(&*self.views).find(|(reader, _)| reader.segment_id() == id);
+        found.map(|(_, view)| Arc::clone(view)).unwrap_or_default()
+    }
+
+    /// Returns the cached segment views, in segment order.
+    pub fn views(&self) -> &[Arc<SegmentView>] {
+        &self.views
+    }
+
+    fn ids<'a>(&self, segment: &SegmentReader, opened: &'a Opened) -> Result<&'a InvertedIndexReader> {
+        if let Some(ids) = opened.ids.get() {
+            return Ok(ids);
+        }
+        let ids = segment.inverted_index(self.schema.id()).map_err(failed)?;
+        Ok(opened.ids.get_or_init(|| ids))
+    }
+
+    fn operation_columns<'a>(&self, segment: &SegmentReader, opened: &'a Opened) -> Result<&'a OperationColumns> {
+        if let Some(columns) = opened.operations.get() {
+            return Ok(columns);
+        }
+        let fields = segment.fast_fields();
+        let seq_no = fields.i64(self.name(self.schema.seq_no())).map_err(failed)?;
+        let op_term = fields.u64(self.name(self.schema.op_term())).map_err(failed)?;
+        let version = fields.i64(self.name(self.schema.version())).map_err(failed)?;
+        Ok(opened.operations.get_or_init(|| OperationColumns { seq_no, op_term, version }))
+    }
+
+    /// Looks up the live document with this id. Blocks if the pages are not in memory.
+    pub fn find(&self, id: &str) -> Result<Option<Found>> {
+        let term = Term::from_field_text(self.schema.id(), id);
+        for (ordinal, (segment, opened)) in (0..).zip(self.searcher.segment_readers().iter().zip(self.opened.iter())) {
+            let postings = self.ids(segment, opened)?.read_postings(&term, IndexRecordOption::Basic).map_err(failed)?;
+            let Some(mut postings) = postings else { continue };
+            while postings.doc() != TERMINATED {
+                let doc = postings.doc();
+                if !segment.is_deleted(doc) {
+                    let columns = self.operation_columns(segment, opened)?;
+                    let missing = || Error::Corrupt { reason: format!("document [{id}] has no sequence number") };
+                    let seq_no = columns.seq_no.first(doc).ok_or_else(missing)?;
+                    let version = columns.version.first(doc).ok_or_else(missing)?;
+                    let op_term = columns.op_term.first(doc).ok_or_else(missing)?;
+                    let address = DocAddress::new(ordinal, doc);
+                    return Ok(Some(Found { address, seq_no: SeqNo(seq_no), op_term: PrimaryTerm(op_term), version }));
+                }
+                postings.advance();
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the live document with this id. Blocks if the pages are not in memory.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    pub fn get(&self, id: &str) -> Result<Option<GetResult>> {
+        self.find(id)?.map(|found| self.fetch(&found)).transpose()
+    }
+
+    /// Returns the address of the live document with this id.
+    pub fn address_of(&self, id: &str) -> Result<Option<DocAddress>> {
+        Ok(self.find(id)?.map(|found| found.address))
+    }
+
+    /// Returns the bytes of loaded fielddata, by field path.
+    pub fn field_data_bytes(&self) -> BTreeMap<String, u64> {
+        let sums = self.field_data.bytes(&self.searcher);
+        sums.into_iter().map(|(field, bytes)| (self.name(field).to_owned(), bytes)).collect()
+    }
+
+    /// Returns the bytes of the completion dictionaries, by field path. Blocks if there are new segments.
+    pub fn suggestion_bytes(&self) -> BTreeMap<String, u64> {
+        let mut sums = BTreeMap::new();
+        for (number, leaf) in (0..).zip(self.schema.mapping().leaves()).filter(|(_, leaf)| leaf.field_type == FieldType::Completion) {
+            let Some(field) = self.schema.second_field(number) else { continue };
+            // Report 0 on an error; a later call tries again.
+            let bytes = self.field_data.dictionary_bytes(&self.searcher, field).unwrap_or(0);
+            sums.insert(leaf.path.to_string(), bytes);
+        }
+        sums
+    }
+
+    /// Returns tantivy's name of a field.
+    pub fn name(&self, field: tantivy::schema::Field) -> &str {
+        self.schema.tantivy().get_field_name(field)
+    }
+
+    /// Loads a document that [`Self::find`] returned. Blocks if the pages are not in memory.
+    pub fn fetch(&self, found: &Found) -> Result<GetResult> {
+        let document = self.stored(found.address)?;
+        let routing = document.text(self.schema.routing()).map(str::to_owned);
+        let source = document.into_bytes(self.schema.source());
+        Ok(GetResult { version: found.version, seq_no: found.seq_no, op_term: found.op_term, routing, source })
+    }
+
+    /// Returns the size of this searcher's segment files in `folder`. tantivy's own space usage requires every field of a segment to be in
+    /// the searcher's schema, which is briefly untrue after a field is added. Blocking, but reads only file metadata.
+    pub fn bytes_in(&self, folder: &Path) -> u64 {
+        let mine: HashSet<String> = self.searcher.segment_readers().iter().map(|reader| reader.segment_id().uuid_string()).collect();
+        bytes_of(folder, |segment| mine.contains(segment))
+    }
+}
+
+/// Returns the size of one segment's files. Blocking, but reads only file metadata.
+pub fn files_bytes(folder: &Path, segment: &str) -> u64 {
+    bytes_of(folder, |other| other == segment)
+}
+
+fn bytes_of(folder: &Path, wanted: impl Fn(&str) -> bool) -> u64 {
+    let files = fs::list(folder).unwrap_or_default().into_iter().filter(|name| wanted(name.split('.').next().unwrap_or_default()));
+    // A file deleted by a concurrent merge counts as 0.
+    files.map(|name| fs::file_len(&folder.join(name)).unwrap_or(0)).sum()
+}

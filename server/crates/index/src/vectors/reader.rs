@@ -1,0 +1,106 @@
+//! The vectors of one field in one segment.
+
+use super::file::{FieldInfo, GRAPHS, VECTORS, component, sections};
+use super::graph::{Beam, Graph, Neighbor, Points, Visited};
+use super::usage::GRAPH_SEARCHES;
+use tandem_common::budget;
+use tantivy::directory::error::OpenReadError;
+use tantivy::directory::{FileSlice, OwnedBytes};
+use tantivy::schema::Field;
+use tantivy::{DocId, SegmentReader};
+
+/// The smallest page of memory.
+const PAGE_BYTES: usize = 4_096;
+
+/// The vectors of one field in one segment, and their graph.
+pub struct SegmentVectors {
+    pub(super) info: FieldInfo,
+    floats: OwnedBytes,
+    docs: OwnedBytes,
+    graph: Option<OwnedBytes>,
+}
+
+impl SegmentVectors {
+    /// Opens all vector fields of a segment.
+    pub fn open(segment: &SegmentReader) -> tantivy::Result<Vec<Self>> {
+        Self::of_files(&|extension| segment.open_read(component(extension)))
+    }
+
+    /// As [`Self::open`], from the files that `open` returns for their extensions.
+    pub(crate) fn of_files(open: &dyn Fn(&str) -> Result<FileSlice, OpenReadError>) -> tantivy::Result<Vec<Self>> {
+        let graphs = sections(open(GRAPHS))?;
+        let with_graph = |(info, bytes): (FieldInfo, OwnedBytes)| {
+            let graph = graphs.iter().find(|(of, _)| of.field == info.field).map(|(_, graph)| graph.clone());
+            Self { graph, ..Self::without_graph(info, bytes) }
+        };
+        Ok(sections(open(VECTORS))?.into_iter().map(with_graph).collect())
+    }
+
+    pub(super) fn without_graph(info: FieldInfo, section: OwnedBytes) -> Self {
+        let float_bytes = section.len() / (info.width + 1) * info.width;
+        let (floats, docs) = section.split(float_bytes);
+        Self { info, floats, docs, graph: None }
+    }
+
+    /// Returns the field.
+    pub fn field(&self) -> Field {
+        Field::from_field_id(self.info.field)
+    }
+
+    fn sections(&self) -> impl Iterator<Item = &OwnedBytes> {
+        [&self.floats, &self.docs].into_iter().chain(&self.graph)
+    }
+
+    /// Returns the size of the vectors and the graph.
+    pub(super) fn bytes(&self) -> u64 {
+        self.sections().map(|section| section.len() as u64).sum()
+    }
+
+    /// Reads one byte of each page.
+    pub(super) fn warm(&self) {
+        for byte in self.sections().flat_map(|section| section.iter().step_by(PAGE_BYTES)) {
+            budget::tick();
+            std::hint::black_box(*byte);
+        }
+    }
+
+    /// Returns the doc id of each ordinal.
+    pub fn docs(&self) -> &[DocId] {
+        bytemuck::cast_slice(&self.docs)
+    }
+
+    /// Returns the vector of a document, if it has one.
+    pub fn of_doc(&self, doc: DocId) -> Option<&[f32]> {
+        let docs = self.docs();
+        let ordinal = if docs.get(doc as usize) == Some(&doc) { doc } else { docs.binary_search(&doc).ok()? as u32 };
+        Some(self.of_ordinal(ordinal))
+    }
+
+    /// Returns the vector with this ordinal.
+    pub fn of_ordinal(&self, ordinal: u32) -> &[f32] {
+        self.points().get(ordinal)
+    }
+
+    pub(super) fn points(&self) -> Points<'_> {
+        Points { info: self.info, floats: bytemuck::cast_slice(&self.floats) }
+    }
+
+    pub(super) fn graph(&self) -> Option<(Graph<'_, u32>, u32)> {
+        Graph::read(self.points(), bytemuck::cast_slice(self.graph.as_ref()?))
+    }
+
+    /// Returns the distances of all accepted ordinals, in their order.
+    pub fn scan(&self, query: &[f32], accepts: &dyn Fn(u32) -> bool) -> Vec<Neighbor> {
+        let points = self.points();
+        (0..points.count() as u32).filter(|ordinal| accepts(*ordinal)).map(|ordinal| points.neighbor(query, ordinal)).collect()
+    }
+
+    /// Returns about the `ef` nearest accepted ordinals, nearest first. `None` without a graph, or after `visits_max` vectors.
+    pub fn search(&self, query: &[f32], ef: usize, accepts: &dyn Fn(u32) -> bool, visits_max: usize) -> Option<Vec<Neighbor>> {
+        let (graph, entry) = self.graph()?;
+        GRAPH_SEARCHES.count();
+        let mut visited = Visited::new(self.docs().len());
+        let starts = graph.descend(query, entry, 0, &mut visited);
+        graph.search_level(&Beam { query, ef, accepts, visits_max }, &starts, 0, &mut visited)
+    }
+}

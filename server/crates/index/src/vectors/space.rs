@@ -1,0 +1,58 @@
+//! Distances and scores of the space types.
+
+use tandem_mapping::field_types::SpaceType;
+
+/// The number of partial sums. It is the same for every instruction set, so that all copies compute the same scores.
+const LANES: usize = 16;
+
+/// Returns the distance of two vectors of equal length. Lower is nearer, also for the inner product, which is negated.
+pub fn distance(space: SpaceType, a: &[f32], b: &[f32]) -> f32 {
+    match space {
+        SpaceType::L2 => sum(a, b, |x, y| (x - y) * (x - y)),
+        SpaceType::L1 => sum(a, b, |x, y| (x - y).abs()),
+        SpaceType::Linf => a.iter().zip(b).map(|(x, y)| (x - y).abs()).fold(0.0, f32::max),
+        SpaceType::InnerProduct => -dot(a, b),
+        SpaceType::Cosine => {
+            let lengths = (f64::from(dot(a, a)) * f64::from(dot(b, b))).sqrt();
+            if lengths.is_normal() { (1.0 - f64::from(dot(a, b)) / lengths) as f32 } else { 1.0 }
+        }
+        SpaceType::Hamming => sum(a, b, |x, y| (x as i8 ^ y as i8).count_ones() as f32),
+    }
+}
+
+/// Converts a distance to OpenSearch's score.
+pub fn score(space: SpaceType, distance: f32) -> f32 {
+    match space {
+        // Products of both signs have overflowed.
+        _ if distance.is_nan() => 0.0,
+        SpaceType::Cosine => ((2.0 - distance) / 2.0).clamp(0.0, 1.0),
+        SpaceType::InnerProduct if distance < 0.0 => (1.0 - distance).min(f32::MAX),
+        _ => 1.0 / (1.0 + distance),
+    }
+}
+
+fn dot(a: &[f32], b: &[f32]) -> f32 {
+    sum(a, b, |x, y| x * y)
+}
+
+fn sum(a: &[f32], b: &[f32], term: impl Fn(f32, f32) -> f32) -> f32 {
+    let ((a, a_rest), (b, b_rest)) = (a.as_chunks::<LANES>(), b.as_chunks::<LANES>());
+    let rest = a_rest.iter().zip(b_rest).fold(0.0, |sum, (x, y)| sum + term(*x, *y));
+    if a.is_empty() {
+        return rest;
+    }
+    let sums = pulp::Arch::new().dispatch(
+        #[inline(always)]
+        || {
+            let mut sums = [0.0; LANES];
+            for (a, b) in a.iter().zip(b) {
+                for lane in 0..LANES {
+                    sums[lane] += term(a[lane], b[lane]);
+                }
+            }
+            sums
+        },
+    );
+    let quarter = |lane: usize| (sums[lane] + sums[lane + 4]) + (sums[lane + 8] + sums[lane + 12]);
+    (quarter(0) + quarter(2)) + (quarter(1) + quarter(3)) + rest
+}

@@ -1,0 +1,69 @@
+//! Graph searches against exact ones.
+
+use super::builder::{Base, build};
+use super::file::FieldInfo;
+use super::graph::{Beam, Graph, Points, Visited};
+use super::space::distance;
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
+use tandem_mapping::field_types::SpaceType;
+
+const WIDTH: usize = 4;
+
+fn floats(seed: u8, vectors: usize) -> Vec<f32> {
+    (0..vectors * WIDTH).map(|at| (BuildHasherDefault::<DefaultHasher>::default().hash_one((seed, at)) % 2001) as f32 - 1000.0).collect()
+}
+
+fn points(space: SpaceType, floats: &[f32]) -> Points<'_> {
+    Points { info: FieldInfo { field: 0, width: WIDTH, space, m: 8, ef_construction: 40 }, floats }
+}
+
+fn recall(points: Points<'_>, words: &[u32], accepts: &dyn Fn(u32) -> bool) -> f64 {
+    let (graph, entry) = Graph::read(points, words).unwrap();
+    let (mut visited, mut right) = (Visited::new(points.count()), 0);
+    for query in floats(1, 30).chunks(WIDTH) {
+        let mut exact: Vec<_> = (0..points.count() as u32).filter(|node| accepts(*node)).map(|node| points.neighbor(query, node)).collect();
+        exact.sort();
+        let starts = graph.descend(query, entry, 0, &mut visited);
+        let found = graph.search_level(&Beam { query, ef: 30, accepts, visits_max: usize::MAX }, &starts, 0, &mut visited).unwrap();
+        right += found.iter().take(10).filter(|found| accepts(found.ordinal) && found.distance <= exact[9].distance).count();
+    }
+    right as f64 / 300.0
+}
+
+#[test]
+fn a_graph_finds_the_nearest_accepted_vectors() {
+    let floats = floats(0, 800);
+    for space in [SpaceType::L2, SpaceType::Cosine] {
+        let points = points(space, &floats);
+        let words = build(points, None, &|| true).unwrap();
+        assert!(recall(points, &words, &|_| true) > 0.95, "{space:?}");
+        assert!(recall(points, &words, &|node| node % 5 == 0) > 0.95, "{space:?}");
+    }
+}
+
+#[test]
+fn a_merge_extends_the_graph_of_a_part() {
+    let floats = floats(0, 800);
+    let (all, part) = (points(SpaceType::L2, &floats), points(SpaceType::L2, &floats[100 * WIDTH..700 * WIDTH]));
+    let words = build(part, None, &|| true).unwrap();
+    let (graph, entry) = Graph::read(part, &words).unwrap();
+    assert!(recall(all, &build(all, Some(&Base { graph, entry, first: 100 }), &|| true).unwrap(), &|_| true) > 0.95);
+}
+
+#[test]
+fn duplicates_do_not_trap_a_search() {
+    let floats = [vec![0.0; 300 * WIDTH], floats(0, 500)].concat();
+    let points = points(SpaceType::L2, &floats);
+    assert!(recall(points, &build(points, None, &|| true).unwrap(), &|_| true) > 0.9);
+}
+
+#[test]
+fn an_abandoned_build_returns_no_graph() {
+    assert!(build(points(SpaceType::L2, &floats(0, 10)), None, &|| false).is_none());
+}
+
+#[test]
+fn every_dimension_counts_once() {
+    let vector: Vec<f32> = (1..=37_u8).map(f32::from).collect();
+    assert_eq!(distance(SpaceType::L1, &vector, &[0.0; 37]), 703.0);
+}

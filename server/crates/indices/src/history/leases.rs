@@ -1,0 +1,101 @@
+//! Renews and removes retention leases, and re-creates them while the history is still retained.
+
+use super::guard::{self, CHANGES, Need};
+use super::{HistoryServices, elsewhere, shard_of};
+use crate::IndicesService;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::env::{clock, rng};
+use tandem_common::settings::catalogue::RETENTION_LEASE_PERIOD;
+use tandem_common::{Context, Error, Result, SeqNo, log};
+use tandem_proto::history as wire;
+use tandem_shard::IndexShard;
+use tandem_state::{ClusterState, IndexMetadata};
+
+/// From this age on, the next idle response asks for a renewal. That is at most two minutes later; `tandem doctor` warns at ten minutes.
+const FRESH_MAX: Duration = Duration::from_secs(7 * 60 + 30);
+/// A lease is fresh for at most `1 / FRESH_SHARE` of its period.
+const FRESH_SHARE: u32 = 20;
+/// The id and the source of the lease that a promoted group holds for its old leader.
+pub(crate) const PROMOTION: &str = "promotion";
+
+/// Retains the operations of a shard that was just promoted with its group. The old leader copies them when it follows again, and so can
+/// take its own delayed followers across the fork. Without the lease those need a delta resync, so a promotion does not wait for it.
+pub(crate) fn retain_from_fork(indices: &IndicesService, index: &IndexMetadata, shard: &Arc<IndexShard>) {
+    let is_promoted = indices.cluster.state().group_of_leader(index).is_some_and(|group| group.promotions > 0);
+    let Some(fork) = shard.history().lineage.forks.pop().filter(|_| is_promoted) else { return };
+    let shard = Arc::clone(shard);
+    indices.tasks.spawn("promotion-lease", async move {
+        match shard.add_lease(PROMOTION, fork.fork.next(), PROMOTION).await {
+            Ok(_) | Err(Error::RetentionLeaseAlreadyExists { .. }) => {}
+            Err(error) => log::warn!(shard = %shard.shard_id(), %error, "the operations after a promotion are not retained"),
+        }
+    });
+}
+
+/// Whether the shard retains operations for an old leader that no longer needs them: it now holds `lease_id`, or the group is not led here.
+fn has_rejoined(state: &ClusterState, shard: &IndexShard, lease_id: &str) -> bool {
+    let group = || state.group_of_leader(state.index_by_uuid(&shard.shard_id().index_uuid)?);
+    shard.leases().iter().any(|lease| lease.id == PROMOTION) && group().is_none_or(|group| guard::is_lease_of(lease_id, &group.peer.uuid))
+}
+
+/// Returns the age up to which a lease on `shard` may count as fresh.
+pub(super) fn fresh_for(state: &ClusterState, shard: &IndexShard) -> Duration {
+    let Some(index) = state.index_by_uuid(&shard.shard_id().index_uuid) else { return Duration::ZERO };
+    RETENTION_LEASE_PERIOD.get(&index.settings).map_or(FRESH_MAX, |period| FRESH_MAX.min(period / FRESH_SHARE))
+}
+
+/// Whether the follower index `follower_uuid` has a lease from `from` on that needs no renewal yet. Each renewal syncs a file.
+pub(super) fn is_fresh(state: &ClusterState, shard: &IndexShard, follower_uuid: &str, from: SeqNo) -> bool {
+    let limit = u64::try_from(fresh_for(state, shard).as_millis()).unwrap_or(0);
+    // Leases that were taken together must not all be renewed together.
+    let limit = limit - rng::below(limit / 2 + 1);
+    shard.leases().iter().any(|lease| {
+        let age = u64::try_from(clock::wall_millis() - lease.timestamp);
+        lease.id.contains(follower_uuid) && lease.retaining_seq_no == from && age.is_ok_and(|age| age < limit)
+    })
+}
+
+/// Advances a retention lease. An expired one is re-created if all operations from its sequence number on are still retained.
+///
+/// # Errors
+/// `retention_lease_not_found_exception` if the lease has expired and its operations are no longer retained.
+#[tandem_common::boxed]
+pub async fn renew(services: &HistoryServices, context: &Context, request: wire::RenewLeaseRequest) -> Result<wire::RenewLeaseResponse> {
+    guard::check_lease(&services.access, context, &request.lease_id)?;
+    if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Permission(CHANGES))? {
+        return calls.renew_lease(request, context.remaining()).await;
+    }
+    let shard = shard_of(services, context, request.shard.as_ref()).await?;
+    let retaining = SeqNo(request.retaining_seq_no);
+    match shard.renew_lease(&request.lease_id, retaining, &request.lease_source).await {
+        Err(Error::RetentionLeaseNotFound { .. }) if shard.history().lowest_retained <= retaining => {
+            shard.add_lease(&request.lease_id, retaining, &request.lease_source).await?;
+        }
+        // The lease has already advanced further. This is a late renewal, which is harmless.
+        Err(Error::RetentionLeaseInvalid { .. }) => {}
+        other => {
+            other?;
+        }
+    }
+    if has_rejoined(&services.cluster.state(), &shard, &request.lease_id) {
+        // If this fails, the next renewal tries again.
+        shard.remove_lease(PROMOTION).await.ok();
+    }
+    Ok(wire::RenewLeaseResponse {})
+}
+
+/// Removes a retention lease. A missing one is not an error.
+#[tandem_common::boxed]
+pub async fn remove(services: &HistoryServices, context: &Context, request: wire::RemoveLeaseRequest) -> Result<wire::RemoveLeaseResponse> {
+    guard::check_lease(&services.access, context, &request.lease_id)?;
+    if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Release)? {
+        return calls.remove_lease(request, context.remaining()).await;
+    }
+    let shard = shard_of(services, context, request.shard.as_ref()).await?;
+    match shard.remove_lease(&request.lease_id).await {
+        Err(Error::RetentionLeaseNotFound { .. }) => Ok(()),
+        other => other,
+    }?;
+    Ok(wire::RemoveLeaseResponse {})
+}

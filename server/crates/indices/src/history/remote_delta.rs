@@ -1,0 +1,106 @@
+//! The client through which the target of a delta resync reads a pinned shard state on another node.
+
+use super::deltas;
+use crate::recovery::progress::RecoveryProgress;
+use std::time::Duration;
+use tandem_cluster::transport::HistoryCalls;
+use tandem_common::json::to_bytes;
+use tandem_common::{Error, Result, SeqNo, log};
+use tandem_proto::history as wire;
+use tandem_shard::RetentionLease;
+use tandem_shard::delta::{DeltaBegin, DeltaPeer, DeltaRequest, DocumentChunk, LiveChunk, SeqNoSet, TombstoneChunk};
+use wire::read_delta_request::Part;
+
+/// The timeout for pinning the state, for which the source visits every document.
+const BEGIN_LIMIT: Duration = Duration::from_secs(300);
+/// The timeout for reading one part.
+const READ_LIMIT: Duration = Duration::from_secs(60);
+/// How long releasing the pinned state may take.
+const END_LIMIT: Duration = Duration::from_secs(10);
+
+/// A shard state that is pinned on another node.
+pub struct RemoteDelta<'a> {
+    calls: &'a HistoryCalls,
+    shard: Option<wire::ShardRef>,
+    pinned: wire::BeginDeltaResponse,
+    progress: &'a RecoveryProgress,
+}
+
+impl<'a> RemoteDelta<'a> {
+    /// Asks the source to pin its current state.
+    ///
+    /// # Errors
+    /// The source does not respond, or shares no history.
+    pub async fn begin(
+        calls: &'a HistoryCalls,
+        shard: wire::ShardRef,
+        request: DeltaRequest,
+        progress: &'a RecoveryProgress,
+    ) -> Result<Self> {
+        let shard = Some(shard);
+        let request = wire::BeginDeltaRequest {
+            shard: shard.clone(),
+            lineage: to_bytes(&request.lineage)?,
+            max_seq_no: request.max_seq_no.0,
+            lease_id: request.lease,
+            lease_source: request.lease_source,
+            whole_log: request.whole_log,
+        };
+        let pinned = calls.begin_delta(request, BEGIN_LIMIT).await?;
+        progress.begin(0, pinned.bytes_expected);
+        Ok(Self { calls, shard, pinned, progress })
+    }
+
+    /// Returns the description of the pinned state.
+    ///
+    /// # Errors
+    /// The response cannot be parsed.
+    pub fn described(&self) -> Result<DeltaBegin> {
+        deltas::begin_from_wire(&self.pinned)
+    }
+
+    /// Returns the lowest operation in the source's translog, and the source's retention leases.
+    ///
+    /// # Errors
+    /// The response cannot be parsed.
+    pub fn retained(&self) -> Result<(SeqNo, Vec<RetentionLease>)> {
+        let leases = serde_json::from_slice(&self.pinned.leases)
+            .map_err(|error| Error::Corrupt { reason: format!("the leases of the source cannot be read: {error}") })?;
+        Ok((SeqNo(self.pinned.lowest_retained), leases))
+    }
+
+    /// Releases the pinned state. If the request is lost, the source releases it by itself.
+    pub async fn end(self) {
+        let end = wire::EndDeltaRequest { shard: self.shard, pin_id: self.pinned.pin_id };
+        if let Err(error) = self.calls.end_delta(end, END_LIMIT).await {
+            log::debug!(%error, "the state that a delta was made from was not released");
+        }
+    }
+
+    /// Requests a part, and counts the received bytes.
+    async fn read<T>(&self, part: Part, from_wire: fn(wire::DeltaPart) -> T, bytes: fn(&T) -> usize) -> Result<T> {
+        let request = wire::ReadDeltaRequest { shard: self.shard.clone(), pin_id: self.pinned.pin_id, part: Some(part) };
+        let chunk = from_wire(deltas::checked(self.calls.read_delta(request, READ_LIMIT).await?)?);
+        self.progress.add_bytes(bytes(&chunk) as u64);
+        Ok(chunk)
+    }
+}
+
+impl DeltaPeer for RemoteDelta<'_> {
+    async fn live(&self, from: SeqNo) -> Result<LiveChunk> {
+        self.read(Part::LiveFrom(from.0), deltas::live_from_wire, LiveChunk::bytes).await
+    }
+
+    async fn documents(&self, from: SeqNo) -> Result<DocumentChunk> {
+        self.read(Part::DocumentsFrom(from.0), deltas::documents_from_wire, DocumentChunk::bytes).await
+    }
+
+    async fn fetch(&self, wanted: SeqNoSet) -> Result<DocumentChunk> {
+        let (set, _) = wanted.encode(SeqNo(0), usize::MAX);
+        self.read(Part::Wanted(set.into()), deltas::documents_from_wire, DocumentChunk::bytes).await
+    }
+
+    async fn tombstones(&self, from: SeqNo) -> Result<TombstoneChunk> {
+        self.read(Part::TombstonesFrom(from.0), deltas::tombstones_from_wire, TombstoneChunk::bytes).await
+    }
+}

@@ -1,0 +1,280 @@
+//! Serves `FollowOperations`: sends a follower each operation as soon as it is committed, and records what the follower confirms.
+//!
+//! The follower immediately reopens a stream that ends without an error. The leader ends the stream of an idle asynchronous follower, so
+//! that idle followers take turns on a connection and hold no buffers.
+
+use super::confirmations::{Connection, ShardFollowers};
+use super::guard::{self, CHANGES, Need};
+use super::heartbeats::{Member, Route};
+use super::operations::{batch, bytes_of, check_position, has_metadata_changed};
+use super::window::{BATCHES_MAX, Credit, Window};
+use super::{HistoryServices, active_shard, elsewhere, leases, shard_of};
+use futures::StreamExt as _;
+use futures::stream::BoxStream;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::time::Duration;
+use tandem_cluster::transport::HistoryCalls;
+use tandem_common::env::clock;
+use tandem_common::tasks::CancellationToken;
+use tandem_common::{Context, Error, Result, SeqNo, Subject};
+use tandem_proto::history as wire;
+use tandem_shard::IndexShard;
+use tandem_state::ClusterState;
+use tandem_state::synchronous::{FollowerIndex, FollowerPart, NotedPart, PartState};
+use tokio::sync::{mpsc, oneshot, watch};
+
+/// The longest time between two responses.
+pub const IDLE_MAX: Duration = Duration::from_secs(30);
+/// The same after a response that tells the follower to omit its heartbeats, if it accepts that. The carriers watch the route meanwhile.
+pub const QUIET_MAX: Duration = Duration::from_secs(120);
+/// The maximum number of responses queued for sending or applying. It exceeds the flow control window, so that both ends can always read:
+/// unread data would stall the other calls on the connection.
+pub const QUEUE_MAX: usize = 2 * BATCHES_MAX;
+/// How long the first message, and the opening of a relayed stream, may take.
+const OPEN_LIMIT: Duration = Duration::from_secs(10);
+/// While a batch is in flight, the next one collects operations for this long if writes wait for the follower.
+const PACE_AWAITED: Duration = Duration::from_millis(1);
+/// The same interval if writes do not wait. Fewer, larger batches cost both sides less.
+const PACE: Duration = Duration::from_millis(10);
+/// The longest name or UUID of a follower. It may end up in the cluster state.
+const NAME_BYTES_MAX: usize = 255;
+
+type Requests = BoxStream<'static, wire::FollowRequest>;
+type Responses = mpsc::Sender<Result<wire::ReadOperationsResponse>>;
+
+/// Serves a stream in the background until the follower goes away or `stopping` is cancelled. An error is the last response.
+/// `connection` identifies the connection of the call.
+pub fn open(
+    services: &HistoryServices,
+    context: Context,
+    connection: u64,
+    requests: BoxStream<'static, wire::FollowRequest>,
+    stopping: CancellationToken,
+) -> mpsc::Receiver<Result<wire::ReadOperationsResponse>> {
+    let (responses, receiver) = mpsc::channel(QUEUE_MAX);
+    let owned = services.clone();
+    services.tasks.spawn("follow-operations", async move {
+        let outcome = tokio::select! {
+            biased;
+            () = stopping.cancelled() => Err(Error::ShardNotReady { reason: "the node is stopping".into() }),
+            () = responses.closed() => Ok(()),
+            outcome = serve(&owned, &context, connection, requests, &responses) => outcome,
+        };
+        if let Err(error) = outcome {
+            // If the queue is full, the follower gets the error on its next stream.
+            responses.try_send(Err(error)).ok();
+        }
+    });
+    receiver
+}
+
+#[tandem_common::boxed]
+async fn serve(
+    services: &HistoryServices,
+    context: &Context,
+    connection: u64,
+    mut requests: Requests,
+    responses: &Responses,
+) -> Result<()> {
+    let first = clock::timeout(OPEN_LIMIT, requests.next()).await;
+    let first = first.ok_or_else(|| Error::Timeout { reason: "the follower did not say where to begin".into() })?.unwrap_or_default();
+    let begin = first.begin.clone().unwrap_or_default();
+    let calls = elsewhere(services, context, begin.shard.as_ref(), Need::Permission(CHANGES))?;
+    let follower = follower_of(context, first.follower.clone().unwrap_or_default())?;
+    let outlet = Outlet { services, context, shard: begin.shard.clone(), responses };
+    if let Some(calls) = calls {
+        let FollowerIndex { cluster_uuid, cluster_name, index, index_uuid } = follower;
+        let follower = Some(wire::FollowerRef { index, index_uuid, cluster_uuid, cluster_name, connection });
+        let begin = Some(wire::ReadOperationsRequest { relayed: true, ..begin });
+        return relay(&outlet, &calls, wire::FollowRequest { begin, follower, ..first }, requests).await;
+    }
+    let shard = shard_of(services, context, begin.shard.as_ref()).await?;
+    // Looked up before the check, so that the confirmations can never go to a later history than the one that was checked.
+    let followers = services.confirmations.of(&shard);
+    check_position(&shard, &begin)?;
+    let sent = AtomicI64::new(begin.from_seq_no - 1);
+    let stream = Stream { outlet, shard, followers, follower, sent, credit: watch::channel(Credit::of(&first)).0 };
+    let before_relay = first.follower.as_ref().filter(|_| begin.relayed).map(|follower| follower.connection);
+    let heartbeat = services.confirmations.heartbeats.of(Route { connection, before_relay });
+    let connection = stream.followers.connect(stream.follower.clone(), stream.confirmed(&first)?, heartbeat)?;
+    tokio::select! {
+        biased;
+        outcome = stream.listen(&connection, requests) => outcome,
+        outcome = stream.send(&connection, begin, first.accepts_silence) => outcome,
+    }
+}
+
+/// Returns the identity of the follower. Only a node of this cluster may relay a request on behalf of another cluster.
+fn follower_of(context: &Context, named: wire::FollowerRef) -> Result<FollowerIndex> {
+    let (cluster_uuid, cluster_name) = match &context.subject {
+        Subject::RemoteCluster { uuid, name } => (uuid.clone(), name.clone()),
+        _ => (named.cluster_uuid, named.cluster_name),
+    };
+    let names = [&cluster_uuid, &cluster_name, &named.index, &named.index_uuid];
+    if named.index_uuid.is_empty() || names.iter().any(|name| name.len() > NAME_BYTES_MAX) {
+        return Err(Error::illegal_argument("a stream of operations must name its follower index"));
+    }
+    Ok(FollowerIndex { cluster_uuid, cluster_name, index: named.index, index_uuid: named.index_uuid })
+}
+
+/// The sender of a stream's responses.
+struct Outlet<'a> {
+    services: &'a HistoryServices,
+    context: &'a Context,
+    shard: Option<wire::ShardRef>,
+    responses: &'a Responses,
+}
+
+impl Outlet<'_> {
+    async fn send(&self, response: wire::ReadOperationsResponse) -> Result<()> {
+        // Check before each response: an open stream must not deliver operations written after its role was revoked.
+        guard::check(&self.services.access, self.context, self.shard.as_ref(), Need::Permission(CHANGES))?;
+        self.responses.send(Ok(response)).await.map_err(|_| Error::unreachable("the follower has gone"))
+    }
+}
+
+/// Relays the stream to the node of the primary.
+async fn relay(outlet: &Outlet<'_>, calls: &HistoryCalls, first: wire::FollowRequest, requests: Requests) -> Result<()> {
+    // The connection polls the request stream, and must drop it when this function returns.
+    let (_relaying, ended) = oneshot::channel::<()>();
+    let requests = futures::stream::iter([first]).chain(requests).take_until(ended).boxed();
+    let mut responses = calls.follow_operations(requests, OPEN_LIMIT).await.map_err(relay_failure)?;
+    while let Some(response) = responses.next().await {
+        outlet.send(response.map_err(relay_failure)?).await?;
+    }
+    Ok(())
+}
+
+/// Converts a failure to reach the primary's node, so that the follower does not mistake it for a failure of its own connection, which
+/// other shards share.
+fn relay_failure(error: Error) -> Error {
+    if error.is_unreachable_or_timeout() {
+        Error::ShardNotReady { reason: format!("the primary shard is unreachable: {error}") }
+    } else {
+        error
+    }
+}
+
+/// A stream from the local primary.
+struct Stream<'a> {
+    outlet: Outlet<'a>,
+    shard: Arc<IndexShard>,
+    followers: Arc<ShardFollowers>,
+    follower: FollowerIndex,
+    /// The last operation that the follower has or was sent.
+    sent: AtomicI64,
+    credit: watch::Sender<Credit>,
+}
+
+impl Stream<'_> {
+    /// Reads the messages of the follower until it ends the stream.
+    async fn listen(&self, connection: &Connection, mut requests: Requests) -> Result<()> {
+        while let Some(request) = requests.next().await {
+            connection.confirm(self.confirmed(&request)?);
+            self.credit.send_if_modified(|credit| std::mem::replace(credit, Credit::of(&request)) != *credit);
+        }
+        Ok(())
+    }
+
+    fn confirmed(&self, request: &wire::FollowRequest) -> Result<SeqNo> {
+        if request.confirmed > self.sent.load(Ordering::Relaxed) {
+            return Err(Error::illegal_argument(format!("the follower confirms [{}], which it was not sent", request.confirmed)));
+        }
+        Ok(SeqNo(request.confirmed))
+    }
+
+    /// Sends operations and metadata changes. `position` tracks the request that a polling follower would send next.
+    async fn send(&self, connection: &Connection, mut position: wire::ReadOperationsRequest, accepts_silence: bool) -> Result<()> {
+        let Outlet { services, context, .. } = self.outlet;
+        let (mut states, mut credit, mut window) = (services.cluster.watch(), self.credit.subscribe(), Window::default());
+        let (mut told, mut last_sent) = (None, clock::now());
+        let (mut member, mut is_prompted) = (None::<Member>, false);
+        let mut idle_max = Duration::from_millis(u64::from(position.wait_millis)).min(IDLE_MAX);
+        loop {
+            let state = states.borrow_and_update().clone();
+            if !self.is_current(&state)? {
+                return Ok(());
+            }
+            let part = state.synchronous.part_of(&self.shard.shard_id().index_uuid, &self.follower).map(part_to_wire);
+            if part.is_some() != member.is_some() {
+                member = part.is_some().then(|| connection.heartbeat.join(&connection.prompt));
+            }
+            let room = window.room(*credit.borrow_and_update());
+            let (from, checkpoint) = (SeqNo(position.from_seq_no), self.shard.history().global_checkpoint);
+            let quiet = clock::now().saturating_duration_since(last_sent);
+            let is_ready = room.is_some() && checkpoint >= from;
+            let patience = match is_ready {
+                _ if is_prompted || part != told || has_metadata_changed(&state, &position) => Duration::ZERO,
+                true if window.is_empty() => Duration::ZERO,
+                true if part.is_some() || self.followers.figures().waiting > 0 => PACE_AWAITED,
+                true => PACE,
+                false => idle_max,
+            };
+            if quiet < patience {
+                tokio::select! {
+                    biased;
+                    _ = self.shard.wait_global_checkpoint(from, QUIET_MAX), if room.is_some() && !is_ready => {}
+                    _ = credit.changed(), if room.is_none() || is_ready => {}
+                    changed = states.changed() => if changed.is_err() { return Ok(()) },
+                    () = connection.prompt.notified() => is_prompted = true,
+                    () = clock::sleep(patience - quiet) => {}
+                }
+                continue;
+            }
+            (position.bytes_max, position.operations_max) = room.unwrap_or_default();
+            let response = batch(services, context, &self.shard, &position, checkpoint).await?;
+            if let Some(last) = response.operations.last() {
+                window.sent(last.seq_no, bytes_of(&response.operations), response.operations.len());
+                (position.from_seq_no, position.previous_op_term) = (last.seq_no + 1, Some(last.op_term));
+                self.sent.store(last.seq_no, Ordering::Relaxed);
+            }
+            position.mapping_version = response.mapping_version;
+            position.settings_version = position.settings_version.map(|_| response.settings_version);
+            position.aliases_version = position.aliases_version.map(|_| response.aliases_version);
+            let is_idle = quiet >= IDLE_MAX && response.operations.is_empty() && part.is_none();
+            let omit_heartbeats = member.as_ref().is_some_and(|member| !member.is_carrier());
+            let lease_is_fresh = response.operations.is_empty() && leases::is_fresh(&state, &self.shard, &self.follower.index_uuid, from);
+            self.outlet.send(wire::ReadOperationsResponse { synchronous: part, omit_heartbeats, lease_is_fresh, ..response }).await?;
+            if is_idle {
+                return Ok(());
+            }
+            (told, last_sent, is_prompted) = (part, clock::now(), false);
+            let is_quiet = accepts_silence && omit_heartbeats && leases::fresh_for(&state, &self.shard) >= QUIET_MAX;
+            idle_max = if is_quiet { QUIET_MAX } else { IDLE_MAX };
+            if member.is_some() {
+                idle_max = connection.heartbeat.aligned(last_sent, idle_max);
+            }
+        }
+    }
+
+    /// Whether the copy that the stream reads is still the primary.
+    ///
+    /// # Errors
+    /// The index is closed or gone, or has no working primary on this node.
+    fn is_current(&self, state: &ClusterState) -> Result<bool> {
+        let active = active_shard(&self.outlet.services.indices, state, self.outlet.shard.as_ref())?;
+        if let Some(index) = state.index_by_uuid(&active.shard_id().index_uuid).filter(|index| !state.is_replicable(index)) {
+            return Err(Error::IndexClosed { index: index.name.clone(), uuid: index.uuid.clone() });
+        }
+        if active.is_closed() || active.failure().is_some() {
+            return Err(Error::ShardNotReady { reason: format!("{} has been closed or has failed", active.shard_id()) });
+        }
+        Ok(Arc::ptr_eq(&active, &self.shard))
+    }
+}
+
+/// The states of a part by their numbers on the wire.
+const STATES: [PartState; 4] = [PartState::Joining, PartState::Awaited, PartState::Complete, PartState::Alone];
+
+/// Converts the synchronous state of a follower to its wire message.
+pub fn part_to_wire(part: &FollowerPart) -> wire::SynchronousPart {
+    let state = (0..).zip(STATES).find(|(_, state)| *state == part.state).map_or(0, |(number, _)| number);
+    wire::SynchronousPart { state, since_millis: part.since_millis }
+}
+
+/// Parses the synchronous state from its wire message. An unknown state from a later release is treated as one in which writes wait.
+pub fn part_from_wire(part: wire::SynchronousPart) -> NotedPart {
+    let state = STATES.get(part.state as usize).copied().unwrap_or(PartState::Awaited);
+    NotedPart { state, since_millis: part.since_millis, is_given_up: false }
+}

@@ -1,0 +1,174 @@
+//! Reads dates without knowing their format: `2024-03-05T10:15Z`, `3/5/24 10:15 AM`, `05.03.2024`, `5 Mar 2024`, `March 5, 2024`.
+
+use jiff::SignedDuration;
+use jiff::civil::{Date, Time};
+use jiff::tz::{Offset, TimeZone};
+use serde::{Deserialize, Serialize};
+
+const MONTHS: [&str; 12] =
+    ["january", "february", "march", "april", "may", "june", "july", "august", "september", "october", "november", "december"];
+const WEEKDAYS: [&str; 7] = ["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"];
+
+/// The order of day, month and year.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Order {
+    Day,
+    Month,
+    Year,
+}
+
+impl Order {
+    pub(crate) const ALL: [Order; 3] = [Order::Day, Order::Month, Order::Year];
+
+    /// The order of a date format, by its first letter.
+    pub(crate) fn of_format(format: &str) -> Option<Order> {
+        match format.chars().next()?.to_ascii_lowercase() {
+            'd' => Some(Order::Day),
+            'm' => Some(Order::Month),
+            'y' | 'u' => Some(Order::Year),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn format(self) -> &'static str {
+        ["dd/MM/yyyy", "MM/dd/yyyy", "yy/MM/dd"][self as usize]
+    }
+}
+
+/// What a cell may mean.
+#[derive(Debug)]
+pub(crate) struct Spelling {
+    /// The date in each order in which there is one.
+    dates: [Option<Date>; 3],
+    time: Option<Time>,
+    offset: Option<Offset>,
+}
+
+impl Spelling {
+    pub(crate) fn fits(&self, order: Order) -> bool {
+        self.dates[order as usize].is_some()
+    }
+
+    pub(crate) fn is_ambiguous(&self) -> bool {
+        self.dates.iter().flatten().min() != self.dates.iter().flatten().max()
+    }
+
+    /// Writes it as ISO 8601; in UTC if its offset is known.
+    pub(crate) fn iso(&self, order: Order, zone: Option<&TimeZone>) -> Option<String> {
+        let date = self.dates[order as usize]?;
+        let Some(local) = self.time.map(|time| date.to_datetime(time)) else { return Some(date.to_string()) };
+        Some(match (self.offset, zone) {
+            (Some(offset), _) => offset.to_timestamp(local).ok()?.to_string(),
+            (None, Some(zone)) => zone.to_timestamp(local).ok()?.to_string(),
+            (None, None) => local.to_string(),
+        })
+    }
+}
+
+/// Reads the number of a day as spreadsheets count it, with the time as its fraction.
+pub(crate) fn read_serial(days: f64) -> Option<Spelling> {
+    let seconds = Some((days * 86_400.0).round() as i64).filter(|_| (61.0..2_958_466.0).contains(&days))?;
+    let local = jiff::civil::date(1899, 12, 30).at(0, 0, 0, 0).checked_add(SignedDuration::from_secs(seconds)).ok()?;
+    Some(Spelling { dates: [Some(local.date()); 3], time: (seconds % 86_400 != 0).then(|| local.time()), offset: None })
+}
+
+pub(crate) fn read(cell: &str) -> Option<Spelling> {
+    if !(6..=48).contains(&cell.len()) {
+        return None;
+    }
+    let mut rest = cell;
+    let mut first = part(&mut rest)?;
+    if position_of(first, &WEEKDAYS).is_some() {
+        separator(&mut rest)?;
+        first = part(&mut rest)?;
+    }
+    let (one, second, other, third) = (separator(&mut rest)?, part(&mut rest)?, separator(&mut rest)?, part(&mut rest)?);
+    let is_regular = (one == other && !one.starts_with([' ', ','])) || one == "年";
+    let dates = match [first, second].map(|part| position_of(part, &MONTHS)) {
+        [Some(month), _] => [date(third, month, second); 3],
+        [_, Some(month)] if first.len() == 4 => [date(first, month, third); 3],
+        [_, Some(month)] => [date(third, month, first); 3],
+        _ if !is_regular => return None,
+        _ if first.len() == 4 => [date(first, small(second)?, third); 3],
+        // Nobody puts the month first with dots, and `1.2.10` is a version.
+        _ if one.starts_with('.') => {
+            [date(third, small(second)?, first).filter(|_| third.len() == 4 || first.len() + second.len() == 4); 3]
+        }
+        _ => [
+            date(third, small(second)?, first),
+            date(third, small(first)?, second),
+            date(first, small(second)?, third).filter(|_| one == "-" && third.len() == 2),
+        ],
+    };
+    dates.iter().flatten().next()?;
+    let (time, offset) = match rest.trim_start_matches('日') {
+        "" => (None, None),
+        time => read_time(time.strip_prefix(['T', ' ', ',', ':'])?.trim_start()).map(|(time, offset)| (Some(time), offset))?,
+    };
+    Some(Spelling { dates, time, offset })
+}
+
+fn take<'a>(rest: &mut &'a str, is_part: impl Fn(char) -> bool) -> Option<&'a str> {
+    let (taken, after) = rest.split_at(rest.find(|letter| !is_part(letter)).unwrap_or(rest.len()));
+    *rest = after;
+    Some(taken).filter(|taken| !taken.is_empty())
+}
+
+fn digits<'a>(rest: &mut &'a str) -> Option<&'a str> {
+    take(rest, |letter| letter.is_ascii_digit())
+}
+
+fn part<'a>(rest: &mut &'a str) -> Option<&'a str> {
+    digits(rest).or_else(|| take(rest, |letter| letter.is_ascii_alphabetic()))
+}
+
+fn separator<'a>(rest: &mut &'a str) -> Option<&'a str> {
+    take(rest, |letter| matches!(letter, ' ' | '-' | '/' | '.' | ',' | '年' | '月'))
+}
+
+/// Returns the position, from 1, of the name that `word` abbreviates.
+fn position_of(word: &str, names: &[&str]) -> Option<i8> {
+    let is_short_for = |name: &str| word.len() >= 3 && name.get(..word.len()).is_some_and(|start| start.eq_ignore_ascii_case(word));
+    (1..).zip(names).find_map(|(position, name)| is_short_for(name).then_some(position))
+}
+
+fn small(digits: &str) -> Option<i8> {
+    digits.parse().ok().filter(|_| digits.len() <= 2)
+}
+
+/// Two digits are a year from 1930 to 2029, as in spreadsheets.
+fn date(year: &str, month: i8, day: &str) -> Option<Date> {
+    let year = match (year.len(), year.parse::<i16>().ok()?) {
+        (2, year @ ..30) => 2000 + year,
+        (2, year) => 1900 + year,
+        (4, year) => year,
+        _ => return None,
+    };
+    Date::new(year, month, small(day)?).ok()
+}
+
+fn read_time(mut rest: &str) -> Option<(Time, Option<Offset>)> {
+    let mut hour = small(digits(&mut rest)?)?;
+    let mut after = |marks: &[char]| {
+        rest = rest.strip_prefix(marks)?;
+        digits(&mut rest)
+    };
+    let (minute, second) = (small(after(&[':'])?)?, after(&[':']).map_or(Some(0), small)?);
+    let nanos = after(&['.', ',']).map_or(Some(0), |fraction| format!("{fraction:0<9.9}").parse().ok())?;
+    rest = rest.trim_start();
+    if let Some(half) = ["am", "pm"].iter().position(|half| rest.get(..2).is_some_and(|word| word.eq_ignore_ascii_case(half))) {
+        hour = Some(hour).filter(|hour| (1..=12).contains(hour))? % 12 + if half == 0 { 0 } else { 12 };
+        rest = rest[2..].trim_start();
+    }
+    let offset = match rest.trim_start_matches("UTC").trim_start_matches("GMT") {
+        _ if rest.is_empty() => None,
+        "" | "Z" => Some(Offset::UTC),
+        signed => {
+            let number = signed.strip_prefix(['+', '-'])?.replace(':', "");
+            let (hours, minutes) = number.split_at_checked(if number.len() > 2 { number.len() - 2 } else { number.len() })?;
+            let minutes = 60 * i32::from(small(hours)?) + if minutes.is_empty() { 0 } else { i32::from(small(minutes)?) };
+            Some(Offset::from_seconds(if signed.starts_with('-') { -60 } else { 60 } * minutes).ok()?)
+        }
+    };
+    Some((Time::new(hour, minute, second, nanos).ok()?, offset))
+}

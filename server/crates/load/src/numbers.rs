@@ -1,0 +1,102 @@
+//! Reads numbers as spreadsheets show them: `1,234.50`, `1.234,5 €`, `(12)`, `12%`, `1.2E+3`.
+
+use serde::{Deserialize, Serialize};
+use std::borrow::Cow;
+
+const CURRENCIES: [char; 6] = ['$', '€', '£', '¥', '₹', '₩'];
+const MINUS: [char; 2] = ['-', '−'];
+const BYTES_MAX: usize = 64;
+
+/// What stands before the fraction of a number. The other mark may group its thousands.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum DecimalMark {
+    /// 1,234.5
+    Point,
+    /// 1.234,5
+    Comma,
+}
+
+impl DecimalMark {
+    pub(crate) const ALL: [DecimalMark; 2] = [DecimalMark::Point, DecimalMark::Comma];
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Number<'a> {
+    /// The shortest JSON for it, so that `12.0` and `12` give the same document.
+    pub(crate) json: Cow<'a, str>,
+    pub(crate) is_whole: bool,
+    pub(crate) currency: Option<char>,
+}
+
+fn is_digits(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+/// Whether a cell has digits that would be lost in a number, as a postal code or a phone number has.
+pub(crate) fn is_code(cell: &str) -> bool {
+    let is_phone = cell.strip_prefix('+').is_some_and(|digits| digits.len() > 8 && is_digits(digits));
+    is_phone || (cell.len() > 1 && is_digits(cell) && (cell.starts_with('0') || cell.parse::<i64>().is_err()))
+}
+
+pub(crate) fn read(cell: &str, mark: DecimalMark) -> Option<Number<'_>> {
+    let digits = cell.strip_prefix('-').unwrap_or(cell);
+    if (1..19).contains(&digits.len()) && is_digits(digits) && !digits.starts_with('0') {
+        return Some(Number { json: Cow::Borrowed(cell), is_whole: true, currency: None });
+    }
+    if cell.len() > BYTES_MAX || cell.starts_with(char::is_alphabetic) {
+        return None;
+    }
+    if cell.contains(is_full_width) {
+        let narrow = |letter: char| if is_full_width(letter) { char::from((u32::from(letter) - 0xfee0) as u8) } else { letter };
+        let narrow: String = cell.chars().map(narrow).collect();
+        return read(&narrow, mark).map(|number| Number { json: Cow::Owned(number.json.into_owned()), ..number });
+    }
+    let currency = cell.chars().find(|letter| CURRENCIES.contains(letter));
+    let (is_negative, text) = unsigned(without_currency(cell));
+    let text = without_currency(text);
+    let (text, shift) = text.strip_suffix('%').map_or((text, 0), |text| (text.trim_end(), -2));
+    let (text, exponent) = text.split_once(['e', 'E']).map_or(Some((text, 0)), |(text, power)| Some((text, power.parse::<i16>().ok()?)))?;
+    let (point, group) = if mark == DecimalMark::Point { ('.', ',') } else { (',', '.') };
+    let (whole, fraction) = text.split_once(point).unwrap_or((text, ""));
+    let mut groups = whole.split([group, ' ', '\u{a0}', '\u{202f}', '\'', '’']);
+    let first = groups.next()?;
+    let is_grouped = first.len() < whole.len();
+    let is_valid = is_digits(first)
+        && is_digits(fraction)
+        && whole.len() + fraction.len() > 0
+        && (!is_grouped || ((1..=3).contains(&first.len()) && !first.starts_with('0')))
+        && groups.all(|group| group.len() == 3 && is_digits(group));
+    if !is_valid {
+        return None;
+    }
+    let mut json = String::with_capacity(text.len() + 2);
+    json.extend(is_negative.then_some('-'));
+    json.extend(whole.chars().filter(char::is_ascii_digit).skip_while(|digit| *digit == '0'));
+    json.extend((json.len() == usize::from(is_negative)).then_some('0'));
+    let fraction = fraction.trim_end_matches('0');
+    if !fraction.is_empty() {
+        json.extend([".", fraction]);
+    }
+    let exponent = i32::from(exponent) + shift;
+    if exponent != 0 {
+        json = format!("{json}e{exponent}").parse::<f64>().ok().filter(|number| number.is_finite())?.to_string();
+    }
+    let is_whole = json.parse::<i64>().is_ok();
+    Some(Number { json: if json == "-0" { Cow::Borrowed("0") } else { Cow::Owned(json) }, is_whole, currency })
+}
+
+/// The forms of digits and marks that East Asian keyboards type.
+fn is_full_width(letter: char) -> bool {
+    ('！'..='９').contains(&letter)
+}
+
+fn without_currency(text: &str) -> &str {
+    text.strip_prefix(CURRENCIES).or_else(|| text.strip_suffix(CURRENCIES)).map_or(text, str::trim)
+}
+
+/// Returns whether a number is negative, and the number without its sign. Accountants write `(12)` and `12-`.
+fn unsigned(text: &str) -> (bool, &str) {
+    let negative = text.strip_prefix(MINUS).or_else(|| text.strip_suffix(MINUS)).or_else(|| text.strip_prefix('(')?.strip_suffix(')'));
+    negative.map_or_else(|| (false, text.strip_prefix('+').unwrap_or(text)), |text| (true, text))
+}

@@ -1,0 +1,94 @@
+//! Finds the parts of a mapping that nodes of an earlier release cannot read.
+
+use super::FieldType;
+use super::field_types::COLLATION_TYPE;
+use serde_json::Value;
+use tandem_common::settings::analysis::PLUGIN_ANALYZERS;
+
+/// Names the first field type or parameter in the JSON of a mapping that needs feature level 3.
+pub fn level_3_feature(body: &Value) -> Option<String> {
+    use FieldType::{Completion, GeoShape, Join, KnnVector, Percolator, RankFeature, RankFeatures, XyPoint, XyShape};
+    find_in_fields(body, |definition| match definition["type"].as_str().and_then(FieldType::from_name) {
+        Some(new @ (KnnVector | Join | RankFeature | RankFeatures | Percolator | GeoShape | XyShape | XyPoint)) => {
+            Some(format!("field type [{}]", new.name()))
+        }
+        Some(Completion) if definition.get("contexts").is_some() => Some("mapping parameter [contexts]".to_owned()),
+        _ => None,
+    })
+}
+
+/// Visits the definitions of all fields and dynamic templates.
+fn find_in_fields(body: &Value, feature: impl Fn(&Value) -> Option<String>) -> Option<String> {
+    let mut pending = vec![body];
+    while let Some(definition) = pending.pop() {
+        if let Some(found) = feature(definition) {
+            return Some(found);
+        }
+        let templates = definition["dynamic_templates"].as_array().into_iter().flatten();
+        let by_name = [&definition["properties"], &definition["fields"]].into_iter().chain(templates);
+        pending.extend(by_name.filter_map(Value::as_object).flat_map(|named| named.values()));
+        pending.extend(["_doc", "mapping"].into_iter().filter_map(|key| definition.get(key)));
+    }
+    None
+}
+
+/// Earlier nodes refuse an optional section that is left open.
+fn level_7_date_format(definition: &Value) -> Option<String> {
+    let format = definition["format"].as_str()?;
+    let unquoted: String = format.split('\'').step_by(2).collect();
+    (unquoted.matches('[').count() > unquoted.matches(']').count()).then(|| format!("date format [{format}]"))
+}
+
+/// Names the first section in the JSON of a mapping that needs feature level 7.
+pub fn level_7_feature(body: &Value) -> Option<String> {
+    let root = body.get("_doc").unwrap_or(body);
+    let sections = [("derived", "derived fields"), ("composite", "star trees")];
+    let section = sections.into_iter().find(|(key, _)| root.get(key).is_some()).map(|(_, feature)| feature.to_owned());
+    section.or_else(|| find_in_fields(body, level_7_date_format))
+}
+
+/// Names the engine `nmslib` if the JSON of a mapping has it. It needs feature level 8.
+pub fn level_8_vector_engine(body: &Value) -> Option<String> {
+    let is_nmslib = |engine: &&str| engine.eq_ignore_ascii_case("nmslib");
+    find_in_fields(body, |definition| definition["method"]["engine"].as_str().filter(is_nmslib).map(|_| "engine [nmslib]".to_owned()))
+}
+
+/// Names `icu_collation_keyword` if the JSON of a mapping has it. It needs feature level 8.
+pub fn level_8_field_type(body: &Value) -> Option<String> {
+    find_in_fields(body, |definition| (definition["type"] == COLLATION_TYPE).then(|| format!("field type [{COLLATION_TYPE}]")))
+}
+
+/// Returns the analyzers of plugins that the JSON of a mapping names. They need feature level 8, unless the index defines its own.
+pub fn plugin_analyzers(body: &Value) -> Vec<&'static str> {
+    let names =
+        |definition: &Value, name: &str| ["analyzer", "search_analyzer", "search_quote_analyzer"].iter().any(|key| definition[key] == name);
+    let is_named = |name: &&str| find_in_fields(body, |definition| names(definition, name).then(String::new)).is_some();
+    PLUGIN_ANALYZERS.into_iter().filter(is_named).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn a_date_format_is_new_only_if_earlier_releases_refused_it() {
+        for (format, locale, is_new) in [("d MMMM yyyy", "de", false), ("yyyy[-MM]", "", false), ("yyyy[-MM", "", true)] {
+            let body = json!({"properties": {"a": {"properties": {"d": {"type": "date", "format": format, "locale": locale}}}}});
+            assert_eq!(level_7_feature(&body).is_some(), is_new, "{body}");
+        }
+    }
+
+    #[test]
+    fn only_field_definitions_are_checked() {
+        let new = json!({"type": "rank_feature"});
+        for (body, is_found) in [
+            (json!({"properties": {"a": {"properties": {"b": {"type": "float", "fields": {"c": new}}}}}}), true),
+            (json!({"dynamic_templates": [{"t": {"match": "*", "mapping": new}}]}), true),
+            (json!({"properties": {"a": {"type": "completion", "contexts": []}}}), true),
+            (json!({"_meta": new, "properties": {"type": {"type": "completion", "meta": new}}}), false),
+        ] {
+            assert_eq!(level_3_feature(&body).is_some(), is_found, "{body}");
+        }
+    }
+}

@@ -1,0 +1,131 @@
+//! The data directory of a node: its lock, its format and the node's identity.
+//!
+//! The format is the feature level of the cluster. It is raised only after every node is upgraded, so a node can be downgraded until then.
+//! Afterwards an older release refuses the directory.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use tandem_common::env::fs::{self, File};
+use tandem_common::{Error, NodeId, Result, blocking, log};
+use tandem_config::data_folder;
+use tandem_state::{ClusterState, FEATURE_LEVEL};
+use tokio::sync::watch;
+
+/// The file that names the format.
+const VERSION: &str = "VERSION";
+
+/// Locks the directory, checks its version, and reads or creates the node's identity.
+pub(crate) fn prepare(data: &Path) -> Result<(File, NodeId)> {
+    fs::create_folders(data)?;
+    let lock = lock(&data.join("node.lock"))?;
+    check_format(data)?;
+    let path = data.join("node.id");
+    // A node that has lost its metadata has forgotten its votes and acknowledgements, so it must take a new identity.
+    let found = if fs::exists(&data.join("raft/log")) { fs::read_if_exists(&path)? } else { None };
+    // Without metadata every index would look like one that was deleted.
+    if found.is_none() && !fs::list(&data.join("indices"))?.is_empty() {
+        let folder = data.display();
+        return Err(Error::IllegalState {
+            reason: format!("[{folder}] holds indices but not the metadata that belongs to them; it is not used, so that nothing is lost"),
+        });
+    }
+    data_folder::mark_if_new(data, FEATURE_LEVEL)?;
+    let id = match found {
+        Some(bytes) => NodeId(String::from_utf8_lossy(&bytes).trim().to_owned()),
+        None => {
+            let id = NodeId::random();
+            fs::write_durably(&path, id.as_str().as_bytes())?;
+            id
+        }
+    };
+    Ok((lock, id))
+}
+
+fn lock(path: &Path) -> Result<File> {
+    let existing = fs::read_if_exists(path)?;
+    let mut file = if existing.is_some() { File::open(path)? } else { File::create(path)? };
+    if !file.try_lock()? {
+        let holder = existing.map(|bytes| String::from_utf8_lossy(&bytes).trim().to_owned()).unwrap_or_default();
+        let folder = path.parent().unwrap_or(path).display().to_string();
+        return Err(Error::IllegalState {
+            reason: format!(
+                "the data directory [{folder}] is in use by the process with id [{holder}]; stop it or choose another path.data"
+            ),
+        });
+    }
+    file.set_len(0)?;
+    file.write_all(std::process::id().to_string().as_bytes())?;
+    Ok(file)
+}
+
+/// Returns the format of the directory. A new directory has the first format until its cluster reports a higher feature level.
+fn check_format(data: &Path) -> Result<u32> {
+    let path = data.join(VERSION);
+    let Some(found) = fs::read_if_exists(&path)? else {
+        fs::write_durably(&path, b"1")?;
+        return Ok(1);
+    };
+    let found = String::from_utf8_lossy(&found).trim().to_owned();
+    found.parse().ok().filter(|format| (1..=FEATURE_LEVEL).contains(format)).ok_or_else(|| Error::IllegalState {
+        reason: format!(
+            "[{}] says that the data was written in format version [{found}]; this program reads versions up to [{FEATURE_LEVEL}]",
+            path.display()
+        ),
+    })
+}
+
+/// Records the format of this release once the cluster has reached it.
+pub(crate) async fn record_format(data: PathBuf, mut states: watch::Receiver<Arc<ClusterState>>) {
+    if states.wait_for(|state| state.feature_level == FEATURE_LEVEL).await.is_err() {
+        return;
+    }
+    let recorded = blocking::run(move || {
+        if check_format(&data)? < FEATURE_LEVEL {
+            fs::write_durably(&data.join(VERSION), FEATURE_LEVEL.to_string().as_bytes())?;
+        }
+        Ok(())
+    });
+    if let Err(error) = recorded.await {
+        log::warn!(%error, "the data format was not recorded; the next start tries again");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn add_metadata(data: &Path) {
+        fs::create_folders(&data.join("raft")).unwrap();
+        fs::write_durably(&data.join("raft/log"), b"").unwrap();
+    }
+
+    #[test]
+    fn a_data_directory_is_locked_and_keeps_its_identity_while_its_metadata_exists() {
+        let folder = tempfile::tempdir().unwrap();
+        add_metadata(folder.path());
+        let (held, id) = prepare(folder.path()).unwrap();
+        let error = prepare(folder.path()).expect_err("the lock is held");
+        assert!(error.to_string().contains(&format!("process with id [{}]", std::process::id())), "{error}");
+        drop(held);
+        assert_eq!(prepare(folder.path()).unwrap().1, id);
+        fs::remove_folder(&folder.path().join("raft")).unwrap();
+        assert_ne!(prepare(folder.path()).unwrap().1, id);
+    }
+
+    #[test]
+    fn indices_without_their_metadata_are_left_alone() {
+        let folder = tempfile::tempdir().unwrap();
+        drop(prepare(folder.path()).unwrap());
+        fs::create_folders(&folder.path().join("indices/u/0")).unwrap();
+        assert!(prepare(folder.path()).expect_err("refused").to_string().contains("so that nothing is lost"));
+        add_metadata(folder.path());
+        assert!(prepare(folder.path()).is_ok());
+    }
+
+    #[test]
+    fn data_of_another_layout_is_refused() {
+        let folder = tempfile::tempdir().unwrap();
+        fs::write_durably(&folder.path().join("VERSION"), b"99").unwrap();
+        assert!(prepare(folder.path()).expect_err("refused").to_string().contains("version [99]"));
+    }
+}

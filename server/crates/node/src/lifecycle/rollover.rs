@@ -1,0 +1,93 @@
+//! The rollover action.
+
+use super::actions::{Attempt, Readiness};
+use super::conditions::{Observed, Primaries};
+use super::policy::Rollover;
+use serde_json::{Map, Value, json};
+use tandem_action::streams::rollover::{self, RolloverRequest};
+use tandem_common::Result;
+use tandem_common::env::clock;
+use tandem_common::settings::catalogue::{OLD_ROLLOVER_ALIAS, OLD_ROLLOVER_SKIP, ROLLOVER_ALIAS, ROLLOVER_SKIP};
+use tandem_security::access;
+use tandem_state::{AliasMetadata, ClusterState, IndexMetadata, index_names};
+
+/// Returns the data stream or alias to roll over. If no rollover alias is set, uses the alias that has or had this index as its write
+/// index, provided there is exactly one.
+fn target_of<'a>(state: &'a ClusterState, index: &'a IndexMetadata) -> Option<&'a str> {
+    let configured = ROLLOVER_ALIAS.explicit_text(&index.settings).or_else(|| OLD_ROLLOVER_ALIAS.explicit_text(&index.settings));
+    let mut write_aliases =
+        index.aliases.iter().filter(|(name, alias)| alias.is_write_index == Some(true) || index.rollover_info.contains_key(*name));
+    let only = write_aliases.next().filter(|_| write_aliases.next().is_none()).map(|(name, _)| name.as_str());
+    state.data_stream_of(&index.name).map(|(stream, _)| stream.as_str()).or(configured.filter(|alias| !alias.is_empty())).or(only)
+}
+
+/// Returns whether a follower's leader was rolled over. A follower has neither rollover info nor write flags, so this looks for an index
+/// with a higher number that has the rollover alias. If no rollover alias is set, that index must have every possible write alias.
+fn has_successor(state: &ClusterState, index: &IndexMetadata) -> bool {
+    if let Some((_, stream)) = state.data_stream_of(&index.name) {
+        return stream.write_index() != Some(&index.name);
+    }
+    let flagged = index.aliases.iter().filter(|(_, alias)| alias.is_write_index.is_some()).map(|(name, _)| name.as_str());
+    let aliases: Vec<&str> = target_of(state, index).map_or_else(|| flagged.collect(), |target| vec![target]);
+    let number = |index: &IndexMetadata| index.name.rsplit_once('-').and_then(|(_, number)| number.parse::<u64>().ok());
+    let follows = |other: &IndexMetadata| number(other) > number(index) && aliases.iter().all(|alias| other.aliases.contains_key(*alias));
+    !aliases.is_empty() && state.indices.values().any(|other| follows(other))
+}
+
+impl Attempt<'_> {
+    pub(super) async fn rollover_readiness(&mut self, rollover: &Rollover) -> Readiness {
+        let (state, index) = (self.services.cluster.state(), self.index);
+        if ROLLOVER_SKIP.get(&index.settings) || OLD_ROLLOVER_SKIP.get(&index.settings) {
+            return Readiness::Done("Skipped rollover action".into());
+        }
+        if self.leader().is_some() {
+            if !has_successor(&state, index) {
+                return self.waiting("Pending rollover of the leader index");
+            }
+            (self.progress.rolled_over, self.progress.rolled_over_at) = (Some(true), Some(clock::wall_millis()));
+            return Readiness::Done("The leader index was rolled over".into());
+        }
+        let Some(target) = target_of(&state, index) else { return Readiness::Impossible("Missing rollover_alias index setting".into()) };
+        let writes_to = index_names::write_index(&state, target).ok();
+        let is_member = index.aliases.contains_key(target) || state.data_streams.contains_key(target);
+        let is_write_index = writes_to.is_some_and(|write| write.uuid == index.uuid);
+        if index.rollover_info.contains_key(target) || (is_member && writes_to.is_some() && !is_write_index) {
+            (self.progress.rolled_over, self.progress.rolled_over_at) = (Some(true), Some(clock::wall_millis()));
+            return Readiness::Done("This index has already been rolled over using this alias, treating as a success".into());
+        }
+        if !is_write_index {
+            return Readiness::Impossible("Missing alias or not the write index when rollover".into());
+        }
+        let conditions = || rollover.any_of.iter().flatten();
+        let primaries = match rollover.prevent_empty || conditions().any(|condition| condition.measure.needs_statistics()) {
+            true => Primaries::fetch(self.services, &self.context, index).await,
+            false => Primaries::default(),
+        };
+        let observed = Observed { index, now_millis: clock::wall_millis(), progress: &self.progress, primaries };
+        let is_due =
+            rollover.any_of.is_empty() || rollover.any_of.iter().any(|group| group.iter().all(|condition| condition.holds(&observed)));
+        if is_due && !(rollover.prevent_empty && primaries.documents == 0) {
+            return Readiness::Ready;
+        }
+        let described: Map<String, Value> =
+            conditions().map(|condition| (condition.measure.key().to_owned(), condition.describe(&observed))).collect();
+        let info = json!({"message": format!("Pending rollover of index [index={}]", index.name), "conditions": described});
+        Readiness::Waiting(info, conditions().filter_map(|condition| condition.due_in(&observed)).min())
+    }
+
+    pub(super) async fn roll_over(&mut self, rollover: &Rollover) -> Result<&'static str> {
+        let (state, index) = (self.services.cluster.state(), self.index);
+        let target = target_of(&state, index).unwrap_or_default();
+        access::require_index(&self.services.access, &self.context, &["indices:admin/rollover"], target)?;
+        let mut request = RolloverRequest { target: target.to_owned(), only_from: Some(index.uuid.clone()), ..RolloverRequest::default() };
+        if rollover.copy_alias && !state.data_streams.contains_key(target) {
+            let others = index.aliases.iter().filter(|(name, _)| *name != target);
+            let without_writes = |alias: &AliasMetadata| AliasMetadata { is_write_index: None, ..alias.clone() };
+            request.body =
+                json!({"aliases": others.map(|(name, alias)| (name.clone(), without_writes(alias).to_json())).collect::<Map<_, _>>()});
+        }
+        let rolled = rollover::execute(self.services, &self.context, request).await?;
+        (self.progress.rolled_over, self.progress.rolled_over_index_name) = (Some(true), Some(rolled.new_index));
+        Ok("Successfully rolled over index")
+    }
+}

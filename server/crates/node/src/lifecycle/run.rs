@@ -1,0 +1,203 @@
+//! Runs one managed index until it has to wait.
+
+use super::actions::{Attempt, Readiness};
+use super::conditions::{Observed, Primaries};
+use super::notification::{ERROR_TITLE, Notification};
+use super::plan::{Plan, after_failure, enter, message, plan, status, with_status};
+use super::policy::{Action, Policy, State};
+use super::{MANAGE, context_of, shrink, submit};
+use serde_json::{Value, json};
+use std::time::Duration;
+use tandem_common::env::clock::{self, Instant};
+use tandem_common::{Context, Error, IndexUuid, Result, log};
+use tandem_replication::CcrServices;
+use tandem_state::command::lifecycle::LifecycleCommand;
+use tandem_state::lifecycle::{ManagedIndex, Progress, StepStatus};
+use tandem_state::{IndexMetadata, IndexOrigin};
+use tokio::sync::Semaphore;
+
+/// A run pauses after this many steps, in case the policy's transitions form a cycle.
+const STEPS_MAX: usize = 100;
+/// The current values of a waiting step are recorded only at every third check, because each update is a Raft entry.
+const CHECKS_PER_UPDATE: u32 = 3;
+/// The maximum number of concurrent force merges. They are slow, and must not keep other indices from running.
+const FORCE_MERGES_MAX: usize = 2;
+
+/// Why a run ended.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct RunEnd {
+    /// The revision of the entry when it ended.
+    pub(super) revision: u64,
+    pub(super) since: Instant,
+    /// The maximum time until the next run; `None` to wait until the entry changes.
+    pub(super) at_most: Option<Duration>,
+    /// The number of checks since the progress was last recorded.
+    checks: u32,
+}
+
+enum Next {
+    GoOn,
+    Wait(Option<Duration>),
+}
+
+pub(super) struct Runner<'a> {
+    services: &'a CcrServices,
+    force_merges: Semaphore,
+}
+
+/// One step of one index.
+struct Turn<'a> {
+    runner: &'a Runner<'a>,
+    index: &'a IndexMetadata,
+    managed: &'a ManagedIndex,
+    rest: &'a mut RunEnd,
+}
+
+impl<'a> Runner<'a> {
+    pub(super) fn new(services: &'a CcrServices) -> Self {
+        Self { services, force_merges: Semaphore::new(FORCE_MERGES_MAX) }
+    }
+
+    pub(super) async fn run(&self, uuid: &IndexUuid, before: Option<RunEnd>) -> RunEnd {
+        let checks = before.map_or(0, |before| before.checks.saturating_add(1));
+        let mut rest = RunEnd { revision: 0, since: clock::now(), at_most: Some(Duration::MAX), checks };
+        for _ in 0..STEPS_MAX {
+            let state = self.services.cluster.state();
+            let Some((index, managed)) = state.index_by_uuid(uuid).zip(state.lifecycle.managed.get(uuid)) else { break };
+            if state.is_standby_member(&index.name) || matches!(index.origin, IndexOrigin::Snapshot(_)) {
+                break;
+            }
+            rest.revision = managed.revision;
+            match Box::pin(Turn { runner: self, index, managed, rest: &mut rest }.take()).await {
+                Ok(Next::GoOn) => continue,
+                Ok(Next::Wait(at_most)) => rest.at_most = at_most,
+                Err(error) => log::debug!(index = index.name, %error, "a lifecycle step is repeated later"),
+            }
+            break;
+        }
+        RunEnd { since: clock::now(), ..rest }
+    }
+}
+
+impl Turn<'_> {
+    async fn take(mut self) -> Result<Next> {
+        let managed = self.managed;
+        let policy = Policy::parse(&managed.policy.definition)?;
+        let requested = managed.change.as_ref().map(|change| Policy::parse(&change.policy.definition)).transpose()?;
+        let wanted = managed.change.as_ref().and_then(|change| change.state.as_deref());
+        match plan(&policy, requested.as_ref().map(|policy| (policy, wanted)), &managed.progress, clock::wall_millis()) {
+            Plan::Idle => Ok(Next::Wait(None)),
+            Plan::BackOff(wait) => Ok(Next::Wait(Some(wait))),
+            Plan::Record(progress) => self.record(progress).await,
+            Plan::ChangePolicy(progress) => self.advance(progress, Effect::ChangesPolicy).await,
+            Plan::Attempt(action) => self.attempt(action).await,
+            Plan::Transition(state) => self.transition(state).await,
+        }
+    }
+
+    async fn record(&mut self, progress: Progress) -> Result<Next> {
+        self.advance(progress, Effect::None).await
+    }
+
+    async fn advance(&mut self, progress: Progress, effect: Effect) -> Result<Next> {
+        Box::pin(shrink::release(self.runner.services, &Context::background(MANAGE), self.index, &progress.info)).await?;
+        let (index, revision, changes_policy) = (self.index.uuid.clone(), self.rest.revision, effect == Effect::ChangesPolicy);
+        let command = LifecycleCommand::Advance { index, revision, progress: progress.clone(), changes_policy };
+        let after = submit(self.runner.services, &Context::background(MANAGE), command).await?;
+        if progress.has_failed() && !self.managed.progress.has_failed() {
+            self.tell_of_failure(&progress);
+        }
+        // The state may already include a later change, which must not be mistaken for this run's update.
+        let change = self.managed.change.as_ref().filter(|_| !changes_policy);
+        let entry =
+            after.lifecycle.managed.get(&self.index.uuid).filter(|entry| entry.progress == progress && entry.change.as_ref() == change);
+        self.rest.revision = entry.ok_or_else(|| Error::internal("the managed index has changed"))?.revision;
+        self.rest.checks = 0;
+        Ok(Next::GoOn)
+    }
+
+    /// Sends the `error_notification` of the policy, if it has a valid one.
+    fn tell_of_failure(&self, progress: &Progress) {
+        let ManagedIndex { policy, user, .. } = self.managed;
+        if let Ok(notification) = Notification::parse(&policy.definition["error_notification"], "ErrorNotification") {
+            let message = notification.message(ERROR_TITLE, self.index, &policy.id, progress);
+            notification.recipient.post(self.runner.services, context_of(user.as_ref()), message);
+        }
+    }
+
+    async fn wait(&mut self, progress: &Progress, info: Value, due_in: Option<Duration>) -> Result<Next> {
+        let is_news = status(progress) != Some(StepStatus::ConditionNotMet) || progress.info["message"] != info["message"];
+        if is_news || (progress.info != info && self.rest.checks >= CHECKS_PER_UPDATE) {
+            self.record(with_status(progress, StepStatus::ConditionNotMet, info)).await?;
+        }
+        Ok(Next::Wait(Some(due_in.unwrap_or(Duration::MAX))))
+    }
+
+    async fn attempt(&mut self, action: &Action) -> Result<Next> {
+        let (runner, index, managed) = (self.runner, self.index, self.managed);
+        let (context, progress) = (context_of(managed.user.as_ref()), managed.progress.clone());
+        let mut attempt = Attempt {
+            services: runner.services,
+            context,
+            index,
+            policy_id: &managed.policy.id,
+            action,
+            progress,
+            force_merges: &runner.force_merges,
+            permit: None,
+        };
+        let outcome = match attempt.readiness().await {
+            Ok(Readiness::Ready) => {
+                // Fails if the policy was removed meanwhile, or if this node is no longer the cluster manager and has not noticed.
+                self.record(with_status(&attempt.progress, StepStatus::Starting, attempt.progress.info.clone())).await?;
+                attempt.perform().await
+            }
+            other => other,
+        };
+        let (index, progress) = (&index.name, &attempt.progress);
+        match outcome {
+            Ok(Readiness::Ready) => Ok(Next::GoOn),
+            Ok(Readiness::Waiting(info, due_in)) => self.wait(progress, info, due_in).await,
+            Ok(Readiness::Done(text)) => {
+                log::info!(index, policy = managed.policy.id, action = action.name, "a lifecycle action is done");
+                self.record(with_status(progress, StepStatus::Completed, message(&format!("{text} [index={index}]")))).await
+            }
+            Ok(Readiness::Impossible(text)) => self.fail(action, progress, message(&format!("{text} [index={index}]"))).await,
+            Err(error) => {
+                let info = json!({"message": format!("Failed to run action {} [index={index}]", action.name), "cause": error.to_string()});
+                self.fail(action, progress, info).await
+            }
+        }
+    }
+
+    async fn fail(&mut self, action: &Action, progress: &Progress, info: Value) -> Result<Next> {
+        log::warn!(index = self.index.name, policy = self.managed.policy.id, action = action.name, %info, "a lifecycle action failed");
+        self.record(after_failure(progress, action, info, clock::wall_millis())).await
+    }
+
+    async fn transition(&mut self, state: &State) -> Result<Next> {
+        let (index, progress) = (self.index, &self.managed.progress);
+        let conditions = || state.transitions.iter().filter_map(|transition| transition.condition.as_ref());
+        let primaries = match conditions().any(|condition| condition.measure.needs_statistics()) {
+            true => Primaries::fetch(self.runner.services, &Context::background(MANAGE), index).await,
+            false => Primaries::default(),
+        };
+        let now_millis = clock::wall_millis();
+        let observed = Observed { index, now_millis, progress, primaries };
+        let Some(due) =
+            state.transitions.iter().find(|transition| transition.condition.as_ref().is_none_or(|condition| condition.holds(&observed)))
+        else {
+            let due_in = conditions().filter_map(|condition| condition.due_in(&observed)).min();
+            return self.wait(progress, message(&format!("Evaluating transition conditions [index={}]", index.name)), due_in).await;
+        };
+        log::info!(index = index.name, policy = self.managed.policy.id, state = due.to, "a managed index enters a state");
+        self.record(enter(progress, &due.to, format!("Transitioning to {} [index={}]", due.to, index.name), now_millis)).await
+    }
+}
+
+/// What a step does besides recording its progress.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Effect {
+    None,
+    ChangesPolicy,
+}

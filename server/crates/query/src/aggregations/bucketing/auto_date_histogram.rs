@@ -1,0 +1,379 @@
+//! `auto_date_histogram`: a date histogram that chooses its interval to stay within a target number of buckets.
+//!
+//! A shard starts with the finest rounding and switches to coarser ones when its buckets become too many or span too much time. Buckets of
+//! finer roundings are merged only when the shard builds its result.
+
+use super::fill::fill;
+use super::histogram::finish_buckets;
+use super::parameter_checks::whole;
+use crate::aggregations::answer::{Body, DateKeys};
+use crate::aggregations::buckets::BucketTable;
+use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
+use crate::aggregations::format::Format;
+use crate::aggregations::keys::code_of_long;
+use crate::aggregations::metrics::Unmapped;
+use crate::aggregations::order::{Order, by_key};
+use crate::aggregations::params::Params;
+use crate::aggregations::partial::{Bucket, Buckets, Key, Partial};
+use crate::aggregations::reading::Longs;
+use crate::aggregations::tree::{Aggregation, Reducing, Tree};
+use crate::aggregations::values::{Accepts, ValuesParams};
+use crate::filter::SegmentContext;
+use jiff::tz::TimeZone;
+use std::collections::BTreeSet;
+use tandem_common::{Error, Result};
+use tandem_mapping::field_types::{DateInterval, DateRounding, parse_zone};
+
+/// The default target number of buckets.
+const BUCKETS_DEFAULT: usize = 10;
+
+/// A unit of time with the multiples of it that an interval may have.
+#[derive(Clone, Copy, Debug)]
+struct Unit {
+    name: &'static str,
+    short: &'static str,
+    interval: DateInterval,
+    /// The approximate duration.
+    millis: i64,
+    steps: &'static [usize],
+}
+
+const SECOND: i64 = 1_000;
+const DAY: i64 = 86_400 * SECOND;
+
+const UNITS: [Unit; 6] = [
+    Unit { name: "second", short: "s", interval: DateInterval::Second, millis: SECOND, steps: &[1, 5, 10, 30] },
+    Unit { name: "minute", short: "m", interval: DateInterval::Minute, millis: 60 * SECOND, steps: &[1, 5, 10, 30] },
+    Unit { name: "hour", short: "h", interval: DateInterval::Hour, millis: 3_600 * SECOND, steps: &[1, 3, 12] },
+    Unit { name: "day", short: "d", interval: DateInterval::Day, millis: DAY, steps: &[1, 7] },
+    Unit { name: "month", short: "M", interval: DateInterval::Month, millis: 30 * DAY, steps: &[1, 3] },
+    Unit { name: "year", short: "y", interval: DateInterval::Year, millis: 365 * DAY, steps: &[1, 5, 10, 20, 50, 100] },
+];
+
+impl Unit {
+    fn longest_step(&self) -> usize {
+        self.steps.last().copied().unwrap_or(1)
+    }
+}
+
+/// `auto_date_histogram` with its parameters.
+#[derive(Debug)]
+pub(in crate::aggregations) struct AutoDateHistogramAggregation {
+    values: ValuesParams,
+    buckets: usize,
+    /// The units that may be chosen, the finest first.
+    units: Vec<(Unit, DateRounding)>,
+}
+
+impl AutoDateHistogramAggregation {
+    /// # Errors
+    /// Invalid parameters.
+    pub(in crate::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
+        let values = ValuesParams::read(&params)?;
+        let buckets = whole(&params, "buckets", |count| (count <= 0).then(|| format!("buckets must be greater than 0 for [{name}]")))?;
+        let finest = match params.text("minimum_interval")? {
+            None => 0,
+            Some(wanted) => UNITS.iter().position(|unit| unit.name == wanted).ok_or_else(|| {
+                let reason = "minimum_interval must be one of [[hour, year, minute, day, month, second]]";
+                params.refused("minimum_interval", Error::illegal_argument(reason))
+            })?,
+        };
+        let zone = match &values.zone {
+            Some(zone) => parse_zone(zone).map_err(|cause| params.refused("time_zone", cause))?,
+            None => TimeZone::UTC,
+        };
+        params.finish()?;
+        values.check_field()?;
+        let units = UNITS.iter().skip(finest).map(|unit| (*unit, DateRounding::new(unit.interval, zone.clone(), 0)));
+        let buckets = buckets.and_then(|count| usize::try_from(count).ok()).unwrap_or(BUCKETS_DEFAULT);
+        Ok(AutoDateHistogramAggregation { values, buckets, units: units.collect() })
+    }
+
+    fn last(&self) -> usize {
+        self.units.len().saturating_sub(1)
+    }
+
+    /// Returns the maximum number of buckets of this unit that its longest step can merge down to the target count.
+    fn buckets_max(&self, level: usize) -> usize {
+        self.units.get(level).map_or(usize::MAX, |(unit, _)| self.buckets.saturating_mul(unit.longest_step()))
+    }
+
+    fn round(&self, level: usize, millis: i64) -> i64 {
+        self.units.get(level).map_or(millis, |(_, rounding)| rounding.round(millis))
+    }
+
+    fn next(&self, level: usize, start: i64) -> i64 {
+        self.units.get(level).map_or(i64::MAX, |(_, rounding)| rounding.next(start))
+    }
+
+    /// Whether buckets from `first` to `last` span too much time for a unit.
+    fn is_too_far(&self, level: usize, first: i64, last: i64) -> bool {
+        let longest = |(unit, _): &(Unit, DateRounding)| unit.millis.saturating_mul(self.buckets_max(level) as i64);
+        self.units.get(level).is_some_and(|unit| last.saturating_sub(first) > longest(unit))
+    }
+
+    /// Rounds buckets, sorted by key, to a unit and merges those with equal keys.
+    fn coarsen(&self, list: &mut Vec<Bucket>, level: usize, subs: &Tree) -> Result<()> {
+        let mut joined: Vec<Bucket> = Vec::with_capacity(list.len());
+        for mut bucket in std::mem::take(list) {
+            if let Key::Long(start) = &mut bucket.key {
+                *start = self.round(level, *start);
+            }
+            match joined.last_mut().filter(|last| last.key == bucket.key) {
+                Some(last) => join(last, bucket, subs)?,
+                None => joined.push(bucket),
+            }
+        }
+        *list = joined;
+        Ok(())
+    }
+
+    /// Returns the finest level from `level` on at which the buckets from `first` to `last`, including empty ones, fit `buckets_max`.
+    fn fitting(&self, level: usize, first: i64, last: i64) -> usize {
+        if level >= self.last() {
+            return level;
+        }
+        let is_enough = |(at, (unit, _)): &(usize, &(Unit, DateRounding))| {
+            (last.saturating_sub(first) / unit.millis) < i64::try_from(self.buckets_max(*at)).unwrap_or(i64::MAX)
+        };
+        // Estimate first: counting one-second buckets one by one is slow.
+        let estimate = self.units.iter().enumerate().skip(level + 1).find(is_enough).map_or(level, |(at, _)| at - 1);
+        let fits = |level: &usize| {
+            let starts = std::iter::successors(Some(first), |start| Some(self.next(*level, *start)));
+            starts.take(self.buckets_max(*level).saturating_add(1)).take_while(|start| *start < last).count() <= self.buckets_max(*level)
+        };
+        (estimate..self.last()).find(fits).unwrap_or_else(|| self.last())
+    }
+
+    /// Switches to coarser units until the bucket count fits `buckets_max`.
+    fn reduce(&self, list: &mut Vec<Bucket>, level: &mut usize, subs: &Tree) -> Result<()> {
+        while list.len() > self.buckets_max(*level) && *level < self.last() {
+            *level += 1;
+            self.coarsen(list, *level, subs)?;
+        }
+        Ok(())
+    }
+}
+
+/// Merges the bucket `other` into `into`.
+fn join(into: &mut Bucket, other: Bucket, subs: &Tree) -> Result<()> {
+    into.doc_count += other.doc_count;
+    subs.merge(&mut into.subs, other.subs)
+}
+
+/// Returns the rounding level of a partial result, which is stored in the `bounds` field.
+fn level_of(buckets: &Buckets) -> usize {
+    let level = buckets.bounds.first().copied().flatten();
+    level.and_then(|level| usize::try_from(level).ok()).unwrap_or_default()
+}
+
+impl Aggregation for AutoDateHistogramAggregation {
+    fn histogram_min_doc_count(&self) -> Option<u64> {
+        Some(0)
+    }
+
+    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
+        // The longest step of any unit but the coarsest.
+        let steps = self.units.iter().rev().skip(1).map(|(unit, _)| unit.longest_step()).max().unwrap_or(1);
+        let limit = building.memory.buckets_max() / steps;
+        if self.buckets > limit {
+            return Err(Error::illegal_argument(format!("buckets must be less than {limit}")));
+        }
+        let field = self.values.resolve("auto_date_histogram", Accepts::Numbers, building)?;
+        let Some(field) = field else { return Ok(Box::new(Unmapped)) };
+        Ok(Box::new(AutoDateHistogramCollector {
+            asked: self,
+            tree: subs,
+            subs: Subs::new(subs, building)?,
+            format: field.format.clone(),
+            values: Longs::new(field, building.query.now_millis)?,
+            table: BucketTable::new(&building.memory),
+            chosen: Chosen::default(),
+            spans: Vec::new(),
+        }))
+    }
+
+    fn merge(&self, into: &mut Partial, mut other: Partial, subs: &Tree) -> Result<()> {
+        if let (Partial::Buckets(buckets), Partial::Buckets(others)) = (&mut *into, &mut other) {
+            let level = level_of(buckets).max(level_of(others));
+            for either in [buckets, others] {
+                self.coarsen(&mut either.list, level, subs)?;
+                either.bounds = vec![Some(level as i64)];
+            }
+        }
+        into.merge(other, subs)
+    }
+
+    fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
+        let mut buckets = if let Partial::Buckets(buckets) = partial { buckets } else { Buckets::default() };
+        let (mut level, mut step) = (level_of(&buckets), 1);
+        let mut list = std::mem::take(&mut buckets.list);
+        self.reduce(&mut list, &mut level, subs)?;
+        if let (Some(Key::Long(first)), Some(Key::Long(last))) = (list.first().map(|first| &first.key), list.last().map(|last| &last.key)) {
+            level = self.fitting(level, *first, *last);
+            self.coarsen(&mut list, level, subs)?;
+            let next = |key: &Key| if let Key::Long(start) = key { Key::Long(self.next(level, *start)) } else { key.clone() };
+            list = fill(list, (None, None), next, subs, reducing)?;
+            self.reduce(&mut list, &mut level, subs)?;
+        }
+        if list.len() > self.buckets {
+            let steps = self.units.get(level).map_or(&[][..], |(unit, _)| unit.steps);
+            if let Some(fitting) = steps.iter().find(|step| list.len().div_ceil(**step) <= self.buckets) {
+                step = *fitting;
+                let mut joined: Vec<Bucket> = Vec::with_capacity(self.buckets);
+                for (at, bucket) in list.into_iter().enumerate() {
+                    match joined.last_mut().filter(|_| at % step != 0) {
+                        Some(last) => join(last, bucket, subs)?,
+                        None => joined.push(bucket),
+                    }
+                }
+                list = joined;
+            }
+        }
+        buckets.list = list;
+        let format = buckets.format.clone();
+        let mut body = finish_buckets(buckets, ("auto_date_histogram", false), &Order::key_asc(), subs, reducing)?;
+        if let Body::Buckets(shown) = &mut body {
+            shown.dates = self.units.get(level).map(|(_, rounding)| Box::new(DateKeys { rounding: rounding.clone(), step, format }));
+            let short = self.units.get(level).map_or("s", |(unit, _)| unit.short);
+            shown.fields.insert("interval".to_owned(), format!("{step}{short}").into());
+        }
+        Ok(body)
+    }
+}
+
+/// The current rounding of an owning bucket.
+struct Span {
+    level: usize,
+    /// The bucket keys, rounded at `level`.
+    starts: BTreeSet<i64>,
+    first: i64,
+    last: i64,
+}
+
+impl Default for Span {
+    fn default() -> Self {
+        Span { level: 0, starts: BTreeSet::new(), first: i64::MAX, last: i64::MIN }
+    }
+}
+
+struct AutoDateHistogramCollector<'s> {
+    asked: &'s AutoDateHistogramAggregation,
+    tree: &'s Tree,
+    subs: Subs<'s>,
+    format: Format,
+    values: Longs,
+    table: BucketTable,
+    chosen: Chosen,
+    /// Indexed by owning bucket ordinal.
+    spans: Vec<Span>,
+}
+
+impl AutoDateHistogramCollector<'_> {
+    /// Returns the start and end of a date's interval, first coarsening the owning bucket's rounding if needed.
+    fn interval(&mut self, owning: u32, millis: i64) -> (i64, i64) {
+        let asked = self.asked;
+        let at = owning as usize;
+        if self.spans.len() <= at {
+            self.spans.resize_with(at + 1, Span::default);
+        }
+        let Some(span) = self.spans.get_mut(at) else { return (millis, millis) };
+        let start = asked.round(span.level, millis);
+        if span.starts.insert(start) && span.level < asked.last() {
+            (span.first, span.last) = (span.first.min(start), span.last.max(start));
+            while span.level < asked.last()
+                && (span.starts.len() > asked.buckets_max(span.level) || asked.is_too_far(span.level, span.first, span.last))
+            {
+                span.level += 1;
+                span.starts = span.starts.iter().map(|start| asked.round(span.level, *start)).collect();
+            }
+        }
+        let start = asked.round(span.level, millis);
+        (start, asked.next(span.level, start))
+    }
+}
+
+impl Collector for AutoDateHistogramCollector<'_> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+        self.values.open(place)?;
+        self.subs.open(place)
+    }
+
+    fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
+        self.values.read(batch)?;
+        self.chosen.clear();
+        let read = std::mem::take(&mut self.values.read);
+        // `known` caches the previous value's owning bucket, interval and ordinal. `last` holds its document and ordinal.
+        let mut known: Option<(u32, (i64, i64), u32)> = None;
+        let mut last = None;
+        for (at, millis) in read.at.iter().zip(&read.values) {
+            let at = *at as usize;
+            let owning = batch.owning.of(at);
+            let ordinal = match known {
+                Some((of, (start, end), ordinal)) if of == owning && (start..end).contains(millis) => ordinal,
+                _ => {
+                    let interval = self.interval(owning, *millis);
+                    let ordinal = self.table.ordinal(owning, code_of_long(interval.0))?;
+                    known = Some((owning, interval, ordinal));
+                    ordinal
+                }
+            };
+            // Several values of a document in one interval count once.
+            if last.replace((at, ordinal)) == Some((at, ordinal)) {
+                continue;
+            }
+            self.table.count(ordinal, batch.weight(at));
+            if !self.subs.is_empty() {
+                self.chosen.push(batch, at, ordinal);
+            }
+        }
+        self.values.read = read;
+        self.subs.collect(&self.chosen.batch())
+    }
+
+    fn take(&mut self, owning: u32) -> Result<Partial> {
+        let found = self.table.take(owning);
+        let mut list = Vec::with_capacity(found.len());
+        for (code, ordinal, count) in found {
+            let key = Key::Long((code ^ (1 << 63)) as i64);
+            list.push(self.subs.bucket(key, (ordinal, count))?);
+        }
+        by_key(&mut list);
+        let level = self.spans.get(owning as usize).map_or(0, |span| span.level);
+        self.asked.coarsen(&mut list, level, self.tree)?;
+        Ok(Partial::Buckets(Buckets { list, format: self.format.clone(), bounds: vec![Some(level as i64)], ..Buckets::default() }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::aggregations::Limits;
+    use tandem_common::json::parse_tree;
+
+    fn parse_aggregation(json: &str) -> AutoDateHistogramAggregation {
+        AutoDateHistogramAggregation::read("t", Params::new("t", "auto_date_histogram", &parse_tree(json.as_bytes()).unwrap())).unwrap()
+    }
+
+    #[test]
+    fn the_finest_interval_within_the_bucket_target_is_chosen() {
+        let at = |text: &str| text.parse::<jiff::Timestamp>().unwrap().as_millisecond();
+        let (morning, noon) = (at("2024-01-01T10:00:00Z"), at("2024-01-01T12:20:00Z"));
+        for (buckets, moments, level, interval, count) in [
+            (5, [morning, noon], 1, "30m", 5),
+            (3, [morning, noon], 2, "1h", 3),
+            (20, [morning, morning + 30_000], 0, "5s", 7),
+            (10, [morning, at("2024-03-15T00:00:00Z")], 4, "1M", 3),
+            (10, [morning, at("2026-05-05T00:00:00Z")], 4, "3M", 10),
+            (1, [morning, at("2026-05-05T00:00:00Z")], 5, "5y", 1),
+        ] {
+            let asked = parse_aggregation(&format!(r#"{{"field":"day","buckets":{buckets}}}"#));
+            let key = |millis: &i64| Bucket { key: Key::Long(asked.round(level, *millis)), doc_count: 1, known_error: 0, subs: Vec::new() };
+            let list = moments.iter().map(key).collect();
+            let partial = Partial::Buckets(Buckets { list, bounds: vec![Some(level as i64)], ..Buckets::default() });
+            let body = asked.finish(partial, &Tree::default(), &Reducing::new(Limits::without_memory_limit())).unwrap();
+            let Body::Buckets(shown) = body else { panic!("no buckets") };
+            assert_eq!((shown.fields["interval"].as_str(), shown.rows.len()), (Some(interval), count));
+        }
+    }
+}

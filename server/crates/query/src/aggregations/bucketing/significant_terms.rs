@@ -1,0 +1,280 @@
+//! `significant_terms`: terms that are unusually frequent in a bucket, compared with the whole index.
+
+use super::background::Background;
+use super::heuristic::{Frequencies, Heuristic};
+use super::include::Include;
+use super::included::Included;
+use super::parameter_checks::{not_negative, positive, shard_size_of, whole};
+use super::terms::keyed_row;
+use crate::aggregations::answer::{Body, BucketList};
+use crate::aggregations::buckets::{BucketTable, Counts};
+use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
+use crate::aggregations::format::{Format, Printer, number};
+use crate::aggregations::keys::Keys;
+use crate::aggregations::metrics::Unmapped;
+use crate::aggregations::order::by_key;
+use crate::aggregations::params::Params;
+use crate::aggregations::partial::{Bucket, Buckets, Partial};
+use crate::aggregations::ranking::{best_first, map_order};
+use crate::aggregations::tree::{Aggregation, Reducing, Tree};
+use crate::aggregations::values::{Accepts, ValuesKind, ValuesParams};
+use crate::filter::SegmentContext;
+use crate::query::Query;
+use serde_json::Map;
+use tandem_common::script::StoredScripts;
+use tandem_common::{Error, Result};
+
+/// The parameters that `significant_terms` and `significant_text` have in common.
+const COMMON: [&str; 14] = [
+    "field",
+    "size",
+    "shard_size",
+    "min_doc_count",
+    "shard_min_doc_count",
+    "background_filter",
+    "include",
+    "exclude",
+    "jlh",
+    "percentage",
+    "mutual_information",
+    "chi_square",
+    "gnd",
+    "script_heuristic",
+];
+
+/// The parameters and scoring shared by `significant_terms` and `significant_text`.
+#[derive(Debug)]
+pub(super) struct Significance {
+    size: usize,
+    shard_size: usize,
+    min_doc_count: u64,
+    shard_min_doc_count: u64,
+    heuristic: Heuristic,
+    /// `background_filter`
+    pub(super) background: Option<Query>,
+    pub(super) include: Include,
+}
+
+/// A candidate term with its foreground and background frequencies on a shard.
+pub(super) struct Found {
+    pub(super) code: u64,
+    pub(super) ordinal: u32,
+    pub(super) doc_count: u64,
+    pub(super) background: u64,
+}
+
+impl Significance {
+    /// Parses the shared parameters. `own` lists the other parameters that the caller accepts.
+    ///
+    /// # Errors
+    /// Invalid or unknown parameters.
+    pub(super) fn read(name: &str, params: &Params<'_>, own: &[&str]) -> Result<Self> {
+        let mut heuristic = Heuristic::Jlh;
+        for field in params.node.fields() {
+            let (key, value) = field?;
+            if !COMMON.contains(&key) && !own.contains(&key) {
+                // OpenSearch treats any other key as the name of a heuristic.
+                let (line, column) = value.place;
+                let cause = Error::NamedObjectNotFound { reason: format!("[{line}:{column}] unknown field [{key}]") };
+                let (line, column) = value.key_place;
+                let reason = format!("[{line}:{column}] [{}] unknown field [{key}]", params.kind);
+                return Err(Error::XContentParse { reason, cause: Some(Box::new(cause)) });
+            }
+            heuristic = Heuristic::read(key, value)?.unwrap_or(heuristic);
+        }
+        let size = positive(params, "size", "size", name)?.unwrap_or(10);
+        let shard_size = whole(params, "shard_size", |size| {
+            (size <= 0).then(|| format!("[shardSize] must be greater than  0. Found [{size}] in [{name}]"))
+        })?;
+        let shard_size =
+            shard_size.map_or_else(|| shard_size_of(size).saturating_mul(2), |size| usize::try_from(size).unwrap_or(usize::MAX));
+        let background = match params.object("background_filter")? {
+            Some(node) => Some(Query::read(node).map_err(|cause| params.failed("background_filter", node, cause))?),
+            None => None,
+        };
+        Ok(Significance {
+            size,
+            shard_size: shard_size.max(size),
+            min_doc_count: not_negative(params, "min_doc_count", "minDocCount", name)?.unwrap_or(3),
+            shard_min_doc_count: not_negative(params, "shard_min_doc_count", "shardMinDocCount", name)?.unwrap_or(0),
+            heuristic,
+            background,
+            include: Include::read(params)?,
+        })
+    }
+
+    /// Returns the `shard_size` most significant terms of a bucket of `subset` documents, against a background of `superset` documents.
+    ///
+    /// # Errors
+    /// The background set is not a superset of the bucket.
+    pub(super) fn first(&self, found: Vec<Found>, (subset, superset): (u64, u64), scripts: &StoredScripts) -> Result<Vec<Found>> {
+        let mut scorer = self.heuristic.scorer(scripts);
+        let mut scored = Vec::with_capacity(found.len());
+        for value in found.into_iter().filter(|value| value.doc_count >= self.shard_min_doc_count) {
+            let score = scorer.score(Frequencies {
+                subset_frequency: value.doc_count,
+                subset_size: subset,
+                superset_frequency: value.background,
+                superset_size: superset,
+            })?;
+            scored.push((score, value));
+        }
+        Ok(best_first(scored, self.shard_size).into_iter().map(|(_, value)| value).collect())
+    }
+
+    /// Builds the shard result. Each bucket's `known_error` holds its background frequency.
+    pub(super) fn partial(mut list: Vec<Bucket>, format: Format, (subset, superset): (u64, u64)) -> Partial {
+        by_key(&mut list);
+        Partial::Buckets(Buckets { list, format, totals: vec![subset, superset], ..Buckets::default() })
+    }
+
+    /// The final reduce: scores the merged terms and returns the top `size`.
+    ///
+    /// # Errors
+    /// Too many buckets, or a sub-aggregation fails.
+    pub(super) fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
+        let buckets = if let Partial::Buckets(buckets) = partial { buckets } else { Buckets::default() };
+        let total = |at: usize| buckets.totals.get(at).copied().unwrap_or(0);
+        let (subset_size, superset_size) = (total(0), total(1));
+        let mut fields = Map::new();
+        if !buckets.totals.is_empty() {
+            fields.insert("doc_count".to_owned(), subset_size.into());
+            fields.insert("bg_count".to_owned(), superset_size.into());
+        }
+        let mut scorer = self.heuristic.scorer(&reducing.scripts);
+        let printer = buckets.format.printer();
+        let mut scored = Vec::with_capacity(buckets.list.len());
+        for bucket in buckets.list {
+            let frequencies =
+                Frequencies { subset_frequency: bucket.doc_count, subset_size, superset_frequency: bucket.known_error, superset_size };
+            scored.push((scorer.score(frequencies)?, (printer.text(&bucket.key), bucket)));
+        }
+        let count = scored.len();
+        let mut scored = best_first(scored, count);
+        map_order(&mut scored, |(_, (name, _))| name.as_str());
+        scored.retain(|(score, (_, bucket))| *score > 0.0 && bucket.doc_count >= self.min_doc_count);
+        let shown = best_first(scored, self.size.min(count));
+        reducing.add_buckets(shown.len())?;
+        let mut rows = Vec::with_capacity(shown.len());
+        for (score, (_, bucket)) in shown {
+            let mut row = keyed_row(&printer, &bucket);
+            if matches!(printer, Printer::Boolean) {
+                row.fields.insert("key_as_string".to_owned(), bucket.key.number().is_some_and(|flag| flag != 0.0).into());
+            }
+            row.fields.insert("score".to_owned(), number(score));
+            row.fields.insert("bg_count".to_owned(), bucket.known_error.into());
+            row.subs = subs.finish(bucket.subs, reducing)?;
+            rows.push(row);
+        }
+        let typed = if matches!(buckets.format, Format::Unmapped | Format::Text | Format::Ip) { "sigsterms" } else { "siglterms" };
+        Ok(Body::Buckets(BucketList { typed, fields, rows, keyed: false, dates: None }))
+    }
+}
+
+/// `significant_terms` with its parameters.
+#[derive(Debug)]
+pub(in crate::aggregations) struct SignificantTermsAggregation {
+    values: ValuesParams,
+    significance: Significance,
+}
+
+impl SignificantTermsAggregation {
+    /// # Errors
+    /// Invalid parameters.
+    pub(in crate::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
+        let values = ValuesParams::read(&params)?;
+        let own = ["missing", "format", "time_zone", "value_type", "execution_hint"];
+        let significance = Significance::read(name, &params, &own)?;
+        values.check_field()?;
+        Ok(SignificantTermsAggregation { values, significance })
+    }
+}
+
+impl Aggregation for SignificantTermsAggregation {
+    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
+        let now_millis = building.query.now_millis;
+        let field = self.values.resolve("significant_terms", Accepts::Anything, building)?;
+        let Some(field) = field else { return Ok(Box::new(Unmapped)) };
+        if matches!(field.kind, ValuesKind::Double | ValuesKind::Scaled(_)) {
+            return Err(Error::illegal_argument("No support for examining floating point numerics"));
+        }
+        let name = self.values.field.as_deref().unwrap_or_default();
+        Ok(Box::new(SignificantTermsCollector {
+            asked: &self.significance,
+            scripts: building.query.resolved.scripts.clone(),
+            background: Background::new(name, self.significance.background.as_ref(), &building.query)?,
+            included: Included::new(&self.significance.include, &field, building)?,
+            keys: Keys::new(field, now_millis, &building.memory)?,
+            subs: Subs::new(subs, &building.cut())?,
+            table: BucketTable::new(&building.memory),
+            counts: Counts::default(),
+            chosen: Chosen::default(),
+        }))
+    }
+
+    fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
+        self.significance.finish(partial, subs, reducing)
+    }
+}
+
+struct SignificantTermsCollector<'s> {
+    asked: &'s Significance,
+    scripts: StoredScripts,
+    background: Background<'s>,
+    included: Included,
+    keys: Keys,
+    subs: Subs<'s>,
+    table: BucketTable,
+    /// How many documents each owning bucket has.
+    counts: Counts,
+    chosen: Chosen,
+}
+
+impl Collector for SignificantTermsCollector<'_> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+        self.keys.open(place)?;
+        if let Some(lowest) = self.keys.lowest() {
+            self.table.begin_at(lowest);
+        }
+        self.subs.open(place)
+    }
+
+    fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
+        (0..batch.docs.len()).for_each(|at| self.counts.add(batch.owning.of(at), batch.weight(at)));
+        self.keys.read(batch)?;
+        self.chosen.clear();
+        for (at, code) in self.keys.read.at.iter().zip(&self.keys.read.values) {
+            if !self.included.has(&self.keys, *code) {
+                continue;
+            }
+            let (at, known) = (*at as usize, self.table.len());
+            let ordinal = self.table.ordinal(batch.owning.of(at), *code)?;
+            if self.table.len() > known {
+                self.background.expect(*code);
+            }
+            self.table.count(ordinal, batch.weight(at));
+            if !self.subs.is_empty() {
+                self.chosen.push(batch, at, ordinal);
+            }
+        }
+        self.subs.collect(&self.chosen.batch())
+    }
+
+    fn take(&mut self, owning: u32) -> Result<Partial> {
+        let mut found = Vec::new();
+        for (code, ordinal, doc_count) in self.table.take(owning) {
+            found.push(Found { code, ordinal, doc_count, background: self.background.count(code, &mut self.keys)? });
+        }
+        if self.keys.has_small_codes() {
+            // Ties are broken in the order of global ordinals; numbers have none.
+            found.sort_by(|a, b| self.keys.compare(a.code, b.code));
+        }
+        let sizes = (self.counts.of(owning), self.background.size());
+        let mut list = Vec::new();
+        for value in self.asked.first(found, sizes, &self.scripts)? {
+            let known = self.subs.bucket(self.keys.key(value.code), (value.ordinal, value.doc_count))?;
+            list.push(Bucket { known_error: value.background, ..known });
+        }
+        Ok(Significance::partial(list, self.keys.format.clone(), sizes))
+    }
+}

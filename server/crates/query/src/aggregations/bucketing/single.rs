@@ -1,0 +1,171 @@
+//! The single-bucket aggregations `filter`, `missing` and `global`.
+
+use crate::aggregations::answer::{Body, SingleBucket};
+use crate::aggregations::buckets::Counts;
+use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
+use crate::aggregations::filter::Filter;
+use crate::aggregations::params::Params;
+use crate::aggregations::partial::{Partial, Single};
+use crate::aggregations::presence::Presence;
+use crate::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
+use crate::aggregations::values::{Accepts, ValuesParams};
+use crate::filter::SegmentContext;
+use crate::query::Query;
+use std::ops::Range;
+use tandem_common::{Error, Result};
+use tantivy::DocId;
+
+/// `filter`, `missing` or `global` with its parameters.
+#[derive(Debug)]
+pub(in crate::aggregations) enum SingleAggregation {
+    Filter(Box<Query>),
+    Missing(Box<ValuesParams>),
+    Global,
+}
+
+impl SingleAggregation {
+    /// Parses an aggregation of type `kind`.
+    ///
+    /// # Errors
+    /// Invalid parameters.
+    pub(in crate::aggregations) fn read(kind: &str, params: Params<'_>) -> Result<Self> {
+        match kind {
+            "filter" => Ok(SingleAggregation::Filter(Box::new(Query::read(params.node)?))),
+            "missing" => {
+                let values = ValuesParams::read(&params)?;
+                params.finish()?;
+                values.check_field()?;
+                Ok(SingleAggregation::Missing(Box::new(values)))
+            }
+            _ => {
+                params.finish()?;
+                Ok(SingleAggregation::Global)
+            }
+        }
+    }
+
+    fn typed(&self) -> &'static str {
+        match self {
+            SingleAggregation::Filter(_) => "filter",
+            SingleAggregation::Missing(_) => "missing",
+            SingleAggregation::Global => "global",
+        }
+    }
+}
+
+/// The final reduce of a single-bucket aggregation.
+///
+/// # Errors
+/// A sub-aggregation fails.
+pub(super) fn finish_single(typed: &'static str, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
+    let single = match partial {
+        Partial::Single(single) => single,
+        _ => Single { doc_count: 0, subs: subs.nothing() },
+    };
+    Ok(Body::Single(SingleBucket { typed, doc_count: single.doc_count, subs: subs.finish(single.subs, reducing)? }))
+}
+
+impl Aggregation for SingleAggregation {
+    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
+        let accepts = match self {
+            SingleAggregation::Filter(query) => Accepting::Filter(Filter::new(query, &building.query)?),
+            SingleAggregation::Missing(values) => match values.resolve("missing", Accepts::Anything, building)? {
+                Some(field) => Accepting::Missing(Box::new(Presence::new(field, &building.memory))),
+                None => Accepting::All,
+            },
+            SingleAggregation::Global => match building.parent {
+                None => Accepting::All,
+                Some(parent) => {
+                    let reason = format!(
+                        "Aggregation [{}] cannot have a global sub-aggregation [{}]. Global aggregations can only be defined as top level \
+                         aggregations",
+                        parent.name, building.name
+                    );
+                    return Err(Error::AggregationExecution { reason, cause: None });
+                }
+            },
+        };
+        Ok(Box::new(SingleCollector { accepts, subs: Subs::new(subs, building)?, counts: Counts::default(), chosen: Chosen::default() }))
+    }
+
+    fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
+        finish_single(self.typed(), partial, subs, reducing)
+    }
+
+    fn sorts(&self) -> Sorts {
+        Sorts::Single
+    }
+
+    fn is_global(&self) -> bool {
+        matches!(self, SingleAggregation::Global)
+    }
+}
+
+enum Accepting {
+    All,
+    Filter(Filter),
+    Missing(Box<Presence>),
+}
+
+struct SingleCollector<'s> {
+    accepts: Accepting,
+    subs: Subs<'s>,
+    counts: Counts,
+    chosen: Chosen,
+}
+
+impl Collector for SingleCollector<'_> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+        match &mut self.accepts {
+            Accepting::All => {}
+            Accepting::Filter(filter) => filter.open(place)?,
+            Accepting::Missing(presence) => presence.open(place)?,
+        }
+        self.subs.open(place)
+    }
+
+    fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
+        let (counts, chosen) = (&mut self.counts, &mut self.chosen);
+        let mut take = |at: usize| {
+            let owning = batch.owning.of(at);
+            counts.add(owning, batch.weight(at));
+            chosen.push(batch, at, owning);
+        };
+        match &mut self.accepts {
+            Accepting::All => {
+                (0..batch.docs.len()).for_each(|at| self.counts.add(batch.owning.of(at), batch.weight(at)));
+                return self.subs.collect(batch);
+            }
+            Accepting::Filter(filter) => {
+                for (at, doc) in batch.docs.iter().enumerate() {
+                    if filter.has(*doc) {
+                        take(at);
+                    }
+                }
+            }
+            Accepting::Missing(presence) => presence.each(batch, &mut |at, values| {
+                if values == 0 {
+                    take(at);
+                }
+            })?,
+        }
+        self.subs.collect(&self.chosen.batch())?;
+        self.chosen.clear();
+        Ok(())
+    }
+
+    fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
+        match &self.accepts {
+            Accepting::All => {
+                self.counts.add(owning, u64::from(docs.end - docs.start));
+                self.subs.collect_run(docs, owning)
+            }
+            Accepting::Missing(presence) if presence.is_full() => Ok(()),
+            _ => self.collect_lists(docs, owning),
+        }
+    }
+
+    fn take(&mut self, owning: u32) -> Result<Partial> {
+        Ok(Partial::Single(Single { doc_count: self.counts.of(owning), subs: self.subs.take(owning)? }))
+    }
+}

@@ -1,0 +1,45 @@
+//! `value_count`: the number of values in a field of any type.
+
+use super::moments::Moments;
+use crate::aggregations::buckets::Counts;
+use crate::aggregations::collector::{Batch, Collector, CollectorContext};
+use crate::aggregations::partial::Partial;
+use crate::aggregations::presence::Presence;
+use crate::aggregations::values::ValuesField;
+use crate::filter::SegmentContext;
+use std::ops::Range;
+use tandem_common::Result;
+use tantivy::DocId;
+
+/// Creates a collector that counts a field's values.
+pub(super) fn collector<'s>(field: ValuesField, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
+    Ok(Box::new(ValueCount { presence: Presence::new(field, &building.memory), counts: Counts::default() }))
+}
+
+struct ValueCount {
+    presence: Presence,
+    counts: Counts,
+}
+
+impl Collector for ValueCount {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+        self.presence.open(place)
+    }
+
+    fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
+        let counts = &mut self.counts;
+        self.presence.each(batch, &mut |at, values| counts.add(batch.owning.of(at), values))
+    }
+
+    fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
+        if self.presence.is_full() {
+            self.counts.add(owning, u64::from(docs.end - docs.start));
+            return Ok(());
+        }
+        self.collect_lists(docs, owning)
+    }
+
+    fn take(&mut self, owning: u32) -> Result<Partial> {
+        Ok(Partial::Moments(Moments { count: self.counts.of(owning), ..Moments::default() }))
+    }
+}

@@ -1,0 +1,402 @@
+//! Reads a segment's doc values in batches.
+
+use super::collector::Batch;
+use super::scripted::Scripted;
+use super::values::{ValuesField, ValuesKind};
+use crate::filter::SegmentContext;
+use crate::sort::keys::index_error;
+use serde_json::Value;
+use std::ops::Range;
+use std::sync::Arc;
+use tandem_common::Result;
+use tandem_index::columns::{BLOCK, NumberColumn};
+use tandem_mapping::field_types::{GeoPoint, Moment};
+use tantivy::columnar::Cardinality;
+use tantivy::{DocId, InvertedIndexReader};
+
+/// Decoding a whole block costs as much as this many single-value lookups.
+const SINGLE_MAX: usize = 64;
+
+/// Reading one dictionary term costs as much as counting this many documents from doc values.
+const DOCUMENTS_PER_TERM: usize = 500;
+
+/// The values of a batch, as parallel arrays. Each document's values are adjacent and in ascending order.
+pub(super) struct Read<T> {
+    /// For each value, the index of its document in the batch.
+    pub(super) at: Vec<u32>,
+    pub(super) values: Vec<T>,
+}
+
+impl<T> Default for Read<T> {
+    fn default() -> Self {
+        Read { at: Vec::new(), values: Vec::new() }
+    }
+}
+
+impl Read<u64> {
+    /// Reads the raw doc values of `docs`, which must be in ascending order.
+    pub(super) fn read(&mut self, column: Option<&NumberColumn>, docs: &[DocId]) {
+        self.at.clear();
+        self.values.clear();
+        let Some(column) = column else { return };
+        let cardinality = column.cardinality();
+        let mut numbers = [0; BLOCK];
+        let mut from = 0;
+        for part in docs.chunk_by(|a, b| a / BLOCK as DocId == b / BLOCK as DocId) {
+            let places = from as u32..(from + part.len()) as u32;
+            from += part.len();
+            let Some(first) = part.first().copied() else { continue };
+            if cardinality == Cardinality::Full {
+                self.at.extend(places);
+                if is_run(part) {
+                    let before = self.values.len();
+                    self.values.resize(before + part.len(), 0);
+                    column.read(first, self.values.get_mut(before..).unwrap_or_default());
+                    continue;
+                }
+                if part.len() < SINGLE_MAX {
+                    self.values.extend(part.iter().map(|doc| column.get(*doc)));
+                    continue;
+                }
+                column.read_documents(first as usize / BLOCK, &mut numbers);
+                self.values.extend(part.iter().filter_map(|doc| numbers.get(*doc as usize % BLOCK)));
+            } else if cardinality == Cardinality::Optional && part.len() >= SINGLE_MAX {
+                let present = column.read_documents(first as usize / BLOCK, &mut numbers);
+                for (at, doc) in places.zip(part) {
+                    let place = *doc as usize % BLOCK;
+                    if present.get(place / 64).is_some_and(|word| word >> (place % 64) & 1 == 1) {
+                        self.at.push(at);
+                        self.values.extend(numbers.get(place));
+                    }
+                }
+            } else {
+                for (at, doc) in places.zip(part) {
+                    self.values.extend(column.values(*doc));
+                    self.at.resize(self.values.len(), at);
+                }
+            }
+        }
+        if cardinality == Cardinality::Multivalued {
+            self.sort_each();
+        }
+    }
+}
+
+impl<T: Copy + PartialOrd> Read<T> {
+    pub(super) fn sort_each(&mut self) {
+        let mut rest = &mut *self.values;
+        for document in self.at.chunk_by(|a, b| a == b) {
+            let (values, others) = rest.split_at_mut(document.len());
+            if values.len() > 1 {
+                values.sort_by(|a, b| a.partial_cmp(b).unwrap_or(std::cmp::Ordering::Equal));
+            }
+            rest = others;
+        }
+    }
+
+    /// Gives every document the same value.
+    pub(super) fn all(&mut self, documents: usize, value: T) {
+        self.at.clear();
+        self.at.extend(0..documents as u32);
+        self.values.clear();
+        self.values.resize(documents, value);
+    }
+
+    /// Keeps only the values that satisfy `keeps`.
+    pub(super) fn retain(&mut self, keeps: impl Fn(T) -> bool) {
+        let kept = self.at.iter().copied().zip(self.values.iter().copied()).filter(|(_, value)| keeps(*value));
+        let (at, values) = kept.unzip();
+        self.at = at;
+        self.values = values;
+    }
+
+    /// Removes duplicate values within each document.
+    pub(super) fn dedup_each(&mut self) {
+        if !has_repeats(&self.at) {
+            return;
+        }
+        let mut pairs: Vec<(u32, T)> = self.at.iter().copied().zip(self.values.iter().copied()).collect();
+        pairs.dedup();
+        (self.at, self.values) = pairs.into_iter().unzip();
+    }
+
+    /// Assigns `missing` to the documents without a value.
+    pub(super) fn fill(&mut self, documents: usize, missing: T) {
+        if documents == 0 || (self.at.len() >= documents && !has_repeats(&self.at)) {
+            return;
+        }
+        let mut filled = Read::<T>::default();
+        let mut next = 0;
+        for at in 0..documents as u32 {
+            let before = next;
+            while self.at.get(next) == Some(&at) {
+                filled.at.push(at);
+                filled.values.extend(self.values.get(next));
+                next += 1;
+            }
+            if next == before {
+                filled.at.push(at);
+                filled.values.push(missing);
+            }
+        }
+        *self = filled;
+    }
+}
+
+impl<T> Read<T> {
+    /// Replaces the contents with the converted values of `other`, and takes its document indexes.
+    pub(super) fn take_over<U: Copy>(&mut self, other: &mut Read<U>, convert: impl Fn(U) -> T) {
+        std::mem::swap(&mut self.at, &mut other.at);
+        self.values.clear();
+        self.values.extend(other.values.iter().map(|value| convert(*value)));
+    }
+}
+
+/// Whether a sorted list has duplicates. Scans the whole list, which is faster than exiting early.
+pub(super) fn has_repeats(places: &[u32]) -> bool {
+    places.iter().zip(places.iter().skip(1)).fold(false, |found, (a, b)| found | (a == b))
+}
+
+/// Whether the doc ids are consecutive.
+fn is_run(docs: &[DocId]) -> bool {
+    match (docs.first(), docs.last()) {
+        // The length check alone is not enough: a duplicate can hide a gap.
+        (Some(first), Some(last)) => (last - first) as usize + 1 == docs.len() && !has_repeats(docs),
+        _ => true,
+    }
+}
+
+fn column_of(field: &ValuesField, place: SegmentContext<'_>) -> Result<Option<Arc<NumberColumn>>> {
+    match &field.column {
+        Some(name) if !matches!(field.kind, ValuesKind::Text | ValuesKind::Ip) => place.view.numbers(place.segment, name),
+        _ => Ok(None),
+    }
+}
+
+fn millis_of(nanos: i64) -> i64 {
+    Moment::of_nanos(nanos).millis
+}
+
+/// Reads any numeric field as doubles.
+pub(super) struct Doubles {
+    field: ValuesField,
+    missing: Option<f64>,
+    column: Option<Arc<NumberColumn>>,
+    scripted: Option<Box<Scripted>>,
+    numbers: Read<u64>,
+    pub(super) read: Read<f64>,
+}
+
+impl Doubles {
+    pub(super) fn field(&self) -> &ValuesField {
+        &self.field
+    }
+
+    /// # Errors
+    /// `missing` is not a number.
+    pub(super) fn new(field: ValuesField, now_millis: i64) -> Result<Self> {
+        let missing = field.missing.as_ref().map(|value| field.number_of(value, now_millis, field.format.zone())).transpose()?;
+        Ok(Doubles { field, missing, column: None, scripted: None, numbers: Read::default(), read: Read::default() })
+    }
+
+    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+        self.column = column_of(&self.field, place)?;
+        self.scripted = Scripted::open(&self.field, place)?;
+        Ok(())
+    }
+
+    /// Whether a batch's sum is exact in any order of addition, which holds for small enough integers.
+    pub(super) fn has_exact_sums(&self) -> bool {
+        const EXACT: u64 = (1 << f64::MANTISSA_DIGITS) / BLOCK as u64;
+        let is_small = |number: u64| tantivy::u64_to_i64(number).unsigned_abs() < EXACT;
+        let is_whole = matches!(self.field.kind, ValuesKind::Long | ValuesKind::Date) && self.missing.is_none();
+        is_whole && self.column.as_ref().is_some_and(|column| is_small(column.least()) && is_small(column.most()))
+    }
+
+    /// Reads the values of documents into [`Doubles::read`].
+    pub(super) fn read(&mut self, batch: &Batch<'_>) -> Result<()> {
+        match &mut self.scripted {
+            Some(scripted) => scripted.doubles(batch, &mut self.read)?,
+            None => self.read_column(batch.docs),
+        }
+        if let Some(missing) = self.missing {
+            self.read.fill(batch.docs.len(), missing);
+        }
+        Ok(())
+    }
+
+    fn read_column(&mut self, docs: &[DocId]) {
+        self.numbers.read(self.column.as_deref(), docs);
+        let (read, numbers) = (&mut self.read, &mut self.numbers);
+        match self.field.kind {
+            ValuesKind::Long | ValuesKind::Date => read.take_over(numbers, |number| tantivy::u64_to_i64(number) as f64),
+            ValuesKind::Scaled(inverse) => read.take_over(numbers, |number| tantivy::u64_to_i64(number) as f64 * inverse),
+            ValuesKind::Nanos => read.take_over(numbers, |number| millis_of(tantivy::u64_to_i64(number)) as f64),
+            ValuesKind::Double => read.take_over(numbers, tantivy::u64_to_f64),
+            ValuesKind::Unsigned | ValuesKind::Point | ValuesKind::Boolean | ValuesKind::Text | ValuesKind::Ip => {
+                read.take_over(numbers, |number| number as f64);
+            }
+        }
+    }
+}
+
+/// Reads integers, dates and booleans as `i64`.
+pub(super) struct Longs {
+    field: ValuesField,
+    missing: Option<i64>,
+    column: Option<Arc<NumberColumn>>,
+    /// The current segment's inverted index, if the field is indexed.
+    index: Option<Arc<InvertedIndexReader>>,
+    documents: DocId,
+    scripted: Option<Box<Scripted>>,
+    numbers: Read<u64>,
+    pub(super) read: Read<i64>,
+}
+
+impl Longs {
+    pub(super) fn field(&self) -> &ValuesField {
+        &self.field
+    }
+
+    /// # Errors
+    /// `missing` is not a number.
+    pub(super) fn new(field: ValuesField, now_millis: i64) -> Result<Self> {
+        let missing = match &field.missing {
+            Some(Value::Number(number)) if number.is_i64() => number.as_i64(),
+            Some(value) => Some(field.number_of(value, now_millis, field.format.zone())? as i64),
+            None => None,
+        };
+        Ok(Longs {
+            field,
+            missing,
+            column: None,
+            index: None,
+            documents: 0,
+            scripted: None,
+            numbers: Read::default(),
+            read: Read::default(),
+        })
+    }
+
+    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+        self.column = column_of(&self.field, place)?;
+        self.scripted = Scripted::open(&self.field, place)?;
+        self.documents = place.segment.max_doc();
+        let schema = place.segment.schema();
+        let field = self.field.column.as_deref().and_then(|name| schema.get_field(name).ok());
+        let field = field.filter(|field| schema.get_field_entry(*field).is_indexed());
+        self.index = field.map(|field| place.segment.inverted_index(field)).transpose().map_err(index_error)?;
+        Ok(())
+    }
+
+    fn value(&self, number: u64) -> i64 {
+        value_of(self.field.kind, number)
+    }
+
+    /// Returns the minimum and maximum value in the current segment, if it has values.
+    pub(super) fn bounds(&self) -> Option<(i64, i64)> {
+        let column = self.column.as_deref().filter(|column| column.rows() > 0)?;
+        Some((self.value(column.least()), self.value(column.most())))
+    }
+
+    /// Returns bounds on a block's values without decoding them, if each of its documents has exactly one value.
+    pub(super) fn block_bounds(&self, block: usize) -> Option<(i64, i64)> {
+        let column = self.column.as_deref().filter(|column| column.cardinality() != Cardinality::Multivalued)?;
+        match column.document_bounds(block) {
+            (Some((least, most)), true) => Some((self.value(least), self.value(most))),
+            _ => None,
+        }
+    }
+
+    /// Returns each value's `code` and doc frequency from the term dictionary. Returns `None` unless `docs` is the whole segment and there
+    /// are many documents per term.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    pub(super) fn frequencies(&self, docs: &Range<DocId>, code: impl Fn(i64) -> u64) -> Result<Option<Vec<(u64, u64)>>> {
+        let kind = self.field.kind;
+        let is_whole = docs.start == 0 && docs.end == self.documents;
+        let (true, None, ValuesKind::Long | ValuesKind::Unsigned | ValuesKind::Boolean, Some(index)) =
+            (is_whole, self.missing, kind, &self.index)
+        else {
+            return Ok(None);
+        };
+        if index.terms().num_terms() > docs.len() / DOCUMENTS_PER_TERM {
+            return Ok(None);
+        }
+        let mut found = Vec::new();
+        let mut terms = index.terms().stream()?;
+        while terms.advance() {
+            let Ok(bytes) = <[u8; 8]>::try_from(terms.key()) else { return Ok(None) };
+            found.push((code(value_of(kind, u64::from_be_bytes(bytes))), u64::from(terms.value().doc_freq)));
+        }
+        Ok(Some(found))
+    }
+
+    /// Reads the values of documents into [`Longs::read`].
+    pub(super) fn read(&mut self, batch: &Batch<'_>) -> Result<()> {
+        match &mut self.scripted {
+            Some(scripted) => scripted.longs(batch, &mut self.read)?,
+            None => self.read_column(batch.docs),
+        }
+        if let Some(missing) = self.missing {
+            self.read.fill(batch.docs.len(), missing);
+        }
+        Ok(())
+    }
+
+    fn read_column(&mut self, docs: &[DocId]) {
+        self.numbers.read(self.column.as_deref(), docs);
+        let (read, numbers) = (&mut self.read, &mut self.numbers);
+        match self.field.kind {
+            // The common types get a specialized loop.
+            ValuesKind::Long | ValuesKind::Date => read.take_over(numbers, tantivy::u64_to_i64),
+            kind => read.take_over(numbers, |number| value_of(kind, number)),
+        }
+    }
+}
+
+/// Decodes a raw doc value to an integer. Fractions are cut off.
+fn value_of(kind: ValuesKind, number: u64) -> i64 {
+    match kind {
+        ValuesKind::Long | ValuesKind::Date => tantivy::u64_to_i64(number),
+        ValuesKind::Scaled(inverse) => (tantivy::u64_to_i64(number) as f64 * inverse) as i64,
+        ValuesKind::Nanos => millis_of(tantivy::u64_to_i64(number)),
+        ValuesKind::Double => tantivy::u64_to_f64(number) as i64,
+        ValuesKind::Unsigned | ValuesKind::Point | ValuesKind::Boolean | ValuesKind::Text | ValuesKind::Ip => number as i64,
+    }
+}
+
+/// Reads geo points.
+pub(super) struct Points {
+    field: ValuesField,
+    missing: Option<u64>,
+    column: Option<Arc<NumberColumn>>,
+    read: Read<u64>,
+}
+
+impl Points {
+    /// # Errors
+    /// `missing` is not a geo point.
+    pub(super) fn new(field: ValuesField) -> Result<Self> {
+        let missing = field.missing.as_ref().map(|value| GeoPoint::read(value, true).map(GeoPoint::encode)).transpose()?;
+        Ok(Points { field, missing, column: None, read: Read::default() })
+    }
+
+    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+        self.column = column_of(&self.field, place)?;
+        Ok(())
+    }
+
+    pub(super) fn read(&mut self, docs: &[DocId]) {
+        self.read.read(self.column.as_deref(), docs);
+        if let Some(missing) = self.missing {
+            self.read.fill(docs.len(), missing);
+        }
+    }
+
+    /// Returns the points last read, each with the index of its document in the batch.
+    pub(super) fn each(&self) -> impl Iterator<Item = (usize, GeoPoint)> + '_ {
+        self.read.at.iter().zip(&self.read.values).map(|(at, bits)| (*at as usize, GeoPoint::decode(*bits)))
+    }
+}

@@ -1,0 +1,189 @@
+//! Matchers that filter on doc values, by numeric range or by a set of term ordinals.
+
+use super::matcher::{Matcher, NO_BLOCK, count};
+use std::sync::Arc;
+use tandem_common::Result;
+use tandem_index::columns::{BLOCK, BlockBits, GROUP, NumberColumn, Steps, places};
+use tantivy::columnar::Cardinality;
+
+/// Decoding a whole block costs as much as this many single-value lookups.
+const SINGLE_MAX: u32 = 32;
+
+/// Matches the range `low..=high` in a single-valued column.
+pub(super) struct InColumn {
+    column: Arc<NumberColumn>,
+    low: u64,
+    high: u64,
+    /// The range in the column's 32-bit `Steps` encoding. `None` if the column lacks that encoding or can hold no value in the range.
+    steps: Option<(u32, u32)>,
+    is_full: bool,
+    blocks: usize,
+    most: u32,
+    read_steps: Box<Steps>,
+    read_numbers: Box<[u64; BLOCK]>,
+}
+
+impl InColumn {
+    pub(super) fn new(column: Arc<NumberColumn>, (low, high): (u64, u64), documents: u32) -> Self {
+        let mut matcher = InColumn {
+            steps: column.steps().and_then(|steps| steps.between(low, high)),
+            is_full: column.cardinality() == Cardinality::Full,
+            blocks: (documents as usize).div_ceil(BLOCK),
+            column,
+            low,
+            high,
+            most: documents,
+            read_steps: Box::new([0; BLOCK]),
+            read_numbers: Box::new([0; BLOCK]),
+        };
+        if matcher.is_full {
+            let blocks = matcher.candidates(0).count();
+            matcher.most = documents.min(u32::try_from(blocks * BLOCK).unwrap_or(u32::MAX));
+        }
+        matcher
+    }
+
+    /// Returns the blocks from `first` on that may have a match. Skips whole groups of blocks that are outside the range.
+    fn candidates(&self, first: usize) -> impl Iterator<Item = usize> {
+        let overlaps = |group: &usize| self.column.group_bounds(*group).0.is_some_and(|(low, high)| high >= self.low && low <= self.high);
+        let groups = (first / GROUP..self.blocks.div_ceil(GROUP)).filter(overlaps);
+        let blocks = groups.flat_map(move |group| first.max(group * GROUP)..self.blocks.min((group + 1) * GROUP));
+        blocks.filter(|block| self.check_bounds(*block) != Some(false))
+    }
+
+    fn has(&self, number: u64) -> bool {
+        (self.low..=self.high).contains(&number)
+    }
+
+    /// Checks the block's bounds: `Some(true)` if all its values match, `Some(false)` if none do, `None` if they must be read.
+    fn check_bounds(&self, block: usize) -> Option<bool> {
+        let (low, high) = self.column.bounds(block);
+        if high < self.low || low > self.high {
+            return Some(false);
+        }
+        (low >= self.low && high <= self.high).then_some(true)
+    }
+}
+
+/// Packs 64 flags into a bitmask. Each flag must be 0 or 1.
+fn pack_flags(flags: &[u8; 64]) -> u64 {
+    let (bytes, _) = flags.as_chunks::<8>();
+    // The multiplication moves the flag in byte i to bit i of the highest byte.
+    let packed = bytes.iter().map(|bytes| u64::from_le_bytes(*bytes).wrapping_mul(0x0102_0408_1020_4080) >> 56);
+    packed.rev().fold(0, |word, byte| word << 8 | byte)
+}
+
+/// Clears the bits of the values that fail `fits`.
+fn keep_fitting<T: Copy>(bits: &mut BlockBits, values: &[T; BLOCK], fits: impl Fn(T) -> bool) {
+    let (parts, _) = values.as_chunks::<64>();
+    for (word, part) in bits.iter_mut().zip(parts) {
+        if *word != 0 {
+            let mut flags = [0; 64];
+            flags.iter_mut().zip(part).for_each(|(flag, value)| *flag = u8::from(fits(*value)));
+            *word &= pack_flags(&flags);
+        }
+    }
+}
+
+impl Matcher for InColumn {
+    fn keep(&mut self, block: usize, bits: &mut BlockBits) -> Result<()> {
+        if !self.is_full {
+            let present = self.column.read_documents(block, &mut self.read_numbers);
+            let (low, high) = (self.low, self.high);
+            keep_fitting(bits, &self.read_numbers, |number| number >= low && number <= high);
+            bits.iter_mut().zip(present).for_each(|(bits, present)| *bits &= present);
+            return Ok(());
+        }
+        match self.check_bounds(block) {
+            Some(true) => return Ok(()),
+            Some(false) => {
+                bits.fill(0);
+                return Ok(());
+            }
+            None => {}
+        }
+        if count(bits) < SINGLE_MAX {
+            let asked = *bits;
+            for place in places(&asked) {
+                let row = u32::try_from(block * BLOCK + place).unwrap_or(u32::MAX);
+                if !self.has(self.column.get(row))
+                    && let Some(word) = bits.get_mut(place / 64)
+                {
+                    *word &= !(1 << (place % 64));
+                }
+            }
+        } else if let Some(reader) = self.column.steps() {
+            let Some((low, high)) = self.steps else {
+                bits.fill(0);
+                return Ok(());
+            };
+            reader.read(block, &mut self.read_steps);
+            let width = high - low;
+            keep_fitting(bits, &self.read_steps, |step| step.wrapping_sub(low) <= width);
+        } else {
+            self.column.read_documents(block, &mut self.read_numbers);
+            let (low, high) = (self.low, self.high);
+            keep_fitting(bits, &self.read_numbers, |number| number >= low && number <= high);
+        }
+        Ok(())
+    }
+
+    fn next(&mut self, block: usize) -> usize {
+        if !self.is_full {
+            return if block < self.blocks { block } else { NO_BLOCK };
+        }
+        self.candidates(block).next().unwrap_or(NO_BLOCK)
+    }
+
+    fn most(&self) -> u32 {
+        self.most
+    }
+}
+
+/// Matches a set of term ordinals in a single-valued column.
+pub(super) struct AmongTexts {
+    column: Arc<NumberColumn>,
+    /// A bitset of the matching ordinals.
+    chosen: Vec<u64>,
+    documents: u32,
+    numbers: Box<[u64; BLOCK]>,
+}
+
+impl AmongTexts {
+    pub(super) fn new(column: Arc<NumberColumn>, chosen: Vec<u64>, documents: u32) -> Self {
+        AmongTexts { column, chosen, documents, numbers: Box::new([0; BLOCK]) }
+    }
+}
+
+impl Matcher for AmongTexts {
+    fn keep(&mut self, block: usize, bits: &mut BlockBits) -> Result<()> {
+        let present = self.column.read_documents(block, &mut self.numbers);
+        bits.iter_mut().zip(present).for_each(|(bits, present)| *bits &= present);
+        for (word, numbers) in bits.iter_mut().zip(self.numbers.chunks(64)) {
+            if *word != 0 {
+                let has = |number: &u64| self.chosen.get(*number as usize / 64).map_or(0, |chosen| chosen >> (number % 64) & 1);
+                *word &= numbers.iter().rev().fold(0, |found, number| found << 1 | has(number));
+            }
+        }
+        Ok(())
+    }
+
+    fn most(&self) -> u32 {
+        self.documents
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn flags_are_packed_into_bits_in_order() {
+        let mut flags = [0; 64];
+        for place in [0, 1, 9, 30, 63] {
+            flags[place] = 1;
+        }
+        assert_eq!(pack_flags(&flags), 1 | 1 << 1 | 1 << 9 | 1 << 30 | 1 << 63);
+        assert_eq!(pack_flags(&[1; 64]), u64::MAX);
+    }
+}

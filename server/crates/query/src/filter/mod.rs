@@ -1,0 +1,557 @@
+//! Finds a query's matches directly from doc values, term dictionaries and postings, without a scorer where possible.
+//!
+//! A [`Filter`] is a non-scoring query for one shard. [`Filter::open`] returns its [`Matches`] in one segment, which give random access to
+//! blocks of 512 documents. Unsupported queries fall back to a tantivy scorer, which finds documents one by one.
+
+mod column;
+mod matcher;
+mod postings;
+
+pub(crate) use matcher::NO_BLOCK;
+
+use super::deadline::Deadline;
+use super::query::{Between, DisMax, Fitting, Glob, matching};
+use crate::sort::columns::{OrdinalLookup, spot_of_address};
+use crate::sort::keys::index_error;
+use column::{AmongTexts, InColumn};
+use matcher::{Any, Cached, Every, Found, Matcher, Not, Same, count, is_empty, scan};
+use postings::Postings;
+use std::net::Ipv6Addr;
+use std::ops::Bound;
+use std::sync::Arc;
+use tandem_common::{Result, budget};
+use tandem_index::columns::{BLOCK, BlockBits, CacheLookup, CachedMatches, NumberColumn, SegmentView, first_bits, places};
+use tandem_index::searcher::ShardSearcher;
+use tantivy::columnar::Cardinality;
+use tantivy::fastfield::AliveBitSet;
+use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, EnableScoring, Occur, Query as IndexQuery, TermQuery, Weight};
+use tantivy::schema::Type;
+use tantivy::{SegmentReader, Term};
+
+/// The minimum segment size for the filter cache. Smaller segments are too fast to search for caching to pay off.
+const LARGE: u32 = 10_000;
+
+/// In a conjunction, a term more than this many times as frequent as the rarest clause is checked against doc values.
+const FREQUENT: u32 = 4;
+
+/// A non-scoring query.
+pub(crate) enum Filter {
+    /// Matches all documents (`true`) or none (`false`).
+    Same(bool),
+    Term(Term),
+    /// An inclusive numeric range over doc values.
+    Numbers(String, (u64, u64), Between),
+    /// A term range over doc values.
+    Texts(String, Between),
+    /// An inclusive IP range over doc values.
+    Addresses(String, (Ipv6Addr, Ipv6Addr), Between),
+    /// A wildcard pattern over doc values, with the equivalent tantivy query as a fallback.
+    Fitting(String, Glob, Arc<dyn IndexQuery>),
+    /// A cacheable filter with its cache key.
+    Recurring(Box<Filter>, Box<str>),
+    Every(Vec<Filter>),
+    Any(Vec<Filter>),
+    Not(Box<Filter>),
+    Library(Box<dyn Weight>),
+}
+
+/// The order in which a segment's blocks will be accessed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Order {
+    /// Sequential access.
+    Ascending,
+    /// Random access.
+    Any,
+}
+
+/// A segment of a searcher, with its cached readers.
+#[derive(Clone, Copy)]
+pub(crate) struct SegmentContext<'s> {
+    pub(crate) shard: &'s ShardSearcher,
+    pub(crate) segment: &'s SegmentReader,
+    pub(crate) view: &'s SegmentView,
+    /// The segment's ordinal in the searcher.
+    pub(crate) ord: u32,
+}
+
+impl<'s> SegmentContext<'s> {
+    /// Returns all segments of the searcher.
+    pub(crate) fn all(shard: &'s ShardSearcher) -> impl Iterator<Item = SegmentContext<'s>> {
+        let segments = shard.searcher.segment_readers().iter().zip(shard.views());
+        (0..).zip(segments).map(|(ord, (segment, view))| SegmentContext { shard, segment, view, ord })
+    }
+
+    fn column_of(&self, term: &Term) -> Result<Option<Arc<NumberColumn>>> {
+        let entry = self.shard.schema.tantivy().get_field_entry(term.field());
+        if entry.is_fast() { self.view.numbers(self.segment, entry.name()) } else { Ok(None) }
+    }
+}
+
+/// Returns the raw doc value of a numeric term.
+fn number_of(term: &Term) -> Option<u64> {
+    let value = term.value();
+    let whole = value.as_u64().or_else(|| value.as_i64().map(tantivy::i64_to_u64));
+    whole.or_else(|| value.as_f64().map(tantivy::f64_to_u64))
+}
+
+/// Converts bounds to an inclusive `(low, high)`. An empty range has `low > high`.
+fn number_bounds(lower: Bound<u64>, upper: Bound<u64>) -> (u64, u64) {
+    let none = (1, 0);
+    let low = match lower {
+        Bound::Included(low) => low,
+        Bound::Excluded(u64::MAX) => return none,
+        Bound::Excluded(low) => low + 1,
+        Bound::Unbounded => 0,
+    };
+    let high = match upper {
+        Bound::Included(high) => high,
+        Bound::Excluded(0) => return none,
+        Bound::Excluded(high) => high - 1,
+        Bound::Unbounded => u64::MAX,
+    };
+    (low, high)
+}
+
+impl Filter {
+    /// Converts `query` to a filter for a shard.
+    ///
+    /// # Errors
+    /// A query that does not fit the index.
+    pub(crate) fn of(shard: &ShardSearcher, query: &dyn IndexQuery) -> Result<Filter> {
+        let query = matching(query);
+        if query.is::<AllQuery>() {
+            return Ok(Filter::Same(true));
+        }
+        if query.is::<EmptyQuery>() {
+            return Ok(Filter::Same(false));
+        }
+        if let Some(term) = query.downcast_ref::<TermQuery>()
+            && shard.schema.tantivy().get_field_entry(term.term().field()).is_indexed()
+        {
+            return Ok(Filter::Term(term.term().clone()));
+        }
+        if let Some(between) = query.downcast_ref::<Between>()
+            && let Some(filter) = Self::between(shard, between)
+        {
+            return Ok(filter);
+        }
+        if let Some(fitting) = query.downcast_ref::<Fitting>() {
+            let entry = shard.schema.tantivy().get_field_entry(fitting.field);
+            if entry.is_fast() {
+                return Ok(Filter::Fitting(entry.name().to_owned(), fitting.glob.clone(), Arc::clone(&fitting.inner)).cacheable());
+            }
+        }
+        if let Some(best) = query.downcast_ref::<DisMax>() {
+            return Ok(Filter::Any(best.clauses.iter().map(|clause| Self::of(shard, &**clause)).collect::<Result<_>>()?));
+        }
+        if let Some(boolean) = query.downcast_ref::<BooleanQuery>()
+            && let Some(filter) = Self::boolean(shard, boolean)?
+        {
+            return Ok(filter);
+        }
+        let scoring = EnableScoring::disabled_from_searcher(&shard.searcher);
+        Ok(Filter::Library(query.weight(scoring).map_err(index_error)?))
+    }
+
+    /// Whether the filter has no `Library` clause, which always needs a tantivy scorer.
+    pub(crate) fn is_known(&self) -> bool {
+        match self {
+            Filter::Same(_) | Filter::Term(_) | Filter::Numbers(..) | Filter::Texts(..) | Filter::Addresses(..) | Filter::Fitting(..) => {
+                true
+            }
+            Filter::Every(parts) | Filter::Any(parts) => parts.iter().all(Filter::is_known),
+            Filter::Not(inner) | Filter::Recurring(inner, _) => inner.is_known(),
+            Filter::Library(_) => false,
+        }
+    }
+
+    /// Returns the cache key, or `None` if the filter is not cacheable. A cacheable filter's matches in a segment never change.
+    fn key(&self) -> Option<String> {
+        let all = |parts: &[Filter]| parts.iter().map(Filter::key).collect::<Option<Vec<_>>>().map(|keys| keys.join(","));
+        match self {
+            Filter::Same(_) | Filter::Library(_) => None,
+            Filter::Term(term) => Some(format!("{term:?}")),
+            Filter::Numbers(path, bounds, _) => Some(format!("{path:?}{bounds:?}")),
+            Filter::Texts(path, between) => Some(format!("{path:?}{between:?}")),
+            Filter::Addresses(path, bounds, _) => Some(format!("{path:?}{bounds:?}")),
+            Filter::Fitting(path, glob, _) => Some(format!("{path:?}{glob:?}")),
+            Filter::Recurring(_, key) => Some(key.to_string()),
+            Filter::Every(parts) => all(parts).map(|keys| format!("every({keys})")),
+            Filter::Any(parts) => all(parts).map(|keys| format!("any({keys})")),
+            Filter::Not(inner) => inner.key().map(|key| format!("not({key})")),
+        }
+    }
+
+    /// Wraps a cacheable filter so that its matches are cached once it has been used often.
+    pub(crate) fn cacheable(self) -> Filter {
+        match self.key() {
+            Some(key) => Filter::Recurring(Box::new(self), key.into()),
+            None => self,
+        }
+    }
+
+    /// Returns the filter's cached matches in a segment, computing them first if it has now been used often enough.
+    fn kept(&self, key: &str, place: SegmentContext<'_>) -> Result<Option<Arc<CachedMatches>>> {
+        if place.segment.max_doc() < LARGE {
+            return Ok(None);
+        }
+        match place.view.filters.ask(key) {
+            CacheLookup::Seldom => Ok(None),
+            CacheLookup::Cached(matches) => Ok(Some(matches)),
+            CacheLookup::Often => {
+                let documents = place.segment.max_doc();
+                let mut matches = Matches { matcher: self.matcher(place, Order::Ascending)?, alive: None, documents, counted: Vec::new() };
+                let blocks = (0..matches.blocks()).map(|block| matches.block(block)).collect::<Result<_>>()?;
+                let matches = CachedMatches::new(blocks);
+                matches.iter().for_each(|matches| place.view.filters.keep(key, matches));
+                Ok(matches)
+            }
+        }
+    }
+
+    fn between(shard: &ShardSearcher, between: &Between) -> Option<Filter> {
+        let term = match (&between.lower, &between.upper) {
+            (Bound::Included(term) | Bound::Excluded(term), _) | (_, Bound::Included(term) | Bound::Excluded(term)) => term,
+            _ => return None,
+        };
+        let entry = shard.schema.tantivy().get_field_entry(term.field());
+        if !entry.is_fast() {
+            return None;
+        }
+        let path = entry.name().to_owned();
+        if term.typ() == Type::Str {
+            return Some(Filter::Texts(path, between.clone()));
+        }
+        if term.typ() == Type::IpAddr {
+            let address = |bound: &Bound<Term>| match bound {
+                Bound::Included(term) => term.value().as_ip_addr(),
+                Bound::Excluded(_) | Bound::Unbounded => None,
+            };
+            let bounds = (address(&between.lower)?, address(&between.upper)?);
+            return Some(Filter::Addresses(path, bounds, between.clone()).cacheable());
+        }
+        let number = |bound: &Bound<Term>| match bound {
+            Bound::Included(term) => number_of(term).map(Bound::Included),
+            Bound::Excluded(term) => number_of(term).map(Bound::Excluded),
+            Bound::Unbounded => Some(Bound::Unbounded),
+        };
+        let bounds = number_bounds(number(&between.lower)?, number(&between.upper)?);
+        Some(Filter::Numbers(path, bounds, between.clone()))
+    }
+
+    fn boolean(shard: &ShardSearcher, query: &BooleanQuery) -> Result<Option<Filter>> {
+        let (mut every, mut any, mut has_must) = (Vec::new(), Vec::new(), false);
+        let wanted = query.get_minimum_number_should_match();
+        let optional = query.clauses().iter().filter(|(occur, _)| *occur == Occur::Should).count();
+        if wanted > 1 && wanted < optional {
+            return Ok(None);
+        }
+        if wanted > optional {
+            return Ok(Some(Filter::Same(false)));
+        }
+        for (occur, clause) in query.clauses() {
+            let filter = Self::of(shard, &**clause)?;
+            match occur {
+                Occur::Must => {
+                    has_must = true;
+                    every.push(filter);
+                }
+                Occur::Should if wanted > 1 => {
+                    has_must = true;
+                    every.push(filter);
+                }
+                Occur::Should => any.push(filter),
+                Occur::MustNot => every.push(Filter::Not(Box::new(filter))),
+            }
+        }
+        if !any.is_empty() && (wanted == 1 || !has_must) {
+            every.push(if any.len() == 1 { any.remove(0) } else { Filter::Any(any) });
+        } else if !has_must {
+            // A boolean query without a positive clause matches nothing.
+            return Ok(Some(Filter::Same(false)));
+        }
+        if every.len() == 1 {
+            return Ok(Some(every.remove(0)));
+        }
+        Ok(Some(Filter::Every(every.into_iter().map(Filter::cacheable).collect())))
+    }
+
+    /// Returns the matches in one segment, excluding deleted documents.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    pub(crate) fn open<'s>(&self, place: SegmentContext<'s>, order: Order) -> Result<Matches<'s>> {
+        let matcher = self.matcher(place, order)?;
+        Ok(Matches { matcher, alive: place.segment.alive_bitset(), documents: place.segment.max_doc(), counted: Vec::new() })
+    }
+
+    fn matcher<'s>(&self, place: SegmentContext<'s>, order: Order) -> Result<Box<dyn Matcher + 's>> {
+        let documents = place.segment.max_doc();
+        let same = |matches: bool| Ok(Box::new(Same { matches, documents }) as Box<dyn Matcher>);
+        let all = |parts: &[Filter]| parts.iter().map(|part| part.matcher(place, order)).collect::<Result<Vec<_>>>();
+        match self {
+            Filter::Same(matches) => same(*matches),
+            Filter::Term(term) => {
+                if order == Order::Any
+                    && let Some(number) = number_of(term)
+                    && let Some(column) = place.column_of(term)?.filter(|column| column.cardinality() == Cardinality::Full)
+                {
+                    return Ok(Box::new(InColumn::new(column, (number, number), documents)));
+                }
+                let index = place.segment.inverted_index(term.field()).map_err(index_error)?;
+                match index.get_term_info(term)? {
+                    Some(info) if info.doc_freq == documents => same(true),
+                    Some(info) => Ok(Box::new(Postings::open(index, info)?)),
+                    None => same(false),
+                }
+            }
+            Filter::Numbers(path, bounds, between) => match place.view.numbers(place.segment, path)? {
+                Some(column) if column.cardinality() == Cardinality::Multivalued => Self::scan(place, between),
+                Some(column) if column.most() < bounds.0 || column.least() > bounds.1 => same(false),
+                Some(column) if column.cardinality() == Cardinality::Full && column.least() >= bounds.0 && column.most() <= bounds.1 => {
+                    same(true)
+                }
+                Some(column) => Ok(Box::new(InColumn::new(column, *bounds, documents))),
+                None => same(false),
+            },
+            Filter::Texts(path, between) => match place.view.numbers(place.segment, path)?.zip(place.view.texts(place.segment, path)?) {
+                Some((column, _)) if column.cardinality() == Cardinality::Multivalued => Self::scan(place, between),
+                Some((column, texts)) => {
+                    let bytes =
+                        |bound: &Bound<Term>| bound.as_ref().map(|term| term.value().as_str().unwrap_or_default().as_bytes().to_vec());
+                    let (lower, upper) = texts.dictionary().term_bounds_to_ord(bytes(&between.lower), bytes(&between.upper))?;
+                    Ok(Box::new(InColumn::new(column, number_bounds(lower, upper), documents)))
+                }
+                None => same(false),
+            },
+            Filter::Addresses(path, (low, high), between) => match place.view.numbers(place.segment, path)? {
+                Some(column) if column.cardinality() == Cardinality::Multivalued => Self::scan(place, between),
+                Some(column) => {
+                    // Find the segment's first address at or above `low`, and its last at or below `high`.
+                    let (OrdinalLookup::At(first) | OrdinalLookup::Before(first)) = spot_of_address(Some(&column), *low);
+                    let codes = match spot_of_address(Some(&column), *high) {
+                        OrdinalLookup::At(last) => Some((first, last)),
+                        OrdinalLookup::Before(behind) => behind.checked_sub(1).map(|last| (first, last)),
+                    };
+                    match codes.filter(|(first, last)| first <= last) {
+                        Some((first, last)) => Ok(match column.find_between(first, last) {
+                            Some(blocks) => Box::new(Found::new(blocks)),
+                            None => Box::new(InColumn::new(column, (first, last), documents)),
+                        }),
+                        None => same(false),
+                    }
+                }
+                None => same(false),
+            },
+            Filter::Fitting(path, glob, query) => self.fitting((path, glob, query), place),
+            Filter::Recurring(inner, key) => match inner.kept(key, place)? {
+                Some(matches) => Ok(Box::new(Cached(matches))),
+                None => inner.matcher(place, order),
+            },
+            Filter::Every(parts) => Ok(Box::new(Every::new(Self::cheapest(parts, all(parts)?, place)?))),
+            Filter::Any(parts) => Ok(Box::new(Any(all(parts)?))),
+            Filter::Not(inner) => Ok(Box::new(Not { inner: inner.matcher(place, order)?, documents })),
+            Filter::Library(weight) => scan(&**weight, place.segment),
+        }
+    }
+
+    /// Switches a conjunction's frequent terms from postings to doc values, which are faster when a rare clause leaves few candidates.
+    fn cheapest<'s>(
+        parts: &[Filter],
+        mut opened: Vec<Box<dyn Matcher + 's>>,
+        place: SegmentContext<'s>,
+    ) -> Result<Vec<Box<dyn Matcher + 's>>> {
+        let rarest = opened.iter().map(|part| part.most()).min().unwrap_or(0);
+        for (part, opened) in parts.iter().zip(&mut opened) {
+            let part = if let Filter::Recurring(inner, _) = part { inner } else { part };
+            if matches!(part, Filter::Term(_)) && !opened.is_kept() && opened.most() / FREQUENT > rarest {
+                *opened = part.matcher(place, Order::Any)?;
+            }
+        }
+        Ok(opened)
+    }
+
+    /// Builds a wildcard matcher. For a single-valued column it scans only the dictionary terms with the pattern's literal prefix.
+    fn fitting<'s>(
+        &self,
+        (path, glob, query): (&str, &Glob, &Arc<dyn IndexQuery>),
+        place: SegmentContext<'s>,
+    ) -> Result<Box<dyn Matcher + 's>> {
+        let documents = place.segment.max_doc();
+        let opened = place.view.numbers(place.segment, path)?.zip(place.view.texts(place.segment, path)?);
+        let Some((column, texts)) = opened else { return Ok(Box::new(Same { matches: false, documents })) };
+        if column.cardinality() == Cardinality::Multivalued {
+            let scoring = EnableScoring::disabled_from_searcher(&place.shard.searcher);
+            return scan(&*query.weight(scoring).map_err(index_error)?, place.segment);
+        }
+        let dictionary = texts.dictionary();
+        let first = glob.literal_prefix().as_bytes();
+        // 0xFF never occurs in UTF-8, so `end` sorts after every term with the prefix.
+        let end = [first, &[u8::MAX]].concat();
+        if glob.is_prefix() {
+            let (lower, upper) = dictionary.term_bounds_to_ord(Bound::Included(first), Bound::Excluded(end.as_slice()))?;
+            return Ok(Box::new(InColumn::new(column, number_bounds(lower, upper), documents)));
+        }
+        let mut chosen = vec![0_u64; dictionary.num_terms().div_ceil(64)];
+        let mut terms = dictionary.range().ge(first).lt(&end).into_stream()?;
+        while terms.advance() {
+            let ord = terms.term_ord() as usize;
+            if let Some(word) = chosen.get_mut(ord / 64).filter(|_| glob.fits(terms.key())) {
+                *word |= 1 << (ord % 64);
+            }
+        }
+        Ok(Box::new(AmongTexts::new(column, chosen, documents)))
+    }
+
+    fn scan<'s>(place: SegmentContext<'s>, query: &Between) -> Result<Box<dyn Matcher + 's>> {
+        let scoring = EnableScoring::disabled_from_searcher(&place.shard.searcher);
+        scan(&*query.weight(scoring).map_err(index_error)?, place.segment)
+    }
+}
+
+/// A segment whose matches are opened lazily.
+pub(crate) struct Segment<'s> {
+    pub(crate) place: SegmentContext<'s>,
+    filter: &'s Filter,
+    order: Order,
+    matches: Option<Matches<'s>>,
+}
+
+impl<'s> Segment<'s> {
+    pub(crate) fn new(place: SegmentContext<'s>, filter: &'s Filter, order: Order) -> Self {
+        Segment { place, filter, order, matches: None }
+    }
+
+    /// Returns the segment's matches, opening them on first use.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    pub(crate) fn matches(&mut self) -> Result<&mut Matches<'s>> {
+        match &mut self.matches {
+            Some(matches) => Ok(matches),
+            none => Ok(none.insert(self.filter.open(self.place, self.order)?)),
+        }
+    }
+}
+
+/// Counts the matches in all segments. A count above `limit` may be inexact.
+///
+/// # Errors
+/// The index cannot be read.
+pub(crate) fn count_matches(segments: &mut [Segment<'_>], limit: u64, deadline: &Deadline) -> Result<u64> {
+    let mut by_size: Vec<&mut Segment<'_>> = segments.iter_mut().collect();
+    // Largest segment first: it usually exceeds the limit on its own.
+    by_size.sort_by_key(|segment| std::cmp::Reverse(segment.place.segment.max_doc()));
+    let mut total = 0;
+    for segment in by_size {
+        if total > limit || deadline.ends() {
+            break;
+        }
+        total += deadline.attempt(|| segment.matches()?.count(limit - total, deadline))?.unwrap_or(0);
+    }
+    Ok(total)
+}
+
+/// Returns whether fewer than one in `one_in` documents match. `total` is the exact number of matches, if known.
+///
+/// # Errors
+/// The index cannot be read.
+pub(crate) fn are_rare(segments: &mut [Segment<'_>], total: Option<u64>, one_in: u64) -> Result<bool> {
+    let (mut most, mut documents) = (0, 0);
+    for segment in segments {
+        most += u64::from(segment.matches()?.most());
+        documents += u64::from(segment.place.segment.max_doc());
+    }
+    Ok(total.unwrap_or(most) < documents / one_in)
+}
+
+/// The matching documents of one segment.
+pub(crate) struct Matches<'s> {
+    matcher: Box<dyn Matcher + 's>,
+    alive: Option<&'s AliveBitSet>,
+    documents: u32,
+    /// The matches of the leading blocks, cached by `count`.
+    counted: Vec<BlockBits>,
+}
+
+impl Matches<'_> {
+    /// Returns the number of blocks in the segment.
+    fn blocks(&self) -> usize {
+        (self.documents as usize).div_ceil(BLOCK)
+    }
+
+    /// Returns the first block from `block` on that may have a match, or [`NO_BLOCK`].
+    pub(crate) fn next(&mut self, block: usize) -> usize {
+        if let Some(found) = self.counted.iter().skip(block).position(|bits| !is_empty(bits)) {
+            return block + found;
+        }
+        let next = self.matcher.next(block.max(self.counted.len()));
+        if next < self.blocks() { next } else { NO_BLOCK }
+    }
+
+    /// Returns the matches in a block.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    pub(crate) fn block(&mut self, block: usize) -> Result<BlockBits> {
+        self.among(block, first_bits((self.documents as usize).saturating_sub(block * BLOCK).min(BLOCK)))
+    }
+
+    /// Returns the matches in a block among the candidates in `bits`.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    pub(crate) fn among(&mut self, block: usize, mut bits: BlockBits) -> Result<BlockBits> {
+        budget::spend(32);
+        if let Some(known) = self.counted.get(block) {
+            bits.iter_mut().zip(known).for_each(|(bits, known)| *bits &= known);
+            return Ok(bits);
+        }
+        self.matcher.keep(block, &mut bits)?;
+        if let Some(alive) = self.alive {
+            let found = bits;
+            for place in places(&found) {
+                if !alive.is_alive(u32::try_from(block * BLOCK + place).unwrap_or(u32::MAX))
+                    && let Some(word) = bits.get_mut(place / 64)
+                {
+                    *word &= !(1 << (place % 64));
+                }
+            }
+        }
+        Ok(bits)
+    }
+
+    /// Returns an approximate upper bound on the number of matches.
+    pub(crate) fn most(&self) -> u32 {
+        self.matcher.most()
+    }
+
+    /// Returns a lower bound on the number of matches.
+    pub(crate) fn least(&self) -> u32 {
+        let deleted = self.alive.map_or(0, |alive| self.documents.saturating_sub(u32::try_from(alive.num_alive_docs()).unwrap_or(0)));
+        self.matcher.least().saturating_sub(deleted)
+    }
+
+    /// Counts the matches. A count above `limit` may be inexact.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    fn count(&mut self, limit: u64, deadline: &Deadline) -> Result<u64> {
+        let least = u64::from(self.least());
+        if least > limit || (self.alive.is_none() && self.matcher.least() == self.matcher.most()) {
+            return Ok(least);
+        }
+        let mut total = 0;
+        let mut block = self.next(0);
+        while block != NO_BLOCK && total <= limit && !deadline.ends() {
+            let found = self.block(block)?;
+            total += u64::from(count(&found));
+            if block >= self.counted.len() {
+                self.counted.resize(block, [0; BLOCK / 64]);
+                self.counted.push(found);
+            }
+            block = self.next(block + 1);
+        }
+        Ok(total)
+    }
+}

@@ -1,0 +1,95 @@
+//! `hybrid`: subqueries that are ranked separately. As a tantivy query it is their union, which totals and aggregations count.
+
+use super::{Built, Common, Query, QueryBuilder, QueryContext, parsing_at, whole};
+use crate::SearchSource;
+use serde_json::{Value, json};
+use tandem_common::json::Node;
+use tandem_common::{Error, Result};
+use tantivy::query::BooleanQuery;
+
+const SUBQUERIES_MAX: usize = 5;
+
+#[derive(Debug)]
+pub(crate) struct HybridQuery {
+    /// Each subquery, restricted by `filter`.
+    subqueries: Vec<Query>,
+    pub(crate) pagination_depth: Option<usize>,
+}
+
+pub(super) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
+    let (mut common, mut subqueries, mut filter, mut pagination_depth) = (Common::new(), Vec::new(), None, None);
+    // An alias filter or a post filter wraps the query; `HybridQuery::of` refuses other wrappers.
+    if depth > 2 {
+        return Err(not_top_level());
+    }
+    let subquery = |node: &Node<'_>| -> Result<Value> { Query::parse_at(node, depth + 3).and_then(|_| node.to_value()) };
+    for field in body.fields() {
+        match field? {
+            ("queries", value) if value.is_array() => subqueries = value.items().map(|item| subquery(item?)).collect::<Result<_>>()?,
+            ("queries", value) => subqueries = vec![subquery(value)?],
+            ("filter", value) => filter = Some(subquery(value)?),
+            ("pagination_depth", value) => pagination_depth = Some(usize::try_from(whole(value)?).unwrap_or(0)),
+            (key, value) if common.take(key, value)? && common.boost == 1.0 => {}
+            (key, value) => return Err(parsing_at(value.place, format!("[hybrid] query does not support [{key}]"))),
+        }
+    }
+    if subqueries.is_empty() {
+        return Err(parsing_at(body.close, "[hybrid] requires 'queries' field with at least one clause"));
+    }
+    if subqueries.len() > SUBQUERIES_MAX {
+        return Err(parsing_at(body.close, "Number of sub-queries exceeds maximum supported by [hybrid] query"));
+    }
+    if pagination_depth == Some(0) {
+        return Err(Error::illegal_argument("pagination_depth should be greater than 0"));
+    }
+    let subqueries = subqueries.into_iter().map(|subquery| Query::parse(&filter.iter().fold(subquery, restricted)));
+    common.builder(HybridQuery { subqueries: subqueries.collect::<Result<_>>()?, pagination_depth })
+}
+
+/// Adds a filter to a subquery. For `knn` it is pushed into the query, so that the search still finds `k` documents.
+fn restricted(mut subquery: Value, filter: &Value) -> Value {
+    let knn = subquery.get_mut("knn").and_then(Value::as_object_mut).and_then(|knn| knn.values_mut().find_map(Value::as_object_mut));
+    let Some(knn) = knn else { return json!({"bool": {"must": subquery, "filter": filter}}) };
+    let filters = json!({"bool": {"filter": knn.get("filter").into_iter().chain([filter]).collect::<Vec<_>>()}});
+    knn.insert("filter".to_owned(), filters);
+    subquery
+}
+
+fn not_top_level() -> Error {
+    Error::illegal_argument("hybrid query must be a top level query and cannot be wrapped into other queries")
+}
+
+impl HybridQuery {
+    /// Returns the hybrid query of a search, if it has one.
+    ///
+    /// # Errors
+    /// It is inside another query.
+    pub(crate) fn of(source: &SearchSource) -> Result<Option<&Self>> {
+        let Some(query) = &source.query else { return Ok(None) };
+        let top = if source.alias_filter.is_some() { query.children().first().copied().unwrap_or(query) } else { query };
+        let mut is_wrapped = false;
+        top.visit(&mut |inner| is_wrapped |= !std::ptr::eq(inner, top) && inner.downcast::<Self>().is_some());
+        if is_wrapped { Err(not_top_level()) } else { Ok(top.downcast()) }
+    }
+
+    /// Returns the subqueries, each restricted by the alias filter of `source`.
+    pub(crate) fn subqueries(&self, source: &SearchSource) -> Result<Vec<Query>> {
+        let filtered =
+            |query: &Query| source.alias_filter.as_ref().map_or_else(|| Ok(query.clone()), |by| Query::filtered(Some(query), by));
+        self.subqueries.iter().map(filtered).collect()
+    }
+}
+
+impl QueryBuilder for HybridQuery {
+    fn name(&self) -> &'static str {
+        "hybrid"
+    }
+
+    fn children(&self) -> Vec<&Query> {
+        self.subqueries.iter().collect()
+    }
+
+    fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+        Ok(Box::new(BooleanQuery::union(self.subqueries.iter().map(|query| query.build(context)).collect::<Result<_>>()?)))
+    }
+}

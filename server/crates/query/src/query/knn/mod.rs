@@ -1,0 +1,95 @@
+//! `knn`: the documents of a shard whose vectors are nearest to the query's.
+//!
+//! The search runs while the query is built. Enclosing queries see a fixed list of documents with scores.
+
+mod filter;
+mod found;
+mod nearest;
+mod parse;
+
+pub(super) use parse::parse;
+
+use super::{Built, Query, QueryBuilder, QueryContext, nothing};
+use found::FoundQuery;
+use nearest::Nearest;
+use serde_json::Value;
+use tandem_common::settings::catalogue::{INDEX_KNN, KNN_EF_SEARCH, MAX_RESULT_WINDOW};
+use tandem_common::{Error, Result};
+use tandem_mapping::field_types::{SpaceType, VectorDataType, VectorEngine, VectorOptions};
+
+#[derive(Debug, Default)]
+struct KnnQuery {
+    field: String,
+    vector: Vec<f32>,
+    /// Exactly one of `k`, `min_score` and `max_distance` is set.
+    k: Option<usize>,
+    min_score: Option<f32>,
+    max_distance: Option<f32>,
+    /// The filter, with its JSON.
+    filter: Option<(Query, Value)>,
+    ef_search: Option<usize>,
+    /// Distances are always exact, so rescoring only widens the search.
+    oversample_factor: Option<f64>,
+    ignore_unmapped: bool,
+    expand_nested_docs: bool,
+}
+
+impl QueryBuilder for KnnQuery {
+    fn name(&self) -> &'static str {
+        "knn"
+    }
+
+    fn children(&self) -> Vec<&Query> {
+        self.filter.iter().map(|(filter, _)| filter).collect()
+    }
+
+    fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+        let (name, schema) = (&self.field, &context.shard.schema);
+        let mapped = schema.mapping().field(name);
+        if mapped.is_none() && self.ignore_unmapped {
+            return Ok(nothing());
+        }
+        let found = mapped.and_then(|(number, leaf)| schema.leaf_field(number).zip(leaf.options().vector.as_ref()));
+        let (field, options) = found.ok_or_else(|| Error::illegal_argument(format!("Field '{name}' is not knn_vector type.")))?;
+        if !INDEX_KNN.get(context.settings) {
+            return Err(Error::illegal_argument(format!("Field '{name}' is not built for ANN search.")));
+        }
+        self.check(options)?;
+        let ef = self.ef_search.or(options.ef_search).unwrap_or_else(|| KNN_EF_SEARCH.get(context.settings));
+        // The engine `lucene` takes the inner product itself as the distance.
+        let is_negated = options.space == SpaceType::InnerProduct && options.engine == VectorEngine::Lucene;
+        let nearest = Nearest {
+            query: self,
+            context,
+            field,
+            space: options.space,
+            limit: self.k.unwrap_or_else(|| MAX_RESULT_WINDOW.get(context.settings)),
+            ef: ef.max((self.k.unwrap_or(1) as f64 * self.oversample_factor.unwrap_or(1.0)) as usize),
+            max_distance: self.max_distance.map(|distance| if is_negated { -distance } else { distance }),
+        };
+        Ok(Box::new(FoundQuery::new(name, nearest.find()?)))
+    }
+}
+
+impl KnnQuery {
+    fn check(&self, options: &VectorOptions) -> Result<()> {
+        let refuse = |reason: &str| Err(Error::illegal_argument(reason));
+        let is_binary = options.data_type == VectorDataType::Binary;
+        let (given, dimension) = (self.vector.len() * if is_binary { 8 } else { 1 }, options.dimension);
+        if given != dimension {
+            return refuse(&format!("Query vector has invalid dimension: {given}. Dimension should be: {dimension}"));
+        }
+        if is_binary && self.k.is_none() {
+            return refuse("Binary data type does not support radial search");
+        }
+        if options.space != SpaceType::InnerProduct {
+            if self.min_score.is_some_and(|score| score > 1.0) {
+                return refuse("[knn] requires score to be in the range [0, 1]");
+            }
+            if self.max_distance.is_some_and(|distance| distance < 0.0) {
+                return refuse("[knn] requires distance to be non-negative");
+            }
+        }
+        options.check(&self.vector)
+    }
+}

@@ -1,0 +1,683 @@
+//! The query catalogue: parses JSON into a query tree, and builds tantivy queries from the tree.
+//!
+//! - *What it is*: one file per query.
+//! - *Types to know*: [`Query`], [`QueryContext`].
+//! - **Invariants**: parsing a query needs no index, and building one needs no JSON. Scores are BM25 without the factor k1 + 1. Filters do
+//!   not contribute to the score.
+//! - *How it fails*: [`Error::Parsing`] for a malformed query, [`Error::QueryShard`] for a query that does not fit the mapping.
+//! - *How it is tested*: against tables of OpenSearch 3.1's scores and hits in `search_tests.rs`.
+
+pub(crate) mod automaton;
+mod bool;
+mod catalogue;
+pub(crate) mod combined_fields;
+mod common_terms;
+mod constant_score;
+mod cross_fields;
+mod derived;
+mod dis_max;
+mod excluded;
+mod exists;
+mod field;
+mod flat_object;
+mod fuzzy;
+mod fuzzy_query;
+mod geo;
+mod glob;
+mod graph_clauses;
+mod highlight_leaves;
+mod hybrid;
+mod ids;
+pub(crate) mod join;
+mod knn;
+mod listed;
+mod match_;
+mod match_all;
+mod match_bool_prefix;
+mod match_phrase;
+mod match_phrase_prefix;
+mod memory_index;
+mod minimum_should_match;
+mod more_like_this;
+mod multi_match;
+mod nested;
+mod pattern;
+mod percolate;
+pub(crate) mod positional;
+mod query_string;
+mod query_syntax;
+mod query_tokens;
+mod range;
+mod range_field;
+mod regexp;
+mod rewrite;
+pub(crate) mod scoring;
+mod scripted_similarity;
+mod shapes;
+mod similarity;
+mod simple_query_string;
+mod simple_syntax;
+mod synonym;
+mod term;
+mod terms;
+mod terms_bitmap;
+mod terms_lookup;
+mod terms_set;
+mod text;
+mod to_json;
+mod token_graph;
+mod transparent;
+mod wrapper;
+
+pub(crate) use catalogue::QueryBuilder;
+pub(crate) use excluded::Excluded;
+pub(crate) use field::{ColumnType, column_type, normalized_by};
+pub(crate) use fuzzy::Fuzziness;
+pub(crate) use glob::Glob;
+pub(crate) use highlight_leaves::{HighlightLeaf, SoughtKind};
+pub(crate) use hybrid::HybridQuery;
+pub(crate) use memory_index::MemoryIndex;
+pub(crate) use nested::{Bits, around, bits_of, without_nested};
+pub(crate) use percolate::Percolations;
+pub use percolate::StoredQueryCheck;
+pub(crate) use shapes::touching;
+pub(crate) use similarity::{Rescored, TermScoring, WITHOUT_K1_PLUS_1};
+pub(crate) use synonym::SynonymQuery;
+pub(crate) use text::FieldScored;
+pub(crate) use transparent::{Between, Boosted, Constant, DisMax, Fitting, matching};
+
+use super::failure::Failure;
+use super::resolved::{Lookup, Resolved};
+use super::source::SearchSource;
+use catalogue::PARSERS;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::any::Any;
+use std::cell::{Cell, RefCell};
+use std::collections::HashSet;
+use std::rc::Rc;
+use std::sync::Arc;
+use tandem_common::json::{Location, Node, parse_tree};
+use tandem_common::settings::catalogue::MAX_CLAUSE_COUNT;
+use tandem_common::settings::nearest;
+use tandem_common::{Error, Result, Settings, budget};
+use tandem_index::searcher::ShardSearcher;
+use tandem_mapping::{DerivedFields, FieldType};
+use tantivy::Term;
+use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, Query as IndexQuery, TermQuery, TermSetQuery};
+use tantivy::schema::IndexRecordOption;
+
+/// The maximum number of terms that one fuzzy term or one phrase expands to.
+const EXPANSIONS_MAX: usize = 1_024;
+
+/// How deep queries may nest, which bounds recursion.
+const DEPTH_MAX: usize = 100;
+
+/// A parsed query. It is serialized as the JSON that it was parsed from.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(into = "Value", try_from = "Value")]
+pub struct Query {
+    kind: Kind,
+    boost: f32,
+    name: Option<String>,
+    /// The original JSON. Only the outermost query keeps it.
+    json: Option<Arc<Value>>,
+}
+
+#[derive(Clone, Debug)]
+enum Kind {
+    MatchAll,
+    MatchNone,
+    Bool(bool::BoolQuery),
+    Term(term::TermQuery),
+    Terms(terms::TermsQuery),
+    Range(range::RangeQuery),
+    Exists(exists::ExistsQuery),
+    Ids(ids::IdsQuery),
+    Match(match_::MatchQuery),
+    MatchPhrase(match_phrase::MatchPhraseQuery),
+    MatchBoolPrefix(match_bool_prefix::MatchBoolPrefixQuery),
+    MultiMatch(multi_match::MultiMatchQuery),
+    ConstantScore(constant_score::ConstantScoreQuery),
+    DisMax(dis_max::DisMaxQuery),
+    Pattern(pattern::PatternQuery),
+    QueryString(query_string::QueryStringQuery),
+    SimpleQueryString(simple_query_string::SimpleQueryStringQuery),
+    TermsSet(terms_set::TermsSetQuery),
+    Nested(nested::NestedQuery),
+    Geo(geo::GeoQuery),
+    Builder(Arc<dyn QueryBuilder>),
+}
+
+/// The context for building a query on one shard.
+#[derive(Clone)]
+pub(crate) struct QueryContext<'c> {
+    pub(crate) shard: &'c ShardSearcher,
+    /// The index settings.
+    pub(crate) settings: &'c Settings,
+    /// The value of `now` in date math.
+    pub(crate) now_millis: i64,
+    /// The path of the nested documents being queried; `None` for root documents.
+    pub(crate) scope: Option<&'c str>,
+    /// How many clauses a query may have.
+    pub(crate) clauses_max: usize,
+    /// The leaf clauses counted so far.
+    pub(crate) leaves: Rc<Leaves>,
+    pub(crate) automata: Rc<RefCell<automaton::Automata>>,
+    pub(crate) resolved: Arc<Resolved>,
+    /// The derived fields that the search defines.
+    pub(crate) derived: Arc<DerivedFields>,
+    pub(crate) failure: Failure,
+    /// The enclosing aggregation's node in the profile, if the search asks for one.
+    pub(crate) profile: Option<Arc<super::query_phase::ProfileNode>>,
+    /// Whether naming an unmapped field is recorded as a failure, as for a query that is being stored.
+    pub(crate) refuses_unmapped: bool,
+    /// The search, during its query phase.
+    pub(crate) search: Option<&'c SearchSource>,
+    /// Collects the statistics that the query is scored with, in the dfs phase.
+    pub(crate) collected: Option<Rc<RefCell<super::Statistics>>>,
+}
+
+/// Counts the leaf clauses of a query.
+#[derive(Default)]
+pub(crate) struct Leaves {
+    count: Cell<usize>,
+    /// The terms already counted. A repeated term counts once.
+    words: RefCell<HashSet<Term>>,
+}
+
+impl<'c> QueryContext<'c> {
+    pub(crate) fn new(shard: &'c ShardSearcher, settings: &'c Settings, now_millis: i64) -> Self {
+        QueryContext {
+            shard,
+            settings,
+            now_millis,
+            scope: None,
+            clauses_max: MAX_CLAUSE_COUNT.default_value(),
+            leaves: Rc::default(),
+            automata: Rc::default(),
+            resolved: Arc::default(),
+            derived: Arc::default(),
+            failure: Failure::default(),
+            profile: None,
+            refuses_unmapped: false,
+            search: None,
+            collected: None,
+        }
+    }
+
+    /// Creates a context with the clause limit of `source`.
+    pub(crate) fn of(shard: &'c ShardSearcher, settings: &'c Settings, now_millis: i64, source: &SearchSource) -> Self {
+        QueryContext {
+            clauses_max: source.clauses_max.unwrap_or_else(|| MAX_CLAUSE_COUNT.default_value()),
+            resolved: Arc::clone(&source.resolved),
+            derived: Arc::clone(&source.derived),
+            ..Self::new(shard, settings, now_millis)
+        }
+    }
+
+    /// Adds `count` leaf clauses, and fails once the whole query exceeds the clause limit.
+    fn count_leaves(&self, count: usize) -> Result<()> {
+        budget::tick();
+        let leaves = self.leaves.count.get() + count;
+        self.leaves.count.set(leaves);
+        // Lucene checks before it increments, so it allows one clause more than the limit.
+        if leaves > self.clauses_max + 1 { Err(Error::TooManyNestedClauses { limit: self.clauses_max }) } else { Ok(()) }
+    }
+
+    /// Counts each term not seen before as a leaf clause.
+    fn count_words<'t>(&self, words: impl Iterator<Item = &'t Term>) -> Result<()> {
+        let mut known = self.leaves.words.borrow_mut();
+        self.count_leaves(words.filter(|word| known.insert(Term::clone(word))).count())
+    }
+
+    /// Returns how many leaf clauses a query on `field` counts as: two if it can use either the index or doc values.
+    fn leaves_of(&self, field: &str) -> usize {
+        let Some((_, leaf)) = self.shard.schema.mapping().field(field) else { return 1 };
+        let options = leaf.options();
+        let is_term = leaf.field_type.is_text() || matches!(leaf.field_type, FieldType::Keyword | FieldType::Boolean);
+        if options.index && options.doc_values && !is_term { 2 } else { 1 }
+    }
+
+    /// Returns the context for another query of the same search, whose clauses are counted on their own.
+    pub(crate) fn separate(&self, scope: Option<&'c str>) -> Self {
+        QueryContext { scope, leaves: Rc::default(), ..self.clone() }
+    }
+
+    /// Fails with `reason` if `search.allow_expensive_queries` is false.
+    pub(crate) fn check_expensive(&self, reason: &str) -> Result<()> {
+        if self.resolved.refuses_expensive { Err(Error::named("exception", 400, reason)) } else { Ok(()) }
+    }
+
+    /// Fails if `count` exceeds the clause limit.
+    fn check_clauses(&self, count: usize) -> Result<()> {
+        if count > self.clauses_max { Err(Error::TooManyClauses { limit: self.clauses_max }) } else { Ok(()) }
+    }
+}
+
+/// A query ready to run.
+pub(crate) type Built = Box<dyn IndexQuery>;
+
+impl From<Query> for Value {
+    fn from(query: Query) -> Value {
+        query.to_json()
+    }
+}
+
+impl TryFrom<Value> for Query {
+    type Error = Error;
+
+    fn try_from(json: Value) -> Result<Query> {
+        Query::parse(&json)
+    }
+}
+
+impl Query {
+    /// Matches every document with a score of 1.
+    pub fn match_all() -> Query {
+        Query { kind: Kind::MatchAll, boost: 1.0, name: None, json: None }
+    }
+
+    /// Parses a query from a JSON value.
+    ///
+    /// # Errors
+    /// An unknown or malformed query.
+    pub fn parse(value: &Value) -> Result<Query> {
+        Self::read(&parse_tree(value.to_string().as_bytes())?)
+    }
+
+    /// Parses a query from a node of the request body.
+    ///
+    /// # Errors
+    /// An unknown or malformed query, or invalid JSON.
+    pub(crate) fn read(node: &Node<'_>) -> Result<Query> {
+        let mut query = Self::parse_at(node, 0)?;
+        query.json = Some(Arc::new(node.to_value()?));
+        Ok(query)
+    }
+
+    /// Returns the JSON that was given to [`Query::parse`].
+    pub fn to_json(&self) -> Value {
+        self.json.as_ref().map_or_else(|| serde_json::json!({"match_all": {}}), |json| Value::clone(json))
+    }
+
+    fn parse_at(node: &Node<'_>, depth: usize) -> Result<Query> {
+        budget::spend(4);
+        if depth > DEPTH_MAX {
+            return Err(Error::illegal_argument(format!(
+                "The nested depth of the query exceeds the maximum nested depth for queries set in [{DEPTH_MAX}]"
+            )));
+        }
+        if !node.is_object() {
+            // OpenSearch's parser has already advanced one token, looking for the start of the object.
+            return Err(parsing_at(node.after(), "[_na] query malformed, must start with start_object"));
+        }
+        let mut entries = node.fields();
+        let Some(first) = entries.next() else {
+            let (line, column) = node.close;
+            return Err(Error::illegal_argument(format!("query malformed, empty clause found at [{line}:{column}]")));
+        };
+        let (name, body) = first?;
+        if !body.is_object() {
+            return Err(parsing_at(body.place, format!("[{name}] query malformed, no start_object after query name")));
+        }
+        let (_, parse) = PARSERS.iter().find(|(known, _)| *known == name).ok_or_else(|| unknown_query(name, body.place))?;
+        let query = parse(body, depth)?;
+        if let Some(next) = entries.next() {
+            let reason = format!("[{name}] malformed query, expected [END_OBJECT] but found [FIELD_NAME]");
+            return Err(parsing_at(next?.1.key_place, reason));
+        }
+        Ok(query)
+    }
+
+    /// Returns `query` restricted by `filter`, which does not affect scores.
+    ///
+    /// # Errors
+    /// The combined query cannot be parsed, for example because it nests too deeply.
+    pub(crate) fn filtered(query: Option<&Query>, filter: &Query) -> Result<Query> {
+        let query = query.map_or_else(|| serde_json::json!({"match_all": {}}), Query::to_json);
+        Query::parse(&serde_json::json!({"bool": {"must": [query], "filter": [filter.to_json()]}}))
+    }
+
+    pub(crate) fn is_match_all(&self) -> bool {
+        matches!(self.kind, Kind::MatchAll)
+    }
+
+    /// Returns the query's `_name`, if any.
+    pub fn name(&self) -> Option<&str> {
+        self.name.as_deref()
+    }
+
+    /// Returns the queries directly inside this one.
+    pub(crate) fn children(&self) -> Vec<&Query> {
+        match &self.kind {
+            Kind::Bool(query) => query.clauses().collect(),
+            Kind::DisMax(query) => query.queries.iter().collect(),
+            Kind::ConstantScore(query) => vec![&query.filter],
+            Kind::Nested(query) => vec![&query.query],
+            Kind::Builder(query) => query.children(),
+            _ => Vec::new(),
+        }
+    }
+
+    /// Whether this is a joining query, whose inner queries match different documents than the query itself.
+    pub(crate) fn is_join(&self) -> bool {
+        matches!(self.kind, Kind::Nested(_)) || self.builder().is_some_and(QueryBuilder::is_join)
+    }
+
+    pub(crate) fn builder(&self) -> Option<&dyn QueryBuilder> {
+        if let Kind::Builder(builder) = &self.kind { Some(&**builder) } else { None }
+    }
+
+    /// Returns its builder, if that is a `T`.
+    pub(crate) fn downcast<T: QueryBuilder>(&self) -> Option<&T> {
+        (self.builder()? as &dyn Any).downcast_ref()
+    }
+
+    /// Calls `visitor` with this query and all queries inside it.
+    pub fn visit<'q>(&'q self, visitor: &mut dyn FnMut(&'q Query)) {
+        visitor(self);
+        self.children().into_iter().for_each(|child| child.visit(visitor));
+    }
+
+    /// Returns the documents that this tree refers to.
+    pub fn lookups(&self) -> Vec<Lookup> {
+        let mut lookups = Vec::new();
+        self.visit(&mut |query| lookups.extend(query.builder().into_iter().flat_map(QueryBuilder::lookups)));
+        lookups
+    }
+
+    /// Builds the tantivy query for one shard.
+    pub(crate) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+        budget::spend(16);
+        if self.boost.is_infinite() {
+            return Err(Error::illegal_argument("boost must be a positive float, got Infinity"));
+        }
+        if let Some(built) = self.build_derived(context)? {
+            return Ok(boosted(built, self.boost));
+        }
+        let built: Built = match &self.kind {
+            Kind::MatchAll => Box::new(AllQuery),
+            Kind::MatchNone => Box::new(EmptyQuery),
+            Kind::Bool(query) => query.build(context)?,
+            Kind::Term(query) => query.build(context)?,
+            Kind::Terms(query) => query.build(context)?,
+            Kind::Range(query) => query.build(context)?,
+            Kind::Exists(query) => query.build(context),
+            Kind::Ids(query) => query.build(context),
+            Kind::Match(query) => query.build(context)?,
+            Kind::MatchPhrase(query) => query.build(context)?,
+            Kind::MatchBoolPrefix(query) => query.build(context)?,
+            Kind::MultiMatch(query) => query.build(context)?,
+            Kind::ConstantScore(query) => query.build(context)?,
+            Kind::DisMax(query) => query.build(context)?,
+            Kind::Pattern(query) => query.build(context)?,
+            Kind::QueryString(query) => query.build(context)?,
+            Kind::SimpleQueryString(query) => query.build(context)?,
+            Kind::TermsSet(query) => query.build(context)?,
+            Kind::Nested(query) => query.build(context)?,
+            Kind::Geo(query) => query.build(context)?,
+            Kind::Builder(query) => query.build(context)?,
+        };
+        let leaves = match &self.kind {
+            _ if built.is::<EmptyQuery>() => 0,
+            Kind::Term(query) => context.leaves_of(&query.field),
+            Kind::Terms(query) => context.leaves_of(&query.field),
+            Kind::Range(query) => context.leaves_of(&query.field),
+            Kind::Pattern(query) => context.leaves_of(&query.field),
+            Kind::Geo(query) => context.leaves_of(&query.field),
+            Kind::MatchAll | Kind::Exists(_) | Kind::Ids(_) => 1,
+            // Compound queries are counted through their children, and full-text queries count their own terms.
+            _ => 0,
+        };
+        context.count_leaves(leaves)?;
+        Ok(boosted(built, self.boost))
+    }
+
+    /// As [`Query::build`], with errors as a shard reports them.
+    pub(crate) fn build_on_shard(&self, context: &QueryContext<'_>) -> Result<Built> {
+        self.build(context).map_err(|cause| match cause {
+            // OpenSearch reports an unparsable date in a range before it creates the query, so that error is not wrapped.
+            Error::Parse { .. } | Error::Parsing { .. } | Error::QueryShard { .. } | Error::TooManyNestedClauses { .. } => cause,
+            cause => context.failed_to_create(cause),
+        })
+    }
+}
+
+impl QueryContext<'_> {
+    fn failed_to_create(&self, cause: Error) -> Error {
+        self.query_shard(format!("failed to create query: {cause}"), Some(Box::new(cause)))
+    }
+
+    pub(crate) fn query_shard(&self, reason: String, cause: Option<Box<Error>>) -> Error {
+        let shard = &self.shard.shard;
+        Error::QueryShard { reason, index: shard.index.clone(), uuid: shard.index_uuid.clone(), cause }
+    }
+}
+
+fn boosted(query: Built, boost: f32) -> Built {
+    if boost == 1.0 { query } else { Boosted::of(query, boost) }
+}
+
+/// Every hit scores 1.
+fn constant(query: Built) -> Built {
+    Constant::of(query, 1.0)
+}
+
+fn nothing() -> Built {
+    Box::new(EmptyQuery)
+}
+
+/// Larger sets of terms are looked up in one pass over a segment's term dictionary.
+const SINGLE_TERMS_MAX: usize = 16;
+
+/// Matches documents that have any of the terms. Small sets avoid tantivy's `TermSetQuery`, which first builds an automaton (about a
+/// megabyte) and a bitset over the segment.
+fn any_of(terms: impl IntoIterator<Item = Term>) -> Built {
+    let mut terms: Vec<Term> = terms.into_iter().collect();
+    if terms.len() > SINGLE_TERMS_MAX {
+        return Box::new(TermSetQuery::new(terms));
+    }
+    let single = |term| Box::new(TermQuery::new(term, IndexRecordOption::Basic)) as Built;
+    match terms.pop() {
+        None => nothing(),
+        Some(only) if terms.is_empty() => single(only),
+        Some(last) => Box::new(BooleanQuery::union(terms.into_iter().chain([last]).map(single).collect())),
+    }
+}
+
+fn everything() -> Built {
+    Box::new(AllQuery)
+}
+
+/// The options that every query accepts: `boost` and `_name`.
+struct Common {
+    boost: f32,
+    /// The query name and the location of `boost`, for queries whose errors report both.
+    strict: Option<(String, Location)>,
+    name: Option<String>,
+}
+
+impl Common {
+    fn new() -> Self {
+        Common { boost: 1.0, strict: None, name: None }
+    }
+
+    /// Parses `boost` or `_name`. Returns false for any other key.
+    fn take(&mut self, key: &str, value: &Node<'_>) -> Result<bool> {
+        match key {
+            "boost" => self.boost = number(value)? as f32,
+            "_name" => self.name = Some(text(value)?),
+            _ => return Ok(false),
+        }
+        Ok(true)
+    }
+
+    /// As [`Common::take`], for queries whose parse errors name the failing field.
+    fn take_strictly(&mut self, query: &str, key: &str, value: &Node<'_>) -> Result<bool> {
+        if (key == "boost" || key == "_name") && (value.is_object() || value.is_array()) {
+            return Err(wrong_kind(query, key, value));
+        }
+        if key == "boost" {
+            self.strict = Some((query.to_owned(), value.place));
+        }
+        self.take(key, value).map_err(|cause| failed_field(query, key, value, cause))
+    }
+
+    /// As [`Common::query`].
+    fn builder(self, builder: impl QueryBuilder) -> Result<Query> {
+        self.query(Kind::Builder(Arc::new(builder)))
+    }
+
+    /// Creates the query after all its fields have been parsed.
+    ///
+    /// # Errors
+    /// A negative boost.
+    fn query(self, kind: Kind) -> Result<Query> {
+        if self.boost >= 0.0 {
+            return Ok(Query { kind, boost: self.boost, name: self.name, json: None });
+        }
+        let shown = to_json::to_json(&kind);
+        let cause =
+            Error::illegal_argument(format!("negative [boost] are not allowed in [{shown}], use a value between 0 and 1 to deboost"));
+        Err(match self.strict {
+            None => cause,
+            Some((query, place)) => {
+                let failed = failed_at(&query, "boost", place, cause);
+                // Except for `bool`, OpenSearch wraps the field error in a `parsing_exception`.
+                if query == "bool" { failed } else { parsing_at_of(place, failed) }
+            }
+        })
+    }
+}
+
+/// Returns a `parsing_exception` with a location.
+pub(crate) fn parsing_at(place: Location, reason: impl Into<String>) -> Error {
+    Error::Parsing { reason: reason.into(), position: Some(place), cause: None }
+}
+
+/// Wraps the parse error of a field in a `parsing_exception`.
+fn parsing_of(value: &Node<'_>, cause: Error) -> Error {
+    parsing_at_of(value.place, cause)
+}
+
+fn parsing_at_of(place: Location, cause: Error) -> Error {
+    Error::Parsing { reason: cause.to_string(), position: Some(place), cause: Some(Box::new(cause)) }
+}
+
+fn unknown_query(name: &str, place: Location) -> Error {
+    let hint = nearest(PARSERS.iter().map(|(name, _)| *name), name).map(|near| format!(" did you mean [{near}]?")).unwrap_or_default();
+    let (line, column) = place;
+    let cause = Error::NamedObjectNotFound { reason: format!("[{line}:{column}] unknown field [{name}]") };
+    Error::Parsing { reason: format!("unknown query [{name}]{hint}"), position: Some(place), cause: Some(Box::new(cause)) }
+}
+
+pub(crate) fn unknown_field(query: &str, key: &str, value: &Node<'_>, known: &[&str]) -> Error {
+    let hint = nearest(known.iter().copied(), key).map(|near| format!(" did you mean [{near}]?")).unwrap_or_default();
+    let (line, column) = value.key_place;
+    Error::XContentParse { reason: format!("[{line}:{column}] [{query}] unknown field [{key}]{hint}"), cause: None }
+}
+
+/// `[1:26] [bool] must doesn't support values of type: VALUE_NUMBER`
+pub(crate) fn wrong_kind(query: &str, key: &str, value: &Node<'_>) -> Error {
+    let ((line, column), kind) = (value.place, value.kind_name());
+    Error::XContentParse { reason: format!("[{line}:{column}] [{query}] {key} doesn't support values of type: {kind}"), cause: None }
+}
+
+/// Returns `[1:35] [bool] failed to parse field [must]`, with the location of the cause if it has one.
+fn failed_field(query: &str, key: &str, value: &Node<'_>, cause: Error) -> Error {
+    failed_at(query, key, value.place, cause)
+}
+
+/// As `failed_field`, for an inner query. The default location is the end of that query.
+fn failed_clause(query: &str, key: &str, clause: &Node<'_>, cause: Error) -> Error {
+    let place = match clause.fields().next() {
+        Some(Ok((_, body))) => body.close,
+        _ => clause.close,
+    };
+    failed_at(query, key, place, cause)
+}
+
+pub(crate) fn failed_at(query: &str, key: &str, place: Location, cause: Error) -> Error {
+    let mut chain = std::iter::successors(Some(&cause), |error| error.cause());
+    let named = chain.find_map(|error| if let Error::Parsing { position, .. } = error { *position } else { None });
+    let (line, column) = named.unwrap_or(place);
+    Error::XContentParse { reason: format!("[{line}:{column}] [{query}] failed to parse field [{key}]"), cause: Some(Box::new(cause)) }
+}
+
+fn unsupported(query: &str, key: &str, value: &Node<'_>) -> Error {
+    parsing_at(value.place, format!("[{query}] query does not support [{key}]"))
+}
+
+/// A scalar as text.
+fn text_of(value: &Value) -> String {
+    match value {
+        Value::String(text) => text.clone(),
+        Value::Number(number) => match number.as_f64() {
+            Some(float) if number.is_f64() => tandem_common::json::java_double(float),
+            _ => number.to_string(),
+        },
+        other => other.to_string(),
+    }
+}
+
+fn text(value: &Node<'_>) -> Result<String> {
+    Ok(text_of(&value.to_value()?))
+}
+
+/// Parses an array of strings, or a single string.
+fn texts(query: &str, key: &str, value: &Node<'_>) -> Result<Vec<String>> {
+    if value.is_object() {
+        return Err(unsupported(query, key, value));
+    }
+    if !value.is_array() {
+        return Ok(vec![text(value)?]);
+    }
+    value.items().map(|item| text(item?)).collect()
+}
+
+fn number(value: &Node<'_>) -> Result<f64> {
+    let value = value.to_value()?;
+    match value.as_f64() {
+        Some(number) => Ok(number),
+        None => tandem_mapping::field_types::number_of_query(&text_of(&value)),
+    }
+}
+
+fn flag(value: &Node<'_>) -> Result<bool> {
+    value.flag()
+}
+
+fn flag_of(value: &Value) -> Result<bool> {
+    match value {
+        Value::Bool(flag) => Ok(*flag),
+        other => match text_of(other).as_str() {
+            "true" => Ok(true),
+            "false" => Ok(false),
+            text => Err(Error::illegal_argument(format!("Failed to parse value [{text}] as only [true] or [false] are allowed."))),
+        },
+    }
+}
+
+fn whole(value: &Node<'_>) -> Result<i64> {
+    let number = number(value)?;
+    Ok(number as i64)
+}
+
+/// Returns the single field of a query such as `{"term": {field: …}}`. Parses `boost` and `_name` into `common`.
+fn single_field<'b>(query: &str, body: &'b Node<'_>, common: &mut Common) -> Result<Option<(&'b str, &'b Node<'b>)>> {
+    let mut found: Option<(&str, &Node<'_>)> = None;
+    for field in body.fields() {
+        let (key, value) = field?;
+        // These two keys are query options, unless the value is an object: then they are field names.
+        if (key == "boost" || key == "_name") && !value.is_object() && common.take(key, value)? {
+            continue;
+        }
+        if let Some((first, _)) = found {
+            let reason = format!("[{query}] query doesn't support multiple fields, found [{first}] and [{key}]");
+            return Err(parsing_at(value.place, reason));
+        }
+        found = Some((key, value));
+    }
+    Ok(found)
+}

@@ -1,0 +1,84 @@
+//! `boosting`: the matches of one query, demoted where another matches too.
+
+use super::{Formula, FormulaQuery};
+use crate::explain::{Explainer, Explanation, describe, java_float, reaches};
+use crate::query::{Built, Common, Query, QueryBuilder, QueryContext, number, parsing_at, unsupported};
+use crate::scripts::Evaluate;
+use std::sync::Arc;
+use tandem_common::Result;
+use tandem_common::json::Node;
+use tandem_index::searcher::ShardSearcher;
+use tantivy::query::Scorer;
+use tantivy::{Score, SegmentReader};
+
+#[derive(Debug)]
+struct BoostingQuery {
+    positive: Query,
+    negative: Query,
+    negative_boost: Score,
+}
+
+pub(in crate::query) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
+    let (mut common, mut positive, mut negative, mut negative_boost) = (Common::new(), None, None, None);
+    for field in body.fields() {
+        let (key, value) = field?;
+        match (key, value.is_object()) {
+            ("positive", true) => positive = Some(Query::parse_at(value, depth + 1)?),
+            ("negative", true) => negative = Some(Query::parse_at(value, depth + 1)?),
+            ("negative_boost", false) => negative_boost = Some(number(value)? as Score).filter(|boost| *boost >= 0.0),
+            (_, false) if common.take(key, value)? => {}
+            _ => return Err(unsupported("boosting", key, value)),
+        }
+    }
+    let requires = |what: &str| parsing_at(body.close, format!("[boosting] query requires {what}'"));
+    common.builder(BoostingQuery {
+        positive: positive.ok_or_else(|| requires("'positive' query to be set"))?,
+        negative: negative.ok_or_else(|| requires("'negative' query to be set"))?,
+        negative_boost: negative_boost.ok_or_else(|| requires("'negative_boost' to be set to be a positive value"))?,
+    })
+}
+
+impl QueryBuilder for BoostingQuery {
+    fn name(&self) -> &'static str {
+        "boosting"
+    }
+
+    fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+        let (positive, negative) = (self.positive.build(context)?, self.negative.build(context)?);
+        Ok(FormulaQuery::of(context, positive, vec![negative], Arc::new(Demotion(self.negative_boost)), None))
+    }
+
+    fn children(&self) -> Vec<&Query> {
+        vec![&self.positive, &self.negative]
+    }
+}
+
+/// The score factor for documents that match the negative query, which is the formula's only filter.
+#[derive(Debug)]
+struct Demotion(Score);
+
+impl Formula for Demotion {
+    fn needs_score(&self) -> bool {
+        true
+    }
+
+    fn open(&self, _: &SegmentReader, mut filters: Vec<Box<dyn Scorer>>) -> Result<Evaluate> {
+        let factor = self.0;
+        Ok(Box::new(move |doc, score| Ok(f64::from(if reaches(&mut filters[0], doc) { score * factor } else { score }))))
+    }
+
+    fn describe(&self, query: &FormulaQuery, shard: &ShardSearcher) -> String {
+        let (positive, negative) = (describe(shard, &*query.inner), describe(shard, &*query.filters[0]));
+        format!("FunctionScoreQuery({positive}, scored by boost(queryboost(score({negative}))^{}))", java_float(self.0))
+    }
+
+    fn explain(&self, query: &FormulaQuery, at: Explainer<'_>, mut inner: Explanation) -> Result<Explanation> {
+        if query.filter_matches(0, at)? {
+            let factor = Explanation::new(self.0, format!("Matched boosting query score({})", describe(at.shard, &*query.filters[0])));
+            inner = Explanation::new(inner.value() * self.0, "product of:").with([inner, factor]);
+        }
+        let boost = (at.boost != 1.0).then(|| Explanation::new(at.boost, "boost"));
+        let description = format!("weight({}), {} of:", self.describe(query, at.shard), if boost.is_some() { "product" } else { "result" });
+        Ok(Explanation::new(inner.value() * at.boost, description).with(boost).with([inner]))
+    }
+}

@@ -1,0 +1,51 @@
+//! The catalogue of the functions of `function_score`.
+
+use super::decay::{self, Shape};
+use crate::explain::{Explainer, Explanation};
+use crate::query::QueryContext;
+use crate::scripts::Evaluate;
+use std::fmt::Debug;
+use tandem_common::json::Node;
+use tandem_common::{Error, Result};
+use tandem_index::searcher::ShardSearcher;
+use tantivy::{Score, SegmentReader};
+
+/// A parsed function.
+pub(super) trait FunctionBuilder: Debug + Send + Sync {
+    fn build(&self, context: &QueryContext<'_>) -> Result<Box<dyn Function>>;
+}
+
+/// A function for one shard.
+pub(super) trait Function: Debug + Send + Sync {
+    /// Whether it uses the score of the query.
+    fn needs_score(&self) -> bool {
+        false
+    }
+
+    fn open(&self, shard: &ShardSearcher, segment: &SegmentReader) -> Result<Evaluate>;
+
+    fn describe(&self) -> String;
+
+    /// Explains its `value` for a document. `label` shows its `_name`, and `query` explains the score of the query.
+    fn explain(&self, at: Explainer<'_>, value: Score, label: &str, query: &Explanation) -> Result<Explanation>;
+}
+
+pub(super) fn parse(name: &str, body: &Node<'_>) -> Result<Box<dyn FunctionBuilder>> {
+    match name {
+        "exp" => decay::parse(Shape::Exp, body),
+        "field_value_factor" => super::field_value_factor::parse(body),
+        "gauss" => decay::parse(Shape::Gauss, body),
+        "linear" => decay::parse(Shape::Linear, body),
+        "random_score" => super::random_score::parse(body),
+        "script_score" => super::script_score::parse_function(body),
+        _ => {
+            let (line, column) = body.place;
+            Err(Error::Parsing {
+                // OpenSearch reports an unknown query, and names the function only in the cause.
+                reason: "unknown query [function_score] did you mean any of [random_score, script_score]?".to_owned(),
+                position: Some(body.place),
+                cause: Some(Box::new(Error::NamedObjectNotFound { reason: format!("[{line}:{column}] unknown field [{name}]") })),
+            })
+        }
+    }
+}

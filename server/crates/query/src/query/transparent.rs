@@ -1,0 +1,169 @@
+//! Wrappers of tantivy queries whose contents can be inspected.
+//!
+//! The matches of a query can often be read from term dictionaries and doc values without running it. tantivy's own wrappers hide their
+//! inner query. These expose it, and turn into tantivy's when they run.
+
+use super::Built;
+use super::excluded::Excluded;
+use super::glob::Glob;
+use super::scoring::{FeatureQuery, FormulaQuery};
+use super::similarity::Rescored;
+use super::text::FieldScored;
+use std::ops::Bound;
+use std::sync::Arc;
+use tantivy::query::{BooleanQuery, BoostQuery, ConstScoreQuery, EnableScoring, Occur, Query as IndexQuery, RangeQuery, TermQuery, Weight};
+use tantivy::schema::Field;
+use tantivy::{Score, Term};
+
+/// Strips the wrappers that only change scores, and returns the query that decides the matches.
+pub(crate) fn matching(query: &dyn IndexQuery) -> &dyn IndexQuery {
+    let inner = if let Some(constant) = query.downcast_ref::<Constant>() {
+        &constant.inner
+    } else if let Some(boosted) = query.downcast_ref::<Boosted>() {
+        &boosted.inner
+    } else if let Some(Excluded(inner)) = query.downcast_ref::<Excluded>() {
+        inner
+    } else if let Some(scored) = query.downcast_ref::<FieldScored>() {
+        &scored.inner
+    } else if let Some(rescored) = query.downcast_ref::<Rescored>() {
+        &rescored.inner
+    } else if let Some(feature) = query.downcast_ref::<FeatureQuery>() {
+        &feature.present
+    } else {
+        return query;
+    };
+    matching(&**inner)
+}
+
+/// A query whose every hit scores the same.
+#[derive(Clone, Debug)]
+pub(crate) struct Constant {
+    pub(crate) inner: Arc<dyn IndexQuery>,
+    pub(crate) score: Score,
+}
+
+impl Constant {
+    pub(super) fn of(inner: Built, score: Score) -> Built {
+        Box::new(Constant { inner: Arc::from(inner), score })
+    }
+}
+
+impl IndexQuery for Constant {
+    fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
+        ConstScoreQuery::new(self.inner.box_clone(), self.score).weight(scoring)
+    }
+
+    fn query_terms<'a>(&'a self, visitor: &mut dyn FnMut(&'a Term, bool)) {
+        self.inner.query_terms(visitor);
+    }
+}
+
+/// A query whose scores are multiplied.
+#[derive(Clone, Debug)]
+pub(crate) struct Boosted {
+    pub(crate) inner: Arc<dyn IndexQuery>,
+    pub(crate) boost: Score,
+}
+
+impl Boosted {
+    pub(super) fn of(inner: Built, boost: Score) -> Built {
+        match inner.downcast::<FormulaQuery>() {
+            Ok(mut formula) => {
+                formula.boost *= boost;
+                formula
+            }
+            Err(inner) => Box::new(Boosted { inner: Arc::from(inner), boost }),
+        }
+    }
+}
+
+impl IndexQuery for Boosted {
+    fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
+        if !scoring.is_scoring_enabled() {
+            return self.inner.weight(scoring);
+        }
+        if let Some(feature) = self.inner.downcast_ref::<FeatureQuery>() {
+            return Ok(feature.boosted_weight(self.boost));
+        }
+        // tantivy skips non-competitive documents only for a term query or a disjunction of them, and not if a boost wraps it.
+        let boosted = |query: &dyn IndexQuery| Box::new(BoostQuery::new(query.box_clone(), self.boost)) as Built;
+        if self.inner.is::<TermQuery>() {
+            return BooleanQuery::with_minimum_required_clauses(vec![(Occur::Should, boosted(&*self.inner))], 0).weight(scoring);
+        }
+        if let Some(boolean) = self.inner.downcast_ref::<BooleanQuery>() {
+            let clauses = boolean.clauses().iter().map(|(occur, clause)| (*occur, boosted(&**clause))).collect();
+            return BooleanQuery::with_minimum_required_clauses(clauses, boolean.get_minimum_number_should_match()).weight(scoring);
+        }
+        boosted(&*self.inner).weight(scoring)
+    }
+
+    fn query_terms<'a>(&'a self, visitor: &mut dyn FnMut(&'a Term, bool)) {
+        self.inner.query_terms(visitor);
+    }
+}
+
+/// The terms of a field that match a pattern.
+#[derive(Clone, Debug)]
+pub(crate) struct Fitting {
+    pub(crate) field: Field,
+    pub(crate) glob: Glob,
+    /// The equivalent tantivy query.
+    pub(crate) inner: Arc<dyn IndexQuery>,
+}
+
+impl IndexQuery for Fitting {
+    fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
+        self.inner.weight(scoring)
+    }
+}
+
+/// A range of values in one field, with at least one bound.
+#[derive(Clone, Debug)]
+pub(crate) struct Between {
+    pub(crate) lower: Bound<Term>,
+    pub(crate) upper: Bound<Term>,
+}
+
+impl Between {
+    pub(super) fn new(lower: Bound<Term>, upper: Bound<Term>) -> Self {
+        Between { lower, upper }
+    }
+}
+
+impl IndexQuery for Between {
+    fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
+        RangeQuery::new(self.lower.clone(), self.upper.clone()).weight(scoring)
+    }
+}
+
+/// Scores the best of its matching clauses, plus `tie_breaker` times the others.
+#[derive(Clone, Debug)]
+pub(crate) struct DisMax {
+    pub(crate) clauses: Vec<Arc<dyn IndexQuery>>,
+    pub(crate) tie_breaker: Score,
+    /// Whether the clauses are terms with blended frequencies, as in Lucene's `BlendedTermQuery`.
+    pub(crate) is_blended: bool,
+}
+
+impl DisMax {
+    pub(super) fn blended(terms: Vec<Built>, tie_breaker: Score) -> Built {
+        Box::new(DisMax { clauses: terms.into_iter().map(Arc::from).collect(), tie_breaker, is_blended: true })
+    }
+
+    pub(super) fn of(clauses: Vec<Built>, tie_breaker: Score) -> Built {
+        // tantivy drops the score of a bare `AllQuery` beside other clauses.
+        let counted = |clause: Built| if clause.is::<tantivy::query::AllQuery>() { Constant::of(clause, 1.0) } else { clause };
+        Box::new(DisMax { clauses: clauses.into_iter().map(counted).map(Arc::from).collect(), tie_breaker, is_blended: false })
+    }
+}
+
+impl IndexQuery for DisMax {
+    fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
+        let clauses = self.clauses.iter().map(|clause| clause.box_clone()).collect();
+        tantivy::query::DisjunctionMaxQuery::with_tie_breaker(clauses, self.tie_breaker).weight(scoring)
+    }
+
+    fn query_terms<'a>(&'a self, visitor: &mut dyn FnMut(&'a Term, bool)) {
+        self.clauses.iter().for_each(|clause| clause.query_terms(visitor));
+    }
+}

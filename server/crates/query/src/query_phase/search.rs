@@ -1,0 +1,265 @@
+//! Chooses the cheapest strategy for finding the top docs of a shard, and runs it.
+
+use super::ranking::Ranking;
+use super::{QueryResult, Selection, TopDoc, counted, segments};
+use crate::deadline::Deadline;
+use crate::filter::{Filter, Order, Segment, SegmentContext, count_matches};
+use crate::query::QueryContext;
+use crate::sort::key_reader::KeyReader;
+use crate::sort::keys::index_error;
+use crate::sort::search_after::keys_after;
+use crate::threads::score_all;
+use crate::top_docs::collect::{Best, Candidate, SegmentCollector};
+use crate::top_docs::constant::same_score;
+use crate::top_docs::first::{first_sequenced, sequenced_after};
+use crate::top_docs::scored::{Scored, SplitQuery};
+use crate::top_docs::sorted::Sorting;
+use crate::{SearchSource, SortSpec, TrackTotalHits};
+use tandem_common::Result;
+use tandem_index::columns::seq_no_of;
+use tantivy::query::{EnableScoring, Weight};
+use tantivy::{DocSet, Score, TERMINATED};
+
+/// Why collecting ended before the last document.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Ended {
+    TimedOut,
+    Enough,
+}
+
+/// A search on one shard.
+pub(super) struct Search<'c> {
+    context: &'c QueryContext<'c>,
+    source: &'c SearchSource,
+    selection: &'c Selection,
+    ranking: Ranking<'c>,
+    needs_scores: bool,
+    /// The score of every match, if they do not differ or are not needed.
+    same_score: Option<Score>,
+    total: u64,
+    max_score: Option<Score>,
+    ended: Option<Ended>,
+    deadline: &'c Deadline,
+}
+
+impl<'c> Search<'c> {
+    pub(super) fn new(
+        context: &'c QueryContext<'c>,
+        source: &'c SearchSource,
+        selection: &'c Selection,
+        index_sort: &'c [SortSpec],
+        deadline: &'c Deadline,
+    ) -> Result<Self> {
+        let mut ranking = Ranking::new(context, source)?;
+        let uses_scores = source.track_scores || ranking.needs_scores();
+        let needs_scores = (source.from() + source.size() > 0 && uses_scores) || source.min_score.is_some();
+        let same_score = if needs_scores { same_score(&*selection.unsliced) } else { Some(0.0) };
+        // Ties follow the index sort, except where that would prevent dynamic pruning by score.
+        if !index_sort.is_empty() && (!ranking.by_score || (same_score.is_some() && source.search_after.is_none())) {
+            ranking.follow(context, index_sort)?;
+        }
+        if let Some(last) = source.scroll.as_ref().and_then(|cursor| cursor.after.as_ref()) {
+            ranking.resume(context, last)?;
+        }
+        Ok(Search { context, source, selection, ranking, needs_scores, same_score, total: 0, max_score: None, ended: None, deadline })
+    }
+
+    /// Whether matches that cannot be among the top docs need not be visited.
+    fn may_skip(&self) -> bool {
+        self.source.min_score.is_none() && self.source.terminate_after == 0
+    }
+
+    /// Returns the best `limit` matches, best first.
+    pub(super) fn top_docs(&mut self, limit: usize) -> Result<Vec<TopDoc>> {
+        let may_skip = self.may_skip();
+        let is_top_by_score = self.ranking.by_score && self.source.search_after.is_none();
+        let mut top_docs = match self.same_score {
+            Some(score) if may_skip && (is_top_by_score || !self.ranking.needs_scores()) => self.unscored(score, limit)?,
+            // All pages of a scroll use the same strategy, because another strategy may round a sum of scores differently.
+            None if may_skip && is_top_by_score && self.source.scroll.is_none() => self.scored(limit)?,
+            _ => self.scan(|_| Ok(Best::new(limit)))?,
+        };
+        self.ranking.sort(&mut top_docs);
+        top_docs.truncate(limit);
+        Ok(top_docs)
+    }
+
+    /// Whether the order of the matches does not depend on scores, so that [`Search::sorted`] applies.
+    pub(super) fn is_sorted_by_fields(&self) -> bool {
+        self.may_skip() && self.same_score.is_some() && !self.ranking.needs_scores() && !self.ranking.by_score
+    }
+
+    /// As [`Search::scan`], but skips the blocks in which a collector would keep nothing.
+    pub(super) fn sorted<C: SegmentCollector>(&mut self, open: impl Fn(SegmentContext<'_>) -> Result<C>) -> Result<Vec<TopDoc>> {
+        let mut top_docs = self.with_same_score(self.same_score.unwrap_or_default(), Order::Any, |search, segments| {
+            search.sorting().collect_each(search.context, segments, search.deadline, open)
+        })?;
+        self.ranking.sort(&mut top_docs);
+        Ok(top_docs)
+    }
+
+    pub(super) fn finish(self, top_docs: Vec<TopDoc>) -> QueryResult {
+        let (total, relation) = counted(self.source.track_total_hits(), self.total);
+        QueryResult {
+            total,
+            relation,
+            max_score: self.max_score.filter(|_| self.source.shows_max_score()),
+            top_docs: top_docs.into_iter().map(|top_doc| top_doc.trimmed_for(self.source)).collect(),
+            timed_out: self.deadline.was_over(),
+            terminated_early: self.ended == Some(Ended::Enough),
+            ..QueryResult::nothing()
+        }
+    }
+
+    /// Returns the count beyond which the total need not be exact.
+    fn count_limit(&self) -> u64 {
+        match self.source.track_total_hits() {
+            TrackTotalHits::Exact => u64::MAX,
+            TrackTotalHits::Off => 0,
+            TrackTotalHits::UpTo(limit) => limit,
+        }
+    }
+
+    /// Finds the top docs when all matches have the same score, so that most can be skipped.
+    fn unscored(&mut self, score: Score, limit: usize) -> Result<Vec<TopDoc>> {
+        let is_first = self.ranking.by_score && self.ranking.after.is_none();
+        self.with_same_score(score, if is_first { Order::Ascending } else { Order::Any }, |search, segments| {
+            let Search { context, source, ranking, deadline, .. } = search;
+            match source.scroll.as_ref().and_then(|cursor| cursor.after.as_ref()) {
+                _ if limit == 0 => Ok(Vec::new()),
+                Some(last) if ranking.by_score || ranking.by_seq_no => sequenced_after(segments, last.seq_no, limit, deadline),
+                _ if is_first => first_sequenced(segments, limit, deadline),
+                _ => search.sorting().find(context, segments, limit, deadline),
+            }
+        })
+    }
+
+    fn sorting(&self) -> Sorting<'_, 'c> {
+        Sorting { keys: &self.ranking.keys, after: self.ranking.after.as_deref() }
+    }
+
+    /// Counts the matches, and returns the candidates of `find` as top docs with this score.
+    fn with_same_score(
+        &mut self,
+        score: Score,
+        order: Order,
+        find: impl FnOnce(&Self, &mut [Segment<'_>]) -> Result<Vec<Candidate>>,
+    ) -> Result<Vec<TopDoc>> {
+        let filter = self.selection.filter(self.context.shard)?;
+        let mut segments = segments(self.context.shard, &filter, order);
+        // `max_score` is reported even past the last page, which requires knowing whether anything matches.
+        if self.count_limit() > 0 || (self.needs_scores && self.source.search_after.is_some()) {
+            self.total = count_matches(&mut segments, self.count_limit(), self.deadline)?;
+        }
+        let found = if self.deadline.was_over() { None } else { self.deadline.attempt(|| find(self, &mut segments))? };
+        let mut candidates = found.unwrap_or_default();
+        self.max_score = (self.total > 0 || !candidates.is_empty()).then_some(score);
+        candidates.iter_mut().for_each(|candidate| candidate.score = score);
+        let mut top_docs = Vec::with_capacity(candidates.len());
+        for place in SegmentContext::all(self.context.shard) {
+            let mut own = candidates.iter().filter(|candidate| candidate.segment == place.ord).peekable();
+            if own.peek().is_some() {
+                let readers = self.ranking.readers(self.context, place.segment)?;
+                top_docs.extend(own.map(|candidate| TopDoc::of(candidate, &readers)));
+            }
+        }
+        Ok(top_docs)
+    }
+
+    /// Finds the top docs by score.
+    fn scored(&mut self, limit: usize) -> Result<Vec<TopDoc>> {
+        let filter = self.selection.filter(self.context.shard)?;
+        let best = if filter.is_known() {
+            self.pruned(&filter, limit)?
+        } else {
+            let found = score_all(self.context.shard, self.selection.query(), limit, self.deadline)?;
+            self.total = found.total;
+            found.best
+        };
+        let candidates = best.into_candidates();
+        self.max_score = candidates.iter().map(|candidate| candidate.score).reduce(Score::max);
+        Ok(candidates.iter().map(|candidate| TopDoc::of(candidate, &[KeyReader::Score])).collect())
+    }
+
+    /// Counts the matches with `filter`, so that scoring can skip those that are not competitive.
+    fn pruned(&mut self, filter: &Filter, limit: usize) -> Result<Best> {
+        let shard = self.context.shard;
+        let mut segments = segments(shard, filter, Order::Ascending);
+        self.total = count_matches(&mut segments, self.count_limit(), self.deadline)?;
+        if self.deadline.was_over() {
+            return Ok(Best::new(limit));
+        }
+        let split = SplitQuery::of(shard, self.selection.query())?;
+        let mut scored = Scored::new(shard, &split, limit, self.deadline)?;
+        let filter_leads = split.filter_should_lead(&mut segments, (self.total <= self.count_limit()).then_some(self.total))?;
+        for segment in segments.iter_mut().take_while(|_| !self.deadline.was_over()) {
+            self.deadline.attempt(|| if filter_leads { scored.among(segment) } else { scored.leading(segment.place) })?;
+        }
+        Ok(scored.best)
+    }
+
+    /// Visits every match. Returns what the collector of each segment has kept, best first.
+    pub(super) fn scan<C: SegmentCollector>(&mut self, open: impl Fn(SegmentContext<'_>) -> Result<C>) -> Result<Vec<TopDoc>> {
+        (self.total, self.ended) = (0, (self.source.terminate_after < 0).then_some(Ended::Enough));
+        let searcher = &self.context.shard.searcher;
+        let scoring = match self.needs_scores {
+            true => EnableScoring::enabled_from_searcher(searcher),
+            false => EnableScoring::disabled_from_searcher(searcher),
+        };
+        let weight = self.selection.query().weight(scoring).map_err(index_error)?;
+        let mut top_docs = Vec::new();
+        for place in SegmentContext::all(self.context.shard) {
+            if self.ended.is_some() || self.deadline.was_over() {
+                break;
+            }
+            let (readers, mut collector) = (self.ranking.readers(self.context, place.segment)?, open(place)?);
+            let deadline = self.deadline;
+            self.ended =
+                deadline.attempt(|| self.scan_segment(&*weight, place, &readers, &mut collector))?.unwrap_or(Some(Ended::TimedOut));
+            top_docs.extend(collector.finish().iter().map(|candidate| TopDoc::of(candidate, &readers)));
+        }
+        self.ranking.sort(&mut top_docs);
+        Ok(top_docs)
+    }
+
+    fn scan_segment(
+        &mut self,
+        weight: &dyn Weight,
+        place: SegmentContext<'_>,
+        readers: &[KeyReader],
+        collector: &mut impl SegmentCollector,
+    ) -> Result<Option<Ended>> {
+        let after = keys_after(&self.ranking.keys, readers, self.ranking.after.as_deref())?;
+        let seq_nos = place.view.numbers(place.segment, "_seq_no")?;
+        let enough = u64::try_from(self.source.terminate_after).ok().filter(|count| *count > 0).unwrap_or(u64::MAX);
+        let mut scorer = weight.scorer(place.segment, 1.0).map_err(index_error)?;
+        for visited in 0_usize.. {
+            let doc = if visited == 0 { scorer.doc() } else { scorer.advance() };
+            if doc == TERMINATED {
+                break;
+            }
+            if self.deadline.ends_at_document() {
+                return Ok(Some(Ended::TimedOut));
+            }
+            if place.segment.is_deleted(doc) {
+                continue;
+            }
+            let score = if self.needs_scores { scorer.score() } else { 0.0 };
+            if self.source.min_score.is_some_and(|min| score < min) {
+                continue;
+            }
+            // Report early termination only if there is another match.
+            if self.total >= enough {
+                return Ok(Some(Ended::Enough));
+            }
+            self.total += 1;
+            self.max_score = Some(self.max_score.map_or(score, |max| max.max(score)));
+            let keys = self.ranking.keys_of(readers, doc, score, collector.worst_key_for(doc)?);
+            // Hits up to and including the `after` values belong to earlier pages.
+            if let Some(keys) = keys.filter(|keys| after.as_ref().is_none_or(|after| keys > after)) {
+                collector.collect(Candidate { keys, seq_no: seq_no_of(seq_nos.as_deref(), doc), segment: place.ord, doc, score });
+            }
+        }
+        Ok(None)
+    }
+}

@@ -1,0 +1,139 @@
+//! Document- and field-level security: turns a user's rules into the searcher that shows only what they allow.
+
+use super::filter::{Filter, Order, SegmentContext};
+use super::query::join::level;
+use super::query::{Query, QueryContext, without_nested};
+use super::resolved::Resolved;
+use super::source::SearchSource;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use std::sync::Arc;
+use tandem_common::env::clock;
+use tandem_common::security::Restrictions;
+use tandem_common::{Error, Result, Settings, log};
+use tandem_index::columns::BLOCK;
+use tandem_index::searcher::{FieldRules, ShardSearcher, Shown};
+use tantivy::{DocId, TERMINATED};
+
+/// The restrictions of a user's roles on one index, with the documents and scripts that their queries refer to. Sent with each shard
+/// request.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Restriction {
+    /// The rules.
+    pub rules: Arc<Restrictions>,
+    /// The documents and stored scripts that the queries name.
+    pub resolved: Arc<Resolved>,
+}
+
+impl Restriction {
+    /// Returns a search for the documents that the rules make visible.
+    ///
+    /// # Errors
+    /// A query cannot be parsed.
+    pub fn search_of(rules: &Restrictions) -> Result<SearchSource> {
+        let query = match rules.dls.as_slice() {
+            [] => Query::match_all(),
+            [only] => Query::parse(only)?,
+            several => Query::parse(&json!({"bool": {"should": several}}))?,
+        };
+        Ok(SearchSource { query: Some(query), ..SearchSource::default() })
+    }
+
+    /// Returns the error for rules that cannot be applied. The cause is only logged, because it may quote a rule or a hidden value.
+    pub fn failed(cause: Error) -> Error {
+        if cause.is_retryable() {
+            return cause;
+        }
+        log::warn!(%cause, "cannot apply the document or field rules of a role");
+        Error::named("security_exception", 500, "Error while evaluating DLS/FLS privileges")
+    }
+
+    /// Returns the compiled field rules, if there are any.
+    ///
+    /// # Errors
+    /// The field rules are invalid.
+    pub fn field_rules(&self) -> Result<Option<FieldRules>> {
+        FieldRules::of(&self.rules).map_err(Self::failed)
+    }
+
+    /// Returns a cache key that is equal for equivalent restrictions.
+    pub fn key(&self) -> String {
+        json!(self).to_string()
+    }
+
+    /// Returns a searcher on `shard` that exposes only what the rules allow. Blocking.
+    ///
+    /// # Errors
+    /// A rule is invalid, or does not fit the mapping.
+    pub fn apply(&self, shard: &ShardSearcher, settings: &Settings) -> Result<ShardSearcher> {
+        let (mut key, now_millis) = (self.key(), clock::wall_millis());
+        shard.aliases.iter().for_each(|alias| key.extend([",", alias.as_str()]));
+        // A rule may name a derived field, whose definition changes without a refresh.
+        key.push_str(&serde_json::json!(shard.derived).to_string());
+        if self.rules.dls.iter().any(|query| mentions_now(&query.to_string())) {
+            key.push_str(&(now_millis / 1_000).to_string());
+        }
+        shard.restrict(&key, &|| self.shown(shard, settings, now_millis)).map_err(Self::failed)
+    }
+
+    /// Computes the visible documents and fields. The rules' queries see every field, so that a rule can depend on a hidden field.
+    fn shown(&self, shard: &ShardSearcher, settings: &Settings, now_millis: i64) -> Result<Shown> {
+        let fields = FieldRules::of(&self.rules)?;
+        let mut hidden_paths = Vec::new();
+        if let Some(rules) = &fields {
+            hidden_paths = shard.schema.mapping().nested_paths();
+            if !hidden_paths.is_empty() {
+                let narrowed = rules.narrow(shard.schema.mapping());
+                hidden_paths.retain(|path| !narrowed.is_nested(path));
+            }
+        }
+        // Rules refer to an index by its local name, not by `cluster:index`.
+        let mut whole = shard.clone();
+        whole.shard.index = shard.shard.index.rsplit(':').next().unwrap_or_default().to_owned();
+        let search = SearchSource { resolved: Arc::clone(&self.resolved), ..Self::search_of(&self.rules)? };
+        let context = QueryContext::of(&whole, settings, now_millis, &search);
+        let query = search.query.as_ref().unwrap_or(&Query::match_all()).build_on_shard(&context)?;
+        let filter = Filter::of(&whole, &*without_nested(&context, query))?.cacheable();
+        let live = SegmentContext::all(&whole).map(|place| live_documents(&filter, place, &hidden_paths)).collect::<Result<_>>()?;
+        context.failure.check()?;
+        let Restrictions { dls, fls, masked_fields, salt } = &*self.rules;
+        Ok(Shown {
+            live,
+            hides_documents: !dls.is_empty() || !hidden_paths.is_empty(),
+            fields: fields.map(|rules| (rules, json!([fls, masked_fields, salt]).to_string())),
+        })
+    }
+}
+
+/// Whether `now` occurs as a word.
+fn mentions_now(text: &str) -> bool {
+    text.split(|letter: char| !letter.is_alphanumeric()).any(|word| word == "now")
+}
+
+/// Returns a bit for each root document that matches, and for its nested documents outside `hidden_paths`.
+fn live_documents(filter: &Filter, place: SegmentContext<'_>, hidden_paths: &[String]) -> Result<Vec<u64>> {
+    let documents = place.segment.max_doc() as usize;
+    let (mut matches, mut words) = (filter.open(place, Order::Ascending)?, Vec::with_capacity(documents.div_ceil(64)));
+    for block in 0..documents.div_ceil(BLOCK) {
+        words.extend(matches.block(block)?);
+    }
+    words.truncate(documents.div_ceil(64));
+    if place.shard.schema.nested().is_none() {
+        return Ok(words);
+    }
+    let bit = |doc: DocId| (doc as usize / 64, 1_u64 << (doc % 64));
+    let roots = level(place.shard, place.segment, None)?;
+    let hidden = hidden_paths.iter().map(|path| level(place.shard, place.segment, Some(path))).collect::<Result<Vec<_>>>()?;
+    // Nested documents precede their root.
+    let (mut first, mut root) = (0, roots.next(0));
+    while root != TERMINATED {
+        let (at, mask) = bit(root);
+        if words[at] & mask != 0 {
+            for (at, mask) in (first..root).filter(|doc| !hidden.iter().any(|level| level.has(*doc))).map(bit) {
+                words[at] |= mask;
+            }
+        }
+        (first, root) = (root + 1, roots.next(root + 1));
+    }
+    Ok(words)
+}

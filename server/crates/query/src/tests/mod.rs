@@ -1,0 +1,7 @@
+//! Tests of whole searches on small indices.
+
+pub(crate) mod fast_paths;
+pub(crate) mod field_types;
+pub(crate) mod paging;
+pub(crate) mod pruning;
+pub(crate) mod searches;

@@ -1,0 +1,41 @@
+//! Tells whether anything was written in the cluster between two times, at a cost that does not grow with the number of shards.
+
+use super::CcrServices;
+use super::questions::{CcrAnswer, CcrQuestion};
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
+use std::time::Duration;
+use tandem_action::ask::ask;
+use tandem_common::{Action, Context, Subject};
+use tandem_state::ClusterState;
+
+const ACTION: Action = Action("internal:replication/activity");
+/// The timeout for asking a node. It is short, because callers can do without the answer.
+const ASK_LIMIT: Duration = Duration::from_millis(200);
+
+/// Returns a fingerprint of `state` and of the activity of its data nodes. Between two calls with the same result, the cluster state was
+/// the same, no global checkpoint of a primary has advanced, and no write has waited for a follower.
+///
+/// Returns `None` if a node does not answer, or runs an older release.
+#[tandem_common::boxed]
+pub(crate) async fn of_cluster(services: &CcrServices, state: &ClusterState) -> Option<u64> {
+    let context = Context::with_timeout(Subject::Node, ACTION, ASK_LIMIT);
+    let mut asked = Vec::new();
+    for node in state.nodes.values().filter(|node| node.is_data()) {
+        asked.push(ask::<CcrQuestion>(services, &context, &node.id, CcrQuestion::Activity, ASK_LIMIT));
+    }
+    let mut of_nodes = Vec::with_capacity(asked.len());
+    for answer in futures::future::try_join_all(asked).await.ok()? {
+        let CcrAnswer::Activity(of_node) = answer else { return None };
+        of_nodes.push(of_node);
+    }
+    Some(fingerprint((state.version, of_nodes)))
+}
+
+/// Returns a fingerprint of the activity of this process.
+pub(crate) fn of_node(services: &CcrServices) -> u64 {
+    fingerprint((services.cluster.local_node().session.0, services.indices.events().checkpoints(), services.history.confirmations.waits()))
+}
+
+fn fingerprint(value: impl Hash) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::default().hash_one(value)
+}

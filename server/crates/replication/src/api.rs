@@ -1,0 +1,534 @@
+//! The replication API for one index: start, stop, pause, resume, update, status.
+
+use super::follower::metadata;
+use super::groups::refuse_member;
+pub use super::status::{BootstrapDetails, Lag, LeaderContact, ReplicationStatus, ShardStatus, StatusDetails, SyncingDetails, status};
+use super::status::{describe_request, lease_of, shard_ref};
+use super::synchronous;
+use super::{CcrServices, leader, names, overrides, resync, roles};
+use std::time::Duration;
+use tandem_action::admin::create_index;
+use tandem_action::ask::ask;
+use tandem_action::questions::{NodeQuestion, figures};
+use tandem_analysis::AnalyzerRegistry;
+use tandem_common::env::{clock, rng};
+use tandem_common::log;
+use tandem_common::planted::{self, Bug};
+use tandem_common::settings::catalogue::{BLOCK_START, LEADER_INDEX, warnings};
+use tandem_common::{Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SeqNo, Settings};
+use tandem_proto::history as wire;
+use tandem_state::command::{
+    ChangeOverrides, Command, CreateIndex, PauseReplication, ResumeReplication, StartReplication, StopReplication,
+};
+use tandem_state::{
+    ClusterState, IndexMetadata, IndexOrigin, IndexState, ReplicationEntry, ReplicationState, UseRoles, index_names, resolve,
+    settings as index_settings,
+};
+
+/// The timeout for one request to the leader.
+const ASK_LIMIT: Duration = Duration::from_secs(10);
+/// The timeout for releasing a retention lease. An unreachable leader must not hold up a stop.
+const RELEASE_LIMIT: Duration = Duration::from_secs(2);
+/// The maximum attempts to release a lease. An idle connection may have broken, and a retry uses another.
+const RELEASE_ATTEMPTS: usize = 3;
+/// The delay between those attempts.
+const RELEASE_PAUSE: Duration = Duration::from_millis(50);
+/// How long a start waits for the shards.
+const START_LIMIT: Duration = Duration::from_secs(30);
+/// How long a pause waits for a bootstrap to complete.
+const BOOTSTRAP_WAIT: Duration = Duration::from_secs(5);
+/// How long to wait for a newer cluster state before looking up a moved primary again.
+const MOVED_WAIT: Duration = Duration::from_millis(50);
+
+/// An `indices:admin/plugins/replication/index/start` request. The REST layer has checked the shape of the body.
+#[derive(Clone, Debug, Default)]
+pub struct StartRequest {
+    /// The follower index.
+    pub follower_index: String,
+    /// The connection alias; `None` when absent.
+    pub leader_alias: Option<String>,
+    /// The leader index; `None` when absent.
+    pub leader_index: Option<String>,
+    /// Whether `use_roles` has only one of its two roles.
+    pub half_roles: bool,
+    /// The roles of `use_roles`, if it has both.
+    pub roles: Option<UseRoles>,
+    /// Settings that override the leader's.
+    pub settings: Settings,
+    /// Whether to respond only after the bootstrap or delta resync completes.
+    pub wait_for_restore: bool,
+    /// The key of the auto-follow rule that made the request, if any.
+    pub rule: Option<String>,
+}
+
+/// Starts replication. Creates the replication entry and the follower index atomically; the bootstrap runs in the background. An existing
+/// index that shares history with the leader gets a delta resync instead.
+///
+/// # Errors
+/// In the order of the checks: missing parameters, names, roles, the alias, the leader index, blocks, the follower index,
+/// overrides.
+#[tandem_common::boxed]
+pub async fn start(services: &CcrServices, context: &Context, mut request: StartRequest) -> Result<()> {
+    let (alias, leader) = checked_names(&request)?;
+    request.roles = roles::to_store(services, context, request.roles.take())?;
+    roles::require_start(services, context, request.roles.as_ref(), &request.follower_index)?;
+    let (answer, described) = ask_leader(services, context, &request, &alias, &leader).await?;
+    overrides::refuse_files(&request.settings)?;
+    let state = services.cluster.state();
+    resolve::refuse_read_only(&state)?;
+    if BLOCK_START.get(&state) {
+        return Err(Error::Forbidden { reason: "[FORBIDDEN] Replication START block is set".into() });
+    }
+    overrides::refuse_other_shards(&request.settings, &described)?;
+    context.warnings.extend(warnings(&request.settings));
+    let starting = Context::with_timeout(context.subject.clone(), context.action, START_LIMIT);
+    let restored = if state.indices.contains_key(&request.follower_index) {
+        let leader = resync::Leader { alias: &alias, answer: &answer, index: &described, roles: request.roles.as_ref() };
+        resync::start(services, context, &request, &leader).await?;
+        !request.wait_for_restore || resync::wait_for_deltas(services, &starting, &request.follower_index).await
+    } else {
+        overrides::check(&request.settings)?;
+        let command = new_follower(&state, &request, alias, leader, answer, &described);
+        super::analysis::check_follower(services, context, &described, &request.settings).await?;
+        let uuid = command.index.uuid.clone();
+        services.cluster.submit(context, Command::StartReplication(Box::new(command))).await?;
+        !request.wait_for_restore || create_index::wait_for_copies(services, &starting, &uuid, 1).await
+    };
+    if restored { Ok(()) } else { Err(Error::IllegalState { reason: "Timed out when waiting for persistent task after 30s".into() }) }
+}
+
+/// Fetches the metadata of the leader index and checks that it can be followed. The leader checks the user of `context` too.
+pub(crate) async fn ask_leader(
+    services: &CcrServices,
+    context: &Context,
+    request: &StartRequest,
+    alias: &str,
+    leader: &str,
+) -> Result<(wire::DescribeIndexResponse, IndexMetadata)> {
+    let state = services.cluster.state();
+    let remote = services.remotes.get(&state, alias)?;
+    let (role, user) = (roles::leader_role(request.roles.as_ref()), roles::user_of(context)?);
+    let answer = remote.describe_index(wire::DescribeIndexRequest { index: leader.to_owned(), role, user }, ASK_LIMIT).await?;
+    let mut described = leader::metadata_of(&answer)?;
+    check_leader(&state, alias, leader, &answer, &described, request)?;
+    roles::drop_foreign_aliases(services, request.roles.as_ref(), &request.follower_index, &mut described);
+    Ok((answer, described))
+}
+
+/// Builds the command that creates the follower index.
+pub(crate) fn new_follower(
+    state: &ClusterState,
+    request: &StartRequest,
+    alias: String,
+    leader: String,
+    answer: wire::DescribeIndexResponse,
+    described: &IndexMetadata,
+) -> StartReplication {
+    let mut index = follower_index(request, &alias, &leader, described);
+    // Drop aliases that collide with a local index name, as later metadata syncs do.
+    index.aliases.retain(|alias, _| !state.indices.contains_key(alias));
+    StartReplication {
+        roles: request.roles.clone(),
+        leader_policy: leader_policy(state, &answer),
+        follower_index: request.follower_index.clone(),
+        leader_alias: alias,
+        leader_index: leader,
+        leader_uuid: described.uuid.clone(),
+        leader_cluster: answer.cluster_uuid,
+        taken_over: metadata::versions(described),
+        overrides: request.settings.clone(),
+        index,
+        replaces: None,
+        rule: request.rule.clone(),
+    }
+}
+
+/// Returns the policy of the leader index, if every node can store it.
+pub(crate) fn leader_policy(state: &ClusterState, answer: &wire::DescribeIndexResponse) -> Option<String> {
+    (state.feature_level >= 4 && !answer.policy.is_empty()).then(|| answer.policy.clone())
+}
+
+fn checked_names(request: &StartRequest) -> Result<(String, String)> {
+    let (Some(alias), Some(leader)) = (&request.leader_alias, &request.leader_index) else {
+        let missing: Vec<&str> = [("leader_alias", &request.leader_alias), ("leader_index", &request.leader_index)]
+            .into_iter()
+            .filter(|(_, value)| value.is_none())
+            .map(|(name, _)| name)
+            .collect();
+        return Err(Error::invalid_request(format!("Mandatory params [{}] are missing for the request", missing.join(", "))));
+    };
+    let reasons: Vec<String> = names::violations(leader).into_iter().chain(names::violations(&request.follower_index)).collect();
+    if !reasons.is_empty() {
+        return Err(Error::ActionRequestValidation { reasons });
+    }
+    if request.half_roles {
+        return Err(Error::invalid_request("Need roles for leader_cluster_role and follower_cluster_role"));
+    }
+    // The checks above do not catch an empty name.
+    index_names::validate(&request.follower_index)?;
+    Ok((alias.clone(), leader.clone()))
+}
+
+fn check_leader(
+    state: &ClusterState,
+    alias: &str,
+    leader: &str,
+    answer: &wire::DescribeIndexResponse,
+    described: &IndexMetadata,
+    request: &StartRequest,
+) -> Result<()> {
+    if described.name != leader {
+        return Err(Error::IndexNotFound { index: format!("{alias}:{leader}") });
+    }
+    if described.state == IndexState::Close {
+        return Err(Error::IndexClosed { index: leader.to_owned(), uuid: described.uuid.clone() });
+    }
+    create_index::check_version(leader, &described.settings)?;
+    if !answer.primaries_active {
+        return Err(Error::Validation { reasons: vec![format!("Primary shards in the Index[{alias}:{leader}] are not active")] });
+    }
+    // Reject cycles: the chain of leaders must not lead back to this index. An auto-follow rule also rejects any index that came from this
+    // cluster, or two clusters that auto-follow each other would replicate copies of copies forever.
+    let follower = &request.follower_index;
+    let here = format!("{}/", state.cluster_uuid);
+    let this = state.indices.get(follower).map(|index| format!("{here}{}", index.uuid));
+    let same = answer.cluster_uuid == state.cluster_uuid && leader == follower;
+    let came_from_here = request.rule.is_some() && answer.follows.iter().any(|followed| followed.starts_with(&here));
+    if same || came_from_here || this.is_some_and(|this| answer.follows.contains(&this)) {
+        return Err(Error::illegal_argument(format!("Cannot Replicate a Replicated Index {leader}")));
+    }
+    Ok(())
+}
+
+/// Builds the follower index from the leader's settings plus the overrides, its mapping including versions, and its aliases with
+/// `is_write_index` turned off.
+fn follower_index(request: &StartRequest, alias: &str, leader: &str, leader_metadata: &IndexMetadata) -> CreateIndex {
+    let uuid = IndexUuid::random();
+    let mut settings = metadata::replicated_settings(leader_metadata);
+    settings.apply(&request.settings);
+    // Stored overrides may have stale shard counts if the leader index has been recreated.
+    for key in overrides::ROUTING {
+        match leader_metadata.settings.get(key) {
+            Some(value) => settings.insert(*key, value.clone()),
+            None => drop(settings.remove(key)),
+        }
+    }
+    settings.set(LEADER_INDEX.key, format!("{alias}:{leader}"));
+    create_index::complete(&mut settings, &request.follower_index, &uuid);
+    let origin = IndexOrigin::Leader { alias: alias.to_owned(), index: leader.to_owned(), uuid: leader_metadata.uuid.clone() };
+    let mapping = tandem_mapping::Mapping::clone(&leader_metadata.mapping);
+    create_index::new_index(request.follower_index.clone(), uuid, settings, mapping, metadata::aliases(leader_metadata), origin)
+}
+
+pub(crate) fn entry_of<'a>(state: &'a ClusterState, index: &str) -> Result<&'a ReplicationEntry> {
+    state
+        .replications
+        .get(index)
+        .map(|entry| &**entry)
+        .ok_or_else(|| Error::illegal_argument(format!("No replication in progress for index:{index}")))
+}
+
+/// Stops replication. The follower keeps its data and becomes a regular index with its own history, also if it was retired. Works without
+/// the leader.
+///
+/// # Errors
+/// No replication is in progress; the index is in a group; its leader waits for it; it did not become writable in time (it still will).
+#[tandem_common::boxed]
+pub async fn stop(services: &CcrServices, context: &Context, index: &str) -> Result<()> {
+    let state = services.cluster.state();
+    resolve::refuse_read_only(&state)?;
+    if let Some((id, _)) = state.retired_follower(index).filter(|_| !state.indices.contains_key(index)) {
+        return super::retired::restore(services, context, id, None).await.map(drop);
+    }
+    // Allow stopping a group member if its start failed or its copy was given up. Only a stop clears these states, which block the group.
+    if entry_of(&state, index)?.state != ReplicationState::Failed && synchronous::check_promote(&state, index).is_ok() {
+        refuse_member(&state, context, index, "_promote")?;
+    }
+    synchronous::check_stop(services, context, index).await?;
+    open(services, context, index).await
+}
+
+/// Turns a follower into a regular index, even if writes on its leader wait for it.
+#[tandem_common::boxed]
+pub(crate) async fn open(services: &CcrServices, context: &Context, index: &str) -> Result<()> {
+    let state = services.cluster.state();
+    resolve::refuse_read_only(&state)?;
+    let entry = entry_of(&state, index)?.clone();
+    let follower = state.indices.get(index).filter(|found| entry.follows(found)).cloned();
+    let shards = follower.as_ref().map_or(0, |follower| follower.number_of_shards());
+    let command = StopReplication {
+        follower_index: index.to_owned(),
+        histories: (0..shards).map(|_| HistoryId::random()).collect(),
+        highest_op_term: match &follower {
+            Some(follower) => highest_op_term(services, context, follower).await,
+            None => PrimaryTerm(0),
+        },
+        term_offset: rng::next_u64(),
+    };
+    let after = services.cluster.submit(context, Command::StopReplication(command)).await?;
+    let Some(follower) = follower else { return Ok(()) };
+    finish_stop(services, context, (&state, &after), &entry, &follower).await
+}
+
+/// Releases the retention leases of a former follower and waits until it accepts writes. The states are those before and after the stop.
+pub(crate) async fn finish_stop(
+    services: &CcrServices,
+    context: &Context,
+    (before, after): (&ClusterState, &ClusterState),
+    entry: &ReplicationEntry,
+    follower: &IndexMetadata,
+) -> Result<()> {
+    let is_reachable = !planted::is(Bug::LeaseLeftBehind) && release_leases(services, before, entry, follower).await;
+    let opened = wait_open(services, context, after, follower).await;
+    if is_reachable {
+        // A primary that had not yet seen the stop may have reacquired its lease.
+        release_leases(services, before, entry, follower).await;
+    }
+    opened
+}
+
+/// Waits until every primary of the former follower accepts writes.
+async fn wait_open(services: &CcrServices, context: &Context, after: &ClusterState, follower: &IndexMetadata) -> Result<()> {
+    let Some(opened) = after.index_by_uuid(&follower.uuid) else { return Ok(()) };
+    for (number, shard) in (0u32..).zip(&opened.shards) {
+        if !is_open(services, context, &opened.uuid, number, shard.primary_term).await {
+            return Err(Error::Timeout { reason: format!("index [{}] is not yet open for writes; it will be", follower.name) });
+        }
+    }
+    Ok(())
+}
+
+/// Waits until the shard's primary is active under at least `primary_term`. Returns `false` on timeout. Each attempt looks the primary up
+/// again, because its node may die and rejoin without it. Returns `true` at once if the primary is unassigned.
+async fn is_open(services: &CcrServices, context: &Context, uuid: &IndexUuid, number: u32, primary_term: PrimaryTerm) -> bool {
+    let primary = |state: &ClusterState| state.primary(uuid, number).and_then(|copy| copy.node.clone());
+    while !context.remaining().is_zero() {
+        let state = services.cluster.state();
+        let Some(node) = primary(&state) else { return true };
+        let question = NodeQuestion::ActiveSince(uuid.clone(), number, primary_term);
+        let asked = ask::<NodeQuestion>(services, context, &node, question, context.remaining());
+        let moved = || Error::ShardNotReady { reason: format!("[{uuid}][{number}] primary shard has moved") };
+        if services.cluster.while_holds(asked, |now| primary(now).as_ref() == Some(&node), moved).await.is_ok() {
+            return true;
+        }
+        let newer = services.cluster.wait_for(context, |now| (now.version > state.version).then_some(()));
+        clock::timeout(MOVED_WAIT, newer).await;
+    }
+    false
+}
+
+/// Returns the highest op term in the follower's translogs. With chained replication, they hold op terms from several clusters.
+async fn highest_op_term(services: &CcrServices, context: &Context, follower: &IndexMetadata) -> PrimaryTerm {
+    let figures = figures(services, context, vec![follower.uuid.clone()]).await;
+    figures.values().filter_map(|copy| copy.last_op_term).max().unwrap_or(PrimaryTerm(0))
+}
+
+/// Tries to release the retention leases on the leader. Returns whether all were released.
+async fn release_leases(services: &CcrServices, state: &ClusterState, entry: &ReplicationEntry, follower: &IndexMetadata) -> bool {
+    let Ok(remote) = services.remotes.get(state, &entry.leader_alias) else { return false };
+    let released = (0..follower.number_of_shards()).map(async |number| {
+        let (lease_id, _) = lease_of(state, follower, number);
+        let request = wire::RemoveLeaseRequest { shard: Some(shard_ref(entry, number)), lease_id };
+        let release = async {
+            let mut attempts = 1;
+            loop {
+                match remote.remove_lease(request.clone(), RELEASE_LIMIT).await {
+                    Err(Error::ConnectTransport { .. }) if attempts < RELEASE_ATTEMPTS => clock::sleep(RELEASE_PAUSE).await,
+                    outcome => return outcome,
+                }
+                attempts += 1;
+            }
+        };
+        // The timeout also covers connecting, which hangs if the host is down.
+        let answer = clock::timeout(RELEASE_LIMIT, release).await;
+        answer.unwrap_or_else(|| Err(Error::Timeout { reason: format!("[{}] does not answer", entry.leader_alias) }))
+    });
+    let mut all = true;
+    for error in futures::future::join_all(released).await.into_iter().filter_map(Result::err) {
+        log::warn!(index = follower.name, %error, "a retention lease stays on the leader until it expires");
+        all = false;
+    }
+    all
+}
+
+/// Pauses replication. `reason` is shown in the status. Works without the leader.
+///
+/// # Errors
+/// Replication is not in progress, is already paused or has failed; the bootstrap does not complete within [`BOOTSTRAP_WAIT`].
+#[tandem_common::boxed]
+pub async fn pause(services: &CcrServices, context: &Context, index: &str, reason: Option<String>) -> Result<()> {
+    let state = services.cluster.state();
+    resolve::refuse_read_only(&state)?;
+    entry_of(&state, index)?;
+    refuse_member(&state, context, index, "_pause")?;
+    let waiting = Context::with_timeout(context.subject.clone(), context.action, BOOTSTRAP_WAIT);
+    let bootstrapped = |state: &ClusterState| state.indices.get(index).is_none_or(|found| found.all_shards_have_started()).then_some(());
+    if services.cluster.wait_for(&waiting, bootstrapped).await.is_none() {
+        return Err(Error::illegal_argument(format!(
+            "Index is in restore phase currently for index: {index}. You can pause after restore completes."
+        )));
+    }
+    let command = PauseReplication {
+        follower_index: index.to_owned(),
+        state: ReplicationState::Paused,
+        reason: reason.unwrap_or_else(|| "User initiated".into()),
+        epoch: None,
+    };
+    services.cluster.submit(context, Command::PauseReplication(command)).await.map(|_| ())
+}
+
+/// Resumes replication by replaying operations. An expired retention lease is reacquired if the leader still has the operations. Otherwise
+/// `force` starts a delta resync, during which the shards serve searches. If no history is shared with the leader, `force` bootstraps a new
+/// index that replaces the old one under the same name.
+///
+/// # Errors
+/// As [`plan_resume`].
+#[tandem_common::boxed]
+pub async fn resume(services: &CcrServices, context: &Context, index: &str, force: bool) -> Result<()> {
+    let state = services.cluster.state();
+    if let Some((_, retired)) = state.retired_follower(index) {
+        // The group follows a new leader index of that name by itself.
+        match (state.replications.get(index), &retired.leader) {
+            (Some(entry), _) if entry.state == ReplicationState::Running && entry.taken.is_some() => return Ok(()),
+            (None, Some((_, leader))) if !state.indices.contains_key(index) => return Err(Error::IndexNotFound { index: leader.clone() }),
+            _ => {}
+        }
+    }
+    refuse_member(&state, context, index, "_resume")?;
+    let command = match plan_resume(services, context, &state, index, force).await? {
+        Some(command) => Command::ResumeReplication(command),
+        None => Command::StartReplication(Box::new(rebootstrap_command(services, context, entry_of(&state, index)?, index).await?)),
+    };
+    services.cluster.submit(context, command).await.map(|_| ())
+}
+
+/// Plans the resume of a paused follower. Returns the command with the delta resyncs it needs, or `None` if it needs a new bootstrap.
+///
+/// # Errors
+/// Replication is not in progress or is already running; the alias, the leader index or its history is gone.
+pub(crate) async fn plan_resume(
+    services: &CcrServices,
+    context: &Context,
+    state: &ClusterState,
+    index: &str,
+    force: bool,
+) -> Result<Option<ResumeReplication>> {
+    resolve::refuse_read_only(state)?;
+    let entry = entry_of(state, index)?;
+    if entry.state != ReplicationState::Paused {
+        return Err(Error::AlreadyExists { reason: format!("Replication on Index {index} is already running") });
+    }
+    roles::require_changes(services, entry.roles.as_ref(), index)?;
+    let remote = services.remotes.get(state, &entry.leader_alias)?;
+    let answer = remote.describe_index(describe_request(entry), ASK_LIMIT).await?;
+    let described = leader::metadata_of(&answer)?;
+    if described.state == IndexState::Close && entry.taken.is_none() {
+        return Err(Error::IndexClosed { index: entry.leader_index.clone(), uuid: described.uuid });
+    }
+    super::analysis::check_follower(services, context, &described, &entry.overrides).await?;
+    let command = |deltas, restored_leader| ResumeReplication { follower_index: index.to_owned(), deltas, restored_leader };
+    if described.uuid != entry.leader_uuid {
+        let leader = resync::Leader { alias: &entry.leader_alias, answer: &answer, index: &described, roles: entry.roles.as_ref() };
+        return match (resync::is_restored(services, context, state, entry, &leader).await?, force) {
+            (true, true) => {
+                let deltas = resync::wanted((0..described.number_of_shards()).collect(), &described);
+                Ok(Some(command(deltas, Some(described.uuid))))
+            }
+            (true, false) => Err(resync::restored(index)),
+            (false, true) => Ok(None),
+            (false, false) => Err(history_gone(index)),
+        };
+    }
+    let gone = take_leases(services, context, state, entry, index).await?;
+    Ok(resync::plan(services, context, (state, entry, &described), &gone, force).await?.map(|deltas| command(deltas, None)))
+}
+
+/// Renews each shard's retention lease just above its confirmed checkpoint. Returns the shards whose missing operations the leader no
+/// longer retains.
+async fn take_leases(
+    services: &CcrServices,
+    context: &Context,
+    state: &ClusterState,
+    entry: &ReplicationEntry,
+    index: &str,
+) -> Result<Vec<u32>> {
+    let remote = services.remotes.get(state, &entry.leader_alias)?;
+    let follower = state.index(index)?;
+    let figures = figures(services, context, vec![follower.uuid.clone()]).await;
+    let mut gone = Vec::new();
+    // Skip shards with a pending delta resync: they will not resume from their current checkpoint.
+    for number in (0..follower.number_of_shards()).filter(|number| !resync::waits(entry, *number)) {
+        let primary = state.primary(&follower.uuid, number);
+        let node = primary.and_then(|copy| copy.node.clone());
+        let copy = node.and_then(|node| figures.get(&(node, (follower.uuid.clone(), number))));
+        let missing = || Error::UnavailableShards { reason: format!("[{index}][{number}] primary shard is not active") };
+        let checkpoint = SeqNo(copy.ok_or_else(missing)?.stats.confirmed());
+        let (lease_id, lease_source) = lease_of(state, follower, number);
+        let renewal = wire::RenewLeaseRequest {
+            shard: Some(shard_ref(entry, number)),
+            lease_id,
+            retaining_seq_no: checkpoint.next().0,
+            lease_source,
+        };
+        match remote.renew_lease(renewal, ASK_LIMIT).await {
+            Err(Error::RetentionLeaseNotFound { .. }) => gone.push(number),
+            other => drop(other?),
+        };
+    }
+    Ok(gone)
+}
+
+/// Returns the command that replaces the follower with a new bootstrap from the leader index, keeping the stored overrides. If the leader's
+/// writes wait for the old copy, the leader is notified first.
+pub(crate) async fn rebootstrap_command(
+    services: &CcrServices,
+    context: &Context,
+    entry: &ReplicationEntry,
+    index: &str,
+) -> Result<StartReplication> {
+    let request = StartRequest {
+        follower_index: index.to_owned(),
+        leader_alias: Some(entry.leader_alias.clone()),
+        leader_index: Some(entry.leader_index.clone()),
+        settings: entry.overrides.clone(),
+        roles: entry.roles.clone(),
+        ..StartRequest::default()
+    };
+    let (answer, described) =
+        ask_leader(services, &Context::background(context.action), &request, &entry.leader_alias, &entry.leader_index).await?;
+    let state = services.cluster.state();
+    let mut command = new_follower(&state, &request, entry.leader_alias.clone(), entry.leader_index.clone(), answer, &described);
+    command.replaces = Some(entry.follower_uuid.clone());
+    synchronous::give_up_copy(services, context, index).await?;
+    Ok(command)
+}
+
+/// Replaces the settings that override the leader's. They take effect as soon as replication is running.
+///
+/// # Errors
+/// A setting is unknown or invalid; replication is not in progress or has failed.
+#[tandem_common::boxed]
+pub async fn update(services: &CcrServices, context: &Context, index: &str, overrides: Settings) -> Result<()> {
+    index_settings::check_overrides(&overrides)?;
+    context.warnings.extend(warnings(&overrides));
+    let state = services.cluster.state();
+    resolve::refuse_read_only(&state)?;
+    entry_of(&state, index)?;
+    refuse_member(&state, context, index, "")?;
+    if let Some(follower) = state.indices.get(index) {
+        // Validate the analyzers now: with invalid ones, the index would fail to reopen.
+        let mut changed = Settings::clone(&follower.settings);
+        changed.apply(&overrides);
+        AnalyzerRegistry::new(&changed)?;
+    }
+    let command = ChangeOverrides { follower_index: index.to_owned(), overrides };
+    services.cluster.submit(context, Command::ChangeOverrides(command)).await.map(|_| ())
+}
+
+pub(crate) fn history_gone(index: &str) -> Error {
+    Error::ResourceNotFound {
+        reason: format!(
+            "Retention lease doesn't exist. Replication can't be resumed for {index}. Use force_resume=true to restore from snapshot."
+        ),
+    }
+}

@@ -1,0 +1,147 @@
+//! The times for which the moments of a delayed group stand.
+//!
+//! A moment stands for the time until the next one only if the leader was heard meanwhile. Otherwise it may lack any number of acknowledged
+//! writes, and a promotion to such a time is refused.
+
+use crate::{CcrServices, groups};
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::units::iso_time;
+use tandem_common::{Error, Result};
+use tandem_state::command::groups::NewMoment;
+use tandem_state::groups::{Group, Moment};
+
+/// A moment stands for this long after the leader was last heard at it. The next one is due after a second.
+const GRACE_MILLIS: i64 = 2_000;
+/// A shorter silence is not recorded as a gap. In a chain, moments are two seconds apart now and then.
+const SILENCE_MILLIS: i64 = 3_000;
+/// How long a request for a recent time waits for the next moment, and for the operations of its own.
+const MOMENT_WAIT: Duration = Duration::from_secs(5);
+/// How often it asks the cluster manager meanwhile.
+const LOOK_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Returns the time from which on the newest moment of `group` may not have been the leader's state, if `new` follows a silence in which
+/// the leader changed. `heard_millis` is when the leader was last known to be at the newest moment. Pure.
+pub(crate) fn gap_before(group: &Group, new: &NewMoment, heard_millis: Option<i64>) -> Option<i64> {
+    let before = group.moments.newest().filter(|_| group.may_hold_back() && !(new.changed.is_empty() && new.gone.is_empty()))?;
+    let heard = before.at_millis.max(heard_millis.unwrap_or(i64::MIN));
+    (new.at_millis.saturating_sub(heard) > SILENCE_MILLIS).then(|| heard + GRACE_MILLIS)
+}
+
+/// What is known of the leader around a requested time.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Contact {
+    /// The requested time, or the present if that is earlier.
+    wanted_millis: i64,
+    /// When the leader was last known to be at the newest moment.
+    heard_millis: Option<i64>,
+    /// Why the last moment was not taken.
+    pub(super) failure: Option<Error>,
+}
+
+/// Waits until a group has heard its leader after `at_millis` and has received the moment for that time, unless that cannot happen soon.
+pub(super) async fn wait_for_time(services: &CcrServices, name: &str, at_millis: i64) -> Contact {
+    let deadline = clock::now() + MOMENT_WAIT;
+    let mut wanted_millis = at_millis;
+    loop {
+        let progress = groups::progress(services).await.remove(name).unwrap_or_default();
+        if let Some((until_millis, ago)) = progress.heard {
+            wanted_millis = wanted_millis.min(until_millis.saturating_add(i64::try_from(ago.as_millis()).unwrap_or(i64::MAX)));
+        }
+        let (heard_millis, failure) = (progress.heard.map(|(until_millis, _)| until_millis), progress.failure.map(|(error, _)| error));
+        let is_unreachable = failure.as_ref().is_some_and(|error| matches!(error, Error::ConnectTransport { .. }));
+        let is_awaited = services.cluster.state().groups.get(name).is_some_and(|group| {
+            let is_heard = heard_millis.max(group.moments.newest().map(|newest| newest.at_millis)) >= Some(wanted_millis);
+            let has_arrived = up_to(group, wanted_millis).last().map(|moment| moment.id) <= group.moments.common;
+            group.is_delayed() && !group.is_paused() && !(is_heard && has_arrived)
+        });
+        if !is_awaited || is_unreachable || clock::now() >= deadline {
+            return Contact { wanted_millis, heard_millis, failure };
+        }
+        clock::sleep(LOOK_INTERVAL).await;
+    }
+}
+
+/// Returns the moments of a group up to a time.
+pub(super) fn up_to(group: &Group, at_millis: i64) -> &[Arc<Moment>] {
+    let kept = &group.moments.kept;
+    &kept[..kept.iter().take_while(|moment| moment.at_millis <= at_millis).count()]
+}
+
+/// Returns a moment as an error or a warning names it.
+pub(super) fn label(moment: &Moment) -> String {
+    format!("[{}] at [{}]", moment.id, iso_time(moment.at_millis))
+}
+
+impl Contact {
+    /// Checks that `moment`, the last one up to `at_millis`, stands for that time. Returns a warning if the leader has not been heard since
+    /// just before it. Pure.
+    ///
+    /// # Errors
+    /// 400 with the cause, and the moments that can be chosen instead.
+    pub(super) fn check(&self, group: &Group, moment: &Moment, at_millis: i64) -> Result<Option<String>> {
+        let next = group.moments.kept.iter().find(|next| next.id > moment.id);
+        let heard = moment.at_millis.max(self.heard_millis.unwrap_or(i64::MIN));
+        let cause = match (moment.gap_from_millis.filter(|from| at_millis >= *from), next) {
+            (Some(from), _) => format!("its leader was not heard from [{}] on, or gave up what it wrote then", iso_time(from)),
+            (None, Some(_)) => return Ok(None),
+            (None, None) if self.wanted_millis <= heard => return Ok(None),
+            (None, None) if self.wanted_millis < heard.saturating_add(GRACE_MILLIS) => {
+                return Ok(Some(format!("the leader was last heard at [{}]; later writes are not included", iso_time(heard))));
+            }
+            (None, None) if group.is_paused() => format!("it is paused, and last heard its leader at [{}]", iso_time(heard)),
+            (None, None) => {
+                let failure = self.failure.as_ref().map(|error| format!(" ({error})")).unwrap_or_default();
+                format!("it last heard its leader at [{}]{failure}", iso_time(heard))
+            }
+        };
+        let next = next.map(|next| format!(", and the next one {}", label(next))).unwrap_or_default();
+        Err(Error::illegal_argument(format!(
+            "replication group [{}] may lack writes from before [{}]: {cause}. Its newest moment up to that time is {}{next}; choose one \
+             with [moment], or promote without a target to open all that has arrived",
+            group.name,
+            iso_time(at_millis),
+            label(moment)
+        )))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tandem_common::IndexUuid;
+
+    /// A delayed group with moments at these seconds, each with the second from which a gap follows it.
+    fn group(moments: &[(i64, Option<i64>)]) -> Group {
+        let mut group = Group::default();
+        group.options.apply_delay = Duration::from_secs(60);
+        for (id, (at, gap)) in (1..).zip(moments) {
+            let gap_from_millis = gap.map(|gap| gap * 1_000);
+            group.moments.kept.push(Arc::new(Moment { id, at_millis: at * 1_000, gap_from_millis, ..Moment::default() }));
+        }
+        group
+    }
+
+    #[test]
+    fn a_silence_is_a_gap_only_if_the_leader_has_changed_in_it() {
+        let group = group(&[(10, None)]);
+        let changed = NewMoment { at_millis: 100_000, gone: vec![IndexUuid("a".into())], ..NewMoment::default() };
+        assert_eq!(gap_before(&group, &changed, None), Some(12_000));
+        assert_eq!(gap_before(&group, &changed, Some(50_000)), Some(52_000));
+        assert_eq!(gap_before(&group, &changed, Some(99_000)), None, "an idle leader");
+        assert_eq!(gap_before(&group, &NewMoment { gone: Vec::new(), ..changed }, None), None);
+    }
+
+    #[test]
+    fn a_time_is_refused_in_a_gap_and_long_after_the_last_contact() {
+        let group = group(&[(10, None), (70, Some(72)), (100, None)]);
+        let check = |at: i64, heard: Option<i64>| {
+            let contact = Contact { wanted_millis: at * 1_000, heard_millis: heard.map(|heard| heard * 1_000), failure: None };
+            contact.check(&group, up_to(&group, at * 1_000).last().unwrap(), at * 1_000).map(|warning| warning.is_some()).ok()
+        };
+        assert_eq!([69, 71, 72, 99, 100].map(|at| check(at, None)), [Some(false), Some(false), None, None, Some(false)]);
+        assert_eq!([101, 102].map(|at| check(at, None)), [Some(true), None]);
+        assert_eq!([500, 501, 502].map(|at| check(at, Some(500))), [Some(false), Some(true), None], "a leader that was idle until 500");
+    }
+}

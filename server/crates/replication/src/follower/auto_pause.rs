@@ -1,0 +1,130 @@
+//! Pauses a follower that cannot continue, with a reason. If so configured, deletes a follower whose leader index was deleted.
+
+use super::shard_task::{ACTION, CALL_LIMIT, backoff};
+use crate::{CcrServices, delay};
+use tandem_common::env::clock;
+use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
+use tandem_common::{Context, Error, Result, Subject, log};
+use tandem_state::command::{AbandonReplication, AliasChange, Command, PauseReplication, UpdateAliases};
+use tandem_state::{ReplicationEntry, ReplicationState};
+
+/// The cause of an automatic pause.
+#[derive(Clone, Copy)]
+pub(super) enum Cause<'e> {
+    /// A user cancelled the index task.
+    Cancelled,
+    /// This shard hit a non-retryable error.
+    Failed(u32, &'e Error),
+}
+
+/// Commits the pause or deletion. Retries until it succeeds or the epoch changes, so that a halted follower is not reported as syncing.
+pub(super) async fn commit(services: &CcrServices, index: &str, epoch: u64, cause: Cause<'_>) {
+    let mut backoff = backoff();
+    while let Some(entry) = super::running_entry(services, index, epoch) {
+        let command = command(services, index, &entry, cause).await;
+        let Err(refused) = services.cluster.submit(&Context::background(ACTION), command).await else { return };
+        log::info!(index, %refused, "the end of a replication was not committed");
+        clock::sleep(backoff.step()).await;
+    }
+}
+
+async fn command(services: &CcrServices, index: &str, entry: &ReplicationEntry, cause: Cause<'_>) -> Command {
+    let follower_index = index.to_owned();
+    if matches!(cause, Cause::Failed(_, Error::IndexNotFound { .. })) {
+        match fate_of_follower(services, entry).await {
+            Ok(Fate::Deleted) => {
+                log::warn!(index, "the leader index was deleted; deleting its follower");
+                return Command::AbandonReplication(AbandonReplication { follower_index, epoch: entry.epoch });
+            }
+            Ok(Fate::WithoutAliases) => drop_aliases(services, entry).await,
+            Ok(Fate::Unchanged) => {}
+            Err(error) => log::warn!(index, %error, "cannot tell whether the leader index is deleted; keeping its follower"),
+        }
+    }
+    // The messages match those of the OpenSearch replication plugin.
+    let reason = match cause {
+        Cause::Cancelled => "AutoPaused: Index replication task was cancelled by user".to_owned(),
+        Cause::Failed(shard, error) => {
+            log::error!(index, shard, %error, "replication is paused");
+            format!("AutoPaused:  + [[{index}][{shard}] - {} - \"{error}\"], ", class_name(error))
+        }
+    };
+    Command::PauseReplication(PauseReplication { follower_index, state: ReplicationState::Paused, reason, epoch: Some(entry.epoch) })
+}
+
+/// What becomes of a follower whose leader index is not found.
+enum Fate {
+    Unchanged,
+    /// It stays under its name. The leader's aliases do not have it any more, and may have its successor.
+    WithoutAliases,
+    Deleted,
+}
+
+async fn drop_aliases(services: &CcrServices, entry: &ReplicationEntry) {
+    let Some(index) = services.cluster.state().index_by_uuid(&entry.follower_uuid).cloned() else { return };
+    let changes = index.aliases.keys().map(|alias| AliasChange::Remove { uuid: index.uuid.clone(), alias: alias.clone() }).collect();
+    if let Err(error) = services.cluster.submit(&Context::background(ACTION), Command::UpdateAliases(UpdateAliases { changes })).await {
+        log::warn!(index = index.name, %error, "the follower of a deleted index keeps its aliases");
+    }
+}
+
+/// Nothing changes unless the original leader cluster confirms that the index is gone.
+async fn fate_of_follower(services: &CcrServices, entry: &ReplicationEntry) -> Result<Fate> {
+    // Use a linearizable read, to see a setting that was changed before the leader index was deleted.
+    let context = Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT);
+    let state = services.cluster.read_index(&context).await.unwrap_or_else(|_| services.cluster.state());
+    // A delayed follower stays until the deletion is released.
+    let is_delayed = state.index_by_uuid(&entry.follower_uuid).is_some_and(|index| state.holds_back(index));
+    if is_delayed || !delay::is_leader_deleted(services, &state, entry).await? {
+        return Ok(Fate::Unchanged);
+    }
+    Ok(if DELETE_WITH_LEADER.get(&state) { Fate::Deleted } else { Fate::WithoutAliases })
+}
+
+/// Returns OpenSearch's fully qualified Java class name for an error. Errors without an OpenSearch class get no package.
+fn class_name(error: &Error) -> String {
+    let name: String = error.type_name().split('_').map(capitalized).collect();
+    let prefix = match name.trim_end_matches("Exception") {
+        "IllegalArgument" | "IllegalState" | "NumberFormat" | "UnsupportedOperation" => "java.lang.",
+        "ResourceNotFound" | "ResourceAlreadyExists" => "org.opensearch.",
+        "Status" | "Parse" | "Security" | "" => "org.opensearch.OpenSearch",
+        "ActionRequestValidation" => "org.opensearch.action.",
+        "ClusterBlock" => "org.opensearch.cluster.block.",
+        "Validation" => "org.opensearch.common.",
+        "Settings" => "org.opensearch.common.settings.",
+        "IndexNotFound" => "org.opensearch.index.",
+        "MissingHistoryOperations" | "VersionConflictEngine" => "org.opensearch.index.engine.",
+        "MapperParsing" | "StrictDynamicMapping" => "org.opensearch.index.mapper.",
+        "RetentionLeaseNotFound" | "RetentionLeaseAlreadyExists" | "RetentionLeaseInvalidRetainingSeqNo" => "org.opensearch.index.seqno.",
+        "ShardNotFound" => "org.opensearch.index.shard.",
+        "IndexClosed" | "InvalidAliasName" | "InvalidIndexName" => "org.opensearch.indices.",
+        "NoSuchRemoteCluster" => "org.opensearch.transport.",
+        _ => "",
+    };
+    format!("{prefix}{name}")
+}
+
+fn capitalized(word: &str) -> String {
+    let mut letters = word.chars();
+    letters.next().map(|first| first.to_uppercase().chain(letters).collect()).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_class_is_named_with_its_package() {
+        for (error, class) in [
+            (Error::Forbidden { reason: String::new() }, "org.opensearch.OpenSearchStatusException"),
+            (Error::illegal_argument(""), "java.lang.IllegalArgumentException"),
+            (
+                Error::RetentionLeaseNotFound { id: String::new(), ended: None },
+                "org.opensearch.index.seqno.RetentionLeaseNotFoundException",
+            ),
+            (Error::HistoryMismatch { seq_no: 1, detail: String::new() }, "HistoryMismatchException"),
+        ] {
+            assert_eq!(class_name(&error), class);
+        }
+    }
+}

@@ -1,0 +1,422 @@
+//! Runs the auto-follow rules on the cluster manager, one task per rule.
+//!
+//! A task long-polls the leader for its list of indices, so a new index is followed immediately without frequent polling. Each round
+//! derives the indices to start from the states of both clusters, so a task can restart on another node without a handover.
+
+use super::super::api::{self, StartRequest};
+use super::super::{names, resync, roles};
+use super::{definitions, templates};
+use crate::CcrServices;
+use crate::rule_progress::Attempt;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::settings::catalogue::{AUTOFOLLOW_RETRY, AUTOFOLLOW_STARTS};
+use tandem_common::tasks::CancellationToken;
+use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Result, Subject, Tasks, log};
+use tandem_proto::history as wire;
+use tandem_state::command::groups::{GroupCommand, PauseGroup};
+use tandem_state::command::{Command, PauseFollowRule};
+use tandem_state::{ClusterState, FollowRule, PersistentTask};
+
+const ACTION: Action = Action("cluster:admin/plugins/replication/autofollow");
+/// The action name shown in `_tasks`.
+const TASK: Action = Action("cluster:admin/plugins/replication/autofollow[c]");
+/// How often to check whether this node is the cluster manager, in addition to on every cluster state change.
+const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+/// How long the leader may hold a long poll if nothing changes. Failed starts that are due are retried after each poll.
+const POLL_WAIT: Duration = Duration::from_secs(30);
+/// Added to the poll wait to give the request timeout.
+const POLL_GRACE: Duration = Duration::from_secs(15);
+/// How long a start may take.
+const START_LIMIT: Duration = Duration::from_secs(30);
+/// How long to wait for a running bootstrap to finish before reevaluating the rule.
+const SLOT_WAIT: Duration = Duration::from_secs(5);
+/// The initial backoff after a failed request. It doubles on each retry.
+const RETRY_FIRST: Duration = Duration::from_secs(1);
+/// The maximum backoff.
+const RETRY_MAX: Duration = Duration::from_secs(30);
+/// The maximum jitter added to each backoff.
+const RETRY_SPREAD: Duration = Duration::from_millis(250);
+/// The delay before retrying a start that failed with a transient error.
+const RETRY_START: Duration = Duration::from_secs(5);
+/// The time allowed per round for comparing the histories of existing indices with their leaders'.
+const EXAMINE_LIMIT: Duration = Duration::from_secs(5);
+/// How many indices are compared concurrently.
+const EXAMINED_AT_ONCE: usize = 32;
+
+/// Starts the loop that reconciles the rule tasks with the cluster state.
+pub fn start(services: &CcrServices, tasks: &Tasks) {
+    let services = services.clone();
+    tasks.spawn("autofollow", async move {
+        let mut running: BTreeMap<String, (Arc<FollowRule>, CancellationToken)> = BTreeMap::new();
+        let mut states = services.cluster.watch();
+        loop {
+            let state = states.borrow_and_update().clone();
+            reconcile(&services, &state, &mut running);
+            if clock::timeout(LOOK_INTERVAL, states.changed()).await.is_some_and(|changed| changed.is_err()) {
+                return;
+            }
+        }
+    });
+}
+
+fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut BTreeMap<String, (Arc<FollowRule>, CancellationToken)>) {
+    let is_manager = services.cluster.is_manager();
+    let wanted: BTreeMap<String, &Arc<FollowRule>> = state.all_follow_rules().filter(|(_, rule)| is_manager && !rule.paused).collect();
+    running.retain(|key, (rule, cancelled)| {
+        let keep = wanted.get(key).is_some_and(|wanted| ***wanted == **rule);
+        if !keep {
+            cancelled.cancel();
+            services.rules.forget(key);
+        }
+        keep
+    });
+    for (key, &rule) in &wanted {
+        // Clear a recorded failure once an operator has started the index.
+        let rules = &services.rules;
+        rules.keep(key, |leader, attempt| attempt.failure.is_none() || !is_followed(state, rule, leader, &attempt.follower_index));
+        if running.contains_key(key) {
+            continue;
+        }
+        let cancelled = services.tasks.cancellation().child_token();
+        running.insert(key.clone(), (Arc::clone(rule), cancelled.clone()));
+        let job = RuleTask { services: services.clone(), key: key.clone(), rule: Arc::clone(rule) };
+        services.tasks.spawn("autofollow-rule", async move {
+            tokio::select! {
+                biased;
+                () = cancelled.cancelled() => {}
+                () = job.run() => {}
+            }
+        });
+    }
+}
+
+/// The task of one auto-follow rule.
+struct RuleTask {
+    services: CcrServices,
+    key: String,
+    rule: Arc<FollowRule>,
+}
+
+impl RuleTask {
+    async fn run(self) {
+        let context = Context::background(TASK);
+        let listed = self.services.task_manager.begin_for_cluster(&context, PersistentTask::Rule(&self.key));
+        let rule = &self.rule;
+        self.services.task_manager.describe(context.task, || format!("autofollow:{}:{} [{}]", rule.leader_alias, rule.name, rule.pattern));
+        tokio::select! {
+            biased;
+            _ = listed.cancelled() => self.pause_after_cancel().await,
+            () = self.carry_out() => {}
+        }
+    }
+
+    /// Pauses the rule after a user cancelled its task. The rule stays paused until resumed; the state change ends this task.
+    async fn pause_after_cancel(&self) {
+        let mut backoff = Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD);
+        loop {
+            let context = Context::with_timeout(Subject::Node, ACTION, START_LIMIT);
+            let outcome = self.services.cluster.submit(&context, pause_command(&self.services.cluster.state(), &self.rule)).await;
+            if !outcome.is_err_and(|error| error.is_retryable()) {
+                log::info!(rule = self.key, "the task of a rule was cancelled");
+                return;
+            }
+            clock::sleep(backoff.step()).await;
+        }
+    }
+
+    async fn carry_out(&self) {
+        let progress = &self.services.rules;
+        let mut known = String::new();
+        let mut backoff = Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD);
+        loop {
+            match self.ask(&known).await {
+                Ok(answer) => {
+                    progress.record_poll(&self.key, None);
+                    progress.keep(&self.key, |leader, _| answer.indices.iter().any(|index| index.name == leader));
+                    backoff.reset();
+                    self.take_definitions(&answer).await;
+                    tokio::join!(self.report_taken(&answer), self.follow_new(&answer));
+                    known = answer.known;
+                }
+                Err(error) => {
+                    log::warn!(rule = self.key, %error, "cannot list the leader's indices");
+                    progress.record_poll(&self.key, Some(error));
+                    // Make the next poll return immediately, to clear the failure even if the leader is unchanged.
+                    known.clear();
+                    clock::sleep(backoff.step()).await;
+                }
+            }
+        }
+    }
+
+    async fn ask(&self, known: &str) -> Result<wire::WatchIndicesResponse> {
+        let remote = self.services.remotes.get(&self.services.cluster.state(), &self.rule.leader_alias)?;
+        let wait = self.poll_wait();
+        let request = wire::WatchIndicesRequest {
+            known: known.to_owned(),
+            wait_millis: u32::try_from(wait.as_millis()).unwrap_or(u32::MAX),
+            ..crate::rules::watch_request(&self.rule)
+        };
+        remote.watch_indices(request, wait + POLL_GRACE).await
+    }
+
+    /// Returns the wait for the long poll, capped at the time until the next retry is due.
+    fn poll_wait(&self) -> Duration {
+        let figures = self.services.rules.of(&self.key);
+        let now = clock::wall_millis();
+        let retries = figures.attempts.values().map(|attempt| attempt.retry_millis).filter(|at| *at > now);
+        let next = retries.min().map(|at| Duration::from_millis(u64::try_from(at - now).unwrap_or(0)));
+        next.map_or(POLL_WAIT, |next| next.min(POLL_WAIT)).max(Duration::from_millis(1))
+    }
+
+    /// Syncs the rule's templates, pipelines, scripts and policies from the leader, so that indices behave the same after a promotion.
+    async fn take_definitions(&self, there: &wire::WatchIndicesResponse) {
+        let (services, rule) = (&self.services, &*self.rule);
+        if rule.templates.is_empty() && rule.kept.is_empty() {
+            return;
+        }
+        let taken = match roles::require_definitions(services, &Context::background(ACTION), rule.roles.as_ref()) {
+            Ok(()) => {
+                // Sync pipelines first, so that no index is created from a template whose pipeline is missing.
+                let kept =
+                    if rule.kept.is_empty() { Ok(()) } else { definitions::sync_from_leader(services, rule, &there.definitions).await };
+                let templates = if rule.templates.is_empty() {
+                    Ok(())
+                } else {
+                    templates::sync_from_leader(services, &rule.templates, &there.templates).await
+                };
+                kept.and(templates)
+            }
+            refused => refused,
+        };
+        if let Err(error) = &taken {
+            log::warn!(rule = self.key, %error, "some of the leader's definitions were not replicated");
+        }
+        self.services.rules.took_templates(&self.key, taken.err());
+    }
+
+    /// Starts replication for matching indices that are not yet followed, limiting the number of concurrent bootstraps.
+    async fn follow_new(&self, there: &wire::WatchIndicesResponse) {
+        let mut copying: Vec<String> = Vec::new();
+        loop {
+            let state = self.services.cluster.state();
+            let attempts = self.services.rules.of(&self.key).attempts;
+            let (start, _) = candidates(&self.rule, there, &state, &attempts, clock::wall_millis());
+            if start.is_empty() {
+                return;
+            }
+            copying.retain(|index| is_copying(&state, index));
+            let limit = AUTOFOLLOW_STARTS.get(&state);
+            let free = limit.saturating_sub(copying.len());
+            if free == 0 {
+                let context = Context::with_timeout(Subject::Node, ACTION, SLOT_WAIT);
+                let done = |state: &ClusterState| copying.iter().any(|index| !is_copying(state, index)).then_some(());
+                self.services.cluster.wait_for(&context, done).await;
+                continue;
+            }
+            let batch: Vec<(String, String)> = start.into_iter().take(free).collect();
+            futures::future::join_all(batch.iter().map(|(leader, follower)| self.start_one(leader, follower))).await;
+            copying.extend(batch.into_iter().map(|(_, follower)| follower));
+        }
+    }
+
+    async fn start_one(&self, leader_index: &str, follower_index: &str) {
+        let request = StartRequest {
+            follower_index: follower_index.to_owned(),
+            leader_alias: Some(self.rule.leader_alias.clone()),
+            leader_index: Some(leader_index.to_owned()),
+            settings: self.rule.settings.clone(),
+            rule: Some(self.key.clone()),
+            roles: self.rule.roles.clone(),
+            ..StartRequest::default()
+        };
+        let context = Context::with_timeout(Subject::Node, ACTION, START_LIMIT);
+        let failure = api::start(&self.services, &context, request).await.err();
+        let now = clock::wall_millis();
+        let retry_millis = failure.as_ref().map_or(0, |error| now + millis(retry_after(&self.services.cluster.state(), error)));
+        match &failure {
+            None => log::info!(rule = self.key, leader_index, follower_index, "a new index is followed"),
+            Some(error) => log::warn!(rule = self.key, leader_index, follower_index, %error, "a new index is not followed"),
+        }
+        let attempt = Attempt { follower_index: follower_index.to_owned(), at_millis: now, failure, retry_millis };
+        self.services.rules.record(&self.key, leader_index, attempt);
+    }
+
+    /// Reports each follower name conflict once, so that operators know why the index is not replicated.
+    async fn report_taken(&self, there: &wire::WatchIndicesResponse) {
+        let attempts = self.services.rules.of(&self.key).attempts;
+        let (_, mut taken) = candidates(&self.rule, there, &self.services.cluster.state(), &attempts, clock::wall_millis());
+        taken.retain(|(leader, _)| !attempts.contains_key(leader));
+        let context = Context::with_timeout(Subject::Node, ACTION, EXAMINE_LIMIT);
+        for batch in taken.chunks(EXAMINED_AT_ONCE) {
+            futures::future::join_all(batch.iter().map(|(leader, follower)| self.report_one(&context, leader, follower))).await;
+        }
+    }
+
+    async fn report_one(&self, context: &Context, leader_index: &str, follower_index: &str) {
+        let leader = (self.rule.leader_alias.as_str(), self.rule.roles.as_ref());
+        let examined = Box::pin(resync::examine(&self.services, context, leader, leader_index, follower_index));
+        let error = match clock::timeout(context.remaining(), examined).await {
+            Some(Ok(Some(obstacle))) => obstacle.error(follower_index),
+            // Also used if the histories could not be compared: following this advice loses no data.
+            _ => resync::left_to_operator(leader_index, follower_index),
+        };
+        log::warn!(rule = self.key, leader_index, follower_index, %error, "the name of a follower is taken");
+        let attempt =
+            Attempt { follower_index: follower_index.to_owned(), at_millis: clock::wall_millis(), failure: Some(error), retry_millis: 0 };
+        self.services.rules.record(&self.key, leader_index, attempt);
+    }
+}
+
+/// Returns the command that pauses a rule. The rule of a group is paused with its group.
+fn pause_command(state: &ClusterState, rule: &FollowRule) -> Command {
+    let Some(group) = state.groups.values().find(|group| group.rule.name == rule.name) else {
+        return Command::PauseFollowRule(PauseFollowRule {
+            leader_alias: rule.leader_alias.clone(),
+            name: rule.name.clone(),
+            paused: true,
+        });
+    };
+    let pause = PauseGroup { group: group.name.clone(), reason: "AutoPaused: the task of the group was cancelled by user".into() };
+    Command::Group(Box::new(GroupCommand::Pause(pause)))
+}
+
+/// Whether `follower` replicates this index of the rule's leader cluster.
+fn is_followed(state: &ClusterState, rule: &FollowRule, leader: &str, follower: &str) -> bool {
+    state.replications.get(follower).is_some_and(|entry| entry.leader_alias == rule.leader_alias && entry.leader_index == leader)
+}
+
+fn millis(time: Duration) -> i64 {
+    i64::try_from(time.as_millis()).unwrap_or(i64::MAX)
+}
+
+/// Returns the delay before retrying a start: short for transient errors and blocks, otherwise the configured retry interval.
+fn retry_after(state: &ClusterState, error: &Error) -> Duration {
+    let may_pass = error.is_retryable() || error.status() >= 500 || error.status() == 403;
+    if may_pass || matches!(error, Error::Validation { .. }) { RETRY_START } else { AUTOFOLLOW_RETRY.get(state).unwrap_or_default() }
+}
+
+/// Returns whether a follower is still bootstrapping.
+fn is_copying(state: &ClusterState, index: &str) -> bool {
+    state.indices.get(index).is_some_and(|index| !index.all_shards_have_started())
+}
+
+/// (leader index name, follower index name).
+type Pair = (String, String);
+
+/// Returns (indices to start now, indices whose follower name is already taken). Pure.
+fn candidates(
+    rule: &FollowRule,
+    there: &wire::WatchIndicesResponse,
+    state: &ClusterState,
+    attempts: &BTreeMap<String, Attempt>,
+    now_millis: i64,
+) -> (Vec<Pair>, Vec<Pair>) {
+    let (mut start, mut taken) = (Vec::new(), Vec::new());
+    // Such a group starts its members itself.
+    if state.groups.values().any(|group| group.rule.name == rule.name && group.takes_metadata()) {
+        return (start, taken);
+    }
+    let came_from_here = |index: &wire::WatchedIndex| !index.leader_cluster.is_empty() && index.leader_cluster == state.cluster_uuid;
+    for index in there.indices.iter().filter(|index| names::is_visible(index) && !came_from_here(index)) {
+        let Some(follower) = rule.follower_of(&index.name) else { continue };
+        // The leader may keep an index longer than the follower's policy does.
+        if is_followed(state, rule, &index.name, &follower) || state.lifecycle.was_deleted(&IndexUuid(index.uuid.clone())) {
+            continue;
+        }
+        let pair = (index.name.clone(), follower);
+        let waits = attempts.get(&index.name).is_some_and(|attempt| attempt.retry_millis > now_millis);
+        if state.indices.contains_key(&pair.1) || state.replications.contains_key(&pair.1) {
+            taken.push(pair);
+        } else if !waits && index.primaries_active {
+            start.push(pair);
+        }
+    }
+    (start, taken)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tandem_common::Settings;
+    use tandem_state::IndexOrigin;
+    use tandem_state::command::{CreateIndex, Facts};
+
+    fn rule() -> FollowRule {
+        FollowRule { name: "r".into(), leader_alias: "east".into(), pattern: "l*".into(), ..FollowRule::default() }
+    }
+
+    fn watched(name: &str) -> wire::WatchedIndex {
+        let uuid = format!("u-{name}");
+        wire::WatchedIndex { name: name.into(), uuid, is_open: true, primaries_active: true, ..wire::WatchedIndex::default() }
+    }
+
+    fn leaders(found: &[Pair]) -> Vec<&str> {
+        found.iter().map(|(leader, _)| leader.as_str()).collect()
+    }
+
+    fn state_with(name: &str) -> ClusterState {
+        let mut state = ClusterState::default();
+        let create = CreateIndex {
+            name: name.into(),
+            uuid: IndexUuid(name.into()),
+            creation_date: 1,
+            settings: Settings::new(),
+            mapping: Default::default(),
+            aliases: Default::default(),
+            origin: IndexOrigin::Empty,
+            histories: Vec::new(),
+        };
+        Command::CreateIndex(create).apply(&mut state, &mut Facts::new(1, 1)).unwrap();
+        state
+    }
+
+    #[test]
+    fn open_visible_and_active_indices_are_started() {
+        let closed = wire::WatchedIndex { is_open: false, ..watched("l-closed") };
+        let hidden = wire::WatchedIndex { is_hidden: true, ..watched("l-hidden") };
+        let not_yet = wire::WatchedIndex { primaries_active: false, ..watched("l-new") };
+        let indices = vec![watched("l1"), closed, hidden, not_yet, watched("m1"), watched("l2")];
+        let there = wire::WatchIndicesResponse { indices, ..Default::default() };
+        let (start, taken) = candidates(&rule(), &there, &state_with("l2"), &BTreeMap::new(), 5);
+        assert_eq!((leaders(&start), leaders(&taken)), (vec!["l1"], vec!["l2"]));
+    }
+
+    #[test]
+    fn a_backing_index_is_followed_for_its_data_stream_until_a_policy_deletes_its_follower() {
+        let backing = |name| wire::WatchedIndex { is_hidden: true, ..watched(name) };
+        let indices = vec![backing(".ds-logs-000001"), backing(".ds-logs-000002"), backing(".ds-metrics-000001")];
+        let there = wire::WatchIndicesResponse { indices, ..Default::default() };
+        let mut state = ClusterState::default();
+        Arc::make_mut(&mut state.lifecycle).deleted_leaders.push_back(IndexUuid("u-.ds-logs-000001".into()));
+        assert_eq!(leaders(&candidates(&rule(), &there, &state, &BTreeMap::new(), 5).0), [".ds-logs-000002"]);
+    }
+
+    #[test]
+    fn an_index_replicated_from_this_cluster_is_not_followed_back() {
+        let state = ClusterState { cluster_uuid: "west".into(), ..ClusterState::default() };
+        let copy = |of: &str, name| wire::WatchedIndex { leader_cluster: of.into(), ..watched(name) };
+        let there = wire::WatchIndicesResponse { indices: vec![copy("west", "l1"), copy("north", "l2")], ..Default::default() };
+        assert_eq!(leaders(&candidates(&rule(), &there, &state, &BTreeMap::new(), 5).0), ["l2"]);
+    }
+
+    #[test]
+    fn a_failed_start_waits_until_its_retry_is_due() {
+        let there = wire::WatchIndicesResponse { indices: vec![watched("l1")], ..Default::default() };
+        let failed = Attempt { follower_index: "l1".into(), at_millis: 1, failure: Some(Error::internal("x")), retry_millis: 100 };
+        let attempts = BTreeMap::from([("l1".to_owned(), failed)]);
+        assert!(candidates(&rule(), &there, &ClusterState::default(), &attempts, 99).0.is_empty());
+        assert_eq!(candidates(&rule(), &there, &ClusterState::default(), &attempts, 100).0.len(), 1);
+    }
+
+    #[test]
+    fn transient_errors_are_retried_sooner_than_permanent_ones() {
+        let state = ClusterState::default();
+        assert_eq!(retry_after(&state, &Error::unreachable("x")), RETRY_START);
+        assert_eq!(retry_after(&state, &Error::Forbidden { reason: "x".into() }), RETRY_START);
+        assert_eq!(retry_after(&state, &Error::illegal_argument("x")), Duration::from_secs(3_600));
+    }
+}

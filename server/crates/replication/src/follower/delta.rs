@@ -1,0 +1,86 @@
+//! The delta resync of a follower shard that shares history with its leader.
+//!
+//! On any error, the prepared generation is discarded and the resync starts over. Until the switch to the new generation, the shard is
+//! unchanged and serves searches.
+
+use super::super::status::{lease_of, shard_ref};
+use super::shard_task::{ACTION, ShardTask};
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::{Context, Error, Result, Subject, log};
+use tandem_indices::generations::Delta;
+use tandem_indices::history::remote_delta::RemoteDelta;
+use tandem_indices::recovery::leased_log;
+use tandem_indices::recovery::progress::RecoveryProgress;
+use tandem_shard::IndexShard;
+use tandem_shard::delta::{DeltaOptions, DeltaRequest, PreparedGeneration};
+use tandem_state::ReplicationEntry;
+
+/// The timeout for switching to the new generation. It starts before the generation is prepared.
+const SWITCH_LIMIT: Duration = Duration::from_secs(60);
+
+/// Runs the delta resync `id` on the shard.
+///
+/// # Errors
+/// A transient error, which leaves the shard unchanged and should be retried; or the shards lack the required shared history.
+pub(super) async fn resync(task: &ShardTask, entry: &ReplicationEntry, shard: Arc<IndexShard>, id: u64) -> Result<()> {
+    let (indices, state) = (&task.services.indices, task.services.cluster.state());
+    let index = state.index_by_uuid(&entry.follower_uuid).ok_or_else(|| Error::IndexNotFound { index: task.index.clone() })?;
+    let delta = Delta { index: Arc::clone(index), key: (entry.follower_uuid.clone(), task.number), id };
+    let switching = || Context::with_timeout(Subject::Node, ACTION, SWITCH_LIMIT);
+    if let Some(made) = shard.applied_delta().await?.filter(|made| made.id == id) {
+        return indices.report_switched(&switching(), &delta, &shard, &made).await;
+    }
+    let turn = task.services.delta_turn(&entry.leader_alias).await?;
+    log::info!(index = task.index, shard = task.number, "starting a delta resync from the leader");
+    let progress = indices.recovery_progress(&delta.key).unwrap_or_default();
+    let prepared = prepare(task, entry, &shard, id, &progress).await?;
+    drop(turn);
+    progress.end();
+    // The mapping may have been updated meanwhile. The store must open with the mapping that parsed its documents.
+    let state = task.services.cluster.state();
+    let index = state.index_by_uuid(&entry.follower_uuid).ok_or_else(|| Error::IndexNotFound { index: task.index.clone() })?;
+    let delta = Delta { index: Arc::clone(index), ..delta };
+    indices.switch_generation(&switching(), delta, shard, prepared).await
+}
+
+async fn prepare(
+    task: &ShardTask,
+    entry: &ReplicationEntry,
+    shard: &Arc<IndexShard>,
+    id: u64,
+    progress: &RecoveryProgress,
+) -> Result<PreparedGeneration> {
+    let state = task.services.cluster.state();
+    let remote = task.services.remotes.get(&state, &entry.leader_alias)?;
+    let calls = remote.calls().await?;
+    let (lease_id, lease_source) = lease_of(&state, state.index(&task.index)?, task.number);
+    let request = shard.request_delta(&lease_id, &lease_source).await?;
+    let (leader, leases) = (shard_ref(entry, task.number), leased_log::follower_leases(shard, &entry.leader_cluster));
+    let begun = RemoteDelta::begin(&calls, leader.clone(), DeltaRequest { whole_log: !leases.is_empty(), ..request }, progress).await;
+    let pinned = remote.noted(&calls, begun).await?;
+    let prepared = async {
+        let folder = task.services.indices.shard_folder(&(entry.follower_uuid.clone(), task.number));
+        let whole_log = !leases.is_empty() && leased_log::build((&calls, &leader), (shard, folder), &pinned.described()?, leases).await?;
+        read(task, entry, shard, (id, whole_log), &pinned).await
+    }
+    .await;
+    pinned.end().await;
+    remote.noted(&calls, prepared).await
+}
+
+async fn read(
+    task: &ShardTask,
+    entry: &ReplicationEntry,
+    shard: &Arc<IndexShard>,
+    (id, whole_log): (u64, bool),
+    pinned: &RemoteDelta<'_>,
+) -> Result<PreparedGeneration> {
+    let begin = pinned.described()?;
+    task.catch_up_mapping(entry, shard, begin.mapping_version).await?;
+    let state = task.services.cluster.state();
+    let index = state.index_by_uuid(&entry.follower_uuid).ok_or_else(|| Error::IndexNotFound { index: task.index.clone() })?;
+    let saved = task.services.indices.saved_file(&task.index, task.number);
+    let order = DeltaOptions { id, mapping: Arc::clone(&index.mapping), saved, whole_log };
+    shard.prepare_delta(begin, pinned, order).await
+}

@@ -1,0 +1,155 @@
+//! Follows a leader shard whose history has forked: an index was promoted, there or further up the chain.
+//!
+//! A follower without a delay takes a delta resync. That would end a delay, so a delayed follower goes on by operations. It resyncs only if
+//! it has applied something that the leader gave up, or the leader no longer has the operations that it lacks.
+
+use super::super::resync::{self, ShardPair};
+use super::super::status::{lease_of, shard_ref};
+use super::shard_task::{ACTION, CALL_LIMIT, ShardTask};
+use std::sync::Arc;
+use tandem_common::{Context, Error, Result, SeqNo, Subject, log};
+use tandem_indices::history::deltas::read_lineage;
+use tandem_proto::history as wire;
+use tandem_shard::{HistoryState, Lineage};
+use tandem_state::command::delay::{CrossFork, DelayCommand};
+use tandem_state::command::{Command, FollowFork};
+use tandem_state::delay::LeaderFork;
+use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry};
+
+/// Takes the shard into its leader's history, or schedules the delta resync that will. Returns `false` if the leader has not forked, a
+/// resync is pending, or the follower is delayed and one of the clusters runs an earlier release.
+///
+/// # Errors
+/// The leader does not answer, or was restored from a snapshot; the replication was changed meanwhile.
+#[tandem_common::boxed]
+pub(super) async fn follow(task: &ShardTask, entry: &ReplicationEntry) -> Result<bool> {
+    if resync::waits(entry, task.number) {
+        return Ok(false);
+    }
+    // Read before the leader is asked, so that nothing in it is newer than the answers.
+    let state = task.services.cluster.state();
+    let (here, answer) = resync::ask_leader_to_compare(&task.services, &ShardPair::of(entry, task.number)).await?;
+    let Some(index) = state.index_by_uuid(&entry.follower_uuid).filter(|index| state.holds_back(index)) else {
+        if answer.forked {
+            log::info!(index = task.index, shard = task.number, "the leader has switched to another history; following it");
+            want_deltas(task, entry, vec![task.number], &describe(task, entry).await?).await?;
+        }
+        return Ok(answer.forked);
+    };
+    if state.feature_level < 6 || answer.lineage.is_empty() {
+        return Ok(false);
+    }
+    let Some(fork) = fork_of(task.number, &here, read_lineage(&answer.lineage)?) else { return Ok(false) };
+    follow_delayed(task, entry, (&state, index), &here, fork).await.map(|()| true)
+}
+
+/// Returns the fork at which `leader` has left the history of a follower shard. Returns `None` if the two differ for another reason: then
+/// the leader has lost operations, and the follower may hold their only copy. Pure.
+fn fork_of(shard: u32, here: &HistoryState, leader: Lineage) -> Option<LeaderFork> {
+    let (place, end) = (here.lineage.fork_point(&leader)?, here.max_seq_no);
+    let is_deliberate = end <= place || leader.forks.iter().any(|fork| fork.fork == place);
+    let is_shared = here.lineage.last_shared(end, &leader, end) == Some(end.min(place));
+    let parents = leader.forks.into_iter().map(|fork| (fork.parent, fork.fork)).collect();
+    (is_deliberate && is_shared).then(|| LeaderFork { shard, left: here.history.clone(), place, history: leader.history, parents })
+}
+
+async fn follow_delayed(
+    task: &ShardTask,
+    entry: &ReplicationEntry,
+    (state, index): (&ClusterState, &IndexMetadata),
+    here: &HistoryState,
+    fork: LeaderFork,
+) -> Result<()> {
+    let (number, place, leader) = (task.number, fork.place, describe(task, entry).await?);
+    let has_other_mapping =
+        state.delays.journals.get(&index.uuid).is_some_and(|journal| journal.has_applied_abandoned_mapping(index, &leader));
+    let (shards, why) = if has_other_mapping {
+        // An open store cannot go back to an earlier mapping.
+        ((0..index.number_of_shards()).collect(), "it has applied a mapping that the leader gave up")
+    } else if here.global_checkpoint > place || state.ceiling(index, number) > Some(place) {
+        (vec![number], "it has applied operations that the leader gave up")
+    } else if !lease_after(task, entry, (state, index), here, place).await? {
+        (vec![number], "the leader no longer has the operations that it lacks")
+    } else {
+        return cross(task, entry, fork, leader).await;
+    };
+    log::warn!(index = task.index, shard = number, why, "a delayed follower takes a delta resync, and loses its earlier moments");
+    want_deltas(task, entry, shards, &leader).await
+}
+
+/// Moves the shard's retention lease to the first operation that it will lack after a fork at `place`. Returns `false` if the leader no
+/// longer has that operation.
+async fn lease_after(
+    task: &ShardTask,
+    entry: &ReplicationEntry,
+    (state, index): (&ClusterState, &IndexMetadata),
+    here: &HistoryState,
+    place: SeqNo,
+) -> Result<bool> {
+    let remote = task.services.remotes.get(state, &entry.leader_alias)?;
+    let (shard, (lease_id, lease_source)) = (Some(shard_ref(entry, task.number)), lease_of(state, index, task.number));
+    if here.max_seq_no > place {
+        // A lease cannot move backwards.
+        remote.remove_lease(wire::RemoveLeaseRequest { shard: shard.clone(), lease_id: lease_id.clone() }, CALL_LIMIT).await?;
+    }
+    let retaining_seq_no = here.max_seq_no.min(place).next().0;
+    match remote.renew_lease(wire::RenewLeaseRequest { shard, lease_id, retaining_seq_no, lease_source }, CALL_LIMIT).await {
+        Err(Error::RetentionLeaseNotFound { .. } | Error::HistoryNotAvailable { .. }) => Ok(false),
+        renewed => renewed.map(|_| true),
+    }
+}
+
+/// Commits the fork, and waits until the primary is active in the new history.
+async fn cross(task: &ShardTask, entry: &ReplicationEntry, fork: LeaderFork, leader: IndexMetadata) -> Result<()> {
+    log::info!(index = task.index, shard = task.number, fork = fork.place.0, "the leader has forked; following it by operations");
+    let command = CrossFork { follower: entry.follower_uuid.clone(), epoch: entry.epoch, fork, leader: Arc::new(leader) };
+    let command = Command::Delay(Box::new(DelayCommand::CrossFork(command)));
+    let state = task.services.cluster.submit(&Context::background(ACTION), command).await?;
+    let Some(shard) = state.index_by_uuid(&entry.follower_uuid).and_then(|index| index.shards.get(task.number as usize)) else {
+        return Ok(());
+    };
+    let (context, key) = (Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT), (entry.follower_uuid.clone(), task.number));
+    task.services.indices.wait_for_primary_term(&context, &key, shard.primary_term).await
+}
+
+/// Fetches the metadata of the leader index. A restore from a snapshot is a fork too, but an operator decides whether to follow it.
+async fn describe(task: &ShardTask, entry: &ReplicationEntry) -> Result<IndexMetadata> {
+    let leader = task.describe_leader(entry).await?;
+    if leader.is_restored() { Err(resync::restored(&task.index)) } else { Ok(leader) }
+}
+
+async fn want_deltas(task: &ShardTask, entry: &ReplicationEntry, shards: Vec<u32>, leader: &IndexMetadata) -> Result<()> {
+    let command = FollowFork { follower_index: task.index.clone(), epoch: entry.epoch, deltas: resync::wanted(shards, leader) };
+    task.services.cluster.submit(&Context::background(ACTION), Command::FollowFork(Box::new(command))).await.map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tandem_common::{HistoryId, PrimaryTerm};
+
+    #[test]
+    fn only_a_fork_that_the_leader_has_made_or_adopted_is_followed() {
+        let mut old = Lineage::new(HistoryId("old".into()));
+        old.note(SeqNo(0), PrimaryTerm(1));
+        let mut forked = old.clone();
+        forked.fork(HistoryId("new".into()), SeqNo(9));
+        forked.note(SeqNo(10), PrimaryTerm(1000));
+        let mut ahead = old.clone();
+        ahead.note(SeqNo(5), PrimaryTerm(2));
+        let table = [
+            (&old, 4, &forked, Some(9)),
+            (&old, 12, &forked, Some(9)),
+            (&old, 12, &old, None),
+            // The leader lost operations before it forked.
+            (&ahead, 9, &forked, None),
+            // The leader was put back to a state from before its fork.
+            (&forked, 12, &old, None),
+        ];
+        for (number, (own, end, leader, expected)) in table.into_iter().enumerate() {
+            let (history, lineage) = (own.history.clone(), own.clone());
+            let here = HistoryState { history, lineage, max_seq_no: SeqNo(end), global_checkpoint: SeqNo(0), lowest_retained: SeqNo(0) };
+            assert_eq!(fork_of(0, &here, leader.clone()).map(|fork| fork.place.0), expected, "case {number}");
+        }
+    }
+}

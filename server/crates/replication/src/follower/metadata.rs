@@ -1,0 +1,166 @@
+//! Syncs the settings and aliases of a follower index from its leader, or holds them back for a delayed follower.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tandem_action::Services;
+use tandem_common::settings::SettingScope;
+use tandem_common::settings::catalogue::scope_of;
+use tandem_common::{Action, Context, Error, Result, Settings, log};
+use tandem_state::command::delay::{DelayCommand, NoteMetadata};
+use tandem_state::command::{Command, SetIndexState, SyncFollower};
+use tandem_state::{AliasMetadata, ClusterState, IndexMetadata, IndexState, LeaderVersions, ReplicationState};
+
+const ACTION: Action = Action("indices:admin/plugins/replication/index/update_metadata");
+
+/// Returns the leader's settings that are replicated.
+pub(crate) fn replicated_settings(leader: &IndexMetadata) -> Settings {
+    leader.replicated_settings()
+}
+
+/// Returns the leader's aliases with `is_write_index` turned off.
+pub(crate) fn aliases(leader: &IndexMetadata) -> BTreeMap<String, AliasMetadata> {
+    leader.replicated_aliases()
+}
+
+/// The versions of the leader's metadata.
+pub(crate) fn versions(leader: &IndexMetadata) -> LeaderVersions {
+    LeaderVersions { settings: leader.settings_version, aliases: leader.aliases_version }
+}
+
+/// Returns whether the leader's settings or aliases are newer than those last synced.
+pub(super) fn is_behind(taken_over: LeaderVersions, leader: LeaderVersions) -> bool {
+    leader.settings > taken_over.settings || leader.aliases > taken_over.aliases
+}
+
+/// Builds the command that syncs a follower's settings and aliases with its leader's. Pure.
+pub(crate) fn sync(follower: &str, epoch: u64, leader: &IndexMetadata, overrides: &Settings, own: &Settings) -> SyncFollower {
+    let changes = leader.changes_for_follower(overrides, own);
+    let reopen = changes.iter().any(|(key, _)| scope_of(key) == Some(SettingScope::IndexStatic));
+    SyncFollower { follower_index: follower.to_owned(), epoch, changes, reopen, aliases: aliases(leader), taken_over: versions(leader) }
+}
+
+/// Applies the leader's settings and aliases to the follower.
+///
+/// # Errors
+/// This cluster lacks a file of an analyzer; the replication changed concurrently, or the command is not committed.
+pub(super) async fn sync_from_leader(
+    services: &crate::CcrServices,
+    context: &Context,
+    follower: &str,
+    leader: &IndexMetadata,
+) -> Result<()> {
+    let state = services.cluster.state();
+    let (Some(entry), Some(index)) = (state.replications.get(follower), state.indices.get(follower)) else {
+        return Err(Error::IndexNotFound { index: follower.to_owned() });
+    };
+    let command = sync(follower, entry.epoch, leader, &entry.overrides, &index.settings);
+    if command.reopen {
+        crate::analysis::check_follower(services, context, leader, &entry.overrides).await?;
+    }
+    let names: Vec<&str> = command.changes.iter().map(|(key, _)| key).collect();
+    log::info!(index = follower, settings = names.join(","), command.reopen, "the leader's metadata are taken over");
+    services.cluster.submit(context, Command::SyncFollower(command)).await.map(|_| ())
+}
+
+/// Puts the leader's metadata into the journal of a delayed follower, where it waits for its release. Returns `false`, and does nothing,
+/// if the follower has no delay.
+///
+/// # Errors
+/// The replication changed concurrently, or the command is not committed.
+pub(super) async fn hold_back(services: &Services, context: &Context, follower: &str, leader: &IndexMetadata) -> Result<bool> {
+    let state = services.cluster.state();
+    let Some(index) = state.indices.get(follower).filter(|index| state.holds_back(index)) else { return Ok(false) };
+    let command = DelayCommand::NoteMetadata(NoteMetadata { follower: index.uuid.clone(), leader: Arc::new(leader.clone()) });
+    services.cluster.submit(context, Command::Delay(Box::new(command))).await.map(|_| true)
+}
+
+/// Reopens follower indices that were closed to apply static settings. Acts only on the cluster manager.
+pub(super) fn reopen(services: &Services, state: &ClusterState) {
+    let closed: Vec<_> = state
+        .replications
+        .iter()
+        .filter(|(_, entry)| entry.state == ReplicationState::Running)
+        .filter_map(|(name, entry)| state.indices.get(name).filter(|index| entry.follows(index)))
+        .filter(|index| !state.is_replicable(index))
+        .map(|index| index.uuid.clone())
+        .collect();
+    if closed.is_empty() || !services.cluster.is_manager() {
+        return;
+    }
+    let services = services.clone();
+    services.tasks.clone().spawn("reopen-followers", async move {
+        let command = SetIndexState { uuids: closed, state: IndexState::Open };
+        if let Err(error) = services.cluster.submit(&Context::background(ACTION), Command::SetIndexState(command)).await {
+            log::warn!(%error, "follower indices could not be opened again");
+        }
+    });
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+    use tandem_common::IndexUuid;
+    use tandem_common::settings::catalogue::LEADER_INDEX;
+    use tandem_state::IndexOrigin;
+
+    fn settings(body: serde_json::Value) -> Settings {
+        Settings::from_json(&body).unwrap()
+    }
+
+    fn leader(body: serde_json::Value) -> IndexMetadata {
+        IndexMetadata {
+            name: "l".into(),
+            uuid: IndexUuid("u".into()),
+            creation_date: 1,
+            state: IndexState::Open,
+            settings: Arc::new(settings(body)),
+            settings_version: 1,
+            mapping: Arc::default(),
+            aliases: BTreeMap::new(),
+            aliases_version: 1,
+            origin: IndexOrigin::Empty,
+            shards: Vec::new(),
+            rollover_info: Default::default(),
+        }
+    }
+
+    #[test]
+    fn the_follower_has_the_leaders_settings_with_the_overrides_and_none_of_its_own() {
+        let leader = leader(json!({"index.refresh_interval": "7s", "index.number_of_replicas": "2", "index.gc_deletes": "9s"}));
+        let overrides = settings(json!({"index.number_of_replicas": "0"}));
+        let own = settings(json!({"index.refresh_interval": "1s", "index.number_of_replicas": "0", "index.priority": "5"}));
+        assert_eq!(
+            leader.changes_for_follower(&overrides, &own).to_flat_json(),
+            json!({"index.refresh_interval": "7s", "index.gc_deletes": "9s", "index.priority": null})
+        );
+    }
+
+    #[test]
+    fn blocks_identity_and_final_settings_are_not_synced() {
+        let leader = leader(json!({
+            "index.blocks.write": "true", "index.uuid": "u", "index.number_of_shards": "9", "index.soft_deletes.retention_lease.period": "1h"
+        }));
+        let own =
+            settings(json!({"index.uuid": "f", "index.number_of_shards": "1", (LEADER_INDEX.key): "a:l", "index.blocks.write": "true"}));
+        let changes = leader.changes_for_follower(&settings(json!({"index.number_of_shards": "3"})), &own);
+        assert_eq!(changes.to_flat_json(), json!({"index.blocks.write": null}));
+    }
+
+    #[test]
+    fn the_replica_count_is_not_synced_under_auto_expand_replicas() {
+        let leader = leader(json!({"index.number_of_replicas": "2"}));
+        let overrides = settings(json!({"index.auto_expand_replicas": "0-1"}));
+        let own = settings(json!({"index.number_of_replicas": "1", "index.auto_expand_replicas": "0-1"}));
+        assert!(leader.changes_for_follower(&overrides, &own).is_empty());
+    }
+
+    #[test]
+    fn a_synced_alias_is_not_a_write_alias() {
+        let mut leader = leader(json!({}));
+        leader.aliases.insert("w".into(), AliasMetadata { is_write_index: Some(true), ..AliasMetadata::default() });
+        leader.aliases.insert("n".into(), AliasMetadata::default());
+        let taken = aliases(&leader);
+        assert_eq!((taken["w"].is_write_index, taken["n"].is_write_index), (Some(false), None));
+    }
+}

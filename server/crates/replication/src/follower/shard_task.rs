@@ -1,0 +1,444 @@
+//! Replicates one shard: applies the operations that its [`feed`] receives, and renews the retention lease on the leader.
+//!
+//! The position comes from the shard itself, so a task can restart on any node without a handover. Batches are applied in order, so
+//! every state of the follower shard is a state that the leader shard was in. Transient errors are retried with backoff. Other errors pause
+//! the index with a reason.
+
+mod feed;
+mod promoted;
+
+use super::super::status::{describe_request, lease_of, shard_ref};
+use super::super::{leader, resync, roles, synchronous};
+use super::auto_pause::{self, Cause};
+use super::{delta, fork, metadata};
+use crate::CcrServices;
+use crate::follow_progress::FollowProgress;
+use feed::{BATCH_BYTES, Batch, Feed};
+use std::sync::Arc;
+use std::sync::atomic::AtomicU32;
+use std::time::Duration;
+use tandem_action::task_manager::TaskGuard;
+use tandem_common::env::clock::{self, Instant};
+use tandem_common::planted::{self, Bug};
+use tandem_common::settings::catalogue::{BLOCKS_READ_ONLY, BLOCKS_WRITE};
+use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Result, SeqNo, log};
+use tandem_proto::history as wire;
+use tandem_shard::{IndexShard, LoggedOperation};
+use tandem_state::command::{Command, ReplaceMapping};
+use tandem_state::{DISK_BLOCK, IndexMetadata, PersistentTask, REPLICATION_BLOCK, ReplicationEntry, ShardDelta, resolve};
+use tokio::sync::Notify;
+
+pub(super) const ACTION: Action = Action("indices:data/write/plugins/replication/changes");
+/// The action name shown in `_tasks`.
+const TASK: Action = Action("cluster:indices/shards/replication[c]");
+/// How long a call to the leader may take.
+pub(super) const CALL_LIMIT: Duration = Duration::from_secs(10);
+/// How long applying a batch may take.
+const APPLY_LIMIT: Duration = Duration::from_secs(60);
+/// The initial backoff after an error. It doubles on each retry.
+const RETRY_FIRST: Duration = Duration::from_secs(1);
+/// The maximum backoff.
+const RETRY_MAX: Duration = Duration::from_secs(10);
+/// The maximum jitter added to each backoff.
+const RETRY_SPREAD: Duration = Duration::from_millis(250);
+/// The wait instead of the backoff when a primary is missing and writes on the leader wait for this index.
+const RETRY_AWAITED: Duration = Duration::from_millis(200);
+/// The delay before fetching the leader's metadata again after a node returned a stale version.
+const STALE_PAUSE: Duration = Duration::from_millis(10);
+/// The delay before checking again whether a shard has been given the metadata in the cluster state.
+const APPLIED_PAUSE: Duration = Duration::from_millis(2);
+/// How often the retention lease is renewed while operations arrive.
+const RENEW_BUSY: Duration = Duration::from_secs(1);
+
+/// The task that replicates one follower shard during one epoch.
+pub(super) struct ShardTask {
+    pub(super) services: CcrServices,
+    pub(super) index: String,
+    pub(super) number: u32,
+    epoch: u64,
+    /// The current adaptive batch size.
+    batch_bytes: AtomicU32,
+}
+
+impl ShardTask {
+    pub(super) fn new(services: CcrServices, index: String, number: u32, epoch: u64) -> Self {
+        Self { services, index, number, epoch, batch_bytes: AtomicU32::new(BATCH_BYTES) }
+    }
+
+    /// Runs until it is cancelled or has paused the index.
+    pub(super) async fn run(self) {
+        loop {
+            let listed = self.list();
+            tokio::select! {
+                biased;
+                // Cancelling a shard task through `_tasks` only restarts it.
+                _ = listed.cancelled() => {}
+                () = self.follow_with_retries() => return,
+            }
+        }
+    }
+
+    async fn follow_with_retries(&self) {
+        let (mut backoff, mut quiet_until) = (backoff(), clock::now());
+        loop {
+            let began = clock::now();
+            let Err(error) = self.follow(&mut backoff).await else { return };
+            self.note_failure(&error);
+            let Err(error) = self.follow_fork(error).await else { continue };
+            // The group takes a deletion or a closing in its turn, with the rest of the metadata.
+            let is_for_group = matches!(error, Error::IndexNotFound { .. } | Error::IndexClosed { .. })
+                && self.entry().is_none_or(|(entry, _)| entry.taken.is_some());
+            if matches!(error, Error::IndexNotFound { .. }) && !is_for_group {
+                synchronous::drop_note(&self.services, &self.index, self.epoch).await;
+            }
+            if is_fatal(&error) && !is_for_group {
+                auto_pause::commit(&self.services, &self.index, self.epoch, Cause::Failed(self.number, &error)).await;
+                return;
+            }
+            // A leader serves few resyncs at a time, and each may be short, so a shard that waits for its turn does not back off.
+            let waits_for_turn =
+                matches!(error, Error::Rejected { .. }) && self.entry().is_some_and(|(entry, _)| resync::waits(&entry, self.number));
+            if waits_for_turn || clock::now().saturating_duration_since(began) > RETRY_MAX {
+                backoff.reset();
+            }
+            let is_urgent = error.is_absence() && self.is_awaited();
+            if !is_urgent || clock::now() >= quiet_until {
+                let wait = backoff.step();
+                quiet_until = clock::now() + wait;
+                let retry_millis = if is_urgent { RETRY_AWAITED } else { wait }.as_millis() as u64;
+                log::warn!(index = self.index, shard = self.number, %error, retry_millis, "following was interrupted");
+            }
+            match is_urgent {
+                true => clock::sleep(RETRY_AWAITED).await,
+                false => self.wait_to_retry(&error, quiet_until.saturating_duration_since(clock::now())).await,
+            }
+        }
+    }
+
+    /// Whether writes on the leader wait for this index, as far as this cluster knows.
+    fn is_awaited(&self) -> bool {
+        let state = self.services.cluster.state();
+        self.entry().and_then(|(_, uuid)| state.synchronous.noted.get(&uuid).copied()).is_some_and(|noted| noted.state.holds_writes())
+    }
+
+    /// Follows the fork of the leader's history that caused `error`; otherwise returns the error. So when an index is promoted, or fails
+    /// back and becomes a follower, its own followers come along.
+    async fn follow_fork(&self, error: Error) -> Result<()> {
+        let parted =
+            matches!(error, Error::HistoryMismatch { .. } | Error::HistoryNotAvailable { .. } | Error::RetentionLeaseNotFound { .. });
+        match self.entry().filter(|_| parted) {
+            Some((entry, _)) if fork::follow(self, &entry).await? => Ok(()),
+            _ => Err(error),
+        }
+    }
+
+    /// Sleeps for `wait`, or less if an unreachable leader becomes reachable again.
+    async fn wait_to_retry(&self, error: &Error, wait: Duration) {
+        clock::sleep(wait.min(RETRY_FIRST)).await;
+        let rest = wait.saturating_sub(RETRY_FIRST);
+        let remote =
+            self.entry().and_then(|(entry, _)| self.services.remotes.get(&self.services.cluster.state(), &entry.leader_alias).ok());
+        match remote.filter(|_| error.is_unreachable_or_timeout()) {
+            Some(remote) => drop(clock::timeout(rest, remote.reachable()).await),
+            None => clock::sleep(rest).await,
+        }
+    }
+
+    /// Registers the task with the task manager.
+    fn list(&self) -> TaskGuard {
+        let context = Context::background(TASK);
+        let (index, number) = (&self.index, self.number);
+        let listed = self.services.task_manager.begin_for_cluster(&context, PersistentTask::Shard(index, number));
+        if let Some((entry, _)) = self.entry() {
+            let description = || format!("replication:{}:[{}][{number}] -> [{index}][{number}]", entry.leader_alias, entry.leader_index);
+            self.services.task_manager.describe(context.task, description);
+        }
+        listed
+    }
+
+    /// Replicates until an error occurs. Returns `Ok` once the task's epoch has ended or the shard is no longer active here.
+    async fn follow(&self, backoff: &mut Backoff) -> Result<()> {
+        let Some((entry, uuid)) = self.entry() else { return Ok(()) };
+        let key = (uuid.clone(), self.number);
+        let Some((shard, ..)) = self.services.indices.active(&key) else { return Ok(()) };
+        roles::require_changes(&self.services, entry.roles.as_ref(), &self.index)?;
+        if let Some(id) = entry.deltas.get(&self.number).and_then(ShardDelta::wanted) {
+            delta::resync(self, &entry, shard, id).await?;
+        }
+        let Some((shard, ..)) = self.services.indices.active(&key) else { return Ok(()) };
+        let progress = self.services.follow_progress(&key).unwrap_or_default();
+        let renewed = self.renew_lease(&entry, &shard).await.inspect_err(|error| progress.count_failed_read(error))?;
+        if planted::is(Bug::ConfirmedAfterPromotion) {
+            self.services
+                .tasks
+                .spawn("promoted", promoted::go_on_confirming(self.services.clone(), Arc::clone(&entry), Arc::clone(&shard)));
+        }
+        // A new primary can confirm the end of its translog only when its replicas have it.
+        shard.wait_confirmed(shard.max_seq_no(), CALL_LIMIT).await;
+        let (feed, applied) = (Feed::new(self, &entry, &shard, &progress), Notify::new());
+        tokio::select! {
+            biased;
+            outcome = self.apply_all(&feed, &shard, &progress, backoff, &applied) => outcome,
+            () = feed.receive() => Ok(()),
+            outcome = self.keep_lease(&entry, &shard, renewed, &applied) => outcome,
+            () = synchronous::keep_note(&self.services, &self.index, self.epoch, feed.part.subscribe()), if self.keeps_metadata() => Ok(()),
+        }
+    }
+
+    /// Applies incoming batches, and notifies `applied` if the lease needs a renewal. Returns `Ok` once the task's epoch has ended.
+    #[tandem_common::boxed]
+    async fn apply_all(
+        &self,
+        feed: &Feed<'_>,
+        shard: &IndexShard,
+        progress: &FollowProgress,
+        backoff: &mut Backoff,
+        applied: &Notify,
+    ) -> Result<()> {
+        loop {
+            let mut batch = feed.take().await?;
+            backoff.reset();
+            let Some((entry, uuid)) = self.entry() else { return Ok(()) };
+            roles::require_changes(&self.services, entry.roles.as_ref(), &self.index)?;
+            self.catch_up_metadata(&uuid, shard, &batch).await?;
+            if let [one, other, ..] = batch.operations.as_mut_slice()
+                && planted::is(Bug::NumberedByArrival)
+            {
+                std::mem::swap(one, other);
+                std::mem::swap(&mut one.seq_no, &mut other.seq_no);
+            }
+            if !batch.operations.is_empty() {
+                self.refuse_blocked()?;
+                apply(shard, batch.operations, batch.leader_checkpoint, progress).await.inspect_err(|_| progress.count_failed_write())?;
+            }
+            feed.applied();
+            if !batch.is_lease_fresh {
+                applied.notify_one();
+            }
+        }
+    }
+
+    /// Renews the retention lease after batches. Runs concurrently with applying them, because writes on the leader may wait for that.
+    #[tandem_common::boxed]
+    async fn keep_lease(&self, entry: &ReplicationEntry, shard: &IndexShard, renewed: Instant, applied: &Notify) -> Result<()> {
+        let mut renewed = renewed;
+        loop {
+            applied.notified().await;
+            clock::sleep((renewed + RENEW_BUSY).saturating_duration_since(clock::now())).await;
+            if self.entry().is_none() {
+                return Ok(());
+            }
+            renewed = self.renew_lease(entry, shard).await?;
+        }
+    }
+
+    /// Returns the replication entry and follower UUID, if replication is still running under this task's epoch.
+    fn entry(&self) -> Option<(Arc<ReplicationEntry>, IndexUuid)> {
+        let entry = super::running_entry(&self.services, &self.index, self.epoch)?;
+        let uuid = entry.follower_uuid.clone();
+        Some((entry, uuid))
+    }
+
+    /// Fails if the index has a write block other than the replication block. The error for a full disk is retried.
+    fn refuse_blocked(&self) -> Result<()> {
+        let state = self.services.cluster.state();
+        let mut own = state.indices.get(&self.index).map(|index| state.write_blocks(index)).unwrap_or_default();
+        // A member has its leader's blocks, which are for clients. Operations from before a block may arrive after it.
+        if let Some(entry) = state.replications.get(&self.index).filter(|entry| entry.taken.is_some()) {
+            let is_overridden = BLOCKS_WRITE.get(&entry.overrides) || BLOCKS_READ_ONLY.get(&entry.overrides);
+            own.retain(|block| is_overridden || block.id == DISK_BLOCK);
+        }
+        let blocks: Vec<_> = state.global_blocks().into_iter().chain(own).filter(|block| block.id != REPLICATION_BLOCK).collect();
+        // A pending settings sync, run by shard 0's task, may be about to lift the blocks.
+        if !blocks.is_empty() && state.replications.get(&self.index).is_some_and(|entry| entry.taken_over.settings == 0) {
+            return Err(Error::ShardNotReady { reason: format!("the settings of [{}] are being taken over", self.index) });
+        }
+        resolve::refuse_blocked(&self.index, blocks)
+    }
+
+    /// Syncs the leader's metadata if it is newer, even if no document needs it yet. Settings go first, because the mapping may refer to an
+    /// analyzer.
+    async fn catch_up_metadata(&self, uuid: &IndexUuid, shard: &IndexShard, batch: &Batch) -> Result<()> {
+        let Some((entry, _)) = self.entry() else { return Ok(()) };
+        if self.waits_for_group(&entry) {
+            return match batch.operations.is_empty() || planted::is(Bug::MappingNotFetched) {
+                true => Ok(()),
+                false => self.wait_for_group(shard, batch.mapping_version, batch.leader.settings).await,
+            };
+        }
+        let (have, taken_over) = self.services.cluster.state().received_versions(&entry);
+        let have = if planted::is(Bug::MappingNotFetched) { u64::MAX } else { have };
+        let settings = self.keeps_metadata() && metadata::is_behind(taken_over, batch.leader);
+        if have >= batch.mapping_version && !settings {
+            return Ok(());
+        }
+        let mut leader = self.describe_announced(&entry, batch).await?;
+        if entry.taken.is_none() {
+            roles::drop_foreign_aliases(&self.services, entry.roles.as_ref(), &self.index, &mut leader);
+        }
+        let context = Context::background(ACTION);
+        if metadata::hold_back(&self.services, &context, &self.index, &leader).await? {
+            return Ok(());
+        }
+        if settings && entry.taken.is_none() {
+            metadata::sync_from_leader(&self.services, &context, &self.index, &leader).await?;
+        }
+        self.replace_mapping(uuid, shard, &leader).await
+    }
+
+    /// Whether the group brings the metadata of the index. A delayed member also fetches it by itself, for its journal.
+    fn waits_for_group(&self, entry: &ReplicationEntry) -> bool {
+        let state = self.services.cluster.state();
+        entry.taken.is_some() && state.index_by_uuid(&entry.follower_uuid).is_some_and(|index| !state.holds_back(index))
+    }
+
+    /// Waits until the group has taken these versions of the leader's metadata, and the shard runs with them. A document must not be indexed
+    /// with an older mapping or older analyzers than the leader used.
+    async fn wait_for_group(&self, shard: &IndexShard, mapping: u64, settings: u64) -> Result<()> {
+        let (deadline, mut states) = (clock::now() + CALL_LIMIT, self.services.cluster.watch());
+        let key = (shard.shard_id().index_uuid.clone(), self.number);
+        loop {
+            let state = states.borrow_and_update().clone();
+            let index = state.index_by_uuid(&key.0).filter(|index| index.mapping.version >= mapping);
+            let index = index.filter(|_| state.replications.get(&self.index).is_some_and(|entry| entry.taken_over.settings >= settings));
+            if shard.is_closed() || clock::now() >= deadline {
+                return Err(Error::ShardNotReady { reason: format!("[{}] waits for the metadata of its group", self.index) });
+            }
+            match index {
+                Some(index) if self.services.indices.runs_with(&key, index) => return Ok(()),
+                Some(_) => clock::sleep(APPLIED_PAUSE).await,
+                None => _ = clock::timeout(deadline.saturating_duration_since(clock::now()), states.changed()).await,
+            }
+        }
+    }
+
+    /// Fetches metadata at least as new as the version that a batch announced. The responding node may lag behind the primary's node, a
+    /// stream announces each version only once, and an operation must not be confirmed without its mapping.
+    #[tandem_common::boxed]
+    async fn describe_announced(&self, entry: &ReplicationEntry, batch: &Batch) -> Result<IndexMetadata> {
+        let deadline = clock::now() + CALL_LIMIT;
+        loop {
+            let leader = self.describe_leader(entry).await?;
+            if leader.mapping.version >= batch.mapping_version && !metadata::is_behind(metadata::versions(&leader), batch.leader) {
+                return Ok(leader);
+            }
+            if clock::now() >= deadline {
+                return Err(Error::Timeout {
+                    reason: format!("[{}] describes an old state of [{}]", entry.leader_alias, entry.leader_index),
+                });
+            }
+            clock::sleep(STALE_PAUSE).await;
+        }
+    }
+
+    /// Ensures that the cluster state has at least this version of the leader's mapping.
+    pub(super) async fn catch_up_mapping(&self, entry: &ReplicationEntry, shard: &IndexShard, version: u64) -> Result<()> {
+        if self.waits_for_group(entry) {
+            return self.wait_for_group(shard, version, 0).await;
+        }
+        let state = self.services.cluster.state();
+        if state.index_by_uuid(&entry.follower_uuid).is_some_and(|index| index.mapping.version >= version) {
+            return Ok(());
+        }
+        let leader = self.describe_leader(entry).await?;
+        self.replace_mapping(&entry.follower_uuid, shard, &leader).await
+    }
+
+    /// Fetches the current metadata of the leader index.
+    pub(super) async fn describe_leader(&self, entry: &ReplicationEntry) -> Result<IndexMetadata> {
+        let state = self.services.cluster.state();
+        let remote = self.services.remotes.get(&state, &entry.leader_alias)?;
+        let answer = remote.describe_index(describe_request(entry), CALL_LIMIT).await?;
+        let leader = leader::metadata_of(&answer)?;
+        if leader.uuid != entry.leader_uuid {
+            return Err(Error::IndexNotFound { index: entry.leader_index.clone() });
+        }
+        Ok(leader)
+    }
+
+    async fn replace_mapping(&self, uuid: &IndexUuid, shard: &IndexShard, leader: &IndexMetadata) -> Result<()> {
+        let state = self.services.cluster.state();
+        if state.index_by_uuid(uuid).is_some_and(|index| index.mapping.version >= leader.mapping.version) {
+            return Ok(());
+        }
+        let mapping = tandem_mapping::Mapping::clone(&leader.mapping);
+        let command = ReplaceMapping { uuid: uuid.clone(), mapping };
+        let state = self.services.cluster.submit(&Context::background(ACTION), Command::ReplaceMapping(command)).await?;
+        let index = state.index_by_uuid(uuid).ok_or_else(|| Error::IndexNotFound { index: self.index.clone() })?;
+        shard.set_mapping(Arc::clone(&index.mapping));
+        Ok(())
+    }
+
+    /// Returns whether this task syncs the settings and aliases for the whole index.
+    fn keeps_metadata(&self) -> bool {
+        self.number == 0
+    }
+
+    async fn renew_lease(&self, entry: &ReplicationEntry, shard: &IndexShard) -> Result<Instant> {
+        let state = self.services.cluster.state();
+        let follower = state.index(&self.index)?;
+        let remote = self.services.remotes.get(&state, &entry.leader_alias)?;
+        let (lease_id, lease_source) = lease_of(&state, follower, self.number);
+        let renewal = wire::RenewLeaseRequest {
+            shard: Some(shard_ref(entry, self.number)),
+            lease_id,
+            retaining_seq_no: shard.confirmed_checkpoint().next().0,
+            lease_source,
+        };
+        remote.renew_lease(renewal, CALL_LIMIT).await?;
+        Ok(clock::now())
+    }
+
+    fn note_failure(&self, error: &Error) {
+        let state = self.services.cluster.state();
+        let Some(entry) = state.replications.get(&self.index) else { return };
+        if let Some(progress) = self.services.follow_progress(&(entry.follower_uuid.clone(), self.number)) {
+            progress.note_failure(error);
+        }
+    }
+}
+
+/// Returns the backoff for follower retries.
+pub(super) fn backoff() -> Backoff {
+    Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD)
+}
+
+/// Writes a batch. If a hold falls inside the batch, writes up to the hold and waits before writing the rest.
+async fn apply(
+    shard: &IndexShard,
+    mut operations: Vec<LoggedOperation>,
+    leader_checkpoint: SeqNo,
+    progress: &FollowProgress,
+) -> Result<()> {
+    while let Some(first) = operations.first() {
+        let last = progress.wait_until_writable(first.seq_no).await;
+        let later = operations.split_off(operations.partition_point(|operation| operation.seq_no <= last));
+        let (began, count) = (clock::now(), operations.len());
+        let reached = shard.append_replicated(operations, began + APPLY_LIMIT).await?;
+        progress.count_written(count, clock::now().saturating_duration_since(began));
+        progress.note(leader_checkpoint, reached);
+        operations = later;
+    }
+    Ok(())
+}
+
+/// Whether trying again cannot help.
+fn is_fatal(error: &Error) -> bool {
+    !error.is_retryable()
+        && error.status() != 429
+        && (error.status() < 500 || matches!(error, Error::HistoryMismatch { .. } | Error::HistoryNotAvailable { .. }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_permanent_errors_pause_replication() {
+        assert!(is_fatal(&Error::IndexNotFound { index: "l".into() }));
+        assert!(is_fatal(&Error::RetentionLeaseNotFound { id: "x".into(), ended: None }));
+        assert!(is_fatal(&Error::HistoryMismatch { seq_no: 1, detail: String::new() }));
+        assert!(!is_fatal(&Error::unreachable("")));
+        assert!(!is_fatal(&Error::Timeout { reason: String::new() }));
+    }
+}

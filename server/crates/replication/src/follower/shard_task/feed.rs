@@ -1,0 +1,384 @@
+//! Receives the operations of a leader shard, and confirms to the leader which of them are on disk here.
+//!
+//! The feed reads a stream, or polls if the leader runs a release without streams. Either way, about one batch is queued while the previous
+//! one is applied.
+
+use super::{CALL_LIMIT, ShardTask};
+use crate::follow_progress::FollowProgress;
+use crate::status::shard_ref;
+use futures::StreamExt as _;
+use futures::stream::BoxStream;
+use parking_lot::Mutex;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+use tandem_cluster::transport::{HistoryCalls, RemoteCluster};
+use tandem_common::env::clock::{self, Instant};
+use tandem_common::planted::{self, Bug};
+use tandem_common::settings::catalogue::{INDEX_OPS_BATCH_SIZE, MIN_IN_SYNC_COPIES, OPS_BATCH_SIZE};
+use tandem_common::{Error, PrimaryTerm, Result, SeqNo};
+use tandem_indices::history::confirmations::HEARTBEAT;
+use tandem_indices::history::operations::{bytes_of, from_wire};
+use tandem_indices::history::stream::{IDLE_MAX, QUEUE_MAX, QUIET_MAX, part_from_wire};
+use tandem_proto::history as wire;
+use tandem_shard::{IndexShard, LoggedOperation};
+use tandem_state::synchronous::NotedPart;
+use tandem_state::{ClusterState, LeaderVersions, ReplicationEntry};
+use tokio::sync::{Notify, watch};
+
+/// The maximum batch size.
+pub(super) const BATCH_BYTES: u32 = 8 << 20;
+/// The minimum that the batch size shrinks to on a slow connection.
+const BATCH_BYTES_MIN: u32 = 64 << 10;
+/// The memory budget for all batches on a node. Each shard has at most two: one being applied and one being received.
+const NODE_BYTES: usize = 256 << 20;
+/// A non-empty response within this time doubles the batch size.
+const BATCH_TIME: Duration = Duration::from_secs(5);
+/// The timeout for the next response from the leader, including its transfer.
+const SILENCE_MAX: Duration = IDLE_MAX.saturating_add(Duration::from_secs(30));
+/// The same for a stream whose heartbeat other streams carry.
+const QUIET_SILENCE_MAX: Duration = QUIET_MAX.saturating_add(Duration::from_secs(30));
+/// How long to pull from a leader without streams before trying one again.
+const PULL_TIME: Duration = Duration::from_secs(30);
+/// The minimum interval between opening two streams.
+const REOPEN_PAUSE: Duration = Duration::from_millis(20);
+
+/// The received responses that are not applied yet, merged into one batch.
+pub(super) struct Batch {
+    pub(super) operations: Vec<LoggedOperation>,
+    pub(super) leader_checkpoint: SeqNo,
+    pub(super) mapping_version: u64,
+    pub(super) leader: LeaderVersions,
+    /// Whether the leader says that the retention lease needs no renewal.
+    pub(super) is_lease_fresh: bool,
+    bytes: u64,
+    responses: usize,
+}
+
+/// The feed of one follower shard, until the first error.
+pub(super) struct Feed<'a> {
+    task: &'a ShardTask,
+    entry: &'a ReplicationEntry,
+    shard: &'a IndexShard,
+    progress: &'a FollowProgress,
+    cursors: Mutex<Cursors>,
+    queue: watch::Sender<Queue>,
+    /// Wakes the sender of confirmations.
+    news: Notify,
+    /// Whether the leader says that other streams carry the heartbeat for the present one.
+    omits_heartbeats: AtomicBool,
+    /// The leader's last report on whether its writes wait for this index; `None` before the first report.
+    pub(super) part: watch::Sender<Option<Option<NotedPart>>>,
+}
+
+#[derive(Clone, Copy)]
+struct Cursors {
+    /// The last operation received, and its op term, which must match the leader's.
+    received: SeqNo,
+    op_term: Option<PrimaryTerm>,
+    taken: SeqNo,
+    confirmed: SeqNo,
+}
+
+#[derive(Default)]
+struct Queue {
+    batch: Option<Batch>,
+    /// Why the feed has ended. It is reported after the last batch.
+    failure: Option<Error>,
+}
+
+impl<'a> Feed<'a> {
+    pub(super) fn new(task: &'a ShardTask, entry: &'a ReplicationEntry, shard: &'a IndexShard, progress: &'a FollowProgress) -> Self {
+        let history = shard.history();
+        let at = history.max_seq_no;
+        let cursors = Mutex::new(Cursors { received: at, op_term: history.lineage.op_term_at(at), taken: at, confirmed: SeqNo::NONE });
+        let (queue, part) = Default::default();
+        Self { task, entry, shard, progress, cursors, queue, news: Notify::new(), omits_heartbeats: AtomicBool::new(false), part }
+    }
+
+    /// Fills the queue. Never returns: [`Self::take`] reports the error that ends it.
+    #[tandem_common::boxed]
+    pub(super) async fn receive(&self) {
+        let mut pulls_until = None;
+        let error = loop {
+            self.wait_for_queue(|queue| queue.batch.is_none()).await;
+            let began = clock::now();
+            let outcome = if pulls_until.is_some_and(|until| began < until) { self.pull().await } else { self.stream().await };
+            match outcome {
+                Ok(()) if pulls_until.is_some_and(|until| began < until) => {}
+                Ok(()) => clock::sleep((began + REOPEN_PAUSE).saturating_duration_since(clock::now())).await,
+                Err(error) if error.type_name() == HistoryCalls::UNIMPLEMENTED => pulls_until = Some(began + PULL_TIME),
+                Err(error) => break error,
+            }
+        };
+        self.progress.count_failed_read(&error);
+        if error.is_unreachable_or_timeout() {
+            self.task.batch_bytes.store((self.bytes_max() / 2).max(BATCH_BYTES_MIN), Ordering::Relaxed);
+        }
+        self.queue.send_modify(|queue| queue.failure = Some(error));
+        std::future::pending().await
+    }
+
+    /// Waits for responses, and returns all that have arrived.
+    ///
+    /// # Errors
+    /// Receiving has failed.
+    pub(super) async fn take(&self) -> Result<Batch> {
+        self.wait_for_queue(|queue| queue.batch.is_some() || queue.failure.is_some()).await;
+        let Queue { batch, failure } = self.queue.send_replace(Queue::default());
+        let Some(batch) = batch else { return Err(failure.unwrap_or_else(|| Error::internal("the feed has ended without an error"))) };
+        self.queue.send_modify(|queue| queue.failure = failure);
+        if let Some(last) = batch.operations.last() {
+            self.cursors.lock().taken = last.seq_no;
+        }
+        // A small batch leaves the flow control window open, so the leader need not be notified until the batch is confirmed.
+        let (bytes_max, operations_max) = (u64::from(self.bytes_max()), self.operations_max(&self.task.services.cluster.state()) as usize);
+        if batch.bytes > bytes_max / 4 || batch.operations.len() > operations_max / 4 {
+            self.news.notify_one();
+        }
+        Ok(batch)
+    }
+
+    /// Notifies the leader that more operations are on disk.
+    pub(super) fn applied(&self) {
+        self.news.notify_one();
+    }
+
+    async fn wait_for_queue(&self, holds: fn(&Queue) -> bool) {
+        // The wait cannot fail, because `self` owns the sender.
+        self.queue.subscribe().wait_for(holds).await.ok();
+    }
+
+    fn remote(&self) -> Result<Arc<RemoteCluster>> {
+        self.task.services.remotes.get(&self.task.services.cluster.state(), &self.entry.leader_alias)
+    }
+
+    async fn pull(&self) -> Result<()> {
+        let (remote, asked) = (self.remote()?, clock::now());
+        self.accept(remote.read_operations(self.position(), SILENCE_MAX).await?, asked)
+    }
+
+    /// Reads one stream to its end. Like any other call, it is retried once if the node is unreachable before the first response.
+    async fn stream(&self) -> Result<()> {
+        let remote = self.remote()?;
+        let mut is_first = true;
+        loop {
+            let calls = remote.calls().await?;
+            let (first, mut is_answered) = (self.first_request(), false);
+            let (requests, sent) = requests(first);
+            self.omits_heartbeats.store(false, Ordering::Relaxed);
+            let outcome = tokio::select! {
+                biased;
+                () = self.confirm(&requests) => Ok(()),
+                outcome = self.read(&remote, &calls, sent, &mut is_answered) => outcome,
+            };
+            match remote.noted(&calls, outcome).await {
+                Err(Error::ConnectTransport { .. }) if is_first || is_answered => is_first = false,
+                outcome => return outcome,
+            }
+            self.wait_for_queue(|queue| queue.batch.is_none()).await;
+        }
+    }
+
+    async fn read(
+        &self,
+        remote: &Arc<RemoteCluster>,
+        calls: &HistoryCalls,
+        requests: BoxStream<'static, wire::FollowRequest>,
+        is_answered: &mut bool,
+    ) -> Result<()> {
+        let mut responses = calls.follow_operations(requests, CALL_LIMIT).await?;
+        loop {
+            let asked = clock::now();
+            let silent = || Error::Timeout { reason: format!("[{}] did not answer in time", calls.address()) };
+            let limit = if self.omits_heartbeats.load(Ordering::Relaxed) { QUIET_SILENCE_MAX } else { SILENCE_MAX };
+            let Some(response) = clock::timeout(limit, responses.next()).await.ok_or_else(silent)? else { return Ok(()) };
+            let response = response?;
+            *is_answered = true;
+            // The settings of the connection have changed.
+            if !Arc::ptr_eq(remote, &self.remote()?) {
+                return Ok(());
+            }
+            let part = Some(response.synchronous.map(part_from_wire));
+            self.omits_heartbeats.store(response.omit_heartbeats, Ordering::Relaxed);
+            // With an empty response the leader may be asking for a message, which must not wait for the batch that is being applied.
+            if self.part.send_if_modified(|known| std::mem::replace(known, part) != part) || response.operations.is_empty() {
+                self.news.notify_one();
+            }
+            self.accept(response, asked)?;
+            // This never waits if the leader respects the flow control window.
+            self.wait_for_queue(|queue| {
+                queue.batch.as_ref().is_none_or(|batch| batch.responses < QUEUE_MAX && batch.bytes <= 2 * u64::from(BATCH_BYTES))
+            })
+            .await;
+        }
+    }
+
+    /// Sends a message after each change, and heartbeats if the leader's writes wait for this index.
+    async fn confirm(&self, requests: &watch::Sender<wire::FollowRequest>) {
+        loop {
+            let (is_synchronous, cursors) = (matches!(*self.part.borrow(), Some(Some(_))), *self.cursors.lock());
+            // Nothing wakes this loop when a withheld confirmation becomes possible.
+            let is_quiet = self.omits_heartbeats.load(Ordering::Relaxed) && cursors.confirmed >= cursors.received;
+            let pause = match is_synchronous {
+                true if is_quiet => QUIET_SILENCE_MAX,
+                true => HEARTBEAT,
+                false => IDLE_MAX,
+            };
+            clock::timeout(pause, self.news.notified()).await;
+            requests.send_replace(self.next_request());
+        }
+    }
+
+    fn first_request(&self) -> wire::FollowRequest {
+        let (index, index_uuid) = (self.task.index.clone(), self.entry.follower_uuid.to_string());
+        let follower = wire::FollowerRef { index, index_uuid, ..wire::FollowerRef::default() };
+        let mut begin = self.position();
+        // Request an immediate response, so that a stale record of the synchronous state is corrected at once.
+        if self.part.borrow().is_none() && self.task.services.cluster.state().synchronous.noted.contains_key(&self.entry.follower_uuid) {
+            begin.wait_millis = 0;
+        }
+        wire::FollowRequest { begin: Some(begin), follower: Some(follower), accepts_silence: true, ..self.next_request() }
+    }
+
+    fn next_request(&self) -> wire::FollowRequest {
+        let (state, on_disk) = (self.task.services.cluster.state(), self.shard.confirmed_checkpoint());
+        let wanted = state.index_by_uuid(&self.entry.follower_uuid).map_or(1, |index| MIN_IN_SYNC_COPIES.get(&index.settings));
+        // An index that has been promoted confirms nothing, which keeps its old leader from acknowledging.
+        let may_confirm = self.task.entry().is_some() && (wanted <= 1 || 1 + self.shard.copies_in_sync().len() >= wanted);
+        let mut cursors = self.cursors.lock();
+        if planted::is(Bug::ConfirmedOnReceipt) {
+            cursors.confirmed = cursors.received;
+        } else if may_confirm {
+            cursors.confirmed = on_disk.min(cursors.received);
+        }
+        wire::FollowRequest {
+            confirmed: cursors.confirmed.0,
+            taken: cursors.taken.0,
+            bytes_max: self.bytes_max(),
+            operations_max: self.operations_max(&state),
+            ..wire::FollowRequest::default()
+        }
+    }
+
+    /// Returns the request for the operations after the last one received.
+    fn position(&self) -> wire::ReadOperationsRequest {
+        let (state, cursors) = (self.task.services.cluster.state(), *self.cursors.lock());
+        let (mapping_version, known) = state.received_versions(state.replications.get(&self.task.index).map_or(self.entry, |now| &**now));
+        let known = Some(known).filter(|_| self.task.keeps_metadata());
+        wire::ReadOperationsRequest {
+            shard: Some(shard_ref(self.entry, self.task.number)),
+            from_seq_no: cursors.received.next().0,
+            bytes_max: self.bytes_max(),
+            operations_max: self.operations_max(&state),
+            settings_version: known.map(|known| known.settings),
+            aliases_version: known.map(|known| known.aliases),
+            // After a failure, request an immediate response, to clear the failure even if the leader is idle.
+            wait_millis: if self.progress.failure().is_some() { 0 } else { IDLE_MAX.as_millis() as u32 },
+            previous_op_term: cursors.op_term.map(|op_term| op_term.0),
+            history_id: self.shard.history().history.to_string(),
+            mapping_version,
+            relayed: false,
+        }
+    }
+
+    /// Validates a response and queues it. `asked` is when the wait for it began.
+    fn accept(&self, response: wire::ReadOperationsResponse, asked: Instant) -> Result<()> {
+        if !response.operations.is_empty() && clock::now().saturating_duration_since(asked) < BATCH_TIME {
+            self.task.batch_bytes.store(self.bytes_max().saturating_mul(2).clamp(BATCH_BYTES_MIN, BATCH_BYTES), Ordering::Relaxed);
+        }
+        let leader_checkpoint = SeqNo(response.global_checkpoint);
+        self.progress.note(leader_checkpoint, self.shard.confirmed_checkpoint());
+        self.progress.note_answer(response.bytes_behind);
+        self.progress.count_read(response.operations.len());
+        let mut batch = Batch {
+            bytes: bytes_of(&response.operations),
+            responses: 1,
+            operations: response.operations.into_iter().map(from_wire).collect(),
+            leader_checkpoint,
+            mapping_version: response.mapping_version,
+            leader: LeaderVersions { settings: response.settings_version, aliases: response.aliases_version },
+            is_lease_fresh: response.lease_is_fresh,
+        };
+        let mut cursors = self.cursors.lock();
+        check_order(&batch.operations, cursors.received.next())?;
+        if let Some(last) = batch.operations.last() {
+            (cursors.received, cursors.op_term) = (last.seq_no, Some(last.op_term));
+        }
+        drop(cursors);
+        self.queue.send_modify(|queue| {
+            if let Some(mut before) = queue.batch.take() {
+                before.operations.append(&mut batch.operations);
+                batch =
+                    Batch { operations: before.operations, bytes: before.bytes + batch.bytes, responses: before.responses + 1, ..batch };
+            }
+            queue.batch = Some(batch);
+        });
+        if planted::is(Bug::ConfirmedOnReceipt) {
+            self.news.notify_one();
+        }
+        Ok(())
+    }
+
+    fn bytes_max(&self) -> u32 {
+        self.task.batch_bytes.load(Ordering::Relaxed).min(share_of(self.task.services.following.load(Ordering::Relaxed)))
+    }
+
+    /// Returns the maximum operations per batch: the index setting if set, otherwise the cluster setting.
+    fn operations_max(&self, state: &ClusterState) -> u32 {
+        let own = state.index_by_uuid(&self.entry.follower_uuid).and_then(|index| INDEX_OPS_BATCH_SIZE.explicit(&index.settings));
+        own.unwrap_or_else(|| OPS_BATCH_SIZE.get(state))
+    }
+}
+
+/// Returns the stream of messages to the leader. It begins with `first` and ends when the sender is dropped. If several messages are
+/// pending, only the latest is sent.
+pub(super) fn requests(first: wire::FollowRequest) -> (watch::Sender<wire::FollowRequest>, BoxStream<'static, wire::FollowRequest>) {
+    let (sender, receiver) = watch::channel(wire::FollowRequest::default());
+    let later = futures::stream::unfold(receiver, |mut receiver| async move {
+        receiver.changed().await.ok()?;
+        let request = receiver.borrow_and_update().clone();
+        Some((request, receiver))
+    });
+    (sender, futures::stream::iter([first]).chain(later).boxed())
+}
+
+/// Returns the batch size limit per shard, in bytes, when the node runs `following` shard tasks. Pure.
+fn share_of(following: usize) -> u32 {
+    u32::try_from(NODE_BYTES / 2 / following.max(1)).unwrap_or(u32::MAX).clamp(BATCH_BYTES_MIN, BATCH_BYTES)
+}
+
+/// Checks that the leader sent consecutive sequence numbers starting at `from`.
+fn check_order(operations: &[LoggedOperation], from: SeqNo) -> Result<()> {
+    for (expected, operation) in (from.0..).zip(operations) {
+        if operation.seq_no.0 != expected {
+            let detail = format!("the leader sent [{}]", operation.seq_no);
+            return Err(Error::HistoryMismatch { seq_no: expected, detail });
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn operation(seq_no: i64) -> LoggedOperation {
+        from_wire(wire::Operation { seq_no, ..wire::Operation::default() })
+    }
+
+    #[test]
+    fn a_gap_a_duplicate_or_a_wrong_start_is_rejected() {
+        assert!(check_order(&[operation(3), operation(4)], SeqNo(3)).is_ok());
+        assert!(check_order(&[operation(3), operation(5)], SeqNo(3)).is_err());
+        assert!(check_order(&[operation(3), operation(3)], SeqNo(3)).is_err());
+        assert!(check_order(&[operation(4)], SeqNo(3)).is_err());
+    }
+
+    #[test]
+    fn many_followers_share_the_memory_of_their_node() {
+        assert_eq!([0, 1, 16].map(share_of), [BATCH_BYTES; 3]);
+        assert_eq!(share_of(64), BATCH_BYTES / 4);
+        assert_eq!(share_of(100_000), BATCH_BYTES_MIN);
+    }
+}

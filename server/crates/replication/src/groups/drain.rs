@@ -1,0 +1,97 @@
+//! Lets a group catch up with its leader before it is promoted.
+//!
+//! Equal checkpoints are not enough: an index that the leader has just created, or an alias that it has just moved, must be here too.
+
+use super::leader_calls::{self, LeaderMoment};
+use crate::CcrServices;
+use crate::promote::{LOOK_INTERVAL, Promoted, is_draining, observe};
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::{Context, Error, IndexUuid};
+use tandem_state::groups::{Group, IndexPlace};
+use tandem_state::{ClusterState, LeaderVersions, ReplicationState};
+
+/// The timeout for asking the leader which indices it has. A leader that is down must not hold up a promotion.
+const ASK_LIMIT: Duration = Duration::from_secs(1);
+/// The maximum attempts of that request. Taking a moment may fail although the leader is up.
+const ATTEMPTS: usize = 5;
+/// How many members are polled concurrently.
+const AT_ONCE: usize = 64;
+
+/// Waits until the group has caught up, the leader stops responding, or `limit` expires. Returns the last observed state of each member,
+/// and the leader indices that have no usable follower. `only` selects the members; empty for all.
+pub(super) async fn drain(
+    services: &CcrServices,
+    context: &Context,
+    name: &str,
+    only: &[String],
+    limit: Duration,
+) -> (Vec<Promoted>, Vec<String>) {
+    let deadline = clock::now() + limit;
+    let (mut moment, mut attempts, mut is_taken) = (None, 0, false);
+    loop {
+        let state = services.cluster.state();
+        let Ok(group) = state.followed_group(name) else { return (Vec::new(), Vec::new()) };
+        let wants_moment = moment.is_none() && attempts < ATTEMPTS && only.is_empty() && !group.is_paused();
+        let asked = async { if wants_moment { Some(leader_calls::take_moment(services, &state, group, ASK_LIMIT).await) } else { None } };
+        let (seen, answer) = tokio::join!(observe_members(services, context, &state, group, only), asked);
+        attempts += 1;
+        let is_silent =
+            matches!(&answer, Some(Err(error)) if error.is_unreachable_or_timeout()) && !seen.iter().any(|seen| seen.leader_answered);
+        moment = moment.or_else(|| answer?.ok());
+        let is_behind = seen.iter().any(|seen| is_draining(&state, seen));
+        let lacks_metadata = moment.as_ref().map_or(wants_moment && !is_silent, |moment| !has_metadata(services, &state, group, moment));
+        // The members are observed again afterwards, because there may be new ones.
+        let answers = moment.is_some() || seen.iter().any(|seen| seen.leader_answered);
+        if answers && !is_taken && only.is_empty() && group.takes_metadata() && !group.is_paused() && clock::now() < deadline {
+            let taken = clock::timeout(deadline.saturating_duration_since(clock::now()), super::metadata::take_now(services, name)).await;
+            is_taken = matches!(taken, Some(Ok(true))) || matches!(taken, Some(Err(error)) if !matches!(error, Error::IllegalState { .. }));
+            continue;
+        }
+        if !(is_behind || lacks_metadata) || clock::now() >= deadline {
+            return (seen, moment.map(|moment| unfollowed(&state, group, &moment)).unwrap_or_default());
+        }
+        clock::sleep(LOOK_INTERVAL).await;
+    }
+}
+
+async fn observe_members(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group, only: &[String]) -> Vec<Promoted> {
+    let mut members = state.followers_of(group);
+    members.retain(|(name, _)| only.is_empty() || only.contains(name));
+    let mut seen = Vec::new();
+    for some in members.chunks(AT_ONCE) {
+        seen.extend(futures::future::join_all(some.iter().map(|(name, _)| observe(services, context, name))).await);
+    }
+    seen
+}
+
+/// Whether the group has all indices, settings and aliases of a moment, ignoring indices that cannot be followed.
+fn has_metadata(services: &CcrServices, state: &ClusterState, group: &Group, moment: &LeaderMoment) -> bool {
+    let covers = |here: LeaderVersions, wanted: LeaderVersions| here.settings >= wanted.settings && here.aliases >= wanted.aliases;
+    let (members, attempts) = (state.followers_of(group), services.rules.of(&group.rule.key()).attempts);
+    let has = |(leader, place): (&IndexUuid, &IndexPlace)| {
+        let Some((name, entry)) = members.iter().find(|(_, entry)| entry.leader_uuid == *leader) else {
+            let has_failed = attempts.get(&place.name).is_some_and(|attempt| attempt.failure.is_some());
+            let is_taken = group.rule.follower_of(&place.name).is_some_and(|name| state.indices.contains_key(&name));
+            return group.takes_metadata() || has_failed || is_taken || place.checkpoints.is_empty() || state.lifecycle.was_deleted(leader);
+        };
+        // Below feature level 6 the write aliases come from the newest recorded moment, as does the metadata of a delayed group.
+        let noted = group.moments.newest().and_then(|newest| newest.indices.get(leader));
+        let is_noted = group.takes_metadata() || noted.is_some_and(|noted| covers(noted.versions, place.versions));
+        let is_whole = state.indices.get(*name).is_some_and(|index| index.all_shards_have_started())
+            && entry.deltas.values().all(|delta| delta.wanted().is_none());
+        entry.state != ReplicationState::Running
+            || (is_whole && is_noted && (group.may_hold_back() || covers(entry.taken_over, place.versions)))
+    };
+    moment.indices.iter().all(has)
+}
+
+/// Returns the leader indices of a moment that no member follows. Pure.
+fn unfollowed(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> Vec<String> {
+    let members = state.followers_of(group);
+    if group.takes_metadata() {
+        return group.unfollowed.keys().filter(|name| !members.iter().any(|(member, _)| member == name)).cloned().collect();
+    }
+    let is_followed = |leader: &IndexUuid| group.promoted.contains(leader) || members.iter().any(|(_, entry)| entry.leader_uuid == *leader);
+    moment.indices.iter().filter(|(leader, _)| !is_followed(leader)).map(|(_, place)| place.name.clone()).collect()
+}

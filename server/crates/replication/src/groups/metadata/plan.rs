@@ -1,0 +1,239 @@
+//! Turns the differences between the two clusters into one command. It checks permissions and analyzers, and compares histories.
+
+use super::super::submit;
+use super::compare::{Here, LACKS, Wanted, compare};
+use super::watch::LeaderState;
+use crate::api::{self, StartRequest};
+use crate::resync::{self, Leader};
+use crate::{CcrServices, analysis, overrides, roles, standby};
+use std::time::Duration;
+use tandem_action::admin::create_index;
+use tandem_action::questions::figures;
+use tandem_common::env::clock;
+use tandem_common::settings::catalogue::BLOCK_START;
+use tandem_common::{Context, Error, IndexUuid, PrimaryTerm, Result, Settings};
+use tandem_proto::history as wire;
+use tandem_state::command::groups::{GroupCommand, Removal, TakeMetadata, TakeStep, TakenIndex};
+use tandem_state::groups::Group;
+use tandem_state::retired::RetiredReason;
+use tandem_state::standby::Definitions;
+use tandem_state::{ClusterState, IndexMetadata, ReplicationState};
+
+/// How many indices are planned at once.
+const AT_ONCE: usize = 16;
+/// The most followers that one command creates. This bounds its size, and the time for which it holds up other changes.
+const CREATED_MAX: usize = 256;
+/// The timeout for asking the leader where an index comes from.
+const CHAIN_LIMIT: Duration = Duration::from_secs(10);
+
+/// A command, and what has to happen around it.
+#[derive(Default)]
+pub(in crate::groups) struct Plan {
+    pub(in crate::groups) command: TakeMetadata,
+    /// Why an existing index cannot follow. It stays as it is.
+    pub(in crate::groups) refusals: Vec<Error>,
+    /// The leader indices whose writes wait for a copy that will not be there, each with the UUID of that copy.
+    pub(super) given_up: Vec<(wire::ShardRef, String)>,
+    /// Whether new indices are left for the next command.
+    pub(super) is_partial: bool,
+    /// What becomes of the definitions of a standby. The changes are in the command.
+    pub(in crate::groups) standby: standby::Taking,
+}
+
+struct Planner<'a> {
+    services: &'a CcrServices,
+    context: &'a Context,
+    state: &'a ClusterState,
+    group: &'a Group,
+    definitions: Option<&'a Definitions>,
+}
+
+/// Plans how this cluster takes the leader's metadata. `is_first` says that it starts to follow these indices.
+///
+/// # Errors
+/// The stores of a closed index cannot be opened for a comparison.
+#[tandem_common::boxed]
+pub(super) async fn plan(
+    services: &CcrServices,
+    context: &Context,
+    (state, group): (&ClusterState, &Group),
+    there: &LeaderState,
+    is_first: bool,
+) -> Result<Plan> {
+    let mut found = compare(state, group, there, is_first, clock::wall_millis());
+    let (mut plan, mut created) = (Plan::default(), 0);
+    found.wanted.retain(|wanted| {
+        created += usize::from(matches!(wanted.here, Here::Nothing));
+        created <= CREATED_MAX || !matches!(wanted.here, Here::Nothing)
+    });
+    plan.is_partial = created > CREATED_MAX;
+    let closed = found.wanted.iter().filter_map(|wanted| match wanted.here {
+        Here::Other(index) if !state.is_replicable(index) => Some(index.uuid.clone()),
+        _ => None,
+    });
+    let closed: Vec<IndexUuid> = closed.collect();
+    if !closed.is_empty() {
+        submit(services, context, GroupCommand::KeepOpen(closed)).await?;
+    }
+    let planner = Planner { services, context, state, group, definitions: there.definitions.as_ref() };
+    for some in found.wanted.chunks(AT_ONCE) {
+        for (wanted, step) in some.iter().zip(futures::future::join_all(some.iter().map(|wanted| planner.step(wanted))).await) {
+            match (step, &wanted.here) {
+                (Ok((step, retired)), _) => {
+                    found.removed.extend(retired.map(|(uuid, reason)| (uuid, Some(reason))));
+                    plan.add(group, wanted, step);
+                }
+                (Err(error), here) => {
+                    found.unfollowed.insert(wanted.name.clone(), error.to_string());
+                    match here {
+                        Here::Member(index, entry) if entry.state == ReplicationState::Running && !error.is_retryable() => {
+                            plan.command.paused.push((index.uuid.clone(), format!("{LACKS}{error}")));
+                        }
+                        Here::Other(index) => {
+                            found.spared.push(index.uuid.clone());
+                            plan.refusals.push(error);
+                        }
+                        _ => {}
+                    }
+                }
+            }
+        }
+    }
+    if let Some(definitions) = &there.definitions {
+        roles::require_definitions(services, context, group.rule.roles.as_ref())?;
+        plan.standby = standby::plan(state, group, definitions, &plan.command.taken);
+        plan.command.definitions = std::mem::take(&mut plan.standby.changes);
+    }
+    plan.command = TakeMetadata {
+        group: group.name.clone(),
+        epoch: group.epoch,
+        serial: group.metadata_serial,
+        removed: removals(services, context, found.removed).await,
+        spared: is_first.then_some(found.spared),
+        deleted: found.deleted,
+        unfollowed: found.unfollowed,
+        ..plan.command
+    };
+    Ok(plan)
+}
+
+/// Adds to each index the highest op term that its copies have.
+pub(in crate::groups) async fn removals(
+    services: &CcrServices,
+    context: &Context,
+    indices: Vec<(IndexUuid, Option<RetiredReason>)>,
+) -> Vec<Removal> {
+    let copies = figures(services, context, indices.iter().map(|(uuid, _)| uuid.clone()).collect()).await;
+    let removal = |(uuid, reason): (IndexUuid, _)| {
+        let op_terms = copies.values().filter(|copy| copy.uuid == uuid).filter_map(|copy| copy.last_op_term);
+        Removal { highest_op_term: op_terms.max().unwrap_or(PrimaryTerm(0)), uuid, reason }
+    };
+    indices.into_iter().map(removal).collect()
+}
+
+impl Plan {
+    fn add(&mut self, group: &Group, wanted: &Wanted<'_>, step: TakeStep) {
+        let Wanted { listed, leader, .. } = wanted;
+        let follower = match &step {
+            TakeStep::Update(uuid) => uuid,
+            TakeStep::Create { start, .. } => &start.index.uuid,
+            TakeStep::Resync(resync) => &resync.follower_uuid,
+        };
+        let is_new = !matches!(step, TakeStep::Update(_));
+        if let Some(awaited) = listed.awaited.as_ref().filter(|awaited| is_new && !awaited.is_empty() && *awaited != follower.as_str()) {
+            let role = roles::leader_role(group.rule.roles.as_ref());
+            let index = wire::ShardRef { index: listed.name.clone(), index_uuid: listed.uuid.to_string(), shard: 0, role };
+            self.given_up.push((index, awaited.clone()));
+        }
+        let policy = Some(listed.policy.clone()).filter(|policy| !policy.is_empty());
+        self.command.taken.push(TakenIndex { leader: (*leader).clone(), digest: listed.digest, policy, step });
+    }
+}
+
+impl Planner<'_> {
+    /// Returns the step for a leader index, and the index that is retired to make its name free.
+    #[tandem_common::boxed]
+    async fn step(&self, wanted: &Wanted<'_>) -> Result<(TakeStep, Option<(IndexUuid, RetiredReason)>)> {
+        let (rule, leader) = (&self.group.rule, &**wanted.leader);
+        if let Here::Member(index, entry) = wanted.here {
+            if entry.taken_over.settings != leader.settings_version {
+                self.check_analysis(leader, &entry.overrides).await?;
+            }
+            return Ok((TakeStep::Update(index.uuid.clone()), None));
+        }
+        self.check_start(wanted).await?;
+        let request = StartRequest {
+            follower_index: wanted.name.clone(),
+            settings: rule.settings.clone(),
+            roles: rule.roles.clone(),
+            ..StartRequest::default()
+        };
+        let policy = wanted.listed.policy.clone();
+        let answer = wire::DescribeIndexResponse { cluster_uuid: self.group.peer.uuid.clone(), policy, ..Default::default() };
+        let mut retired = None;
+        if let Here::Other(index) = wanted.here {
+            let described = Leader { alias: &rule.leader_alias, answer: &answer, index: leader, roles: rule.roles.as_ref() };
+            match self.obstacle(index, &described).await? {
+                None => return Ok((TakeStep::Resync(Box::new(resync::command(self.state, index, &request, &described)?)), None)),
+                Some(reason) => retired = Some((index.uuid.clone(), reason)),
+            }
+        }
+        let mut start = api::new_follower(self.state, &request, rule.leader_alias.clone(), leader.name.clone(), answer, leader);
+        start.index.aliases.clear();
+        // It was built with its real name, which stays its `index.provided_name`.
+        if let Here::Predecessor(held) = &wanted.here {
+            (start.follower_index, start.index.name) = (held.clone(), held.clone());
+        }
+        let opens_empty = wanted.listed.awaited.as_ref().is_some_and(String::is_empty);
+        Ok((TakeStep::Create { start: Box::new(start), opens_empty }, retired))
+    }
+
+    async fn check_start(&self, wanted: &Wanted<'_>) -> Result<()> {
+        let (rule, leader) = (&self.group.rule, wanted.leader);
+        if BLOCK_START.get(self.state) {
+            return Err(Error::Forbidden { reason: "[FORBIDDEN] Replication START block is set".into() });
+        }
+        tandem_state::index_names::validate(&wanted.name)?;
+        // The administrator who put the group has allowed the saved objects, whatever the role covers.
+        if !rule.takes_saved_objects(&wanted.name) {
+            roles::require_start(self.services, self.context, rule.roles.as_ref(), &wanted.name)?;
+        }
+        create_index::check_version(&leader.name, &leader.settings)?;
+        overrides::refuse_other_shards(&rule.settings, leader)?;
+        self.check_analysis(leader, &rule.settings).await?;
+        if wanted.listed.leader_cluster.is_empty() {
+            return Ok(());
+        }
+        // In a ring of clusters, copies of copies would be made forever.
+        let request =
+            wire::DescribeIndexRequest { index: leader.name.clone(), role: roles::leader_role(rule.roles.as_ref()), ..Default::default() };
+        let answer = self.services.remotes.get(self.state, &rule.leader_alias)?.describe_index(request, CHAIN_LIMIT).await?;
+        let here = format!("{}/", self.state.cluster_uuid);
+        match answer.follows.iter().any(|followed| followed.starts_with(&here)) {
+            true => Err(Error::illegal_argument(format!("Cannot Replicate a Replicated Index {}", leader.name))),
+            false => Ok(()),
+        }
+    }
+
+    async fn check_analysis(&self, leader: &IndexMetadata, overrides: &Settings) -> Result<()> {
+        if let Some(definitions) = self.definitions {
+            let mut settings = leader.replicated_settings();
+            settings.apply(overrides);
+            tandem_action::admin::dictionaries::check(self.services, self.context, &settings, &leader.mapping.to_json()).await?;
+            if standby::check_with_copies(settings, definitions).await? {
+                return Ok(());
+            }
+        }
+        analysis::check_follower(self.services, self.context, leader, overrides).await
+    }
+
+    /// Returns why an existing index cannot follow by delta resync, if it cannot.
+    async fn obstacle(&self, here: &IndexMetadata, leader: &Leader<'_>) -> Result<Option<RetiredReason>> {
+        let is_comparable =
+            here.shards.len() == leader.index.shards.len() && here.all_shards_have_started() && leader.index.all_shards_have_started();
+        if !is_comparable || !resync::shares_history(self.services, self.context, self.state, here, leader).await? {
+            return Ok(Some(RetiredReason::OtherHistory));
+        }
+        Ok(resync::check_mappings(here, leader.index).err().map(|error| RetiredReason::Conflict(error.to_string())))
+    }
+}

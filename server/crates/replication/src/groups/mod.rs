@@ -1,0 +1,86 @@
+//! Replication groups: indices that are followed, paused, verified and promoted as one, and their moments.
+//!
+//! The follower's cluster manager runs one task per group (`moment_task`), which asks the leader for a moment once a second and advances
+//! the common checkpoint. Any node of the leader serves the request (`serve`): it briefly freezes the global checkpoints of all primaries
+//! (`take`), or passes on a moment from its own leader. A second task takes the leader's `metadata`, new indices included.
+
+mod common;
+mod define;
+mod drain;
+mod leader_calls;
+mod metadata;
+mod moment_task;
+pub mod promote;
+pub mod questions;
+mod rejoin;
+mod serve;
+pub mod status;
+mod take;
+mod verbs;
+
+pub use define::{GroupRequest, Joined, delete, put};
+pub use metadata::answer_watch_group;
+pub(crate) use promote::open;
+pub use promote::{GroupPromotion, PromotedGroup, promote};
+pub(crate) use rejoin::follow_again;
+pub use serve::answer_take_moment;
+pub(crate) use status::progress;
+pub use status::{GroupProgress, GroupStatus, get, list, moment_ages, status};
+pub use verbs::{pause, resume, verify};
+
+use super::{CcrServices, roles};
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tandem_action::admin;
+use tandem_common::{Context, Error, Result, Subject};
+use tandem_state::ClusterState;
+use tandem_state::command::Command;
+use tandem_state::command::groups::GroupCommand;
+use tandem_state::groups::Group;
+
+/// What this node keeps in memory about replication groups.
+#[derive(Default)]
+pub struct GroupMemory {
+    /// The holds on this node's primaries.
+    holds: take::Holds,
+    /// The observations of each group's task, by group. Only the cluster manager runs these tasks.
+    watched: Mutex<BTreeMap<String, moment_task::Watched>>,
+}
+
+/// Starts the background tasks.
+pub fn start(services: &CcrServices) {
+    moment_task::start(services);
+}
+
+/// Rejects a client's request for a single index that is a member of a group. `verb` is the group endpoint to use instead, or empty for the
+/// group's definition. Lifecycle policies run as the node and are exempt, so that they can delete old indices.
+pub(crate) fn refuse_member(state: &ClusterState, context: &Context, index: &str, verb: &str) -> Result<()> {
+    match state.group_of_follower(index) {
+        Some(group) if !matches!(context.subject, Subject::Node) => Err(member_refusal(index, &group.name, verb)),
+        _ => Ok(()),
+    }
+}
+
+/// The error of [`refuse_member`].
+pub(crate) fn member_refusal(index: &str, group: &str, verb: &str) -> Error {
+    let path = format!("/_plugins/_replication/_group/{group}/{verb}");
+    let path = path.trim_end_matches('/');
+    Error::illegal_argument(format!("index [{index}] is in replication group [{group}], whose indices act as one; use [{path}]"))
+}
+
+/// Requires the user's permission on the group's pattern, which covers all its current and future indices.
+fn require_whole(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group, action: &str) -> Result<()> {
+    let members = state.members_of(group).into_iter().map(|index| index.wanted_name().to_owned());
+    let names: Vec<String> = std::iter::once(group.local_pattern()).chain(members).collect();
+    roles::require_each(services, context, action, &names)
+}
+
+async fn submit(services: &CcrServices, context: &Context, command: GroupCommand) -> Result<Arc<ClusterState>> {
+    services.cluster.submit(context, Command::Group(Box::new(command))).await
+}
+
+/// As [`submit`], but waits until every node has applied the command, so that the next write obeys it wherever it arrives.
+async fn publish(services: &CcrServices, context: &Context, command: GroupCommand) -> Result<()> {
+    admin::publish::publish(services, context, Command::Group(Box::new(command))).await.map(drop)
+}

@@ -1,0 +1,220 @@
+//! Promotes a group: one command makes all its members writable. They keep all received operations or, under a delay, go back to a retained
+//! moment.
+
+use super::drain::drain;
+use super::{require_whole, submit};
+use crate::delay::{self, Target};
+use crate::promote::{OPEN_LIMIT, PROMOTE, Promoted};
+use crate::{CcrServices, api, lead, promote as single, synchronous};
+use serde_json::Value;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_action::questions::figures;
+use tandem_common::planted::{self, Bug};
+use tandem_common::{Context, Error, PrimaryTerm, Result, log};
+use tandem_state::command::groups::{GroupCommand, OpenedIndex, PromoteGroup};
+use tandem_state::retired::RetiredReason;
+use tandem_state::{ClusterState, IndexMetadata, resolve};
+
+/// The maximum attempts to plan a promotion, if the group keeps changing before the commit.
+const ATTEMPTS: usize = 3;
+/// How many members are reported on, or release their retention leases, at once.
+const AT_ONCE: usize = 64;
+
+/// The parsed request of `_group/{name}/_promote`.
+#[derive(Clone, Debug, Default)]
+pub struct GroupPromotion {
+    /// How long to wait for the group to catch up with its leader.
+    pub drain_timeout: Duration,
+    /// Whether only to report what would happen.
+    pub dry_run: bool,
+    /// The members to promote; empty for the whole group.
+    pub indices: Vec<String>,
+    /// The point to which a delayed group is truncated; `None` to keep all received operations.
+    pub target: Option<Target>,
+    /// Whether to promote a group with automatic failover without asking its voters.
+    pub accept_two_leaders: bool,
+}
+
+/// The report of a promotion.
+#[derive(Clone, Debug, Default)]
+pub struct PromotedGroup {
+    /// The members that were opened, or would be.
+    pub indices: Vec<Promoted>,
+    /// The indices of the group that were not promoted, each with the reason.
+    pub not_promoted: Vec<(String, &'static str)>,
+    /// What is discarded by going back to an earlier moment.
+    pub way_back: Option<Value>,
+}
+
+/// A promotion that is ready to be committed.
+struct Planned {
+    /// The state that it was planned in.
+    before: Arc<ClusterState>,
+    command: PromoteGroup,
+    opened: Vec<Arc<IndexMetadata>>,
+    way_back: Option<Value>,
+}
+
+/// Promotes a group, or some of its members. Works without the leader.
+///
+/// # Errors
+/// The group is unknown or led here; the target is not available; the voters refuse. Nothing is promoted in these cases.
+#[tandem_common::boxed]
+pub async fn promote(services: &CcrServices, context: &Context, name: &str, request: GroupPromotion) -> Result<PromotedGroup> {
+    let state = services.cluster.state();
+    require_whole(services, context, &state, state.followed_group(name)?, PROMOTE)?;
+    resolve::refuse_read_only(&state)?;
+    if request.dry_run || !request.indices.is_empty() {
+        if !request.indices.is_empty() {
+            state.leads.refuse_while_on(name, "be promoted in part")?;
+        }
+        return drain_and_open(services, context, name, &request).await;
+    }
+    // Validate the request before the leader is told to stop.
+    plan(services, context, name, &request).await?;
+    lead::promote_through_votes(services, context, name, request.accept_two_leaders, drain_and_open(services, context, name, &request))
+        .await
+}
+
+/// Promotes a group for an automatic failover: without a drain, a report or a call to its leader. Returns once that is committed.
+///
+/// # Errors
+/// The group is unknown or led here, or the command is not committed.
+#[tandem_common::boxed]
+pub(crate) async fn open(services: &CcrServices, context: &Context, name: &str, request: &GroupPromotion) -> Result<()> {
+    let (planned, after) = commit(services, context, name, request).await?;
+    let (services, context) = (services.clone(), Context::with_timeout(context.subject.clone(), context.action, OPEN_LIMIT));
+    // If the old leader is still up, it need not retain history for these followers.
+    services.tasks.clone().spawn("promoted-group", async move {
+        // A leader that stays silent loses these leases with its resync. Releasing them later could hit the leases of a failback.
+        for some in planned.opened.chunks(AT_ONCE).take_while(|_| !context.remaining().is_zero()) {
+            let mut stops = Vec::new();
+            for index in some {
+                let Some(entry) = planned.before.replications.get(&index.name) else { continue };
+                stops.push(api::finish_stop(&services, &context, (&planned.before, &after), entry, index));
+            }
+            futures::future::join_all(stops).await;
+        }
+    });
+    Ok(())
+}
+
+#[tandem_common::boxed]
+async fn drain_and_open(services: &CcrServices, context: &Context, name: &str, request: &GroupPromotion) -> Result<PromotedGroup> {
+    let waits = request.target.is_none() && !request.dry_run;
+    let (seen, unfollowed) =
+        drain(services, context, name, &request.indices, if waits { request.drain_timeout } else { Duration::ZERO }).await;
+    let context = &Context::with_timeout(context.subject.clone(), context.action, OPEN_LIMIT);
+    let (planned, after) = if request.dry_run {
+        (plan(services, context, name, request).await?, None)
+    } else {
+        commit(services, context, name, request).await.map(|(planned, after)| (planned, Some(after)))?
+    };
+    let mut indices = Vec::new();
+    for some in planned.opened.chunks(AT_ONCE) {
+        let each = some.iter().map(|index| report(services, context, (&planned.before, after.as_deref()), index, &seen));
+        indices.extend(futures::future::join_all(each).await);
+    }
+    let mut not_promoted = left_out(&planned);
+    if request.target.is_none() {
+        not_promoted.extend(unfollowed.into_iter().map(|leader| (leader, "the leader has it, and it was not followed")));
+    }
+    Ok(PromotedGroup { indices, not_promoted, way_back: planned.way_back })
+}
+
+/// Plans and commits the promotion. Returns the plan and the state after it.
+async fn commit(services: &CcrServices, context: &Context, name: &str, request: &GroupPromotion) -> Result<(Planned, Arc<ClusterState>)> {
+    let mut attempts = 1;
+    loop {
+        let planned = plan(services, context, name, request).await?;
+        let mut command = planned.command.clone();
+        while planted::is(Bug::GroupOneByOne) && command.indices.len() > 1 {
+            let one = PromoteGroup { indices: vec![command.indices.remove(0)], whole: false, ..command.clone() };
+            submit(services, context, GroupCommand::Promote(one)).await?;
+            command.epoch += 1;
+        }
+        match submit(services, context, GroupCommand::Promote(command)).await {
+            Err(Error::IllegalState { .. }) if attempts < ATTEMPTS => attempts += 1,
+            outcome => {
+                let after = outcome?;
+                log::info!(group = name, indices = planned.opened.len(), whole = planned.command.whole, "a replication group is promoted");
+                return Ok((planned, after));
+            }
+        }
+    }
+}
+
+async fn plan(services: &CcrServices, context: &Context, name: &str, request: &GroupPromotion) -> Result<Planned> {
+    let before = services.cluster.state();
+    let group = before.followed_group(name)?;
+    let cut = match (&request.target, request.indices.is_empty()) {
+        (None, true) => None,
+        (target, _) => Some(delay::plan(services, context, name, target.as_ref().unwrap_or(&Target::Received), &request.indices).await?),
+    };
+    let is_opened = |index: &IndexMetadata| cut.as_ref().map_or(before.can_be_promoted(index), |cut| cut.indices.contains(&index.name));
+    // All that has arrived includes the deletions.
+    let is_deleted = |index: &IndexMetadata| {
+        cut.is_none()
+            && before.replications.get(&index.name).is_some_and(|entry| entry.taken.as_ref().is_some_and(|taken| taken.is_deleted))
+    };
+    let (deleted, mut opened): (Vec<Arc<IndexMetadata>>, Vec<_>) =
+        before.members_of(group).into_iter().cloned().partition(|index| is_deleted(index));
+    opened.retain(|index| is_opened(index));
+    let deleted = deleted.iter().map(|index| (index.uuid.clone(), Some(RetiredReason::Deleted))).collect();
+    opened.iter().try_for_each(|index| synchronous::check_promote(&before, &index.name))?;
+    let copies = figures(services, context, opened.iter().map(|index| index.uuid.clone()).collect()).await;
+    let with_term = |index: &Arc<IndexMetadata>| {
+        let op_terms = copies.values().filter(|copy| copy.uuid == index.uuid).filter_map(|copy| copy.last_op_term);
+        OpenedIndex { uuid: index.uuid.clone(), highest_op_term: op_terms.max().unwrap_or(PrimaryTerm(0)) }
+    };
+    let command = PromoteGroup {
+        group: name.to_owned(),
+        epoch: group.epoch,
+        indices: opened.iter().map(with_term).collect(),
+        whole: request.indices.is_empty(),
+        way_back: cut.as_ref().map(|cut| cut.way_back.clone()),
+        removed: super::metadata::removals(services, context, deleted).await,
+    };
+    let way_back = cut.as_ref().map(|cut| cut.to_json());
+    Ok(Planned { before: Arc::clone(&before), command, opened, way_back })
+}
+
+/// Waits until a promoted member accepts writes, and reports on it. `after` is `None` in a dry run.
+async fn report(
+    services: &CcrServices,
+    context: &Context,
+    (before, after): (&ClusterState, Option<&ClusterState>),
+    index: &IndexMetadata,
+    seen: &[Promoted],
+) -> Promoted {
+    let last_seen = seen.iter().find(|seen| seen.index == index.name).cloned();
+    let mut promoted = last_seen.unwrap_or_else(|| Promoted { index: index.name.clone(), ..Promoted::default() });
+    let Some((after, entry)) = after.zip(before.replications.get(&index.name)) else {
+        single::describe(services, before, &mut promoted).await;
+        return promoted;
+    };
+    promoted.failure = api::finish_stop(services, context, (before, after), entry, index).await.err();
+    single::complete(services, context, before, &mut promoted).await;
+    // A `.held-` index has been renamed to its final name by now.
+    if let Some(opened) = after.index_by_uuid(&index.uuid) {
+        promoted.index.clone_from(&opened.name);
+    }
+    promoted
+}
+
+/// Returns the members that stay followers when the whole group is promoted. Pure.
+fn left_out(planned: &Planned) -> Vec<(String, &'static str)> {
+    let Planned { before, command, opened, .. } = planned;
+    let Some(group) = before.groups.get(&command.group).filter(|_| command.whole) else { return Vec::new() };
+    let why = |follower: &tandem_common::IndexUuid| match command.way_back {
+        _ if command.removed.iter().any(|removal| removal.uuid == *follower) => "the leader has deleted it, and it is retired",
+        Some(_) => "it is not in the chosen moment, and stays as a paused follower",
+        None => "its first copy was not complete, and is dropped",
+    };
+    let members = before.followers_of(group).into_iter();
+    members
+        .filter(|(name, _)| !opened.iter().any(|index| index.name == **name))
+        .map(|(name, entry)| (name.clone(), why(&entry.follower_uuid)))
+        .collect()
+}

@@ -1,0 +1,92 @@
+//! Automatic failover: the tasks and calls around the protocol of [`tandem_cluster::lead`].
+//!
+//! The cluster manager is the voter (`voting`), and runs one task for each group that its cluster may lead (`contend`). Any node can be
+//! called by another cluster (`serve`) or by a client (`configure`, `promote`, `status`).
+
+mod calls;
+mod configure;
+mod contend;
+mod promote;
+pub mod questions;
+mod serve;
+mod situation;
+pub mod status;
+mod voting;
+
+pub(crate) use calls::{connection_to, identify, is_replaced};
+pub(crate) use configure::check_here;
+pub use configure::{check, configure, reconfigure, switch_off};
+pub use promote::promote_through_votes;
+pub use serve::{answer_renew, answer_take};
+pub use situation::is_ready;
+pub use status::{LeadStatus, Leader, Report, Takeover, leader, status, takeover};
+
+use super::CcrServices;
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::{Action, Context, Result, Subject};
+use tandem_state::ClusterState;
+use tandem_state::command::Command;
+use tandem_state::command::lead::LeadCommand;
+use tandem_state::lead::Change;
+
+const ACTION: Action = Action("internal:replication/lead");
+
+/// What this node keeps in memory about automatic failover.
+#[derive(Default)]
+pub struct LeadMemory {
+    voters: voting::Voters,
+    connections: calls::Connections,
+    /// The ids of the records that have a task.
+    running: Mutex<BTreeSet<String>>,
+    /// The latest report of each of those tasks, by id.
+    reports: Mutex<BTreeMap<String, Report>>,
+}
+
+/// Starts the task that runs the voter and the contenders whenever this node is the cluster manager.
+pub fn start(services: &CcrServices) {
+    let services = services.clone();
+    services.tasks.clone().spawn("leads", async move {
+        let mut states = services.cluster.watch();
+        loop {
+            let state = Arc::clone(&states.borrow_and_update());
+            if let Some(term) = services.cluster.manager_term().filter(|_| !state.leads.votes.is_empty()) {
+                services.lead.voters.observe(&services, term);
+                start_contenders(&services, &state);
+            }
+            // A node can become the cluster manager, and thus the voter, without a change of the cluster state.
+            let limit = if state.leads.votes.is_empty() { Duration::from_secs(3600) } else { clock::until_tick() };
+            if let Some(Err(_)) = clock::timeout(limit, states.changed()).await {
+                return;
+            }
+        }
+    });
+}
+
+fn start_contenders(services: &CcrServices, state: &ClusterState) {
+    for (group, lead) in &state.leads.groups {
+        if services.lead.running.lock().insert(lead.id.clone()) {
+            let (services, group, id) = (services.clone(), group.clone(), lead.id.clone());
+            services.tasks.clone().spawn("lead", async move {
+                contend::run(&services, &group, &id).await;
+                services.lead.reports.lock().remove(&id);
+                services.lead.running.lock().remove(&id);
+            });
+        }
+    }
+}
+
+fn background(limit: Duration) -> Context {
+    Context::with_timeout(Subject::Node, ACTION, limit)
+}
+
+async fn commit(services: &CcrServices, context: &Context, id: &str, change: Change) -> Result<Arc<ClusterState>> {
+    submit(services, context, LeadCommand { id: id.to_owned(), change, witness_alias: None }).await
+}
+
+async fn submit(services: &CcrServices, context: &Context, command: LeadCommand) -> Result<Arc<ClusterState>> {
+    services.cluster.submit(context, Command::Lead(Box::new(command))).await
+}

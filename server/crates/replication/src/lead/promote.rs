@@ -1,0 +1,125 @@
+//! Manual promotion of a group with automatic failover. It acquires the lead first, which guarantees that the old leader has stopped.
+
+use super::calls::{self, Call};
+use super::configure::CHANGE_LIMIT;
+use super::{background, commit};
+use crate::{CcrServices, operations};
+use futures::future::BoxFuture;
+use std::time::Duration;
+use tandem_cluster::ClusterService;
+use tandem_common::env::clock;
+use tandem_common::{Context, Error, Result, log};
+use tandem_state::ClusterState;
+use tandem_state::lead::{Change, Phase, Record};
+
+/// How long a promoted group may take to get its lease.
+const OPEN_LIMIT: Duration = Duration::from_secs(20);
+const LOOK_INTERVAL: Duration = Duration::from_millis(10);
+
+/// Runs `promotion` once this cluster has won the group's next epoch, and returns when it holds the lead. A leader that can be reached
+/// releases the lead; otherwise its lease has to expire. With `accept_two_leaders` no voter is asked.
+///
+/// # Errors
+/// The errors of `promotion`; 503 if there is no quorum, in which case nothing was promoted.
+pub async fn promote_through_votes<T>(
+    services: &CcrServices,
+    context: &Context,
+    name: &str,
+    accept_two_leaders: bool,
+    promotion: BoxFuture<'_, Result<T>>,
+) -> Result<T> {
+    let claim = claim(services, context, name, accept_two_leaders).await?;
+    let promoted = promotion.await?;
+    if let Some(claim) = claim {
+        finish(claim, name).await?;
+    }
+    Ok(promoted)
+}
+
+/// A request's claim on the lead. If it is dropped before the group is promoted, the lead returns to the old leader.
+struct Claim {
+    services: CcrServices,
+    id: String,
+    is_automatic: bool,
+}
+
+impl Drop for Claim {
+    fn drop(&mut self) {
+        let (services, id) = (self.services.clone(), std::mem::take(&mut self.id));
+        if !self.is_automatic {
+            return;
+        }
+        self.services.tasks.spawn("lead-claim", async move {
+            // If this fails, the claim expires.
+            let _ = commit(&services, &background(CHANGE_LIMIT), &id, Change::Claim(false)).await;
+        });
+    }
+}
+
+#[tandem_common::boxed]
+async fn claim(services: &CcrServices, context: &Context, name: &str, accept_two_leaders: bool) -> Result<Option<Claim>> {
+    let state = services.cluster.state();
+    let Some(seat) = state.seat(name) else { return Ok(None) };
+    state.followed_group(name)?;
+    let (record, id) = (seat.record(), &seat.lead.id);
+    // An operation finds its own claim after the cluster manager has changed.
+    if seat.lead.is_claimed && !accept_two_leaders && context.action != operations::ACTION {
+        return Err(Error::AlreadyExists { reason: format!("replication group [{name}] is being promoted already") });
+    }
+    let claim = Claim { services: services.clone(), id: id.clone(), is_automatic: record.is_automatic() };
+    if !claim.is_automatic {
+        return Ok(Some(claim));
+    }
+    if accept_two_leaders {
+        log::warn!(group = name, "the lead is taken without the voters, on request; two clusters may take writes");
+        commit(services, context, id, Change::Force).await?;
+        return Ok(Some(claim));
+    }
+    commit(services, context, id, Change::Claim(true)).await?;
+    let waiting = background(record.terms.binding() * 2 + ClusterService::STALE_NODE_LIMIT);
+    let is_won = |state: &ClusterState| {
+        state.seat(name).filter(|seat| seat.is_holder() && seat.is_settled() && seat.record().phase != Phase::Released).map(drop)
+    };
+    let ask_to_yield = async {
+        if let Err(error) = ask_to_yield(services, &waiting, record, seat.me).await {
+            log::info!(group = name, %error, "the leader has not released the lead, so its lease has to expire");
+        }
+        std::future::pending::<Option<()>>().await
+    };
+    let won = tokio::select! {
+        won = services.cluster.wait_for(&waiting, is_won) => won,
+        never = ask_to_yield => never,
+    };
+    let (leader, witness) = (record.name_of(seat.other()), &record.terms.witness.name);
+    let reason = format!(
+        "replication group [{name}] was not promoted: it needs the vote of cluster [{leader}] or of the witness [{witness}], and a witness \
+         does not vote while it hears the leader. If you are sure that [{leader}] takes no writes, use [accept_two_leaders]"
+    );
+    won.map(|()| Some(claim)).ok_or_else(|| Error::named("no_quorum_exception", 503, reason))
+}
+
+async fn ask_to_yield(services: &CcrServices, context: &Context, record: &Record, me: &str) -> Result<()> {
+    let leader = calls::connection_to(services, record.other(me), record.terms.lease).await?;
+    let released = calls::call(&leader, &Call::Yield(record.group.clone()), context.remaining()).await?;
+    match released.filter(|released| released.continues(record)) {
+        Some(released) => commit(services, context, &record.id, Change::Learn(released)).await.map(drop),
+        None => Ok(()),
+    }
+}
+
+#[tandem_common::boxed]
+async fn finish(claim: Claim, name: &str) -> Result<()> {
+    let (services, context) = (&claim.services, background(OPEN_LIMIT));
+    if !claim.is_automatic {
+        // Failover was only observing, so the old leader was not stopped. The lead is meaningless now, so switch failover off.
+        return commit(services, &context, &claim.id, Change::ForceOff).await.map(drop);
+    }
+    while services.cluster.state().seat(name).is_some_and(|seat| services.cluster.lead_left(seat).is_err()) {
+        if context.remaining().is_zero() {
+            let reason = format!("replication group [{name}] was promoted, but the voters have not confirmed its lead in time");
+            return Err(Error::Timeout { reason });
+        }
+        clock::sleep(LOOK_INTERVAL).await;
+    }
+    Ok(())
+}

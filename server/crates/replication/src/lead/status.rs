@@ -1,0 +1,165 @@
+//! The leader and the failover status of a group, as this node knows them.
+
+use super::background;
+use super::questions::{LeadAnswer, LeadQuestion, ask_manager};
+use crate::{CcrServices, readiness};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_cluster::lead::Standing;
+use tandem_common::Context;
+use tandem_security::access;
+use tandem_state::lead::{Blocked, Record};
+
+/// How long the status waits for the cluster manager's report.
+const REPORT_LIMIT: Duration = Duration::from_secs(1);
+
+/// The observations of a group's failover task.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Report {
+    /// The outcome of the last request to each voter, by UUID: the error, if it failed.
+    pub voters: BTreeMap<String, Option<String>>,
+    /// Whether this cluster may stand for election.
+    pub standing: Option<Standing>,
+    /// Why its indices are not ready.
+    pub unfit: Option<String>,
+    /// Whether it would take over now if failover were not in observe mode.
+    pub would_take_over: bool,
+    /// Why the last promotion or rejoin failed.
+    pub failure: Option<String>,
+}
+
+impl Report {
+    /// Returns whether this cluster would stand for election if the leader were lost, and why. `None` on the leader, or if unknown.
+    pub fn eligibility(&self) -> Option<(bool, &str)> {
+        let standing = self.standing?;
+        let reason = match standing {
+            Standing::Holder => return None,
+            Standing::Heir => "it has every acknowledged write",
+            Standing::WithinMaxLoss => "it is behind by no more than max_loss",
+            Standing::ByHand => "it is being promoted",
+            Standing::NoHeir => "it may lack acknowledged writes",
+            Standing::Unfit => self.unfit.as_deref().unwrap_or("its indices are not ready"),
+        };
+        Some((standing.may_stand(), reason))
+    }
+}
+
+/// Whether a follower would take over by itself if its leader were lost now.
+#[derive(Clone, Debug)]
+pub struct Takeover {
+    /// Whether the group has failover in the mode `automatic`.
+    pub is_automatic: bool,
+    /// Whether it would.
+    pub would_happen: bool,
+    /// Why, or why not.
+    pub reason: String,
+}
+
+/// The failover status of a group.
+#[derive(Clone, Debug)]
+pub struct LeadStatus {
+    /// `leading`, `following`, `taking_over`, `handing_over`, `no_quorum` or `deposed`.
+    pub state: &'static str,
+    /// The newest record that this cluster knows.
+    pub record: Arc<Record>,
+    /// The heirs that a quorum is known to have stored, by UUID.
+    pub heirs: Vec<String>,
+    /// For how long this node still holds the lead.
+    pub lease_left: Duration,
+    /// Whether an operator has made this cluster lead without a quorum.
+    pub is_forced: bool,
+    /// In a follower, the regular indices that match the group's pattern. They reject writes, and prevent followers of the same name.
+    pub not_following: Vec<String>,
+    /// The cluster manager's report; empty if it did not respond.
+    pub report: Report,
+}
+
+/// Whether this cluster takes the writes of a group.
+#[derive(Clone, Debug, Default)]
+pub struct Leader {
+    /// Why it does not; `None` if it does.
+    pub refusal: Option<String>,
+    /// The name of the cluster that was last known to lead; `None` if the group is not known here.
+    pub name: Option<String>,
+    /// The epoch, if the group has failover.
+    pub epoch: Option<u64>,
+}
+
+/// Returns the status of a group that has failover.
+#[tandem_common::boxed]
+pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Option<LeadStatus> {
+    let id = services.cluster.state().leads.get(name)?.id.clone();
+    let mut report = match ask_manager(services, &background(REPORT_LIMIT.min(context.remaining())), LeadQuestion::Report(id)).await {
+        Ok(LeadAnswer::Report(report)) => report.unwrap_or_default(),
+        _ => Report::default(),
+    };
+    let cluster_state = services.cluster.state();
+    let seat = cluster_state.seat(name)?;
+    // The leader takes an heir's standing away as soon as it hears of such an index. This cluster knows of it first.
+    let unfollowed = cluster_state.followed_group(name).ok().and_then(|group| readiness::unfollowed(&cluster_state, group).pop_first());
+    if let Some((index, why)) = unfollowed.filter(|_| matches!(report.standing, Some(Standing::Heir | Standing::WithinMaxLoss))) {
+        (report.standing, report.unfit) = (Some(Standing::Unfit), Some(format!("index [{index}] {why}")));
+    }
+    let left = services.cluster.lead_left(seat);
+    let state = match left {
+        Ok(_) => "leading",
+        Err(Blocked::LedElsewhere) if cluster_state.followed_group(name).is_ok() => "following",
+        Err(Blocked::LedElsewhere) => "deposed",
+        Err(Blocked::Yielding) => "handing_over",
+        Err(Blocked::Opening) if seat.open_epoch().is_err() => "taking_over",
+        Err(Blocked::Opening | Blocked::Expired | Blocked::Heirs) => "no_quorum",
+    };
+    let heirs = seat.lead.settled.as_ref().unwrap_or(&seat.vote.record).heirs.iter().cloned().collect();
+    let record = Arc::clone(&seat.vote.record);
+    let is_stray = |index: &&String| {
+        state == "following"
+            && cluster_state.lead_over(index).is_some_and(|over| over.lead.id == record.id)
+            && access::sees(&services.access, context, index)
+    };
+    let not_following = cluster_state.indices.keys().filter(is_stray).cloned().collect();
+    Some(LeadStatus { state, record, heirs, lease_left: left.unwrap_or_default(), is_forced: seat.lead.is_forced, not_following, report })
+}
+
+/// Returns whether this cluster would take a followed group over. Besides its own standing, that needs the witness's vote.
+#[tandem_common::boxed]
+pub async fn takeover(services: &CcrServices, context: &Context, name: &str) -> Takeover {
+    let Some(LeadStatus { record, report, .. }) = status(services, context, name).await else {
+        return Takeover { is_automatic: false, would_happen: false, reason: "the group has no failover".into() };
+    };
+    let witness = &record.terms.witness;
+    let (would_happen, reason) = match (report.eligibility(), report.voters.get(&witness.uuid)) {
+        _ if !record.is_automatic() => (false, "its failover only observes".to_owned()),
+        (None, _) => (false, "its cluster manager has not reported".to_owned()),
+        (Some((true, _)), Some(Some(error))) => (false, format!("the witness [{}] does not answer: {error}", witness.name)),
+        (Some((true, _)), None) => (false, format!("the witness [{}] has not answered yet", witness.name)),
+        (Some((is_eligible, reason)), _) => (is_eligible, reason.to_owned()),
+    };
+    Takeover { is_automatic: record.is_automatic(), would_happen, reason }
+}
+
+/// Returns whether this node may take the writes of a group. It asks no other node, so a load balancer may call it often.
+///
+/// The original leader does not know a group that is neither synchronous nor has failover. In that case `index` is checked instead.
+pub fn leader(services: &CcrServices, context: &Context, name: &str, index: Option<&str>) -> Leader {
+    let state = services.cluster.state();
+    let without_manager = || services.cluster.check_lease().err().map(|_| "this node has no cluster manager".to_owned());
+    let Some(group) = state.groups.get(name) else {
+        let is_led = |index: &str| state.indices.contains_key(index) && !state.replications.contains_key(index);
+        return match index.is_some_and(|index| is_led(index) && access::sees(&services.access, context, index)) {
+            true => Leader { refusal: without_manager(), name: Some(state.cluster_name.clone()), epoch: None },
+            false => Leader { refusal: Some(format!("replication group [{name}] is not known in this cluster")), ..Leader::default() },
+        };
+    };
+    let seat = state.seat(name);
+    let enforced = seat.filter(|seat| state.enforces_lead(*seat));
+    let blocked = enforced.and_then(|seat| services.cluster.lead_left(seat).err().map(|blocked| seat.explain(blocked)));
+    let is_here = enforced.map_or(!group.is_followed(), |seat| seat.is_holder());
+    let refusal = blocked
+        .or_else(|| group.is_followed().then(|| format!("replication group [{name}] is led by cluster [{}]", group.peer.name)))
+        .or_else(without_manager);
+    let leader = if is_here { &state.cluster_name } else { &group.peer.name };
+    Leader { refusal, name: Some(leader.clone()), epoch: seat.map(|seat| seat.record().epoch) }
+}

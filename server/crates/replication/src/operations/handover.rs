@@ -1,0 +1,232 @@
+//! The old leader's half of a switch: whether it agrees to one, and its steps.
+
+use super::calls::{self, CALL_LIMIT, Call, Handover, Status, Stopped};
+use super::{ACTION, Attempt, api, follow, plan, submit};
+use crate::follower::metadata;
+use crate::{CcrServices, lead, names, readiness};
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_action::admin::block;
+use tandem_action::questions::figures;
+use tandem_common::env::clock;
+use tandem_common::security::{User, UserKind};
+use tandem_common::settings::catalogue::MAY_HOLD_WRITES;
+use tandem_common::{Context, Error, Result, Subject, log};
+use tandem_indices::history::guard::{Follower, VALIDATE};
+use tandem_state::command::operations::OperationCommand;
+use tandem_state::groups::Peer;
+use tandem_state::operations::{Kind, Operation, Report, Scope, Step};
+use tandem_state::{ClusterState, IndexMetadata, IndexState, resolve};
+
+/// The error type for a leader that has not consented.
+pub(super) const NOT_ALLOWED: &str = "switchover_not_allowed_exception";
+/// The error type for a switch that one cluster has given up. It ends the other's half at any step.
+pub(super) const GIVEN_UP: &str = "switchover_given_up_exception";
+/// How long a leader waits for its follower's word. It is short, because the wait delays lifting the fence.
+const STATUS_LIMIT: Duration = Duration::from_secs(2);
+/// How long it waits for a connection to say which cluster it reaches.
+const IDENTIFY_LIMIT: Duration = Duration::from_secs(4);
+/// For how many indices the writes in flight are awaited at once.
+const AT_ONCE: usize = 64;
+
+pub(super) fn given_up(reason: String) -> Error {
+    Error::named(GIVEN_UP, 409, reason)
+}
+
+/// Checks a request for a handover, and stores it unless it is a dry run. Storing it is the fence.
+#[tandem_common::boxed]
+pub(super) async fn begin(services: &CcrServices, context: &Context, state: &ClusterState, caller: &Peer, asked: Handover) -> Result<()> {
+    let follower = Follower::of(&services.access, context, &asked.credentials.role, asked.credentials.user.as_bytes())?;
+    asked.scope.names().iter().try_for_each(|name| follower.require(VALIDATE, name))?;
+    resolve::refuse_read_only(state)?;
+    check_led(state, caller, &asked)?;
+    state.operations.refuse_overlap(&asked.scope)?;
+    let alias = connection(services, state, caller, asked.alias.as_deref()).await?;
+    let mut steps = vec![Step::StopWrites, Step::HandOver, Step::Follow, Step::CatchUp];
+    if matches!(&asked.scope, Scope::Group(definition) if definition.group.options.synchronous) {
+        steps.push(Step::Protect);
+    }
+    let operation = Operation {
+        subject: consenting(state, caller, &asked)?,
+        id: asked.id,
+        kind: Kind::Handover,
+        scope: asked.scope,
+        peer: caller.clone(),
+        alias,
+        peer_alias: None,
+        drain_timeout: asked.drain_timeout,
+        catch_up_timeout: asked.catch_up_timeout,
+        steps,
+        position: 0,
+        detail: String::new(),
+        warnings: Vec::new(),
+        report: Report::default(),
+        outcome: None,
+        started_millis: 0,
+        ended_millis: None,
+    };
+    // Following must not turn out to be forbidden after the promotion, in either cluster.
+    let own = Context::with_timeout(operation.subject.clone(), ACTION, CALL_LIMIT);
+    api::require_steps(services, &own, &operation)?;
+    readiness::list_leader(services, &own, (&operation.alias, caller), operation.scope.roles()).await?;
+    if !operation.id.is_empty() {
+        log::info!(id = operation.id, to = caller.name, "writes stop for a switchover");
+        submit(services, OperationCommand::Begin(Arc::new(operation))).await?;
+    }
+    Ok(())
+}
+
+/// Checks that this cluster leads the indices, and leads them for the caller alone. Pure.
+fn check_led(state: &ClusterState, caller: &Peer, asked: &Handover) -> Result<()> {
+    let here = &state.cluster_name;
+    let refuse = |problem: String| Err(Error::illegal_argument(format!("cluster [{here}] cannot hand over: {problem}")));
+    if let Some(group) = asked.scope.group().and_then(|name| state.groups.get(name)) {
+        let is_bound = group.options.synchronous || group.options.failover.is_some();
+        // A plan may first put the caller in the place of a lost follower, which is checked by itself.
+        let may_replace = group.peer.name == caller.name || !state.may_hold_writes(&group.peer.uuid, &group.peer.name);
+        if is_bound && group.peer.uuid != caller.uuid && !(asked.id.is_empty() && may_replace) {
+            return refuse(format!("it shares replication group [{}] with cluster [{}]", group.name, group.peer.name));
+        }
+    }
+    if let Scope::Indices(indices) = &asked.scope {
+        indices.pairs.iter().try_for_each(|pair| state.index(&pair.here).map(drop))?;
+    }
+    for index in members(state, &asked.scope) {
+        if !state.is_leader_index(index) {
+            return refuse(format!("[{}] is a follower there", index.name));
+        }
+        if let Some(group) = state.group_of(index).filter(|group| Some(group.name.as_str()) != asked.scope.group()) {
+            return refuse(format!("[{}] belongs to replication group [{}]", index.name, group.name));
+        }
+    }
+    Ok(())
+}
+
+fn members<'a>(state: &'a ClusterState, scope: &Scope) -> Vec<&'a Arc<IndexMetadata>> {
+    state.indices.values().filter(|index| scope.covers(state, &index.name)).collect()
+}
+
+/// Returns the alias of the connection to the caller.
+async fn connection(services: &CcrServices, state: &ClusterState, caller: &Peer, given: Option<&str>) -> Result<String> {
+    let found = match given {
+        Some(alias) => (plan::identify(services, state, alias).await?.uuid == caller.uuid).then(|| alias.to_owned()),
+        None => lead::connection_to(services, caller, IDENTIFY_LIMIT).await.ok().map(|remote| remote.alias().to_owned()),
+    };
+    found.ok_or_else(|| missing_connection(state, caller))
+}
+
+pub(super) fn missing_connection(state: &ClusterState, caller: &Peer) -> Error {
+    let (here, there) = (&state.cluster_name, &caller.name);
+    Error::named(
+        "missing_connection_exception",
+        400,
+        format!("cluster [{here}] has no connection that reaches cluster [{there}]; add one there"),
+    )
+}
+
+/// Returns whose permissions a handover runs with. The permission to follow is not enough: a handover stops this cluster's writes and
+/// lets the caller overwrite its indices. Pure but for the time.
+fn consenting(state: &ClusterState, caller: &Peer, asked: &Handover) -> Result<Subject> {
+    if state.security.is_none() {
+        return Ok(Subject::Everyone);
+    }
+    let wanted = asked.scope.names();
+    if let Some(consent) = state.operations.consents.get(&caller.uuid)
+        && consent.until_millis > clock::wall_millis()
+        && wanted.iter().all(|name| consent.patterns.iter().any(|pattern| names::matches(pattern, name)))
+    {
+        return Ok(consent.subject.clone());
+    }
+    match serde_json::from_str::<User>(&asked.credentials.user).ok().filter(|_| state.may_hold_writes(&caller.uuid, &caller.name)) {
+        // Tokens and addresses mean nothing in another cluster.
+        Some(user) => {
+            let kind = if user.kind == UserKind::Admin { UserKind::Admin } else { UserKind::Mapped };
+            Ok(Subject::User(Arc::new(User { address: None, kind, ..user })))
+        }
+        None => {
+            let (here, there) = (&state.cluster_name, &caller.name);
+            let reason = format!(
+                "Cluster [{here}] has to consent: send POST /_plugins/_replication/_allow_switchover there, or name [{there}] in its \
+                 [{MAY_HOLD_WRITES}]."
+            );
+            Err(Error::named(NOT_ALLOWED, 403, reason))
+        }
+    }
+}
+
+/// Waits until every primary knows of the fence, and has finished the writes that it admitted before.
+pub(super) async fn stop_writes(services: &CcrServices, operation: &Operation) -> Result<Attempt> {
+    let (state, context) = (services.cluster.state(), Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT));
+    for some in members(&state, &operation.scope).chunks(AT_ONCE) {
+        let open = some.iter().filter(|index| index.state == IndexState::Open);
+        let drained = futures::future::try_join_all(open.map(|index| block::drain(services, &context, &state, index))).await;
+        if let Err(error) = drained {
+            return Ok(Attempt::Waiting(error.to_string()));
+        }
+    }
+    Ok(Attempt::Done(None))
+}
+
+/// Returns the indices of a handover whose writes have stopped.
+pub(super) async fn stopped(services: &CcrServices, state: &ClusterState, operation: &Operation) -> Result<Vec<Stopped>> {
+    if !operation.is_fence() || !operation.has_done(Step::StopWrites) {
+        return Err(given_up(format!("cluster [{}] takes writes again", state.cluster_name)));
+    }
+    let members = members(state, &operation.scope);
+    let copies = figures(services, &Context::background(ACTION), members.iter().map(|index| index.uuid.clone()).collect()).await;
+    let describe = |index: &&Arc<IndexMetadata>| {
+        // The global checkpoint would not do: under `async` durability it is below acknowledged writes.
+        let last = |shard| {
+            let node = state.primary(&index.uuid, shard).filter(|copy| copy.is_started()).and_then(|copy| copy.node.clone());
+            let copy = node.and_then(|node| copies.get(&(node, (index.uuid.clone(), shard))));
+            let reason = || format!("[{}][{shard}] has no active primary in the leader", index.name);
+            copy.map(|copy| copy.stats.max_seq_no).ok_or_else(|| Error::UnavailableShards { reason: reason() })
+        };
+        let is_open = state.is_replicable(index);
+        let written = index.aliases.iter().filter(|(_, alias)| alias.is_write_index == Some(true));
+        Ok(Stopped {
+            name: index.name.clone(),
+            uuid: index.uuid.clone(),
+            max_seq_nos: is_open.then(|| (0..index.number_of_shards()).map(last).collect::<Result<_>>()).transpose()?,
+            versions: metadata::versions(index),
+            mapping_version: index.mapping.version,
+            write_aliases: written.map(|(name, _)| name.clone()).collect(),
+        })
+    };
+    members.iter().map(describe).collect()
+}
+
+/// Asks the follower how far it is. Fails if it has given up.
+async fn follower_status(services: &CcrServices, operation: &Operation) -> Result<Status> {
+    let message = Call::Status(operation.id.clone());
+    let status: Status = calls::call(services, (&operation.alias, &operation.peer), &message, STATUS_LIMIT).await?;
+    if status.is_abandoned {
+        return Err(given_up(format!("cluster [{}] has given the switch up", operation.peer.name)));
+    }
+    Ok(status)
+}
+
+/// Waits for [`Call::Release`], which ends this step.
+pub(super) async fn wait_for_follower(services: &CcrServices, operation: &Operation) -> Result<Attempt> {
+    follower_status(services, operation).await?;
+    Ok(Attempt::Waiting(format!("[{}] does not have every write yet", operation.peer.name)))
+}
+
+/// Follows the other cluster once that is promoted. `waited` is how long this step has lasted.
+pub(super) async fn follow(services: &CcrServices, context: &Context, operation: &Operation, waited: Duration) -> Result<Attempt> {
+    let status = follower_status(services, operation).await;
+    if let Scope::Group(definition) = &operation.scope {
+        let (state, name) = (services.cluster.state(), &definition.group.name);
+        // With failover the votes decide who leads. They may have left the lead here, or given it back.
+        let holds_lead = state.seat(name).is_some_and(|seat| seat.record().is_automatic() && services.cluster.lead_left(seat).is_ok());
+        let is_back =
+            state.groups.get(name).is_some_and(|group| !group.is_followed() && group.promotions > definition.group.promotions + 1);
+        if is_back || (holds_lead && status.is_err() && waited >= operation.drain_timeout) {
+            return Err(given_up(format!("cluster [{}] has not kept the lead", operation.peer.name)));
+        }
+    }
+    if !status?.is_ready {
+        return Ok(Attempt::Waiting(format!("[{}] is not promoted yet", operation.peer.name)));
+    }
+    follow::start(services, context, operation).await
+}

@@ -1,0 +1,276 @@
+//! Promotes follower indices to writable indices.
+//!
+//! Each follower first gets time to catch up, if its leader is reachable. Replication is then stopped, which makes the index writable with
+//! its own history. The response reports the missing operations per shard, and what the index needs and this cluster lacks.
+
+use super::definitions::Lacks;
+use super::groups::refuse_member;
+use super::status::{ShardStatus, SharedHistory, StatusDetails, ask_leader, describe_request, progress};
+use super::{CcrServices, api, names, roles, synchronous};
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+use tandem_action::questions::{ForkFigures, figures};
+use tandem_common::env::clock;
+use tandem_common::planted::{self, Bug};
+use tandem_common::{Context, Error, Result};
+use tandem_security::access;
+use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry, ReplicationState, resolve};
+
+/// The polling interval while waiting for catch-up or for the promoted primaries.
+pub(crate) const LOOK_INTERVAL: Duration = Duration::from_millis(100);
+/// How many indices are promoted at once.
+const AT_ONCE: usize = 8;
+/// How long to wait for the promoted primaries to become active before reporting the missing operations.
+const FORK_LIMIT: Duration = Duration::from_secs(10);
+/// How long an index may take to become writable.
+pub(crate) const OPEN_LIMIT: Duration = Duration::from_secs(30);
+
+/// The timeout for fetching the lifecycle policy of an index from a reachable leader.
+const POLICY_LIMIT: Duration = Duration::from_secs(1);
+/// The permission to promote an index.
+pub(crate) const PROMOTE: &str = "indices:admin/plugins/replication/index/promote";
+
+/// A promote request.
+#[derive(Clone, Debug, Default)]
+pub struct PromoteRequest {
+    /// An index name pattern. Mutually exclusive with `indices`.
+    pub pattern: Option<String>,
+    /// Explicit index names.
+    pub indices: Vec<String>,
+    /// How long to wait for a follower to catch up with its leader.
+    pub drain_timeout: Duration,
+}
+
+/// The result of promoting one index.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Promoted {
+    /// The index name.
+    pub index: String,
+    /// The error, if the promotion failed.
+    pub failure: Option<Error>,
+    /// Whether the leader reported its checkpoint for every shard.
+    pub leader_answered: bool,
+    /// The shards whose checkpoints are known.
+    pub shards: Vec<PromotedShard>,
+    /// What the index needs and this cluster does not have.
+    pub lacks: Lacks,
+    /// Whether the leader's writes waited for this follower, as of the last contact; `None` if it was never synchronous.
+    pub synchronous: Option<serde_json::Value>,
+}
+
+/// The checkpoints of one promoted shard.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PromotedShard {
+    /// `[index][0]`.
+    pub shard_id: String,
+    /// The leader's last known global checkpoint.
+    pub leader_checkpoint: i64,
+    /// The sequence number of the last replicated operation.
+    pub follower_checkpoint: i64,
+}
+
+impl PromotedShard {
+    /// Returns how many of the leader's operations are known to be missing.
+    pub fn missing(&self) -> i64 {
+        (self.leader_checkpoint - self.follower_checkpoint).max(0)
+    }
+}
+
+/// Promotes the selected indices. The failure of an index is reported in its own entry.
+///
+/// # Errors
+/// The request has both or neither of `pattern` and `indices`, is allowed only in part, or no follower matches the pattern.
+#[tandem_common::boxed]
+pub async fn promote(services: &CcrServices, context: &Context, request: PromoteRequest) -> Result<Vec<Promoted>> {
+    let state = services.cluster.state();
+    resolve::refuse_read_only(&state)?;
+    let chosen = chosen(&state, &request);
+    // Reject a pattern that exceeds the user's permissions, whether or not it matches any followers.
+    let is_own = |asked: &String| access::allows_index(&services.access, context, &[PROMOTE], asked);
+    if let Some(asked) = request.pattern.iter().find(|asked| matches!(chosen, Err(Error::ResourceNotFound { .. })) && !is_own(asked)) {
+        return Err(access::refusal(&services.access, context, &[PROMOTE], std::slice::from_ref(asked)));
+    }
+    let chosen = chosen?;
+    roles::require_each(services, context, PROMOTE, &chosen)?;
+    let mut answers = Vec::with_capacity(chosen.len());
+    for some in chosen.chunks(AT_ONCE) {
+        let each = some.iter().map(|index| promote_one(services, context, index, request.drain_timeout));
+        answers.extend(futures::future::join_all(each).await);
+    }
+    Ok(answers)
+}
+
+fn chosen(state: &ClusterState, request: &PromoteRequest) -> Result<Vec<String>> {
+    match (&request.pattern, request.indices.as_slice()) {
+        (Some(_), [_, ..]) => Err(Error::invalid_request("either a pattern or indices can be given, not both")),
+        (None, []) => Err(Error::invalid_request("pattern or indices is required")),
+        (None, names) => {
+            let meant = |name: &String| match state.data_streams.get(name) {
+                Some(stream) if stream.indices.iter().any(|index| state.replications.contains_key(index)) => {
+                    stream.indices.iter().filter(|index| state.replications.contains_key(*index)).cloned().collect()
+                }
+                _ => vec![name.clone()],
+            };
+            Ok(names.iter().flat_map(meant).collect())
+        }
+        (Some(asked), []) => {
+            if let Some(reason) = names::bulk_pattern_violation(asked) {
+                return Err(Error::invalid_request(reason));
+            }
+            let found: Vec<String> = state.replications.keys().filter(|name| names::matches(asked, name)).cloned().collect();
+            if found.is_empty() {
+                return Err(Error::ResourceNotFound { reason: format!("No indices found matching pattern: [{asked}]") });
+            }
+            Ok(found)
+        }
+    }
+}
+
+async fn promote_one(services: &CcrServices, context: &Context, index: &str, drain: Duration) -> Promoted {
+    let before = services.cluster.state();
+    if let Err(refusal) = refuse_member(&before, context, index, "_promote").and_then(|()| synchronous::check_promote(&before, index)) {
+        return Promoted { index: index.to_owned(), failure: Some(refusal), ..Promoted::default() };
+    }
+    let deadline = clock::now() + drain;
+    let mut promoted = observe(services, context, index).await;
+    while is_draining(&services.cluster.state(), &promoted) && clock::now() < deadline {
+        clock::sleep(LOOK_INTERVAL).await;
+        promoted = observe(services, context, index).await;
+    }
+    let opening = Context::with_timeout(context.subject.clone(), context.action, OPEN_LIMIT);
+    promoted.failure = api::open(services, &opening, index).await.err();
+    complete(services, context, &before, &mut promoted).await;
+    promoted
+}
+
+/// Returns the current checkpoints of a follower and its leader.
+pub(crate) async fn observe(services: &CcrServices, context: &Context, index: &str) -> Promoted {
+    let (leader_answered, shards) = seen(&progress(services, context, index).await.details.unwrap_or_default());
+    Promoted { index: index.to_owned(), leader_answered, shards, ..Promoted::default() }
+}
+
+/// Whether a follower lacks operations that it can still get.
+pub(crate) fn is_draining(state: &ClusterState, seen: &Promoted) -> bool {
+    let runs = state.replications.get(&seen.index).is_some_and(|entry| entry.state == ReplicationState::Running);
+    runs && seen.leader_answered && seen.shards.iter().any(|shard| shard.missing() > 0)
+}
+
+/// Completes the report of an index after its promotion. `before` is a cluster state in which it still followed.
+pub(crate) async fn complete(services: &CcrServices, context: &Context, before: &ClusterState, promoted: &mut Promoted) {
+    if promoted.failure.is_none() && !planted::is(Bug::LossUnderstated) {
+        update_checkpoints(services, context, before, promoted).await;
+    }
+    describe(services, before, promoted).await;
+}
+
+/// Adds what an index lacks in this cluster, and whether its leader waited for it.
+pub(crate) async fn describe(services: &CcrServices, before: &ClusterState, promoted: &mut Promoted) {
+    let Some(entry) = before.replications.get(&promoted.index) else { return };
+    let now = if promoted.leader_answered { leader_policy(services, before, entry).await } else { None };
+    let (policy, state) = (now.or_else(|| entry.leader_policy.clone()).unwrap_or_default(), services.cluster.state());
+    promoted.lacks = state.index_by_uuid(&entry.follower_uuid).map(|index| Lacks::of(&state, index, &policy)).unwrap_or_default();
+    promoted.synchronous = synchronous::noted_json(before, &promoted.index);
+}
+
+/// Asks the leader for the policy of its index, which is empty if there is none.
+async fn leader_policy(services: &CcrServices, state: &ClusterState, entry: &ReplicationEntry) -> Option<String> {
+    let remote = services.remotes.get(state, &entry.leader_alias).ok()?;
+    Some(clock::timeout(POLICY_LIMIT, remote.describe_index(describe_request(entry), POLICY_LIMIT)).await?.ok()?.policy)
+}
+
+/// Updates the reported checkpoints after the stop. Both sides may have advanced since the last poll, so only the fork shows exactly what
+/// was replicated. Values that cannot be fetched in time keep their last polled value.
+async fn update_checkpoints(services: &CcrServices, context: &Context, before: &ClusterState, promoted: &mut Promoted) {
+    let Some(entry) = before.replications.get(&promoted.index) else { return };
+    let deadline = clock::now() + FORK_LIMIT;
+    // Retry, because a primary that has just failed will soon be replaced.
+    let (forks, shards) = loop {
+        let state = services.cluster.state();
+        let Some(index) = state.index_by_uuid(&entry.follower_uuid) else { return };
+        let forks = forks(services, context, &state, index).await;
+        if forks.len() == index.shards.len() || clock::now() >= deadline {
+            break (forks, index.shards.len());
+        }
+        clock::sleep(LOOK_INTERVAL).await;
+    };
+    let asked = forks.into_iter().map(async |(number, fork)| {
+        let place = SharedHistory { history: &fork.parent, last: fork.last, op_term: fork.op_term };
+        let leader = ask_leader(services, before, entry, number, place).await;
+        (format!("[{}][{number}]", promoted.index), fork.last.0, leader.map(|leader| leader.global_checkpoint))
+    });
+    let found = futures::future::join_all(asked).await;
+    promoted.leader_answered = found.len() == shards && found.iter().all(|(.., leader)| leader.is_some());
+    for (shard_id, fork, leader) in found {
+        let seen = promoted.shards.iter().position(|shard| shard.shard_id == shard_id);
+        let last_heard = seen.map_or(-1, |place| promoted.shards[place].leader_checkpoint);
+        let shard = PromotedShard { shard_id, leader_checkpoint: leader.unwrap_or(last_heard).max(fork), follower_checkpoint: fork };
+        match seen {
+            Some(place) => promoted.shards[place] = shard,
+            None => promoted.shards.push(shard),
+        }
+    }
+}
+
+/// Returns where each shard of a promoted index forked from the leader's history. Omits shards without an active primary.
+async fn forks(services: &CcrServices, context: &Context, state: &ClusterState, index: &IndexMetadata) -> Vec<(u32, ForkFigures)> {
+    let uuid = &index.uuid;
+    let figures = figures(services, context, vec![uuid.clone()]).await;
+    let fork = |number| {
+        let node = state.primary(uuid, number)?.node.clone()?;
+        Some((number, figures.get(&(node, (uuid.clone(), number)))?.fork.clone()?))
+    };
+    (0..index.number_of_shards()).filter_map(fork).collect()
+}
+
+/// Returns whether all leader shards responded, and the known checkpoints of each shard. Pure.
+fn seen(details: &StatusDetails) -> (bool, Vec<PromotedShard>) {
+    let mut answered = !details.shards.is_empty();
+    let mut shards = Vec::new();
+    for shard in &details.shards {
+        match shard {
+            ShardStatus::Syncing { shard_id, details, leader, .. } => {
+                answered &= leader.is_reachable;
+                shards.push(PromotedShard {
+                    shard_id: shard_id.clone(),
+                    leader_checkpoint: details.leader_checkpoint,
+                    follower_checkpoint: details.follower_checkpoint,
+                });
+            }
+            ShardStatus::Bootstrapping { .. } => answered = false,
+        }
+    }
+    (answered, shards)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::status::{Lag, LeaderContact, SyncingDetails};
+
+    #[test]
+    fn operations_above_the_follower_checkpoint_are_reported_as_missing() {
+        let syncing = |is_reachable| ShardStatus::Syncing {
+            shard_id: "[f][0]".into(),
+            details: SyncingDetails { leader_checkpoint: 9, follower_checkpoint: 7, seq_no: 8 },
+            lag: Lag::default(),
+            leader: LeaderContact { is_reachable, ..LeaderContact::default() },
+        };
+        let with = |shards| StatusDetails { shards, ..StatusDetails::default() };
+        let (answered, shards) = seen(&with(vec![syncing(true)]));
+        assert!(answered && shards[0].missing() == 2);
+        assert!(!seen(&with(vec![syncing(true), syncing(false)])).0);
+        assert!(!seen(&with(Vec::new())).0);
+    }
+
+    #[test]
+    fn a_request_needs_exactly_one_of_pattern_and_indices() {
+        let state = ClusterState::default();
+        let names = PromoteRequest { indices: vec!["a".into()], ..PromoteRequest::default() };
+        assert_eq!(chosen(&state, &names).unwrap(), ["a"]);
+        assert!(chosen(&state, &PromoteRequest { pattern: Some("a*".into()), ..names }).is_err());
+        assert!(chosen(&state, &PromoteRequest::default()).is_err());
+        let asked = PromoteRequest { pattern: Some("a*".into()), ..PromoteRequest::default() };
+        assert!(matches!(chosen(&state, &asked), Err(Error::ResourceNotFound { .. })));
+    }
+}

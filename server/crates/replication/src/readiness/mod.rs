@@ -1,0 +1,318 @@
+//! What would be missing if a leader were lost now. The follower answers, by comparing itself with what its leader says at that moment.
+//!
+//! Whatever cannot be checked is a problem, so `ready` never rests on a guess.
+
+mod digests;
+mod members;
+
+pub use digests::Differences;
+pub(crate) use digests::Digests;
+pub(crate) use members::{Members, Source, list_leader, refuse_halted, refuse_halted_index, unfollowed};
+
+use super::definitions::Lacks;
+use super::operations::{Call, call};
+use super::status::Lag;
+use super::{CcrServices, groups, lead, roles, standby, stats, synchronous};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::{Context, Result};
+use tandem_proto::history::WatchedIndex;
+use tandem_security::access;
+use tandem_state::groups::{Group, Peer};
+use tandem_state::{ClusterState, UseRoles};
+
+/// The lag that is no problem, unless a request says otherwise.
+pub const LAG_MAX: Duration = Duration::from_secs(30);
+/// The timeout of a call to the leader. A scrape waits for it, so it is short.
+const ASK_LIMIT: Duration = Duration::from_secs(2);
+/// How many names a reason lists.
+const NAMED_MAX: usize = 5;
+
+/// One reason why a follower is not ready.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Problem {
+    /// One of [`Problem::KINDS`].
+    pub kind: &'static str,
+    /// A sentence about it.
+    pub reason: String,
+}
+
+impl Problem {
+    /// The kinds of problem.
+    pub const KINDS: [&'static str; 7] = ["leader", "lag", "not_covered", "not_followed", "definitions", "synchronous", "takeover"];
+}
+
+/// What is reported both of a group and of a leader.
+#[derive(Clone, Debug, Default)]
+pub struct Findings {
+    /// The connection to the leader.
+    pub leader_alias: String,
+    /// The leader's name; empty if it is not known.
+    pub cluster_name: String,
+    /// Whether it has answered.
+    pub is_reachable: bool,
+    /// Why this cluster is not ready.
+    pub problems: Vec<Problem>,
+    /// The missing operations, and the age of the oldest.
+    pub lag: Lag,
+    /// The indices that should follow and do not, each with the reason.
+    pub not_followed: BTreeMap<String, String>,
+    /// The definitions that differ, by kind; `None` if they could not be compared.
+    pub definitions: Option<BTreeMap<String, Differences>>,
+}
+
+/// The readiness of a followed group.
+#[derive(Clone, Debug)]
+pub struct GroupReadiness {
+    /// Its name.
+    pub name: String,
+    /// What would be missing.
+    pub findings: Findings,
+    /// `tandem.synchronous.state`, if it is synchronous.
+    pub synchronous: Option<String>,
+    /// Whether this cluster would take over by itself.
+    pub takeover: lead::Takeover,
+}
+
+/// The readiness for the loss of one leader.
+#[derive(Clone, Debug)]
+pub struct LeaderReadiness {
+    /// What would be missing outside its groups.
+    pub findings: Findings,
+    /// Its indices that are in no group and have no follower.
+    pub not_covered: Vec<String>,
+    /// Its groups.
+    pub groups: Vec<GroupReadiness>,
+}
+
+impl LeaderReadiness {
+    /// Whether nothing would be missing.
+    pub fn is_ready(&self) -> bool {
+        self.findings.problems.is_empty() && self.groups.iter().all(|group| group.findings.problems.is_empty())
+    }
+}
+
+/// What a leader has answered.
+struct Survey {
+    peer: Peer,
+    indices: Vec<WatchedIndex>,
+    differences: Result<BTreeMap<String, Differences>>,
+}
+
+/// Returns the readiness of a followed group.
+///
+/// # Errors
+/// The group is unknown or led here, or the caller lacks the permission on its pattern.
+#[tandem_common::boxed]
+pub async fn of_group(services: &CcrServices, context: &Context, name: &str, lag_max: Duration) -> Result<GroupReadiness> {
+    let (state, (group, _)) = (services.cluster.state(), groups::get(services, context, name)?);
+    state.followed_group(name)?;
+    let survey = survey(services, context, &group.rule.leader_alias, group.rule.roles.as_ref()).await;
+    Ok(check_group(services, context, &group, &survey, lag_max, Source::Leader).await)
+}
+
+/// Returns the readiness for each cluster that this one follows, as far as the caller may see its indices.
+#[tandem_common::boxed]
+pub async fn of_cluster(services: &CcrServices, context: &Context, lag_max: Duration) -> Vec<LeaderReadiness> {
+    check_leaders(services, context, lag_max, Source::Leader).await
+}
+
+/// As [`of_cluster`], with the progress that the shards have last heard of. The calls to a leader then do not grow with its shards.
+#[tandem_common::boxed]
+pub async fn of_cluster_as_last_heard(services: &CcrServices, context: &Context) -> Vec<LeaderReadiness> {
+    let figures = stats::follower_figures(services, context).await;
+    check_leaders(services, context, LAG_MAX, Source::LastHeard(&figures)).await
+}
+
+#[tandem_common::boxed]
+async fn check_leaders(services: &CcrServices, context: &Context, lag_max: Duration, source: Source<'_>) -> Vec<LeaderReadiness> {
+    let state = services.cluster.state();
+    // A rule's roles come last, so that they are preferred: they reach further than those of one index.
+    let of_entries = state.replications.values().map(|entry| (&entry.leader_alias, entry.roles.as_ref()));
+    let rules = state.all_follow_rules().map(|(_, rule)| rule).filter(|rule| !rule.paused || !state.follow_rules.contains_key(&rule.key()));
+    let leaders: BTreeMap<&String, Option<&UseRoles>> =
+        of_entries.chain(rules.map(|rule| (&rule.leader_alias, rule.roles.as_ref()))).collect();
+    let mut asked = Vec::new();
+    for (alias, use_roles) in leaders {
+        asked.push(check_leader(services, context, alias, use_roles, lag_max, source));
+    }
+    futures::future::join_all(asked).await
+}
+
+#[tandem_common::boxed]
+async fn survey(services: &CcrServices, context: &Context, alias: &str, use_roles: Option<&UseRoles>) -> Result<Survey> {
+    // The connection's own permissions show more of what no follower covers than the role of one follower does.
+    let (peer, indices) = members::list(services, &Context::background(context.action), alias, None, ASK_LIMIT).await?;
+    let (state, role) = (services.cluster.state(), roles::leader_role(use_roles));
+    let compared = async {
+        let Some(group) = state.followed_standby_group().filter(|group| group.peer.uuid == peer.uuid) else {
+            let there: Digests = call(services, (alias, &peer), &Call::Digests(role), ASK_LIMIT).await?;
+            return Ok(there.compare(&Digests::of(&state)));
+        };
+        let there = call(services, (alias, &peer), &Call::StandbyDigests(role), ASK_LIMIT).await?;
+        Ok(digests::of_standby(standby::differences(&state, &there, &standby::definitions(&state, group).await?.without_contents())))
+    };
+    let mut differences: Result<_> = compared.await;
+    if !access::is_unlimited(&services.access, context) {
+        differences.iter_mut().for_each(digests::withhold_security);
+    }
+    Ok(Survey { peer, indices, differences })
+}
+
+#[tandem_common::boxed]
+async fn check_leader(
+    services: &CcrServices,
+    context: &Context,
+    alias: &str,
+    use_roles: Option<&UseRoles>,
+    lag_max: Duration,
+    source: Source<'_>,
+) -> LeaderReadiness {
+    let (survey, state) = (survey(services, context, alias, use_roles).await, services.cluster.state());
+    let followed: Vec<&Arc<Group>> =
+        state.groups.values().filter(|group| group.is_followed() && group.rule.leader_alias == alias).collect();
+    let entries = || state.replications.iter().filter(|(_, entry)| entry.leader_alias == alias);
+    let singles: Vec<String> =
+        entries().filter(|(name, _)| state.group_of_follower(name).is_none()).map(|(name, _)| name.clone()).collect();
+    let expected = entries().map(|(_, entry)| entry.leader_cluster.as_str()).chain(followed.iter().map(|group| group.peer.uuid.as_str()));
+    let survey = survey.and_then(|survey| expect_cluster(alias, &survey, expected.collect()).map(|()| survey));
+    let is_shown = roles::shown(services, context);
+    let mut findings = Findings::of(alias, &survey, Members::of_followers(services, &state, &singles, source).await, lag_max, &is_shown);
+    let has_follower: BTreeSet<&str> = entries().map(|(_, entry)| entry.leader_uuid.as_str()).collect();
+    let is_bare = |index: &&WatchedIndex| {
+        members::holds_data(index)
+            && index.leader_cluster != state.cluster_uuid
+            && !has_follower.contains(index.uuid.as_str())
+            && !followed.iter().any(|group| members::is_covered(group, index))
+    };
+    let bare: Vec<&String> = survey.iter().flat_map(|survey| &survey.indices).filter(is_bare).map(|index| &index.name).collect();
+    let not_covered: Vec<String> = bare.iter().filter(|name| is_shown(name)).map(|name| (*name).clone()).collect();
+    if !bare.is_empty() {
+        findings
+            .add("not_covered", format!("indices of the leader are in no group and have no follower: {}", named(&not_covered, bare.len())));
+    }
+    findings.add_definitions(&survey, &|_, _| true);
+    let (mut groups, mut asked) = (Vec::new(), Vec::new());
+    for group in &followed {
+        asked.push(check_group(services, context, group, &survey, lag_max, source));
+    }
+    for (group, checked) in followed.iter().zip(futures::future::join_all(asked).await) {
+        if is_shown(&group.local_pattern()) {
+            groups.push(checked);
+        } else if let Some(problem) = checked.findings.problems.first() {
+            findings.add(problem.kind, "a group that this user may not see is not ready".into());
+        }
+    }
+    LeaderReadiness { findings, not_covered, groups }
+}
+
+/// Fails unless the cluster that has answered is one of those that were followed. A rebuilt one has none of the old one's indices.
+fn expect_cluster(alias: &str, survey: &Survey, expected: BTreeSet<&str>) -> Result<()> {
+    if expected.iter().all(|uuid| uuid.is_empty()) || expected.contains(survey.peer.uuid.as_str()) {
+        return Ok(());
+    }
+    Err(members::other_cluster(alias, &survey.peer))
+}
+
+#[tandem_common::boxed]
+async fn check_group(
+    services: &CcrServices,
+    context: &Context,
+    group: &Group,
+    survey: &Result<Survey>,
+    lag_max: Duration,
+    source: Source<'_>,
+) -> GroupReadiness {
+    let (state, alias) = (services.cluster.state(), &group.rule.leader_alias);
+    let other =
+        survey.as_ref().ok().and_then(|survey| expect_cluster(alias, survey, BTreeSet::from([group.peer.uuid.as_str()])).err()).map(Err);
+    let survey = other.as_ref().unwrap_or(survey);
+    let listed = survey.as_ref().map(|survey| survey.indices.as_slice()).unwrap_or_default();
+    let (members, part, takeover) = tokio::join!(
+        Members::of_group(services, &state, group, listed, source),
+        synchronous::group_status(services, context, group),
+        lead::takeover(services, context, &group.name)
+    );
+    let mut findings = Findings::of(alias, survey, members, lag_max, &|_| true);
+    findings.cluster_name.clone_from(&group.peer.name);
+    let kept = digests::Needed::by(&state, group);
+    if !kept.is_empty() {
+        findings.add_definitions(survey, &|kind, name| kept.has(kind, name));
+    }
+    findings.add_lacks(&state, group);
+    let synchronous = part.filter(|_| group.options.synchronous).and_then(|part| Some(part["state"].as_str()?.to_owned()));
+    if let Some(part) = synchronous.as_deref().filter(|part| *part != "complete") {
+        findings.add("synchronous", format!("the leader may have acknowledged writes without this cluster, which is [{part}]"));
+    }
+    if takeover.is_automatic && !takeover.would_happen {
+        findings.add("takeover", format!("this cluster would not take over: {}", takeover.reason));
+    }
+    GroupReadiness { name: group.name.clone(), findings, synchronous, takeover }
+}
+
+impl Findings {
+    fn of(alias: &str, survey: &Result<Survey>, members: Members, lag_max: Duration, is_shown: &dyn Fn(&str) -> bool) -> Self {
+        let mut findings =
+            Findings { leader_alias: alias.to_owned(), is_reachable: survey.is_ok(), lag: members.lag(), ..Findings::default() };
+        match survey {
+            Ok(survey) => (findings.cluster_name, findings.definitions) = (survey.peer.name.clone(), survey.differences.clone().ok()),
+            Err(error) => findings.add("leader", format!("what the leader has now is not known: {error}")),
+        }
+        let Lag { operations, seconds, .. } = findings.lag;
+        if seconds > lag_max.as_secs_f64() {
+            findings.add("lag", format!("this cluster is {seconds:.0} s behind, and lacks at least {operations} operations"));
+        }
+        let count = members.not_followed.len();
+        findings.not_followed = members.not_followed.into_iter().filter(|(index, _)| is_shown(index)).collect();
+        if count > 0 {
+            let each: Vec<String> = findings.not_followed.iter().take(NAMED_MAX).map(|(index, why)| format!("[{index}] {why}")).collect();
+            findings.add("not_followed", with_rest(each.join("; "), count - each.len()));
+        }
+        findings
+    }
+
+    fn add(&mut self, kind: &'static str, reason: String) {
+        self.problems.push(Problem { kind, reason });
+    }
+
+    /// Adds a problem for each kind of definition of which one that `counts` is missing or different.
+    fn add_definitions(&mut self, survey: &Result<Survey>, counts: &dyn Fn(&str, &str) -> bool) {
+        match survey.as_ref().map(|survey| &survey.differences) {
+            Ok(Ok(differences)) => {
+                for (kind, of_kind) in differences {
+                    let names: Vec<String> =
+                        of_kind.missing.iter().chain(&of_kind.different).filter(|name| counts(kind, name)).cloned().collect();
+                    let count = names.len() + if counts(kind, "") { of_kind.withheld } else { 0 };
+                    if count > 0 {
+                        self.add("definitions", format!("{kind} are missing or different here: {}", named(&names, count)));
+                    }
+                }
+            }
+            Ok(Err(error)) => self.add("definitions", format!("they cannot be compared: {error}")),
+            Err(_) => {}
+        }
+    }
+
+    /// Adds what the members of a group need and this cluster lacks. That is known without the leader.
+    fn add_lacks(&mut self, state: &ClusterState, group: &Group) {
+        let mut lacks = state.members_of(group).into_iter().map(|index| (&index.name, Lacks::of(state, index, "")));
+        if let Some((index, lacks)) = lacks.find(|(_, lacks)| *lacks != Lacks::default()) {
+            self.add("definitions", format!("[{index}] needs what this cluster lacks: {}", serde_json::json!(lacks)));
+        }
+    }
+}
+
+/// Lists the first of `count` names. Those that the caller may not see are only counted.
+fn named(shown: &[String], count: usize) -> String {
+    let first: Vec<String> = shown.iter().take(NAMED_MAX).map(|name| format!("[{name}]")).collect();
+    with_rest(first.join(", "), count - first.len())
+}
+
+fn with_rest(first: String, rest: usize) -> String {
+    match rest {
+        0 => first,
+        _ if first.is_empty() => format!("{rest} that this user may not see"),
+        _ => format!("{first} and {rest} more"),
+    }
+}

@@ -1,0 +1,40 @@
+//! Synchronous followers: which followers the writes of an index wait for. The state of one such follower is called its part.
+//!
+//! On the leader, the cluster manager (`manager`) collects reports from the primaries (`questions`), makes decisions (`decide`) and commits
+//! them. The write path reads only the committed state. A follower records its own part, and asks the leader before it stops replication or
+//! replaces its copy (`follower`, served by `serve`).
+
+mod decide;
+mod follower;
+mod manager;
+pub mod questions;
+mod serve;
+pub mod settings;
+mod status;
+
+pub(crate) use follower::{check_promote, check_stop, delete_rule, drop_note, give_up, give_up_copy, keep_note, put_rule};
+pub use manager::start;
+pub use serve::answer_follower;
+pub(crate) use serve::check_group;
+pub use status::PartStatus;
+pub(crate) use status::{group_status, incomplete_followers, is_peer_connected, noted_json, parts, status_of};
+
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use tandem_common::Action;
+use tandem_common::env::clock::Instant;
+use tandem_state::command::Command;
+use tandem_state::command::synchronous::SynchronousCommand;
+
+const ACTION: Action = Action("internal:indices/replication/synchronous");
+
+/// What this node keeps in memory about synchronous followers.
+#[derive(Default)]
+pub struct SynchronousMemory {
+    /// On the cluster manager: when it first saw each part in the `Awaited` state, by the part's epoch.
+    awaited: Mutex<BTreeMap<u64, Instant>>,
+}
+
+fn command(command: SynchronousCommand) -> Command {
+    Command::Synchronous(Box::new(command))
+}

@@ -1,0 +1,187 @@
+//! Reports the state (the "part") of synchronous followers, on the leader and on the follower.
+
+use super::follower::noted;
+use super::questions::{Goal, reports};
+use crate::{CcrServices, lead, readiness};
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_action::questions::figures;
+use tandem_common::settings::catalogue::ALONE_AFTER;
+use tandem_common::{Context, IndexUuid, units};
+use tandem_indices::history::confirmations::WaitFigures;
+use tandem_state::groups::Group;
+use tandem_state::synchronous::{FollowerIndex, FollowerPart, PartState};
+use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry, ReplicationState};
+
+/// The synchronous state of a follower cluster for one index, as the leader sees it.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct PartStatus {
+    /// The name or UUID by which the follower cluster is configured.
+    pub key: String,
+    /// The part.
+    pub part: FollowerPart,
+    /// The setting `alone_after`; `None` for a strict index.
+    pub alone_after: Option<Duration>,
+    /// Whether the follower is connected to every primary that responded.
+    pub is_connected: bool,
+    /// For each primary that responded: the shard, the confirmed checkpoint, and the end of its translog.
+    pub shards: Vec<(u32, i64, i64)>,
+    /// Statistics of the index's writes that waited for any follower, since its primaries were opened.
+    pub waits: WaitFigures,
+}
+
+impl PartStatus {
+    /// Whether this part applies to a follower index. Until it is bound to one index, it applies to every index in its cluster.
+    pub fn is_of(&self, follower: &FollowerIndex) -> bool {
+        if self.part.state.holds_writes() { self.part.follower.is(follower) } else { follower.is_in(&self.key) }
+    }
+
+    /// Returns the section `tandem.synchronous`.
+    pub fn to_json(&self) -> Value {
+        let mut shown = state_json(self.part.state, self.part.since_millis);
+        add_confirmed(&mut shown, self.shards.iter().map(|(shard, confirmed, _)| (*shard, *confirmed)).collect());
+        shown["unconfirmed_operations"] = self.shards.iter().map(|(_, confirmed, last)| (last - confirmed).max(0)).sum::<i64>().into();
+        shown["connected"] = self.is_connected.into();
+        shown["waiting_writes"] = self.waits.waiting.into();
+        shown["alone_after"] = self.alone_after.map_or_else(|| "-1".to_owned(), units::format_time).into();
+        shown
+    }
+}
+
+fn state_json(state: PartState, since_millis: i64) -> Value {
+    json!({"state": state.as_str(), "since": units::iso_time(since_millis), "since_millis": since_millis})
+}
+
+/// Adds what each shard has confirmed, and the sum, as the status API sums the other checkpoints.
+fn add_confirmed(shown: &mut Value, shards: Vec<(u32, i64)>) {
+    shown["confirmed"] = shards.iter().map(|(_, confirmed)| confirmed).sum::<i64>().into();
+    shown["shards"] = shards.into_iter().map(|(shard, confirmed)| json!({"shard": shard, "confirmed": confirmed})).collect();
+}
+
+/// Returns the parts of those indices that have any.
+#[tandem_common::boxed]
+pub(crate) async fn parts(
+    services: &CcrServices,
+    context: &Context,
+    indices: &[Arc<IndexMetadata>],
+) -> BTreeMap<IndexUuid, Vec<PartStatus>> {
+    let state = services.cluster.state();
+    let goals: Vec<(IndexUuid, Goal)> = indices
+        .iter()
+        .filter(|index| state.synchronous.parts.contains_key(&index.uuid))
+        .map(|index| (index.uuid.clone(), Goal::Look))
+        .collect();
+    let reports = reports(services, context, &state, &goals).await;
+    let mut found: BTreeMap<IndexUuid, Vec<PartStatus>> = BTreeMap::new();
+    for index in indices {
+        for (key, part) in state.synchronous.parts_of(&index.uuid) {
+            let alone_after = ALONE_AFTER.get(&index.settings);
+            let mut status = PartStatus { key: key.clone(), part: part.clone(), alone_after, is_connected: true, ..PartStatus::default() };
+            for report in reports.get(&index.uuid).into_iter().flatten() {
+                let confirmed = report.links.iter().filter(|link| status.is_of(&link.follower)).map(|link| link.confirmed.0).max();
+                let is_connected = report.links.iter().any(|link| link.is_connected && status.is_of(&link.follower));
+                status.is_connected &= is_connected;
+                status.shards.push((report.shard, confirmed.unwrap_or(-1), report.max_seq_no.0));
+                status.waits.waiting += report.waits.waiting;
+                status.waits.count += report.waits.count;
+                status.waits.time += report.waits.time;
+            }
+            found.entry(index.uuid.clone()).or_default().push(status);
+        }
+    }
+    found
+}
+
+/// Returns the part of a follower index as of its last contact with the leader, if it has one.
+pub(crate) fn noted_json(state: &ClusterState, index: &str) -> Option<Value> {
+    noted(state, index).map(|(_, noted)| state_json(if noted.is_given_up { PartState::Joining } else { noted.state }, noted.since_millis))
+}
+
+/// Returns `tandem.synchronous` of a follower index.
+#[tandem_common::boxed]
+pub(crate) async fn status_of(services: &CcrServices, context: &Context, index: &str) -> Option<Value> {
+    let state = services.cluster.state();
+    let (mut shown, index) = (noted_json(&state, index)?, state.indices.get(index)?);
+    let figures = figures(services, context, vec![index.uuid.clone()]).await;
+    let confirmed = |shard| {
+        let node = state.primary(&index.uuid, shard)?.node.clone()?;
+        Some((shard, figures.get(&(node, (index.uuid.clone(), shard)))?.stats.confirmed()))
+    };
+    add_confirmed(&mut shown, (0..index.number_of_shards()).filter_map(confirmed).collect());
+    Some(shown)
+}
+
+/// Returns the indices of a followed group that may lack acknowledged writes, those without a follower among them. What a follower has
+/// noted counts only while it runs and needs no resync: otherwise it would not hear that the leader has gone on alone. Pure.
+pub(crate) fn incomplete_followers(state: &ClusterState, group: &Group) -> BTreeSet<String> {
+    let is_complete = |name: &str, entry: &ReplicationEntry| {
+        entry.state == ReplicationState::Running
+            && entry.deltas.values().all(|delta| delta.wanted().is_none())
+            && noted(state, name).is_some_and(|(_, noted)| noted.state == PartState::Complete && !noted.is_given_up)
+    };
+    let is_deleted = |entry: &ReplicationEntry| entry.taken.as_ref().is_some_and(|taken| taken.is_deleted);
+    let members = state.followers_of(group).into_iter().filter(|(name, entry)| !is_complete(name, entry) && !is_deleted(entry));
+    members.map(|(name, _)| name.clone()).chain(readiness::unfollowed(state, group).into_keys()).collect()
+}
+
+/// Whether the follower of a led group is connected to a primary.
+#[tandem_common::boxed]
+pub(crate) async fn is_peer_connected(services: &CcrServices, context: &Context, group: &Group) -> bool {
+    let state = services.cluster.state();
+    let goals: Vec<(IndexUuid, Goal)> = state.members_of(group).into_iter().map(|index| (index.uuid.clone(), Goal::Look)).collect();
+    let reports = reports(services, context, &state, &goals).await;
+    reports
+        .values()
+        .flatten()
+        .flat_map(|report| &report.links)
+        .any(|link| link.is_connected && link.follower.cluster_uuid == group.peer.uuid)
+}
+
+/// Returns `tandem.synchronous` of a group: the weakest state among its indices, and those that are not complete.
+#[tandem_common::boxed]
+pub(crate) async fn group_status(services: &CcrServices, context: &Context, group: &Group) -> Option<Value> {
+    let state = services.cluster.state();
+    let members: Vec<Arc<IndexMetadata>> = state.members_of(group).into_iter().cloned().collect();
+    let led = if group.is_followed() { BTreeMap::new() } else { parts(services, context, &members).await };
+    let peer = FollowerIndex { cluster_uuid: group.peer.uuid.clone(), cluster_name: group.peer.name.clone(), ..FollowerIndex::default() };
+    let led_part = |index: &IndexMetadata| led.get(&index.uuid)?.iter().find(|status| peer.is_in(&status.key)).cloned();
+    let part = |index: &IndexMetadata| match noted(&state, &index.name) {
+        Some((_, noted)) => Some((noted.state, noted.since_millis)).filter(|_| !noted.is_given_up),
+        None => led_part(index).map(|status| (status.part.state, status.part.since_millis)),
+    };
+    let each: Vec<(&str, Option<(PartState, i64)>)> = members.iter().map(|index| (index.name.as_str(), part(index))).collect();
+    if !group.options.synchronous && each.iter().all(|(_, part)| part.is_none()) {
+        return None;
+    }
+    let is_in = |part: &Option<(PartState, i64)>, state| part.is_some_and(|(is, _)| is == state);
+    let mut incomplete: BTreeSet<String> = match group.is_followed() {
+        true => incomplete_followers(&state, group),
+        false => each.iter().filter(|(_, part)| !is_in(part, PartState::Complete)).map(|(name, _)| (*name).to_owned()).collect(),
+    };
+    let is_connected = members.iter().filter_map(|index| led_part(index)).all(|status| status.is_connected);
+    let is_replaced = !is_connected && lead::is_replaced(services, &group.peer).await;
+    if is_replaced {
+        incomplete.extend(members.iter().map(|index| index.name.clone()));
+    }
+    let metadata = group.awaited_metadata();
+    incomplete.extend(metadata.iter().flat_map(|part| part.unfollowed.iter().cloned()));
+    let weakest = match each.iter().any(|(_, part)| is_in(part, PartState::Alone)) {
+        true => PartState::Alone,
+        false if incomplete.is_empty() && metadata.is_none_or(|part| part.is_complete()) => PartState::Complete,
+        false => PartState::Joining,
+    };
+    let times = each.iter().filter_map(|(_, part)| *part).filter(|(is, _)| is.as_str() == weakest.as_str()).map(|(_, since)| since);
+    let since = if weakest == PartState::Complete { times.max() } else { times.min() };
+    let mut shown = since.map_or_else(|| json!({"state": weakest.as_str()}), |since| state_json(weakest, since));
+    shown["incomplete_indices"] = json!(incomplete);
+    if is_replaced {
+        shown["reason"] = format!("another cluster answers in the place of [{}]; send _rejoin there", group.peer.name).into();
+    }
+    if !group.is_followed() {
+        shown["connected"] = is_connected.into();
+        shown["waiting_writes"] = members.iter().filter_map(|index| led_part(index)).map(|status| status.waits.waiting).sum::<u64>().into();
+    }
+    Some(shown)
+}

@@ -1,0 +1,272 @@
+//! Compares a follower index with its leader, document by document, while both take traffic.
+//!
+//! Shards are compared one at a time. Replication is paused at the leader's current checkpoint, so that both sides get a searcher over the
+//! same operations. Then replication resumes, and the digests of the two searchers are compared. If they differ, the range of sequence
+//! numbers is bisected until it is small enough to report.
+
+use super::CcrServices;
+use super::follow_progress::FollowProgress;
+use super::questions::{CcrAnswer, CcrQuestion};
+use super::status::shard_ref;
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+use tandem_action::ask::ask;
+use tandem_cluster::transport::RemoteCluster;
+use tandem_common::env::clock::{self, Instant};
+use tandem_common::{Context, Error, Result, SeqNo, log};
+use tandem_index::searcher::ShardSearcher;
+use tandem_indices::history::digests;
+use tandem_proto::history as wire;
+use tandem_shard::IndexShard;
+use tandem_shard::delta::Digest;
+
+/// The timeout for the follower to reach the leader's checkpoint.
+const LEVEL_LIMIT: Duration = Duration::from_secs(30);
+/// The poll interval during that wait.
+const LOOK_INTERVAL: Duration = Duration::from_millis(20);
+/// How long one digest may take on the leader: it reads every document of the range.
+const DIGEST_LIMIT: Duration = Duration::from_secs(300);
+/// The timeout for pinning a searcher on the leader.
+const PIN_LIMIT: Duration = Duration::from_secs(30);
+/// The timeout for releasing that searcher.
+const RELEASE_LIMIT: Duration = Duration::from_secs(5);
+/// Bisection stops at a range of at most this many sequence numbers.
+const NAMED_RANGE: i64 = 16;
+
+/// The result of comparing one shard.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct VerifiedShard {
+    /// The shard number.
+    pub shard: u32,
+    /// The sequence number up to which the shards were compared.
+    pub checkpoint: i64,
+    /// The leader's document count.
+    pub leader_documents: u64,
+    /// The follower's document count.
+    pub follower_documents: u64,
+    /// The first range of sequence numbers that differs, both ends included.
+    pub difference: Option<Difference>,
+}
+
+/// Where two copies differ.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Difference {
+    /// The first sequence number.
+    pub from: i64,
+    /// The last sequence number, inclusive.
+    pub to: i64,
+    /// The number of leader documents whose last operation is in the range.
+    pub leader_documents: u64,
+    /// The same count on the follower.
+    pub follower_documents: u64,
+}
+
+/// Compares every shard of a follower index.
+///
+/// # Errors
+/// No replication is in progress, the index is in a group, a shard is not active, or the leader does not respond.
+#[tandem_common::boxed]
+pub async fn verify(services: &CcrServices, context: &Context, index: &str) -> Result<Vec<VerifiedShard>> {
+    super::groups::refuse_member(&services.cluster.state(), context, index, "_verify")?;
+    verify_index(services, context, index).await
+}
+
+/// As [`verify`], also for a member of a group.
+pub(crate) async fn verify_index(services: &CcrServices, context: &Context, index: &str) -> Result<Vec<VerifiedShard>> {
+    let state = services.cluster.state();
+    super::api::entry_of(&state, index)?;
+    let follower = state.index(index)?;
+    let mut verified = Vec::new();
+    for shard in 0..follower.number_of_shards() {
+        let primary = state.primary(&follower.uuid, shard).filter(|copy| copy.is_started());
+        let inactive = || Error::UnavailableShards { reason: format!("[{index}][{shard}] primary shard is not active") };
+        let node = primary.and_then(|copy| copy.node.clone()).ok_or_else(inactive)?;
+        let question = CcrQuestion::Verify(index.to_owned(), shard);
+        match ask(services, context, &node, question, context.remaining()).await? {
+            CcrAnswer::Verified(answer) => verified.push(answer),
+            _ => return Err(Error::internal("a node answered another question")),
+        }
+    }
+    Ok(verified)
+}
+
+/// Compares a shard whose primary is on this node.
+///
+/// # Errors
+/// The primary is not on this node, or the leader does not respond.
+pub(crate) async fn verify_shard(services: &CcrServices, index: &str, number: u32) -> Result<VerifiedShard> {
+    let state = services.cluster.state();
+    let entry = super::api::entry_of(&state, index)?;
+    let key = (entry.follower_uuid.clone(), number);
+    let shard = super::primary_here(services, &state, &key.0, key.1).await?;
+    let progress = services.follow_progress(&key).unwrap_or_default();
+    let remote = services.remotes.get(&state, &entry.leader_alias)?;
+    let leader = shard_ref(entry, number);
+    let held = Held::new(&progress).ok_or_else(|| Error::Rejected { reason: format!("[{index}][{number}] is being compared already") })?;
+    let pinned = remote.pin_searcher(wire::PinSearcherRequest { shard: Some(leader.clone()) }, PIN_LIMIT).await?;
+    let release = wire::ReleaseSearcherRequest { shard: Some(leader.clone()), pin_id: pinned.pin_id };
+    let verified = compare_at(&remote, (&shard, number), pinned, leader, held).await;
+    if let Err(error) = remote.release_searcher(release, RELEASE_LIMIT).await {
+        log::info!(index, shard = number, %error, "the leader keeps a searcher open until its keep-alive expires");
+    }
+    verified
+}
+
+/// Compares a shard with a searcher pinned on the leader.
+async fn compare_at(
+    remote: &RemoteCluster,
+    (shard, number): (&IndexShard, u32),
+    pinned: wire::PinSearcherResponse,
+    leader: wire::ShardRef,
+    held: Held<'_>,
+) -> Result<VerifiedShard> {
+    let checkpoint = SeqNo(pinned.checkpoint);
+    if pinned.history_id != shard.history().history.to_string() {
+        let detail = format!("the leader is in history [{}], the follower in [{}]", pinned.history_id, shard.history().history);
+        return Err(Error::HistoryMismatch { seq_no: checkpoint.0, detail });
+    }
+    held.go_on_to(checkpoint);
+    let searcher = searcher_at(shard, checkpoint, clock::now() + LEVEL_LIMIT).await?;
+    // Both searchers are pinned, so replication can resume during the comparison.
+    drop(held);
+    let sides = Sides { remote, leader, pin_id: pinned.pin_id, follower: searcher };
+    compare(number, checkpoint, |from, to| sides.digests(from, to)).await
+}
+
+/// A guard that pauses the replication of a shard until it is dropped.
+struct Held<'a>(&'a FollowProgress);
+
+impl<'a> Held<'a> {
+    fn new(progress: &'a FollowProgress) -> Option<Self> {
+        progress.hold().then(|| Self(progress))
+    }
+
+    fn go_on_to(&self, checkpoint: SeqNo) {
+        self.0.hold_at(Some(checkpoint));
+    }
+}
+
+impl Drop for Held<'_> {
+    fn drop(&mut self) {
+        self.0.hold_at(None);
+    }
+}
+
+/// Waits for a searcher that sees exactly the operations up to `checkpoint`.
+async fn searcher_at(shard: &IndexShard, checkpoint: SeqNo, deadline: Instant) -> Result<ShardSearcher> {
+    loop {
+        if shard.history().global_checkpoint >= checkpoint {
+            shard.refresh().await?;
+        }
+        let searcher = shard.searcher();
+        if searcher.checkpoint == checkpoint {
+            return Ok(searcher);
+        }
+        if searcher.checkpoint > checkpoint {
+            let detail = format!("the follower is at [{}], the leader at [{checkpoint}]", searcher.checkpoint);
+            return Err(Error::HistoryMismatch { seq_no: checkpoint.0, detail });
+        }
+        if clock::now() >= deadline {
+            let reason = format!("the follower did not reach [{checkpoint}] in time; it is at [{}]", searcher.checkpoint);
+            return Err(Error::Timeout { reason });
+        }
+        clock::sleep(LOOK_INTERVAL).await;
+    }
+}
+
+struct Sides<'a> {
+    remote: &'a RemoteCluster,
+    leader: wire::ShardRef,
+    pin_id: u64,
+    follower: ShardSearcher,
+}
+
+/// Compares the documents up to `checkpoint`. `digests` returns the (follower, leader) digests of a range. Bisection checks the lower half
+/// first, so it finds the first difference.
+async fn compare<F>(shard: u32, checkpoint: SeqNo, digests: impl Fn(i64, i64) -> F) -> Result<VerifiedShard>
+where
+    F: Future<Output = Result<(Digest, Digest)>>,
+{
+    let (mut from, mut to) = (0, checkpoint.0.max(0));
+    let mut found = digests(from, to).await?;
+    let mut verified = VerifiedShard {
+        shard,
+        checkpoint: checkpoint.0,
+        leader_documents: found.1.documents,
+        follower_documents: found.0.documents,
+        difference: None,
+    };
+    if found.0 == found.1 {
+        return Ok(verified);
+    }
+    while to - from >= NAMED_RANGE {
+        let middle = from + (to - from) / 2;
+        let lower = digests(from, middle).await?;
+        if lower.0 == lower.1 {
+            from = middle + 1;
+            found = digests(from, to).await?;
+        } else {
+            (to, found) = (middle, lower);
+        }
+    }
+    let (here, there) = found;
+    verified.difference = Some(Difference { from, to, leader_documents: there.documents, follower_documents: here.documents });
+    Ok(verified)
+}
+
+impl Sides<'_> {
+    /// Returns the (follower, leader) digests of a range.
+    async fn digests(&self, from: i64, to: i64) -> Result<(Digest, Digest)> {
+        let request = wire::DigestRangeRequest { shard: Some(self.leader.clone()), pin_id: self.pin_id, from_seq_no: from, to_seq_no: to };
+        let here = digests::of_range(self.follower.clone(), SeqNo(from), SeqNo(to));
+        let (here, there) = tokio::try_join!(here, self.remote.digest_range(request, DIGEST_LIMIT))?;
+        Ok((here, digests::from_wire(&there)?))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the digest of a range, for a shard whose documents have the sequence numbers `seq_nos`.
+    fn digest(seq_nos: &[i64], from: i64, to: i64) -> Digest {
+        let inside = seq_nos.iter().filter(|seq_no| (from..=to).contains(*seq_no));
+        inside.fold(Digest::default(), |digest, seq_no| Digest {
+            documents: digest.documents + 1,
+            sum: digest.sum + (u128::from(seq_no.unsigned_abs()) + 1) * 7_919,
+        })
+    }
+
+    async fn compared(here: &[i64], there: &[i64], checkpoint: i64) -> VerifiedShard {
+        let digests = |from, to| std::future::ready(Ok((digest(here, from, to), digest(there, from, to))));
+        compare(3, SeqNo(checkpoint), digests).await.unwrap()
+    }
+
+    #[tokio::test]
+    async fn equal_sides_have_no_difference() {
+        let same: Vec<i64> = (0..1_000).step_by(3).collect();
+        let verified = compared(&same, &same, 1_000).await;
+        assert_eq!((verified.difference, verified.leader_documents, verified.shard), (None, 334, 3));
+        assert_eq!(compared(&[], &[], -1).await.difference, None);
+    }
+
+    #[tokio::test]
+    async fn the_first_of_several_differences_is_named_in_a_small_range() {
+        let there: Vec<i64> = (0..10_000).collect();
+        for missing in [0, 1, 4_711, 9_998] {
+            let here: Vec<i64> = there.iter().copied().filter(|seq_no| *seq_no != missing && *seq_no != 9_999).collect();
+            let difference = compared(&here, &there, 9_999).await.difference.unwrap();
+            assert!(difference.from <= missing && missing <= difference.to, "{missing} {difference:?}");
+            assert!(difference.to - difference.from < NAMED_RANGE);
+            assert!(difference.leader_documents > difference.follower_documents);
+        }
+    }
+
+    #[test]
+    fn a_second_verification_does_not_release_the_hold_of_the_first() {
+        let progress = FollowProgress::default();
+        let _first = Held::new(&progress).unwrap();
+        assert!(Held::new(&progress).is_none());
+        assert!(!progress.hold());
+    }
+}

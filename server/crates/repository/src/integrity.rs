@@ -1,0 +1,115 @@
+//! Reads a snapshot back and compares it with its checksums.
+//!
+//! A damaged file gets a mark in the repository, so that later snapshots copy it anew and do not share the damage.
+
+use super::Repository;
+use super::layout::{self, DAMAGED, IndexRecord, Manifest, ShardRecord, StoredFile};
+use super::transfer::{FILES_IN_FLIGHT, READ_BYTES};
+use bytes::Bytes;
+use futures::stream::{self, StreamExt, TryStreamExt};
+use serde::de::{DeserializeOwned, IgnoredAny};
+use std::collections::BTreeSet;
+use tandem_common::{Error, Result};
+use tandem_state::snapshots::{FileCount, ShardOutcome};
+
+/// What reading a snapshot has found.
+#[derive(Debug, Default)]
+pub struct Integrity {
+    /// The files of its shards.
+    pub checked: FileCount,
+    /// Empty if the snapshot is intact.
+    pub damaged: Vec<Damage>,
+}
+
+/// An object of a snapshot that is missing or has changed.
+#[derive(Debug)]
+pub struct Damage {
+    /// The index that needs it, if it belongs to one.
+    pub index: Option<String>,
+    /// The shard that needs it, if it belongs to one.
+    pub shard: Option<u32>,
+    /// Its key in the repository.
+    pub key: String,
+    /// What is wrong with it.
+    pub reason: String,
+}
+
+impl Repository {
+    /// Reads every object of a snapshot. A store that cannot be reached is an error, not damage.
+    pub async fn check_integrity(&self, manifest: &Manifest) -> Result<Integrity> {
+        let (mut found, uuid) = (Integrity::default(), &manifest.header.uuid);
+        let global = manifest.header.include_global_state.then(|| layout::global_key(uuid));
+        for key in global.into_iter().chain([layout::keys_key(uuid)]) {
+            self.check_record::<IgnoredAny>(&key, (None, None), &mut found).await?;
+        }
+        for (name, listed) in &manifest.indices {
+            let Some(index) = self.check_record::<IndexRecord>(&listed.record, (Some(name), None), &mut found).await? else { continue };
+            for (shard, outcome) in (0u32..).zip(&index.shards) {
+                let ShardOutcome::Done { list, .. } = outcome else { continue };
+                let Some(record) = self.check_record::<ShardRecord>(list, (Some(name), Some(shard)), &mut found).await? else { continue };
+                let checks: Vec<_> = record.files.iter().map(|file| self.fault_of(file)).collect();
+                let faults: Vec<Option<String>> = stream::iter(checks).buffered(FILES_IN_FLIGHT).try_collect().await?;
+                for (file, fault) in record.files.into_iter().zip(faults) {
+                    found.checked = FileCount { files: found.checked.files + 1, bytes: found.checked.bytes.saturating_add(file.length) };
+                    found.damaged.extend(fault.map(|reason| Damage {
+                        index: Some(name.clone()),
+                        shard: Some(shard),
+                        key: file.key,
+                        reason,
+                    }));
+                }
+            }
+        }
+        Ok(found)
+    }
+
+    async fn check_record<T: DeserializeOwned>(
+        &self,
+        key: &str,
+        (index, shard): (Option<&String>, Option<u32>),
+        found: &mut Integrity,
+    ) -> Result<Option<T>> {
+        let reason = match self.read(key).await {
+            Ok(Some(record)) => return Ok(Some(record)),
+            Ok(None) => "it is missing".to_owned(),
+            Err(error @ Error::Corrupt { .. }) => error.to_string(),
+            Err(error) => return Err(error),
+        };
+        found.damaged.push(Damage { index: index.cloned(), shard, key: key.to_owned(), reason });
+        Ok(None)
+    }
+
+    async fn fault_of(&self, file: &StoredFile) -> Result<Option<String>> {
+        layout::check_key(&file.key)?;
+        let mut hasher = crc32fast::Hasher::new();
+        for offset in (0..file.length).step_by(READ_BYTES as usize) {
+            let length = READ_BYTES.min(file.length - offset);
+            match self.store.read(&file.key, offset, length).await {
+                Ok(bytes) if bytes.len() as u64 == length => hasher.update(&bytes),
+                Ok(_) => return Ok(Some("it is cut short".to_owned())),
+                Err(error) => {
+                    return match self.store.length(&file.key).await {
+                        Ok(None) => Ok(Some("it is missing".to_owned())),
+                        Ok(Some(length)) if length < file.length => Ok(Some("it is cut short".to_owned())),
+                        _ => Err(self.failure(error)),
+                    };
+                }
+            }
+            self.restore_throttle.admit(length, &|_: u64| {}).await;
+        }
+        Ok((hasher.finalize() != file.crc32).then(|| format!("it does not have the checksum of [{}]", file.name)))
+    }
+
+    /// Keeps later snapshots from reusing the damaged objects.
+    pub async fn mark_damaged(&self, damaged: &[Damage]) -> Result<()> {
+        for damage in damaged {
+            self.put(&layout::damage_key(&damage.key), Bytes::new()).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the keys of all marks.
+    pub(crate) async fn damage_marks(&self) -> Result<BTreeSet<String>> {
+        Ok(self.list(DAMAGED).await?.into_iter().map(|(key, _)| key).collect())
+    }
+}

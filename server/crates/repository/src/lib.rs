@@ -1,0 +1,129 @@
+//! Snapshot repositories: their stores, their stored format, and the copying of shard files. `docs/internals/snapshots.md` has the design.
+//!
+//! - *What it is*: [`Repositories`], which opens a registered repository on this node.
+//! - *Types to know*: `Repository`, `store::Store`, and the records of [`layout`].
+//! - **Invariants**: a snapshot exists once its manifest does, and the manifest is written last. A snapshot writes only into its own folder.
+//!   Nothing takes a lock, so several clusters may share a repository. Credentials come from the node, never from the cluster state.
+//! - *How it fails*: with `repository_exception`, after the store's own retries. A damaged record is `Error::Corrupt`.
+//! - *How it is tested*: the catalog and the sweep on a temporary folder, the rest with real clusters in `cluster-tests`.
+#![warn(missing_docs)]
+
+mod catalog;
+pub mod integrity;
+pub mod layout;
+mod options;
+mod store;
+mod sweep;
+#[cfg(test)]
+mod tests;
+mod throttle;
+mod transfer;
+
+pub use transfer::Progress;
+
+use layout::Manifest;
+use lru::LruCache;
+use options::Options;
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::num::NonZeroUsize;
+use std::sync::Arc;
+use store::Store;
+use tandem_common::{Error, Result, Settings, blocking};
+use tandem_state::ClusterState;
+use tandem_state::snapshots::RepositoryMetadata;
+use throttle::Throttle;
+use tokio::sync::Semaphore;
+
+/// How many shards a node copies into repositories at once.
+const SHARD_COPIES_MAX: usize = 2;
+/// How many manifests of one repository are kept in memory.
+const CACHED_MANIFESTS: NonZeroUsize = NonZeroUsize::new(2_000).expect("it is not zero");
+
+/// The repositories that this node has opened, and its running copies into them.
+pub struct Repositories {
+    settings: Arc<Settings>,
+    opened: Mutex<BTreeMap<String, Arc<Repository>>>,
+    /// A shard holds a permit while it is copied.
+    pub copy_turns: Semaphore,
+    /// The running copies, by snapshot UUID, index name and shard.
+    pub copies: Mutex<BTreeMap<(String, String, u32), Arc<Progress>>>,
+}
+
+/// An open repository.
+pub struct Repository {
+    name: String,
+    metadata: RepositoryMetadata,
+    readonly: bool,
+    store: Box<dyn Store>,
+    snapshot_throttle: Throttle,
+    restore_throttle: Throttle,
+    /// Manifests never change, so they are cached by UUID.
+    manifests: Mutex<LruCache<String, Arc<Manifest>>>,
+}
+
+impl Repositories {
+    /// Creates the service for a node with these settings.
+    pub fn new(settings: Arc<Settings>) -> Self {
+        Self { settings, opened: Mutex::default(), copy_turns: Semaphore::new(SHARD_COPIES_MAX), copies: Mutex::default() }
+    }
+
+    /// Returns the registered repository of this name, opening it at its first use.
+    pub async fn get(&self, state: &ClusterState, name: &str) -> Result<Arc<Repository>> {
+        let metadata = state.snapshots.repository(name)?;
+        let known = self.opened.lock().get(name).filter(|open| open.metadata == **metadata).cloned();
+        if let Some(open) = known {
+            return Ok(open);
+        }
+        let open = self.open(name, metadata).await?;
+        let mut opened = self.opened.lock();
+        opened.retain(|name, open| state.snapshots.repositories.get(name).is_some_and(|metadata| **metadata == open.metadata));
+        // If it was opened twice concurrently, only one instance may be used, because each has its own rate limit.
+        Ok(Arc::clone(opened.entry(name.to_owned()).or_insert(open)))
+    }
+
+    /// Checks the settings of a repository against this node's and opens it. Neither reads nor writes its store.
+    pub async fn open(&self, name: &str, metadata: &RepositoryMetadata) -> Result<Arc<Repository>> {
+        if !store::KINDS.contains(&metadata.kind.as_str()) {
+            return Err(failure(name, format!("repository type [{}] does not exist", metadata.kind)));
+        }
+        let (settings, given) = (Arc::clone(&self.settings), metadata.clone());
+        let opened = blocking::run(move || Ok((Options::parse(&given)?, store::open(&given, &settings)?))).await;
+        let (options, store) = opened.map_err(|error| Error::Named {
+            name: "repository_exception".into(),
+            status: 500,
+            reason: format!("[{name}] failed to create repository"),
+            cause: Some(Box::new(failure(name, error))),
+        })?;
+        Ok(Arc::new(Repository {
+            name: name.to_owned(),
+            metadata: metadata.clone(),
+            readonly: options.readonly,
+            store,
+            snapshot_throttle: Throttle::new(options.snapshot_rate),
+            restore_throttle: Throttle::new(options.restore_rate),
+            manifests: Mutex::new(LruCache::new(CACHED_MANIFESTS)),
+        }))
+    }
+}
+
+impl Repository {
+    /// Whether this cluster may only read it.
+    pub fn is_readonly(&self) -> bool {
+        self.readonly
+    }
+
+    /// Fails with `refusal` if the repository is read-only.
+    pub fn require_writable(&self, refusal: &str) -> Result<()> {
+        if self.readonly { Err(self.failure(refusal)) } else { Ok(()) }
+    }
+
+    fn failure(&self, detail: impl std::fmt::Display) -> Error {
+        failure(&self.name, detail)
+    }
+}
+
+/// Creates a `repository_exception`.
+pub fn failure(repository: &str, detail: impl std::fmt::Display) -> Error {
+    Error::named("repository_exception", 500, format!("[{repository}] {detail}"))
+}

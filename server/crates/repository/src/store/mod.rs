@@ -1,0 +1,80 @@
+//! The object stores of repositories: a shared folder, a bucket, or a web server that serves one of these.
+//!
+//! A store must be strongly consistent: a finished write or removal is visible to every later read and listing, from any node.
+
+mod cloud;
+mod folder;
+mod http;
+mod url;
+
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use tandem_common::{Error, Result, Settings};
+use tandem_state::snapshots::RepositoryMetadata;
+
+/// The types of repositories.
+pub(crate) const KINDS: [&str; 5] = ["azure", "fs", "gcs", "s3", "url"];
+
+/// The largest record or listing that is read into memory.
+const RECORD_BYTES_MAX: u64 = 512 << 20;
+
+/// A store of objects, addressed by key. The caller has validated the keys.
+pub(crate) trait Store: Send + Sync {
+    /// Reads a whole object; `None` if there is none.
+    fn get<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<Bytes>>>;
+
+    /// Reads a part of an object. `length` is not 0.
+    fn read<'a>(&'a self, key: &'a str, offset: u64, length: u64) -> BoxFuture<'a, Result<Bytes>>;
+
+    /// Lists all objects below a folder, whose key ends with a slash, with their lengths.
+    fn list<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<Vec<(String, u64)>>>;
+
+    /// Returns the length of an object; `None` if there is none.
+    fn length<'a>(&'a self, _key: &'a str) -> BoxFuture<'a, Result<Option<u64>>> {
+        read_only()
+    }
+
+    /// Writes or replaces an object, atomically and durably.
+    fn put<'a>(&'a self, _key: &'a str, _bytes: Bytes) -> BoxFuture<'a, Result<()>> {
+        read_only()
+    }
+
+    /// Writes a new object of any size, durably.
+    fn upload<'a>(&'a self, _key: &'a str, _length: u64, _source: &'a dyn Source) -> BoxFuture<'a, Result<()>> {
+        read_only()
+    }
+
+    /// Removes an object, if it exists.
+    fn remove<'a>(&'a self, _key: &'a str) -> BoxFuture<'a, Result<()>> {
+        read_only()
+    }
+
+    /// Removes a folder if it is empty. Only a file system has folders.
+    fn prune<'a>(&'a self, _folder: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async { Ok(()) })
+    }
+}
+
+/// The data source of an upload. Each byte is read once.
+pub(crate) trait Source: Send + Sync {
+    /// Reads exactly `length` bytes.
+    fn read(&self, offset: u64, length: u64) -> BoxFuture<'_, Result<Bytes>>;
+}
+
+/// Opens the store of a repository, if the settings of this node allow it. Blocking.
+pub(crate) fn open(metadata: &RepositoryMetadata, node: &Settings) -> Result<Box<dyn Store>> {
+    let settings = &metadata.settings;
+    match metadata.kind.as_str() {
+        kind @ ("azure" | "gcs" | "s3") => Ok(Box::new(cloud::Cloud::open(kind, settings, node)?)),
+        "url" => url::open(required(settings, "url")?, node),
+        _ => Ok(Box::new(folder::Folder::open(required(settings, "location")?.as_ref(), node)?)),
+    }
+}
+
+fn required<'a>(settings: &'a Settings, key: &str) -> Result<&'a str> {
+    settings.text(key).filter(|text| !text.is_empty()).ok_or_else(|| Error::illegal_argument(format!("missing {key}")))
+}
+
+fn read_only<'a, T: 'a>() -> BoxFuture<'a, Result<T>> {
+    Box::pin(async { Err(Error::illegal_argument("the store is read-only")) })
+}

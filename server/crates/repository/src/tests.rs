@@ -1,0 +1,111 @@
+//! Tests of the catalog and the sweep, on a temporary folder. Each handle stands for a cluster.
+
+use super::layout::{self, Manifest, Marker};
+use super::{Repositories, Repository};
+use bytes::Bytes;
+use std::sync::Arc;
+use tandem_common::env::clock;
+use tandem_common::{Error, Settings, checked_file};
+use tandem_state::snapshots::{RepositoryMetadata, SnapshotHeader};
+use tempfile::TempDir;
+
+async fn open(folder: &TempDir) -> Arc<Repository> {
+    let (mut node, mut settings) = (Settings::new(), Settings::new());
+    node.set("path.repo", folder.path().to_str().unwrap());
+    settings.set("location", "r");
+    Repositories::new(Arc::new(node)).open("r", &RepositoryMetadata { kind: "fs".into(), settings }).await.unwrap()
+}
+
+fn file(uuid: &str) -> String {
+    layout::data_key(uuid, "file")
+}
+
+/// Begins a snapshot and writes its one file. Returns whether its bases may be used.
+async fn begin(repository: &Repository, uuid: &str, bases: &[&str], renewed_millis: i64) -> bool {
+    let bases = bases.iter().map(|base| (*base).to_owned()).collect();
+    let marker = Marker { name: uuid.into(), cluster_uuid: "c".into(), bases, renewed_millis };
+    let catalog = repository.begin(uuid, &marker).await.unwrap();
+    repository.put(&file(uuid), Bytes::from_static(b"bytes")).await.unwrap();
+    marker.bases.is_subset(&catalog.finished)
+}
+
+/// Finishes a snapshot that needs its own file and those of `bases`.
+async fn finish(repository: &Repository, uuid: &str, bases: &[&str]) {
+    let keys: Vec<String> = bases.iter().map(|base| file(base)).chain([file(uuid), layout::keys_key(uuid)]).collect();
+    repository.put(&layout::keys_key(uuid), layout::encode(&keys).unwrap()).await.unwrap();
+    let header = SnapshotHeader { name: uuid.into(), uuid: uuid.into(), ..SnapshotHeader::default() };
+    let manifest = Manifest { header, cluster_uuid: "c".into(), feature_level: 4, end_millis: 0, indices: [].into(), failures: Vec::new() };
+    repository.commit(&manifest).await.unwrap();
+    repository.release(uuid).await.unwrap();
+}
+
+async fn take(repository: &Repository, uuid: &str) {
+    begin(repository, uuid, &[], clock::wall_millis()).await;
+    finish(repository, uuid, &[]).await;
+}
+
+/// Sweeps, and returns the snapshots whose file is left.
+async fn swept(repository: &Repository) -> String {
+    repository.sweep().await.unwrap();
+    let left = repository.list(layout::DATA).await.unwrap();
+    left.iter().filter(|(key, _)| key.ends_with("/file")).filter_map(|(key, _)| layout::owner_of(key)).collect()
+}
+
+#[tokio::test]
+async fn a_file_stays_while_another_cluster_builds_on_its_deleted_snapshot() {
+    let folder = tempfile::tempdir().unwrap();
+    let (east, west) = (open(&folder).await, open(&folder).await);
+    take(&east, "a").await;
+    assert!(begin(&east, "b", &["a"], clock::wall_millis()).await);
+    west.write_tombstone("a").await.unwrap();
+    assert_eq!(swept(&west).await, "ab", "the marker protects its base and its own folder");
+    finish(&east, "b", &["a"]).await;
+    assert_eq!(swept(&west).await, "ab", "now the list of keys does");
+    assert!(!begin(&east, "c", &["a"], clock::wall_millis()).await, "a deleted snapshot is no base");
+    west.write_tombstone("b").await.unwrap();
+    assert_eq!(swept(&west).await, "c");
+}
+
+#[tokio::test]
+async fn a_manifest_that_comes_after_its_tombstone_does_not_count() {
+    let folder = tempfile::tempdir().unwrap();
+    let repository = open(&folder).await;
+    begin(&repository, "a", &[], clock::wall_millis()).await;
+    repository.write_tombstone("a").await.unwrap();
+    finish(&repository, "a", &[]).await;
+    assert!(repository.snapshots().await.unwrap().is_empty());
+    assert_eq!(swept(&repository).await, "");
+    assert_eq!(repository.catalog().await.unwrap().keys.len(), 1, "only the tombstone is left");
+}
+
+#[tokio::test]
+async fn a_writer_aborts_before_a_sweep_treats_its_snapshot_as_abandoned() {
+    let folder = tempfile::tempdir().unwrap();
+    let repository = open(&folder).await;
+    for (uuid, hours) in [("a", 2), ("b", 4), ("c", 7)] {
+        begin(&repository, uuid, &[], clock::wall_millis() - hours * 3_600_000).await;
+        assert_eq!(repository.renew(uuid).await.is_ok(), uuid == "a");
+    }
+    assert_eq!(swept(&repository).await, "ab");
+}
+
+#[tokio::test]
+async fn a_sweep_removes_nothing_while_it_cannot_read_what_a_snapshot_needs() {
+    let folder = tempfile::tempdir().unwrap();
+    let repository = open(&folder).await;
+    take(&repository, "a").await;
+    repository.put(&file("stray"), Bytes::new()).await.unwrap();
+    for unreadable in [b"damaged".to_vec(), checked_file::seal(br#"{"format":2,"record":[]}"#)] {
+        repository.put(&layout::keys_key("a"), unreadable.into()).await.unwrap();
+        assert!(matches!(repository.sweep().await, Err(Error::Corrupt { .. })));
+        assert_eq!(repository.list(layout::DATA).await.unwrap().len(), 3);
+    }
+}
+
+#[test]
+fn a_key_from_a_record_cannot_leave_the_repository() {
+    assert!(layout::check_key("tandem/data/a-_0/file-1").is_ok());
+    for key in ["", "/etc/passwd", "tandem/../x", "tandem//x", "tandem/a?b", "tandem/%2e%2e/x", "other/x"] {
+        assert!(layout::check_key(key).is_err(), "{key}");
+    }
+}

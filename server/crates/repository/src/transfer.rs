@@ -1,0 +1,145 @@
+//! Copies the files of one shard commit into a repository, and back.
+
+use super::Repository;
+use super::catalog::REQUESTS_MAX;
+use super::layout::{self, IndexRecord, ShardRecord, StoredFile};
+use super::store::Source;
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use futures::stream::{self, StreamExt, TryStreamExt};
+use parking_lot::Mutex;
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::sync::Arc;
+use tandem_common::blocking::{self, Lane};
+use tandem_common::env::clock;
+use tandem_common::env::fs::File;
+use tandem_common::ids::random_text_id;
+use tandem_common::{Error, Result};
+use tandem_shard::{CommitFile, CommitLease};
+use tandem_state::snapshots::{FileCount, ShardOutcome, ShardSnapshotStats};
+
+/// How many files of one shard are copied at once.
+pub(crate) const FILES_IN_FLIGHT: usize = 3;
+/// The size of each read from a repository, in bytes.
+pub(crate) const READ_BYTES: u64 = 8 << 20;
+
+/// The statistics of a running copy into a repository.
+pub type Progress = Mutex<ShardSnapshotStats>;
+
+/// One file of a pinned commit, read at the repository's rate.
+struct Upload<'a> {
+    repository: &'a Repository,
+    commit: &'a Arc<CommitLease>,
+    name: &'a str,
+    progress: &'a Progress,
+}
+
+impl Source for Upload<'_> {
+    fn read(&self, offset: u64, length: u64) -> BoxFuture<'_, Result<Bytes>> {
+        Box::pin(async move {
+            let count = |bytes: u64| self.progress.lock().processed.bytes += bytes;
+            self.repository.snapshot_throttle.admit(length, &count).await;
+            let (commit, name) = (Arc::clone(self.commit), self.name.to_owned());
+            blocking::run(move || commit.read(&name, offset, length as usize)).await
+        })
+    }
+}
+
+impl Repository {
+    /// Reads one shard of the index record at `key`; `None` if the snapshot lacks the shard.
+    pub async fn shard_record(&self, key: &str, shard: u32) -> Result<Option<ShardRecord>> {
+        let index: IndexRecord = self.require(key).await?;
+        match index.shards.get(shard as usize) {
+            Some(ShardOutcome::Done { list, .. }) => Ok(Some(self.require(list).await?)),
+            Some(ShardOutcome::Failed { .. }) | None => Ok(None),
+        }
+    }
+
+    /// Copies the files of `commit` that `base` lacks into the folder of the snapshot `uuid`, then writes the shard's record.
+    pub async fn store_shard(
+        &self,
+        uuid: &str,
+        commit: &Arc<CommitLease>,
+        base: Option<&ShardRecord>,
+        progress: &Progress,
+    ) -> Result<ShardOutcome> {
+        let marks = if base.is_some() { self.damage_marks().await? } else { BTreeSet::new() };
+        let lookups: Vec<_> = commit.files.iter().map(|file| self.reusable(base, &marks, file)).collect();
+        let reused: Vec<Option<String>> = stream::iter(lookups).buffered(REQUESTS_MAX).try_collect().await?;
+        let (mut files, mut new) = (Vec::new(), Vec::new());
+        for (CommitFile { name, length, crc32 }, known) in commit.files.iter().cloned().zip(reused) {
+            let is_new = known.is_none();
+            let key = known.unwrap_or_else(|| layout::data_key(uuid, &format!("file-{}", random_text_id())));
+            let file = StoredFile { name, length, crc32, key };
+            new.extend(is_new.then(|| file.clone()));
+            files.push(file);
+        }
+        {
+            let mut stats = progress.lock();
+            (stats.total, stats.incremental) = (count(&files), count(&new));
+        }
+        let uploads: Vec<_> = new.iter().map(|file| self.store_file(commit, file, progress)).collect();
+        stream::iter(uploads).buffer_unordered(FILES_IN_FLIGHT).try_collect::<()>().await?;
+        let record = ShardRecord { files, checkpoint: commit.checkpoint, op_term: commit.op_term, lineage: commit.lineage.clone() };
+        // Each attempt uses a new key, because a stale primary may still be copying the same shard.
+        let list = layout::data_key(uuid, &format!("shard-{}", random_text_id()));
+        self.put(&list, layout::encode(&record)?).await?;
+        let mut stats = *progress.lock();
+        stats.millis = clock::wall_millis().saturating_sub(stats.start_millis).max(0);
+        Ok(ShardOutcome::Done { list, op_term: commit.op_term, stats })
+    }
+
+    /// Returns the key under which `base` has this file. An object that is missing, truncated or marked as damaged is not reused, so a new
+    /// snapshot uploads the file again.
+    async fn reusable(&self, base: Option<&ShardRecord>, marks: &BTreeSet<String>, file: &CommitFile) -> Result<Option<String>> {
+        let same = |stored: &&StoredFile| stored.name == file.name && stored.length == file.length && stored.crc32 == file.crc32;
+        let Some(stored) = base.and_then(|base| base.files.iter().find(same)) else { return Ok(None) };
+        layout::check_key(&stored.key)?;
+        let length = self.store.length(&stored.key).await.map_err(|error| self.failure(error))?;
+        Ok((length == Some(file.length) && !marks.contains(&layout::damage_key(&stored.key))).then(|| stored.key.clone()))
+    }
+
+    async fn store_file(&self, commit: &Arc<CommitLease>, file: &StoredFile, progress: &Progress) -> Result<()> {
+        let (pinned, name) = (Arc::clone(commit), file.name.clone());
+        blocking::run_in(Lane::Stores, move || pinned.verify(&name)).await?;
+        let upload = Upload { repository: self, commit, name: &file.name, progress };
+        self.store.upload(&file.key, file.length, &upload).await.map_err(|error| self.failure(error))?;
+        progress.lock().processed.files += 1;
+        Ok(())
+    }
+
+    /// Copies the files of a shard into `folder`, and reports the progress. The caller verifies their checksums.
+    pub async fn fetch_shard(&self, record: &ShardRecord, folder: &Path, arrived: &(dyn Fn(FileCount) + Sync)) -> Result<()> {
+        let downloads: Vec<_> = record.files.iter().map(|file| self.fetch_file(file, folder, arrived)).collect();
+        stream::iter(downloads).buffer_unordered(FILES_IN_FLIGHT).try_collect().await
+    }
+
+    async fn fetch_file(&self, file: &StoredFile, folder: &Path, arrived: &(dyn Fn(FileCount) + Sync)) -> Result<()> {
+        layout::check_key(&file.key)?;
+        if file.name.is_empty() || file.name.contains(['/', '\\']) || file.name.starts_with('.') {
+            return Err(Error::Corrupt { reason: format!("the snapshot names a file [{}] that cannot be written", file.name) });
+        }
+        let path = folder.join(&file.name);
+        let target = Arc::new(blocking::run(move || Ok(File::create(&path)?)).await?);
+        let count = |bytes: u64| arrived(FileCount { files: 0, bytes });
+        let mut offset = 0;
+        while offset < file.length {
+            let length = READ_BYTES.min(file.length - offset);
+            let bytes = self.store.read(&file.key, offset, length).await.map_err(|error| self.failure(error))?;
+            if bytes.len() as u64 != length {
+                return Err(Error::Corrupt { reason: format!("[{}] is cut short after [{offset}] bytes", file.key) });
+            }
+            self.restore_throttle.admit(length, &count).await;
+            let target = Arc::clone(&target);
+            blocking::run(move || Ok(target.write_all_at(&bytes, offset)?)).await?;
+            offset += length;
+        }
+        arrived(FileCount { files: 1, bytes: 0 });
+        Ok(())
+    }
+}
+
+fn count(files: &[StoredFile]) -> FileCount {
+    FileCount { files: files.len() as u64, bytes: files.iter().map(|file| file.length).sum() }
+}

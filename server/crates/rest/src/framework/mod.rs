@@ -1,0 +1,18 @@
+//! What all routes share: the listener, bodies, parameters, errors and rendering.
+
+pub(crate) mod body;
+pub(crate) mod call;
+pub(crate) mod dispatch;
+pub(crate) mod errors;
+pub(crate) mod fields;
+pub(crate) mod filter_path;
+pub(crate) mod format;
+pub(crate) mod hosts;
+pub(crate) mod listen;
+pub(crate) mod pace;
+pub(crate) mod params;
+pub(crate) mod render;
+pub(crate) mod request_target;
+pub(crate) mod respond;
+pub(crate) mod routes;
+pub(crate) mod unsent;

@@ -1,0 +1,34 @@
+//! `_nodes/reload_secure_settings`. A node has no keystore, so it responds as if it had an empty one without a password.
+
+use super::answers_json;
+use crate::framework::respond::Answer;
+use crate::{App, Call};
+use serde_json::json;
+use tandem_action::monitor::node_stats;
+use tandem_common::{Error, Result, json};
+
+pub(super) async fn reload(app: App, call: Call) -> Result<Answer> {
+    let has_password = !call.body.is_empty() && has_password(&call.body)?;
+    let answers = node_stats::execute(&app.services, &call.context, call.value("first")).await?;
+    Answer::ok(&answers_json(&app, &answers, |node, _| {
+        let mut body = json!({"name": node.name});
+        if has_password {
+            body["reload_exception"] = json!({"type": "security_exception", "reason": "Provided keystore password was incorrect"});
+        }
+        body
+    }))
+}
+
+fn has_password(body: &[u8]) -> Result<bool> {
+    let (body, mut found) = (json::parse_tree(body)?, false);
+    for field in body.fields() {
+        let (key, value) = field?;
+        if key != "secure_settings_password" {
+            let (line, column) = value.key_place;
+            let reason = format!("[{line}:{column}] [reload_secure_settings] unknown field [{key}]");
+            return Err(Error::XContentParse { reason, cause: None });
+        }
+        found = value.as_str().is_some_and(|password| !password.is_empty());
+    }
+    Ok(found)
+}

@@ -1,0 +1,184 @@
+//! `GET /_openapi.json`: an OpenAPI 3.1 description of the routes that this node serves.
+//!
+//! Paths, methods, actions and the names of parameters come from the route list. `routes.yaml` adds types, bodies and statuses by pattern,
+//! so a new route is described even before it has an entry there. The document is built for each request and takes no memory in between.
+
+mod schema;
+
+use super::{App, Call, root, security};
+use crate::framework::params::COMMON;
+use crate::framework::respond::Answer;
+use crate::framework::routes::Route;
+use http::{Method, StatusCode};
+use schema::{entries, reference};
+use serde_json::{Map, Value, json};
+use tandem_common::{Action, Error, Result, blocking, pattern};
+
+const ROUTES: &str = include_str!("routes.yaml");
+const SCHEMAS: &str = include_str!("schemas.yaml");
+
+/// Whether the node has security, which adds routes and the need to sign in.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Security {
+    On,
+    Off,
+}
+
+/// Returns the routes of this module.
+pub(crate) fn routes() -> Vec<Route> {
+    vec![Route::new(&[Method::GET], "/_openapi.json", Action("console:openapi"), &[], describe)]
+}
+
+async fn describe(app: App, _call: Call) -> Result<Answer> {
+    let mode = if app.services.authenticator.is_enabled() { Security::On } else { Security::Off };
+    blocking::run(move || Answer::ok(&document(mode)?)).await
+}
+
+fn read(yaml: &str) -> Result<Value> {
+    serde_norway::from_str(yaml).map_err(|error| Error::internal(format!("the description of the API cannot be read: {error}")))
+}
+
+fn document(mode: Security) -> Result<Value> {
+    let mut builder = Builder { facts: read(ROUTES)?, mode, parameters: Map::new(), responses: Map::new() };
+    let (mut paths, mut tags) = (json!({}), Vec::new());
+    for (family, routes) in super::families() {
+        tags.push(json!({"name": family}));
+        for route in routes.iter().filter(|route| mode == Security::On || !route.action.0.starts_with(security::ACTIONS)) {
+            // OpenAPI has no placeholder for the rest of a path.
+            let path = route.path.replace("{*", "{");
+            for method in route.methods {
+                paths[path.as_str()][method.as_str().to_lowercase()] = builder.operation(family, route, &format!("{method} {path}"));
+            }
+        }
+    }
+    let description = format!("The REST API of Tandem, which answers as OpenSearch {} does.", root::VERSION);
+    let mut document = json!({"openapi": "3.1.0", "info": {"title": "Tandem", "version": root::BUILD_HASH, "description": description}});
+    document["tags"] = Value::Array(tags);
+    document["paths"] = paths;
+    document["components"]["parameters"] = Value::Object(builder.parameters);
+    document["components"]["responses"] = Value::Object(builder.responses);
+    document["components"]["schemas"] = Value::Object(schema::named(&read(SCHEMAS)?));
+    if mode == Security::On {
+        document["security"] = json!([{"basic": []}, {"bearer": []}, {"token": []}, {"certificate": []}]);
+        document["components"]["securitySchemes"] = json!({
+            "basic": {"type": "http", "scheme": "basic"},
+            "bearer": {"type": "http", "scheme": "bearer", "bearerFormat": "JWT"},
+            "token": {"type": "apiKey", "in": "header", "name": "Authorization", "description": "`ApiKey` and an API token."},
+            "certificate": {"type": "mutualTLS"},
+        });
+    }
+    Ok(document)
+}
+
+/// Describes operations, and collects the components that they refer to. A `line` is a method and a path, such as `GET /_search`.
+struct Builder {
+    /// The content of `routes.yaml`.
+    facts: Value,
+    mode: Security,
+    parameters: Map<String, Value>,
+    responses: Map<String, Value>,
+}
+
+impl Builder {
+    fn operation(&mut self, family: &str, route: &Route, line: &str) -> Value {
+        let mut operation = json!({"tags": [family], "x-action": route.action.0});
+        let in_path = line.split('/').filter_map(|segment| segment.strip_prefix('{')?.strip_suffix('}'));
+        let mut parameters: Vec<Value> = in_path.map(|name| self.parameter(line, "path", name)).collect();
+        let mut in_query = route.params.concat();
+        in_query.extend_from_slice(COMMON);
+        in_query.sort_unstable();
+        in_query.dedup();
+        parameters.extend(in_query.into_iter().map(|name| self.parameter(line, "query", name)));
+        operation["parameters"] = Value::Array(parameters);
+        if let Some(body) = self.body(line) {
+            operation["requestBody"] = body;
+        }
+        operation["responses"] = self.statuses(route, line);
+        operation
+    }
+
+    fn parameter(&mut self, line: &str, place: &str, name: &str) -> Value {
+        let described = |schema: Value| json!({"name": name, "in": place, "required": place == "path", "schema": schema});
+        let exception =
+            entries(&self.facts["exceptions"]).find_map(|(lines, types)| types.get(name).filter(|_| pattern::matches(lines, line)));
+        if let Some(shorthand) = exception {
+            return described(schema::expand(shorthand));
+        }
+        let key = if place == "path" { format!("path.{name}") } else { name.to_owned() };
+        if !self.parameters.contains_key(&key) {
+            let has_name = |names: &Value| names.as_str().is_some_and(|names| names.split_whitespace().any(|known| known == name));
+            let shorthand =
+                entries(&self.facts["parameters"]).find(|(_, names)| has_name(names)).map_or("string", |(kind, _)| kind.as_str());
+            self.parameters.insert(key.clone(), described(schema::of_text(shorthand)));
+        }
+        reference("parameters", &key)
+    }
+
+    fn body(&self, line: &str) -> Option<Value> {
+        let listed = entries(&self.facts["bodies"]).find(|(lines, _)| pattern::matches(lines, line)).and_then(|(_, body)| body.as_str());
+        let is_write = ["PUT ", "POST ", "PATCH "].iter().any(|method| line.starts_with(method));
+        let body = listed.or(is_write.then_some("object?")).filter(|body| *body != "none")?;
+        let content = match body.strip_prefix("lines of ") {
+            Some(name) => json!({"application/x-ndjson": {"schema": {"type": "array", "items": schema::of_text(name)}}}),
+            None => json!({"application/json": {"schema": schema::of_text(body.trim_end_matches('?'))}}),
+        };
+        Some(json!({"required": !body.ends_with('?'), "content": content}))
+    }
+
+    fn statuses(&mut self, route: &Route, line: &str) -> Value {
+        let applies = |patterns: &Value| {
+            patterns.as_array().into_iter().flatten().filter_map(Value::as_str).any(|lines| pattern::matches(lines, line))
+        };
+        let mut statuses: Vec<&str> =
+            entries(&self.facts["statuses"]).filter(|(_, patterns)| applies(patterns)).map(|(status, _)| status.as_str()).collect();
+        statuses.extend((self.mode == Security::On).then_some("401"));
+        statuses.extend(route.params.concat().contains(&"allow_no_indices").then_some("404"));
+        statuses.sort_unstable();
+        let mut responses = Map::new();
+        for status in statuses {
+            self.responses.entry(status).or_insert_with(|| response(status));
+            responses.insert(status.to_owned(), reference("responses", status));
+        }
+        Value::Object(responses)
+    }
+}
+
+/// Describes a status. Tables and a few refusals are plain text.
+fn response(status: &str) -> Value {
+    let reason = StatusCode::from_bytes(status.as_bytes()).ok().and_then(|status| status.canonical_reason()).unwrap_or(status);
+    let schema = schema::of_text(if status.starts_with('2') { "any" } else { "Error" });
+    json!({"description": reason, "content": {"application/json": {"schema": schema}, "text/plain": {"schema": {"type": "string"}}}})
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn check_references(value: &Value, document: &Value) {
+        if let Some(target) = value["$ref"].as_str() {
+            assert!(document.pointer(target.trim_start_matches('#')).is_some(), "{target} is not defined");
+        }
+        let parts = entries(value).map(|(_, part)| part).chain(value.as_array().into_iter().flatten());
+        parts.for_each(|part| check_references(part, document));
+    }
+
+    #[test]
+    fn every_reference_leads_to_a_component() {
+        let document = document(Security::On).unwrap();
+        check_references(&document, &document);
+    }
+
+    #[test]
+    fn every_pattern_and_parameter_in_the_facts_belongs_to_a_route() {
+        let (facts, routes) = (read(ROUTES).unwrap(), crate::routes());
+        let lines: Vec<String> =
+            routes.iter().flat_map(|route| route.methods.iter().map(move |method| format!("{method} {}", route.path))).collect();
+        for (lines_meant, _) in entries(&facts["bodies"]).chain(entries(&facts["exceptions"])) {
+            assert!(lines.iter().any(|line| pattern::matches(lines_meant, line)), "no route matches {lines_meant}");
+        }
+        for name in entries(&facts["parameters"]).filter_map(|(_, names)| names.as_str()).flat_map(str::split_whitespace) {
+            let takes = |route: &Route| route.params.concat().contains(&name) || route.path.contains(&format!("{{{name}}}"));
+            assert!(COMMON.contains(&name) || routes.iter().any(takes), "no route takes {name}");
+        }
+    }
+}

@@ -1,0 +1,145 @@
+//! Bulk replication APIs: start, stop, pause, resume and status for many indices, and the tasks that run them.
+
+use super::autofollow::excludes;
+use super::lifecycle::{required_fields_for, status_json, unread, use_roles};
+use crate::framework::respond::Answer;
+use crate::framework::routes::Route;
+use crate::{App, Call};
+use http::Method;
+use serde_json::{Map, Value, json};
+use tandem_action::monitor::tasks::TaskId;
+use tandem_common::{Action, Result};
+use tandem_replication::bulk::{self, BulkRequest, BulkStatus, Verb};
+
+const PARSER: &str = "BulkReplicationRequestParser";
+const CHANGE: &[&[&str]] = &[&["cluster_manager_timeout"]];
+
+/// Returns the routes of this module.
+pub(super) fn routes() -> Vec<Route> {
+    let (post, get) = (&[Method::POST], &[Method::GET]);
+    let action = |name| Action(name);
+    vec![
+        Route::new(
+            post,
+            "/_plugins/_replication/_bulk_start",
+            action("cluster:admin/plugins/replication/bulk/start"),
+            CHANGE,
+            async |app, call| begin(app, call, Verb::Start).await,
+        ),
+        Route::new(
+            post,
+            "/_plugins/_replication/_bulk_stop",
+            action("cluster:admin/plugins/replication/bulk/stop"),
+            CHANGE,
+            async |app, call| begin(app, call, Verb::Stop).await,
+        ),
+        Route::new(
+            post,
+            "/_plugins/_replication/_bulk_pause",
+            action("cluster:admin/plugins/replication/bulk/pause"),
+            CHANGE,
+            async |app, call| begin(app, call, Verb::Pause).await,
+        ),
+        Route::new(
+            post,
+            "/_plugins/_replication/_bulk_resume",
+            action("cluster:admin/plugins/replication/bulk/resume"),
+            CHANGE,
+            async |app, call| begin(app, call, Verb::Resume).await,
+        ),
+        Route::new(
+            get,
+            "/_plugins/_replication/_bulk_status",
+            action("indices:admin/plugins/replication/index/status_check"),
+            &[&["pattern"]],
+            status,
+        ),
+        Route::new(
+            get,
+            "/_plugins/_replication/_task_status/{task_id}",
+            action("cluster:admin/plugins/replication/bulk/status"),
+            &[],
+            task_status,
+        ),
+        Route::new(
+            post,
+            "/_plugins/_replication/_task_cancel/{task_id}",
+            action("cluster:admin/plugins/replication/bulk/cancel"),
+            CHANGE,
+            task_cancel,
+        ),
+    ]
+}
+
+async fn begin(app: App, call: Call, verb: Verb) -> Result<Answer> {
+    let request = match read(&call) {
+        Ok(request) => request,
+        Err(error) => return unread(error),
+    };
+    let task = bulk::begin(&app.services, &call.context, verb, request).await?;
+    Answer::ok(&json!({"acknowledged": true, "task_id": format!("{}:{}", task.node, task.id)}))
+}
+
+fn read(call: &Call) -> Result<BulkRequest> {
+    let mut request = BulkRequest::default();
+    for field in required_fields_for(call, PARSER, "request body or source parameter is required")? {
+        match (field.name.as_str(), &field.value) {
+            ("pattern", _) => request.pattern = Some(field.text(PARSER)?),
+            ("leader_alias", _) => request.leader_alias = Some(field.text(PARSER)?),
+            ("use_roles", Value::Object(_)) => (request.roles, request.half_roles) = use_roles(call, &field, PARSER)?,
+            ("filters", Value::Object(filters)) => request.excludes = excludes(filters)?,
+            ("use_roles" | "filters", _) => return Err(field.wrong_kind(PARSER)),
+            _ => return Err(field.unknown(PARSER)),
+        }
+    }
+    Ok(request)
+}
+
+async fn status(app: App, call: Call) -> Result<Answer> {
+    let Some(pattern) = call.params.get("pattern") else {
+        return Ok(Answer::plain(400, "pattern parameter is required"));
+    };
+    let found = bulk::status_of(&app.services, &call.context, pattern).await?;
+    let indices: Map<String, Value> = found.iter().map(|(name, status)| (name.clone(), status_json(status, false))).collect();
+    Answer::ok(&json!({"indices": indices}))
+}
+
+async fn task_status(app: App, call: Call) -> Result<Answer> {
+    let status = bulk::task_status(&app.services, &call.context, call.value("task_id")).await?;
+    Answer::ok(&task_json(&status))
+}
+
+async fn task_cancel(app: App, call: Call) -> Result<Answer> {
+    let id = call.value("task_id");
+    if TaskId::parse(id).is_err() {
+        return Ok(Answer::plain(400, "Invalid task_id format"));
+    }
+    bulk::cancel(&app.services, &call.context, id).await?;
+    Answer::acknowledged(true)
+}
+
+fn task_json(status: &BulkStatus) -> Value {
+    let failed: Vec<Value> = status.failed.iter().map(|(index, reason)| json!({"index": index, "failure_reason": reason})).collect();
+    json!({
+        "operation_type": status.operation_type,
+        "pattern": status.pattern,
+        "start_time": status.start_time,
+        "num_success": status.succeeded,
+        "num_failed": status.failed.len(),
+        "num_pending": status.pending,
+        "num_cancelled": status.cancelled,
+        "failed_indices": failed,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_bulk_body_is_parsed_strictly_except_for_its_filters() {
+        let request = read(&Call::of("", r#"{"pattern":"a*","leader_alias":"l","filters":{"exclude_index":["a1"],"x":1}}"#)).unwrap();
+        assert_eq!((request.pattern.as_deref(), request.excludes), (Some("a*"), vec!["a1".to_owned()]));
+        assert_eq!(read(&Call::of("", r#"{"x":1}"#)).unwrap_err().to_string(), "[1:2] [BulkReplicationRequestParser] unknown field [x]");
+    }
+}

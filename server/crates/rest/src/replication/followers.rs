@@ -1,0 +1,100 @@
+//! Leader-side APIs: `_followers` lists the followers and the history retained for each; `_forget_follower` removes a follower's retention
+//! leases.
+
+use super::lifecycle::{required_fields_for, unread};
+use crate::framework::call::INDICES;
+use crate::framework::respond::Answer;
+use crate::framework::routes::Route;
+use crate::{App, Call};
+use http::Method;
+use serde_json::{Map, Value, json};
+use std::time::Duration;
+use tandem_common::{Action, Error, Result};
+use tandem_replication::followers::{self, Follower, KeptHistory};
+use tandem_state::resolve::IndicesOptions;
+
+const PARSER: &str = "ForgetFollowerRequestParser";
+
+/// Returns the routes of this module.
+pub(super) fn routes() -> Vec<Route> {
+    let mut routes = vec![Route::new(
+        &[Method::POST],
+        "/_plugins/_replication/{index}/_forget_follower",
+        Action("indices:admin/seq_no/remove_retention_lease"),
+        &[&["cluster_manager_timeout"]],
+        forget,
+    )];
+    for path in ["/_plugins/_replication/_followers", "/_plugins/_replication/{index}/_followers"] {
+        routes.push(Route::new(&[Method::GET], path, Action("indices:admin/plugins/replication/index/stats"), &[INDICES], list));
+    }
+    routes
+}
+
+async fn list(app: App, call: Call) -> Result<Answer> {
+    let options = IndicesOptions { expand_hidden: true, ..IndicesOptions::default() };
+    let found = followers::list(&app.services, &call.context, &call.indices(options)?).await?;
+    let shown = found.iter().map(|(index, followers)| (index.clone(), followers.iter().map(follower_json).collect()));
+    Answer::ok(&json!({"indices": shown.collect::<Map<_, Value>>()}))
+}
+
+async fn forget(app: App, call: Call) -> Result<Answer> {
+    let fields = match required_fields_for(&call, PARSER, "request body or source parameter is required") {
+        Ok(fields) => fields,
+        Err(error) => return unread(error),
+    };
+    let (mut cluster, mut index) = (None, None);
+    for field in fields {
+        match field.name.as_str() {
+            "follower_cluster" => cluster = Some(field.text(PARSER)?),
+            "follower_index" => index = Some(field.text(PARSER)?),
+            _ => return Err(field.unknown(PARSER)),
+        }
+    }
+    let (Some(cluster), Some(index)) = (cluster, index) else {
+        return Err(Error::invalid_request("follower_cluster and follower_index are required"));
+    };
+    let forgotten = followers::forget(&app.services, &call.context, call.value("index"), &cluster, &index).await?;
+    Answer::ok(&json!({"acknowledged": true, "leases": forgotten}))
+}
+
+fn follower_json(follower: &Follower) -> Value {
+    let sum = |value: fn(&KeptHistory) -> u64| follower.shards.iter().map(value).sum::<u64>();
+    let mut shown = json!({
+        "follower_cluster": follower.cluster_name,
+        "follower_cluster_uuid": follower.cluster_uuid,
+        "follower_index": follower.index,
+        "retained_operations": sum(|shard| shard.operations),
+        "retained_bytes": sum(|shard| shard.bytes),
+        "shards": follower.shards.iter().map(kept_json).collect::<Vec<_>>(),
+    });
+    if let Some(status) = &follower.synchronous {
+        shown["tandem"] = json!({"synchronous": status.to_json()});
+    }
+    shown
+}
+
+fn kept_json(kept: &KeptHistory) -> Value {
+    let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+    json!({
+        "shard": kept.shard,
+        "retaining_seq_no": kept.retaining_seq_no,
+        "retained_operations": kept.operations,
+        "retained_bytes": kept.bytes,
+        "renewed_millis_ago": millis(kept.age),
+        "expires_in_millis": millis(kept.time_left),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn retained_history_is_summed_over_the_shards_of_a_follower() {
+        let kept = |shard| KeptHistory { shard, operations: 2, bytes: 30, age: Duration::from_secs(1), ..KeptHistory::default() };
+        let follower = Follower { index: "f".into(), shards: vec![kept(0), kept(1)], ..Follower::default() };
+        let body = follower_json(&follower);
+        assert_eq!((&body["retained_operations"], &body["retained_bytes"]), (&json!(4), &json!(60)));
+        assert_eq!(body["shards"][1]["renewed_millis_ago"], 1_000);
+    }
+}

@@ -1,0 +1,273 @@
+//! The API of switchover, failback and rejoin: starting them, and `_operations`.
+
+use super::autofollow::{ACTION as DEFINE, texts};
+use super::failover::promoted_json;
+use super::lifecycle::{unread, use_roles};
+use crate::framework::errors;
+use crate::framework::fields::{self, Field};
+use crate::framework::respond::Answer;
+use crate::framework::routes::Route;
+use crate::{App, Call};
+use http::Method;
+use serde_json::{Map, Value, json};
+use std::cmp::Ordering;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::units::{iso_time, parse_time};
+use tandem_common::{Action, Context, Error, Result};
+use tandem_replication::operations::{self, OperationRequest, Selection};
+use tandem_replication::promote::Promoted;
+use tandem_state::operations::{Kind, Operation, Outcome, Pair, Scope, Start, Step};
+
+const PARSER: &str = "ReplicationOperationParser";
+/// The default of `drain_timeout`.
+const DRAIN: Duration = Duration::from_secs(60);
+/// The default of `catch_up_timeout`.
+const CATCH_UP: Duration = Duration::from_secs(24 * 3_600);
+/// How long `wait_for_completion` waits without a `timeout`.
+const WAIT: Duration = Duration::from_secs(30);
+
+const START: Action = Action("indices:admin/plugins/replication/index/start");
+const PROMOTE: Action = Action("indices:admin/plugins/replication/index/promote");
+const STATUS: Action = Action("indices:admin/plugins/replication/index/status_check");
+const BEGIN: &[&[&str]] = &[&["cluster_manager_timeout", "dry_run", "timeout", "wait_for_completion"]];
+const ONE: &str = "/_plugins/_replication/_operations/{id}";
+
+/// Returns the routes of this module.
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::new(&[Method::POST], "/_plugins/_replication/_group/{name}/_switchover", DEFINE, BEGIN, switchover),
+        Route::new(&[Method::POST], "/_plugins/_replication/_group/{name}/_failback", DEFINE, BEGIN, failback),
+        Route::new(&[Method::POST], "/_plugins/_replication/_group/{name}/_rejoin", DEFINE, BEGIN, rejoin),
+        Route::new(&[Method::POST], "/_plugins/_replication/_switchover", PROMOTE, BEGIN, switchover),
+        Route::new(&[Method::POST], "/_plugins/_replication/_failback", PROMOTE, BEGIN, failback),
+        Route::new(&[Method::POST], "/_plugins/_replication/_rejoin", START, BEGIN, rejoin),
+        Route::new(&[Method::POST], "/_plugins/_replication/_allow_switchover", START, &[&["cluster_manager_timeout"]], allow),
+        Route::new(&[Method::GET], "/_plugins/_replication/_operations", STATUS, &[], list),
+        Route::new(&[Method::GET], ONE, STATUS, &[&["timeout", "wait_for_completion"]], get),
+        Route::new(&[Method::DELETE], ONE, PROMOTE, &[&["cluster_manager_timeout", "force", "timeout"]], cancel),
+    ]
+}
+
+async fn switchover(app: App, call: Call) -> Result<Answer> {
+    begin(&app, &call, Kind::Switchover).await
+}
+
+async fn failback(app: App, call: Call) -> Result<Answer> {
+    begin(&app, &call, Kind::Failback).await
+}
+
+async fn rejoin(app: App, call: Call) -> Result<Answer> {
+    begin(&app, &call, Kind::Rejoin).await
+}
+
+async fn begin(app: &App, call: &Call, kind: Kind) -> Result<Answer> {
+    let request = match read(call, kind) {
+        Ok(request) => request,
+        Err(error) => return unread(error),
+    };
+    let waits = call.params.bool("wait_for_completion", false)?;
+    // `timeout` is about the wait. A short one must not fail the checks.
+    let mut operation = operations::submit_request(&app.services, &within(call, WAIT), request).await?;
+    if waits && !operation.id.is_empty() {
+        operation = operations::get(&app.services, &waiting(call)?, &operation.id, true).await?;
+    }
+    Answer::ok(&render(app, &operation))
+}
+
+fn within(call: &Call, limit: Duration) -> Context {
+    Context { deadline: clock::now() + limit, ..call.context.clone() }
+}
+
+fn waiting(call: &Call) -> Result<Context> {
+    Ok(within(call, call.params.time("timeout")?.map_or(WAIT, |_| call.context.timeout)))
+}
+
+async fn list(app: App, call: Call) -> Result<Answer> {
+    let all: Vec<Value> = operations::list(&app.services, &call.context).iter().map(|operation| render(&app, operation)).collect();
+    Answer::ok(&json!({"operations": all}))
+}
+
+async fn get(app: App, call: Call) -> Result<Answer> {
+    let waits = call.params.bool("wait_for_completion", false)?;
+    Answer::ok(&render(&app, &*operations::get(&app.services, &waiting(&call)?, call.value("id"), waits).await?))
+}
+
+async fn cancel(app: App, call: Call) -> Result<Answer> {
+    let force = call.params.bool("force", false)?;
+    Answer::ok(&render(&app, &*operations::cancel(&app.services, &call.context, call.value("id"), force).await?))
+}
+
+async fn allow(app: App, call: Call) -> Result<Answer> {
+    let (mut cluster_uuid, mut patterns) = (String::new(), Vec::new());
+    for field in fields::of_object(&call.required_body()?, PARSER)? {
+        match field.name.as_str() {
+            "cluster_uuid" => cluster_uuid = field.text(PARSER)?,
+            "indices" => patterns = texts("indices", Some(&field.value))?,
+            _ => return Err(field.unknown(PARSER)),
+        }
+    }
+    operations::allow(&app.services, &call.context, cluster_uuid, patterns).await?;
+    Answer::acknowledged(true)
+}
+
+fn read(call: &Call, kind: Kind) -> Result<OperationRequest> {
+    let selection = match call.values.get("name") {
+        Some(name) => Selection::Group(name.clone()),
+        None => Selection::Indices { patterns: Vec::new(), leader_indices: BTreeMap::new(), with_rules: false },
+    };
+    let dry_run = call.params.bool("dry_run", false)?;
+    let mut request = OperationRequest {
+        kind,
+        selection,
+        leader_alias: None,
+        follower_alias: None,
+        roles: None,
+        drain_timeout: DRAIN,
+        catch_up_timeout: CATCH_UP,
+        dry_run,
+    };
+    for field in if call.body.is_empty() { Vec::new() } else { fields::of_object(&call.body, PARSER)? } {
+        match (field.name.as_str(), &mut request.selection) {
+            ("leader_alias", _) => request.leader_alias = Some(field.text(PARSER)?),
+            ("follower_alias", _) => request.follower_alias = Some(field.text(PARSER)?),
+            ("drain_timeout", _) => request.drain_timeout = time(&field)?,
+            ("catch_up_timeout", _) => request.catch_up_timeout = time(&field)?,
+            ("use_roles", _) if !field.value.is_object() => return Err(field.wrong_kind(PARSER)),
+            ("use_roles", _) => match use_roles(call, &field, PARSER)? {
+                (_, true) => return Err(Error::invalid_request("Need roles for leader_cluster_role and follower_cluster_role")),
+                (roles, false) => request.roles = roles,
+            },
+            ("indices", Selection::Indices { patterns, .. }) => *patterns = texts("indices", Some(&field.value))?,
+            ("leader_indices", Selection::Indices { leader_indices, .. }) => {
+                *leader_indices = serde_json::from_value(field.value.clone()).map_err(|_| field.wrong_kind(PARSER))?;
+            }
+            ("rules", Selection::Indices { with_rules, .. }) => *with_rules = field.bool(PARSER)?,
+            _ => return Err(field.unknown(PARSER)),
+        }
+    }
+    if matches!(&request.selection, Selection::Indices { patterns, .. } if patterns.is_empty()) {
+        return Err(Error::invalid_request("indices is required"));
+    }
+    Ok(request)
+}
+
+fn time(field: &Field) -> Result<Duration> {
+    let time = parse_time(&field.text(PARSER)?, &field.name)?.filter(|time| !time.is_zero());
+    time.ok_or_else(|| Error::invalid_request(format!("{} must be positive", field.name)))
+}
+
+fn render(app: &App, operation: &Operation) -> Value {
+    let state = match (&operation.outcome, operation.ended_millis) {
+        (Some(Outcome::Done), _) => "done",
+        _ if operation.id.is_empty() => "planned",
+        (Some(Outcome::Failed(_)), Some(_)) => "failed",
+        (Some(Outcome::Cancelled), Some(_)) => "cancelled",
+        (Some(Outcome::Cancelled), None) => "cancelling",
+        _ => "running",
+    };
+    let here = app.services.cluster.state().cluster_name.clone();
+    let step = |(position, step): (usize, &Step)| {
+        let (name, description) = describe(*step, operation.kind, &here, &operation.peer.name);
+        let state = match position.cmp(&operation.position) {
+            Ordering::Less => "done",
+            Ordering::Equal if state == "cancelling" => "running",
+            Ordering::Equal if state != "planned" => state,
+            _ => "pending",
+        };
+        let mut body = json!({"name": name, "description": description, "state": state});
+        if position == operation.position && !operation.detail.is_empty() {
+            body["detail"] = operation.detail.as_str().into();
+        }
+        body
+    };
+    let mut body = json!({
+        "id": Some(&operation.id).filter(|id| !id.is_empty()),
+        "type": operation.kind.as_str(),
+        "state": state,
+        "cancellable": state == "running" && operation.outcome.is_none() && !operation.is_committed(),
+        "leader_alias": operation.alias,
+        "peer": {"cluster_name": operation.peer.name, "cluster_uuid": operation.peer.uuid},
+        "steps": operation.steps.iter().enumerate().map(step).collect::<Vec<_>>(),
+        "warnings": operation.warnings,
+    });
+    match &operation.scope {
+        Scope::Group(definition) => {
+            body["group"] = definition.group.name.as_str().into();
+            body["pattern"] = definition.group.rule.pattern.as_str().into();
+        }
+        Scope::Indices(indices) => body["indices"] = indices.pairs.iter().map(pair_json).collect(),
+    }
+    if !operation.id.is_empty() {
+        body["started_at"] = iso_time(operation.started_millis).into();
+    }
+    if let Some(ended) = operation.ended_millis {
+        body["ended_at"] = iso_time(ended).into();
+    }
+    if let Some(Outcome::Failed(error)) = operation.outcome.as_ref().filter(|_| state == "failed") {
+        body["error"] = errors::item(error);
+    }
+    add_report(&mut body, operation);
+    body
+}
+
+fn add_report(body: &mut Value, operation: &Operation) {
+    let report = &operation.report;
+    if operation.has_done(Step::CatchUp) {
+        let mut resynced = Map::new();
+        for (index, shards) in &report.resynced {
+            let shards = shards.iter().map(|(shard, delta)| {
+                let mut shown = super::lifecycle::delta_outcome_json(*shard, delta);
+                (shown["dropped"], shown["brought_back"]) = (delta.dropped.into(), delta.brought_back.into());
+                shown
+            });
+            resynced.insert(index.clone(), shards.collect());
+        }
+        body["resynced"] = resynced.into();
+    }
+    if let Some(promoted) = report.promotion.clone().and_then(|promoted| serde_json::from_value::<Vec<Promoted>>(promoted).ok()) {
+        body["promotion"] = promoted_json(&promoted);
+    }
+}
+
+fn pair_json(pair: &Pair) -> Value {
+    let start = match pair.start {
+        Start::Following => "following",
+        Start::DeltaResync => "delta_resync",
+        Start::Bootstrap => "bootstrap",
+    };
+    json!({"index": pair.here, "leader_index": pair.there, "start": start})
+}
+
+/// Returns the name and the description of a step.
+fn describe(step: Step, kind: Kind, here: &str, there: &str) -> (&'static str, String) {
+    match step {
+        Step::ReplacePeer => ("replace_peer", format!("Put {here} in the place of the cluster that {there} has lost")),
+        Step::Follow => ("follow", format!("Make {here} follow {there}")),
+        Step::CatchUp => ("catch_up", format!("Wait until {here} has caught up with {there}")),
+        Step::Protect => ("protect", format!("Wait until {there} acknowledges nothing without {here}")),
+        Step::StopWrites => ("stop_writes", format!("Stop writes in {}", if kind == Kind::Handover { here } else { there })),
+        Step::Drain => ("drain", format!("Wait until {here} has every write")),
+        Step::HandOver => ("hand_over", format!("Wait until {there} has every write")),
+        Step::Promote => ("promote", format!("Open the indices in {here} for writes")),
+        Step::Reverse => ("reverse", format!("Wait until {there} follows {here}")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::HashMap;
+
+    #[tokio::test]
+    async fn indices_are_required_without_a_group_and_refused_with_one() {
+        let of_group = |body| read(&Call { values: HashMap::from([("name", "shop".to_owned())]), ..Call::of("", body) }, Kind::Rejoin);
+        assert!(of_group("").is_ok() && of_group(r#"{"indices":["a"]}"#).is_err());
+        let plain = |body| read(&Call::of("", body), Kind::Failback);
+        assert_eq!(plain(r#"{"indices":"a*","drain_timeout":"2s"}"#).unwrap().drain_timeout, Duration::from_secs(2));
+        for bad in ["", r#"{"indices":[]}"#, r#"{"indices":"a","drain_timeout":"0s"}"#, r#"{"indices":"a","leader_indices":["b"]}"#] {
+            assert!(plain(bad).is_err(), "{bad}");
+        }
+    }
+}

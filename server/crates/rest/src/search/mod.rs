@@ -1,0 +1,74 @@
+//! `_search` and its relatives. URL parameters are converted to the equivalent body fields, so that the query DSL is parsed in one place.
+
+pub(crate) mod analyze;
+mod contexts;
+mod count;
+pub(crate) mod explain;
+pub(crate) mod field_caps;
+pub(crate) mod knn;
+mod msearch;
+pub(crate) mod pipelines;
+mod rank_eval;
+mod request;
+mod response;
+
+pub(crate) use contexts::pit_ids;
+pub(crate) use count::count_source;
+pub(crate) use msearch::{MSEARCH, msearch_with};
+pub(crate) use request::{SEARCH, add_query, parse as parse_search};
+
+use super::{App, Call};
+use crate::framework::respond::Answer;
+use crate::framework::routes::Route;
+use http::Method;
+use response::{Rendered, ResponseFormat};
+use tandem_action::read::search::{self, SearchType};
+use tandem_common::context::DEFAULT_TIMEOUT;
+use tandem_common::env::clock;
+use tandem_common::{Action, Result};
+
+const GET_OR_POST: &[Method] = &[Method::GET, Method::POST];
+
+/// Returns the routes of this module.
+pub(crate) fn routes() -> Vec<Route> {
+    let (action, multiple) = (Action("indices:data/read/search"), Action("indices:data/read/msearch"));
+    let msearch = |app, call| msearch_with(app, call, None);
+    let mut routes = vec![
+        Route::new(GET_OR_POST, "/_search", action, SEARCH, search),
+        Route::new(GET_OR_POST, "/{index}/_search", action, SEARCH, search),
+        Route::new(GET_OR_POST, "/_count", action, count::COUNT, count::count),
+        Route::new(GET_OR_POST, "/{index}/_count", action, count::COUNT, count::count),
+        Route::new(GET_OR_POST, "/_msearch", multiple, MSEARCH, msearch),
+        Route::new(GET_OR_POST, "/{index}/_msearch", multiple, MSEARCH, msearch),
+    ];
+    routes.extend(contexts::routes());
+    routes.extend(rank_eval::routes());
+    routes
+}
+
+/// Handles `_search`.
+async fn search(app: App, call: Call) -> Result<Answer> {
+    respond(app, call, |rendered| rendered).await
+}
+
+/// Handles a rendered search template, whose response also has a `status`.
+pub(crate) async fn search_with_status(app: App, call: Call) -> Result<Answer> {
+    respond(app, call, |rendered| rendered.with_status()).await
+}
+
+async fn respond(app: App, call: Call, finish: fn(Rendered<'_>) -> Rendered<'_>) -> Result<Answer> {
+    let request = request::parse(&call)?;
+    let format = ResponseFormat::of(&app, &call.params)?;
+    // A search's `timeout` is passed in its body, and shards that reach it return partial results. The call itself gets the default timeout
+    // plus the wait for checkpoints.
+    let arrival = request.source.awaited.as_ref().map(|awaited| awaited.timeout).unwrap_or_default();
+    let mut context = call.context.clone();
+    context.deadline = clock::now() + DEFAULT_TIMEOUT + arrival;
+    app.services.task_manager.describe(context.task, || {
+        let indices = request.indices.names.join(",");
+        let dfs = if request.search_type == SearchType::DfsQueryThenFetch { "DFS_" } else { "" };
+        format!("indices[{indices}], search_type[{dfs}QUERY_THEN_FETCH], source[{}]", request.source.to_json())
+    });
+    let found = search::execute(&app.services, &context, request).await?;
+    Answer::ok(&finish(Rendered::of(&found, format)))
+}

@@ -1,0 +1,117 @@
+//! The functions of the score context, and the distances of geo points.
+
+use super::dates::time;
+use super::{Call, MEMOS_MAX, Members, Statics, void};
+use crate::fault::Flow;
+use crate::value::family::{DOC_VALUES, EXPLANATION, POINT};
+use crate::value::{ListKind, Primitive, Value};
+use tandem_common::env::clock;
+use tandem_common::units::parse_time;
+use tandem_mapping::distance::{distance, meters, plane_distance};
+use tandem_mapping::field_types::{DATE_FORMAT_DEFAULT, DateFormat, GeoPoint, Rounding, parse_date_math};
+
+pub(super) const MEMBERS: Members = &[
+    (POINT | DOC_VALUES, "getLat/0 getLon/0", |call| coordinate(call.name, call.this)),
+    (DOC_VALUES, "getLats/0 getLons/0", |call| {
+        ListKind::Array(Some(Primitive::Double)).of(call
+            .this
+            .elements()?
+            .iter()
+            .map(|point| coordinate(call.name, point))
+            .collect::<Flow<_>>()?)
+    }),
+    (DOC_VALUES, "arcDistance/2 planeDistance/2 geohashDistance/1", distance_to),
+    (DOC_VALUES, "arcDistanceWithDefault/3 planeDistanceWithDefault/3 geohashDistanceWithDefault/2", |call| {
+        if call.this.length() == 0 { Ok(call.double(call.args.len() - 1)?.into()) } else { distance_to(call) }
+    }),
+    (EXPLANATION, "set/1", |call| void(call.text(0).map(|description| call.machine.document.explain(description)))),
+];
+
+pub(super) const STATICS: Statics = &[
+    ("derived_field", "emit/1 emit/2", |call| Ok(call.machine.document.emit(call.args).map(|()| Value::Null)?)),
+    ("score", "saturation/2", |call| Ok((call.double(0)? / (call.double(1)? + call.double(0)?)).into())),
+    ("score", "sigmoid/3", |call| {
+        let (value, pivot) = (call.double(0)?.powf(call.double(2)?), call.double(1)?.powf(call.double(2)?));
+        Ok((value / (pivot + value)).into())
+    }),
+    ("score", "randomScore/1 randomScore/2", |call| {
+        let (seed, field) = (call.int(0)?, call.args.get(1).map(Value::text).transpose()?);
+        Ok(call.machine.document.random_score(seed, field)?.into())
+    }),
+    ("score", "termFreq/2 totalTermFreq/2 sumTotalTermFreq/1", |call| {
+        let (field, term) = (call.text(0)?, call.args.get(1).map_or(Ok(""), Value::text)?);
+        Ok(call.machine.document.term_statistic(call.name, field, term)?)
+    }),
+    ("score", "decayNumericLinear/5 decayNumericExp/5 decayNumericGauss/5", |call| {
+        curve(call, (call.double(4)? - call.double(0)?).abs(), call.double(1)?, call.double(2)?)
+    }),
+    ("score", "decayGeoLinear/5 decayGeoExp/5 decayGeoGauss/5 decayDateLinear/5 decayDateExp/5 decayDateGauss/5", parsed_decay),
+];
+
+pub(super) fn point(value: &Value) -> Flow<GeoPoint> {
+    match value {
+        Value::Point(latitude, longitude) => Ok(GeoPoint { latitude: *latitude, longitude: *longitude }),
+        Value::List(values) if values.kind == ListKind::DocValues => point(&values.get(0)?),
+        _ => Err(value.class_cast_fault("org.opensearch.common.geo.GeoPoint")),
+    }
+}
+
+fn coordinate(getter: &str, value: &Value) -> Flow<Value> {
+    point(value).map(|point| if getter.starts_with("getLat") { point.latitude } else { point.longitude }.into())
+}
+
+fn distance_to(call: &mut Call<'_, '_>) -> Flow<Value> {
+    let other = if call.name.starts_with("geohash") {
+        GeoPoint::read(&call.text(0)?.into(), true)?
+    } else {
+        GeoPoint { latitude: call.double(0)?, longitude: call.double(1)? }
+    };
+    let measure = if call.name.starts_with("plane") { plane_distance } else { distance };
+    Ok(measure(point(call.this)?, other).into())
+}
+
+/// The string arguments of a geo or date decay function, and their parsed values in meters or milliseconds.
+#[derive(Debug)]
+pub(super) struct Decay {
+    arguments: Vec<Value>,
+    origin: Value,
+    scale: f64,
+    offset: f64,
+}
+
+impl Decay {
+    fn parse(call: &Call<'_, '_>) -> Flow<Decay> {
+        let (arguments, origin, scale, offset) = (call.args[..3].to_vec(), call.text(0)?, call.text(1)?, call.text(2)?);
+        if call.name.starts_with("decayGeo") {
+            let origin = GeoPoint::read(&origin.into(), false).map(|point| Value::Point(point.latitude, point.longitude))?;
+            return Ok(Decay { arguments, origin, scale: meters(scale, 1.0)?, offset: meters(offset, 1.0)? });
+        }
+        let millis = |text, name| parse_time(text, name).map(|time| time.unwrap_or_default().as_millis() as f64);
+        let origin = parse_date_math(origin, &DateFormat::new(DATE_FORMAT_DEFAULT)?, clock::wall_millis(), Rounding::Down, None)?.into();
+        Ok(Decay { arguments, origin, scale: millis(scale, "scale")?, offset: millis(offset, "offset")? })
+    }
+}
+
+fn parsed_decay(call: &mut Call<'_, '_>) -> Flow<Value> {
+    let is_same = |decay: &&Decay| decay.arguments.iter().zip(call.args).all(|(known, given)| known.is_same(given));
+    let Some(decay) = call.machine.state.memos.decays.iter().find(is_same) else {
+        let (decay, known) = (Decay::parse(call)?, &mut call.machine.state.memos.decays);
+        known.truncate(MEMOS_MAX - 1);
+        known.push(decay);
+        return parsed_decay(call);
+    };
+    let away = match &decay.origin {
+        Value::Long(origin) => time(&call.args[4])?.millis()?.abs_diff(*origin) as f64,
+        origin => distance(point(origin)?, point(&call.args[4])?),
+    };
+    curve(call, away, decay.scale, decay.offset)
+}
+
+fn curve(call: &Call<'_, '_>, away: f64, scale: f64, offset: f64) -> Flow<Value> {
+    let (scales, decay) = ((away - offset).max(0.0) / scale, call.double(3)?);
+    Ok(Value::Double(match call.name {
+        name if name.ends_with("Linear") => (1.0 - scales * (1.0 - decay)).max(0.0),
+        name if name.ends_with("Exp") => decay.powf(scales),
+        _ => decay.powf(scales * scales),
+    }))
+}

@@ -1,0 +1,217 @@
+//! The fast path for numeric expressions, such as most sort and score scripts.
+//!
+//! A [`Number`] is returned in two registers and has nothing to drop. A formula has no effects, so on anything unusual (a string, a
+//! missing value, a division by zero) the attempt is abandoned for good, and the general interpreter computes the result or the error.
+
+use super::Machine;
+use crate::program::{Expression, Field, FieldPart, Node, Place, Statement};
+use crate::value::{Cast, Comparison, Operator, Primitive, Type, Value};
+
+#[derive(Clone, Copy)]
+pub(crate) struct Number {
+    /// `Boolean`, `Int`, `Long` or `Double`.
+    kind: Primitive,
+    /// An integer, or the bits of a double.
+    bits: i64,
+}
+
+impl Number {
+    #[inline]
+    fn of(value: &Value) -> Option<Number> {
+        match *value {
+            Value::Double(number) => Number::double(number),
+            Value::Long(bits) => Some(Number { kind: Primitive::Long, bits }),
+            Value::Int(number) => Number::int(number),
+            Value::Bool(flag) => Number::boolean(flag),
+            _ => None,
+        }
+    }
+
+    fn double(number: f64) -> Option<Number> {
+        Some(Number { kind: Primitive::Double, bits: number.to_bits() as i64 })
+    }
+
+    fn int(number: i32) -> Option<Number> {
+        Some(Number { kind: Primitive::Int, bits: number.into() })
+    }
+
+    fn boolean(flag: bool) -> Option<Number> {
+        Some(Number { kind: Primitive::Boolean, bits: flag.into() })
+    }
+
+    pub(super) fn is_true(self) -> bool {
+        self.bits != 0
+    }
+
+    pub(crate) fn as_f64(self) -> Option<f64> {
+        match self.kind {
+            Primitive::Double => Some(f64::from_bits(self.bits as u64)),
+            Primitive::Boolean => None,
+            _ => Some(self.bits as f64),
+        }
+    }
+
+    #[inline]
+    pub(crate) fn value(self) -> Value {
+        match self.kind {
+            Primitive::Double => Value::Double(f64::from_bits(self.bits as u64)),
+            Primitive::Long => Value::Long(self.bits),
+            Primitive::Boolean => Value::Bool(self.is_true()),
+            _ => Value::Int(self.bits as i32),
+        }
+    }
+
+    #[inline(always)]
+    fn combine(self, operator: Operator, other: Number) -> Option<Number> {
+        match operator.result(self.kind, other.kind)? {
+            Primitive::Double => Number::double(operator.on_doubles(self.as_f64()?, other.as_f64()?)),
+            Primitive::Int => Number::int(operator.on_ints(self.bits as i32, other.bits as i32)?),
+            kind => Some(Number { kind, bits: operator.on_longs(self.bits, other.bits)? }),
+        }
+    }
+
+    fn compare(self, comparison: Comparison, other: Number) -> Option<Number> {
+        Number::boolean(comparison.holds(match Operator::Add.result(self.kind, other.kind)? {
+            Primitive::Double => self.as_f64()?.partial_cmp(&other.as_f64()?),
+            _ => self.bits.partial_cmp(&other.bits),
+        }))
+    }
+
+    #[inline]
+    fn cast(self, target: Primitive, cast: Cast) -> Option<Number> {
+        if self.kind == target { Some(self) } else { Number::of(&self.value().to_primitive(target, cast).ok()?) }
+    }
+}
+
+/// Computes one kind of node. A function pointer per node is faster than one large `match`, because each function has a small stack frame.
+pub(crate) type Compute = fn(&mut Machine<'_>, &Expression) -> Option<Number>;
+
+/// A [`Compute`] for the nodes that match a pattern.
+macro_rules! compute {
+    ($machine:pat, $node:pat => $result:expr) => {
+        |$machine, expression| if let $node = &expression.node { $result } else { None }
+    };
+}
+
+/// The function for a node, if the node and all below it can be part of a formula.
+pub(crate) fn compute(node: &Node, kind: Type) -> Option<Compute> {
+    let fits = |operand: &Expression| operand.compute.is_some();
+    Some(match node {
+        Node::Binary(operator, a, b) if fits(a) && fits(b) => binary(*operator),
+        Node::Compare(_, a, b) if fits(a) && fits(b) => {
+            compute!(run, Node::Compare(how, a, b) => run.number(a)?.compare(*how, run.number(b)?))
+        }
+        Node::Unary(_, a) if fits(a) => {
+            compute!(run, Node::Unary(unary, a) => run.number(a)?.combine(unary.as_binary().0, Number::int(unary.as_binary().1)?))
+        }
+        Node::Not(a) if fits(a) => compute!(run, Node::Not(a) => Number::boolean(!run.holds(a)?)),
+        Node::And(a, b) if fits(a) && fits(b) => compute!(run, Node::And(a, b) => Number::boolean(run.holds(a)? && run.holds(b)?)),
+        Node::Or(a, b) if fits(a) && fits(b) => compute!(run, Node::Or(a, b) => Number::boolean(run.holds(a)? || run.holds(b)?)),
+        Node::Conditional(a, b, c) if fits(a) && fits(b) && fits(c) => {
+            compute!(run, Node::Conditional(test, yes, no) => if run.holds(test)? { run.number(yes) } else { run.number(no) })
+        }
+        Node::Math(_, a) if fits(a) => compute!(run, Node::Math(function, a) => Number::double(function(run.double(a)?))),
+        Node::Math2(_, a, b) if fits(a) && fits(b) => {
+            compute!(run, Node::Math2(function, a, b) => Number::double(function(run.double(a)?, run.double(b)?)))
+        }
+        Node::Cast(_, a) if fits(a) && kind == Type::DOUBLE => compute!(run, Node::Cast(_, a) => Number::double(run.double(a)?)),
+        Node::Cast(_, a) if fits(a) && kind.primitive().is_some() => |run, expression| {
+            let Node::Cast(cast, a) = &expression.node else { return None };
+            run.number(a)?.cast(expression.kind.primitive()?, *cast)
+        },
+        Node::AsDouble(a) if fits(a) => {
+            compute!(run, Node::AsDouble(a) => run.number(a).and_then(|a| Number::double(a.as_f64().unwrap_or(a.bits as f64))))
+        }
+        _ => return leaf(node),
+    })
+}
+
+fn binary(operator: Operator) -> Compute {
+    match operator {
+        Operator::Add => compute!(run, Node::Binary(_, a, b) => run.number(a)?.combine(Operator::Add, run.number(b)?)),
+        Operator::Subtract => compute!(run, Node::Binary(_, a, b) => run.number(a)?.combine(Operator::Subtract, run.number(b)?)),
+        Operator::Multiply => compute!(run, Node::Binary(_, a, b) => run.number(a)?.combine(Operator::Multiply, run.number(b)?)),
+        Operator::Divide => compute!(run, Node::Binary(_, a, b) => run.number(a)?.combine(Operator::Divide, run.number(b)?)),
+        _ => compute!(run, Node::Binary(operator, a, b) => run.number(a)?.combine(*operator, run.number(b)?)),
+    }
+}
+
+fn leaf(node: &Node) -> Option<Compute> {
+    Some(match node {
+        Node::Constant(Value::Int(_)) => compute!(_, Node::Constant(Value::Int(number)) => Number::int(*number)),
+        Node::Constant(value) if Number::of(value).is_some() => compute!(_, Node::Constant(value) => Number::of(value)),
+        Node::Local(_) => compute!(run, Node::Local(slot) => Number::of(run.local(*slot))),
+        Node::Variable(_) => compute!(run, Node::Variable(index) => Number::of(&run.state.variables[*index])),
+        Node::Param(..) => compute!(run, Node::Param(site, key) => Number::of(run.param(*site, key))),
+        Node::Score => |run, _| Number::double(run.document.score()),
+        Node::Field(field, part) if matches!(field.name.node, Node::Constant(_) | Node::Param(..)) => match part {
+            FieldPart::First => compute!(run, Node::Field(field, _) => run.first(field)),
+            FieldPart::Size => compute!(run, Node::Field(field, _) => Number::int(run.count(field)?.try_into().ok()?)),
+            FieldPart::IsEmpty => compute!(run, Node::Field(field, _) => Number::boolean(run.count(field)? == 0)),
+            FieldPart::All => return None,
+        },
+        _ => return None,
+    })
+}
+
+impl Machine<'_> {
+    #[inline]
+    pub(super) fn try_formula(&mut self, expression: &Expression) -> Option<Number> {
+        let compute = expression.compute.filter(|_| !self.state.failed_formulas[expression.id])?;
+        let number = compute(self, expression);
+        if number.is_none() {
+            self.state.failed_formulas[expression.id] = true;
+        }
+        number
+    }
+
+    /// Runs a script that is one formula. That needs no budget.
+    #[inline]
+    pub(crate) fn try_run(&mut self) -> Option<Number> {
+        if let [Statement::Return(value)] = self.program.main.body.as_slice() { self.try_formula(value) } else { None }
+    }
+
+    /// Tries to assign a formula to a variable. Has no effect if the fast path does not apply.
+    pub(super) fn try_assignment(&mut self, expression: &Expression) -> Option<()> {
+        let Node::Assign(assignment) = &expression.node else { return None };
+        let Place::Local(slot) = assignment.place else { return None };
+        let mut number = self.try_formula(&assignment.value)?;
+        if let Some(operator) = assignment.operator {
+            let old = Number::of(self.local(slot))?;
+            number = old.combine(operator, number)?.cast(old.kind, Cast::Explicit)?;
+        }
+        match (self.local(slot), number.kind) {
+            (Value::Double(old), Primitive::Double) => *old = number.as_f64()?,
+            (Value::Long(old), Primitive::Long) => *old = number.bits,
+            (Value::Int(old), Primitive::Int) => *old = number.bits as i32,
+            (old, _) => *old = number.value(),
+        }
+        Some(())
+    }
+
+    #[inline]
+    fn number(&mut self, expression: &Expression) -> Option<Number> {
+        expression.compute?(self, expression)
+    }
+
+    fn double(&mut self, expression: &Expression) -> Option<f64> {
+        self.number(expression)?.as_f64()
+    }
+
+    fn holds(&mut self, condition: &Expression) -> Option<bool> {
+        self.number(condition).map(Number::is_true)
+    }
+
+    fn first(&mut self, field: &Field) -> Option<Number> {
+        let slot = self.slot(field).ok()?;
+        let value = self.document.value(slot, 0);
+        let number = Number::of(value.as_ref()?)?;
+        // A number owns no memory, so this only saves the destructor call.
+        std::mem::forget(value);
+        Some(number)
+    }
+
+    fn count(&mut self, field: &Field) -> Option<usize> {
+        self.slot(field).ok().map(|slot| self.document.count(slot))
+    }
+}

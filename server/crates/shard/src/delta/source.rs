@@ -1,0 +1,251 @@
+//! The source side of a delta resync: a pinned searcher, and the requests that the target makes of it.
+
+use super::messages::{DeltaBegin, DeltaDocument, DeltaPeer, DeltaRequest, DocumentChunk, LiveChunk, Tombstone, TombstoneChunk};
+use super::{ANSWER_BYTES, DOCUMENTS_ABOVE_MAX, SeqNoSet};
+use crate::{IndexShard, Inner};
+use std::collections::HashMap;
+use std::sync::Arc;
+use tandem_common::blocking::{self, Lane};
+use tandem_common::{Error, PrimaryTerm, Result, SeqNo};
+use tandem_index::searcher::ShardSearcher;
+use tandem_index::stored_document::StoredDocument;
+use tantivy::DocAddress;
+
+/// A pinned state of a shard. Dropping it releases the pin; the lease stays.
+pub struct DeltaSource {
+    begin: DeltaBegin,
+    searcher: ShardSearcher,
+    live: SeqNoSet,
+    above: Vec<(SeqNo, DocAddress)>,
+    tombstones: Vec<Tombstone>,
+}
+
+fn failed(error: impl std::fmt::Display) -> Error {
+    Error::internal(format!("cannot read the index: {error}"))
+}
+
+/// Takes the next page of an ordered list: at least one item, and at most about one message.
+fn page<T, U>(items: &[T], bytes: impl Fn(&U) -> usize, read: impl Fn(&T) -> Result<U>) -> Result<(Vec<U>, Option<&T>)> {
+    let (mut taken, mut total) = (Vec::new(), 0);
+    for item in items {
+        if total >= ANSWER_BYTES {
+            return Ok((taken, Some(item)));
+        }
+        let item = read(item)?;
+        total += bytes(&item);
+        taken.push(item);
+    }
+    Ok((taken, None))
+}
+
+impl DeltaSource {
+    /// Returns the description of the pinned state.
+    pub fn begin(&self) -> &DeltaBegin {
+        &self.begin
+    }
+
+    #[cfg(test)]
+    pub(super) fn pinned(&self) -> &ShardSearcher {
+        &self.searcher
+    }
+
+    /// See [`DeltaPeer::live`].
+    pub fn live_from(&self, from: SeqNo) -> LiveChunk {
+        let (bits, next) = self.live.encode(from, ANSWER_BYTES);
+        LiveChunk { bits, next }
+    }
+
+    /// See [`DeltaPeer::documents`]. Blocking.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    pub fn documents_from(&self, from: SeqNo) -> Result<DocumentChunk> {
+        let start = self.above.partition_point(|(seq_no, _)| *seq_no < from);
+        let rest = self.above.get(start..).unwrap_or_default();
+        let read = |(seq_no, address): &(SeqNo, DocAddress)| document_at(&self.searcher, *seq_no, *address);
+        let (documents, next) = page(rest, DeltaDocument::bytes, read)?;
+        Ok(DocumentChunk { documents, next: next.map(|(seq_no, _)| *seq_no) })
+    }
+
+    /// See [`DeltaPeer::fetch`]. Blocking.
+    ///
+    /// # Errors
+    /// [`Error::ResourceNotFound`] for a document that is not live.
+    pub fn fetch_live(&self, wanted: &SeqNoSet) -> Result<DocumentChunk> {
+        let found = find_operations(&self.searcher, wanted)?;
+        let wanted: Vec<SeqNo> = wanted.iter().collect();
+        let read = |seq_no: &SeqNo| {
+            let address = found.get(seq_no).copied();
+            let address = address.ok_or_else(|| Error::ResourceNotFound { reason: format!("no live document of operation [{seq_no}]") })?;
+            document_at(&self.searcher, *seq_no, address)
+        };
+        let (documents, next) = page(&wanted, DeltaDocument::bytes, read)?;
+        Ok(DocumentChunk { documents, next: next.copied() })
+    }
+
+    /// See [`DeltaPeer::tombstones`].
+    pub fn tombstones_from(&self, from: SeqNo) -> TombstoneChunk {
+        let start = self.tombstones.partition_point(|tombstone| tombstone.seq_no < from);
+        let mut rest = self.tombstones.get(start..).unwrap_or_default().iter();
+        let mut bytes = 0;
+        let within = |tombstone: &&Tombstone| {
+            bytes += tombstone.bytes();
+            bytes <= ANSWER_BYTES
+        };
+        let tombstones: Vec<Tombstone> = rest.clone().take_while(within).cloned().collect();
+        let next = rest.nth(tombstones.len()).map(|tombstone| tombstone.seq_no);
+        TombstoneChunk { tombstones, next }
+    }
+}
+
+impl Inner {
+    /// Pins the current state of this copy for a target. Blocking.
+    fn pin(&self, request: &DeltaRequest) -> Result<DeltaSource> {
+        // Load the searcher before reading the version map, so that any write in between is above the searcher's checkpoint.
+        let searcher = ShardSearcher::clone(&self.searcher.load());
+        let checkpoint = searcher.checkpoint;
+        let mut lineage = self.log.lineage();
+        lineage.truncate(checkpoint);
+        let shared = lineage.last_shared(checkpoint, &request.lineage, request.max_seq_no).ok_or_else(|| Error::HistoryMismatch {
+            seq_no: -1,
+            detail: format!("[{}] and [{}] have no history in common", lineage.history, request.lineage.history),
+        })?;
+        let mut live = SeqNoSet::default();
+        let mut above = Vec::new();
+        visit_live(&searcher, |seq_no, address| {
+            if seq_no <= shared {
+                live.insert(seq_no);
+            } else if above.len() < DOCUMENTS_ABOVE_MAX {
+                above.push((seq_no, address));
+            } else {
+                let reason = format!("{} has more than [{DOCUMENTS_ABOVE_MAX}] documents above [{shared}]: copy its files", self.shard);
+                return Err(Error::illegal_argument(reason));
+            }
+            Ok(())
+        })?;
+        above.sort_unstable_by_key(|(seq_no, _)| *seq_no);
+        let (mut tombstones, operation_id_max): (Vec<Tombstone>, u64) = {
+            let sequencer = self.sequencer.lock();
+            let deletions = sequencer.versions.deletions(checkpoint);
+            let tombstone = |(id, version): (&str, crate::engine::Version)| Tombstone {
+                id: id.to_owned(),
+                seq_no: version.seq_no,
+                op_term: version.op_term,
+                version: version.version,
+            };
+            (deletions.map(tombstone).collect(), sequencer.operation_ids.highest())
+        };
+        tombstones.sort_unstable_by_key(|tombstone| tombstone.seq_no);
+        let begin = DeltaBegin {
+            shared,
+            checkpoint,
+            lineage,
+            mapping_version: searcher.schema.mapping().version,
+            operation_id_max,
+            live_shared: live.len(),
+            live_above: above.len() as u64,
+        };
+        Ok(DeltaSource { begin, searcher, live, above, tombstones })
+    }
+}
+
+impl IndexShard {
+    /// Pins the current state for the target that `request` describes, and takes a retention lease on the history above it.
+    ///
+    /// # Errors
+    /// [`Error::HistoryMismatch`] if the two copies have no history in common; [`Error::IllegalArgument`] if they differ so much that a
+    /// file copy is better.
+    #[tandem_common::boxed]
+    pub async fn begin_delta(&self, request: DeltaRequest) -> Result<Arc<DeltaSource>> {
+        let inner = self.inner.clone();
+        self.refresh().await?;
+        // Take the lease first, so that it covers the state that is pinned next. An existing lease with this name advances to the pin.
+        let (lease, whole_log) = (request.lease.clone(), request.whole_log);
+        let from = if whole_log { self.history().lowest_retained } else { inner.searcher.load().checkpoint.next() };
+        match self.add_lease(&lease, from, &request.lease_source).await {
+            Err(Error::RetentionLeaseAlreadyExists { .. }) => {}
+            other => drop(other?),
+        }
+        let source = request.lease_source.clone();
+        let pinned = blocking::run_in(Lane::Stores, move || inner.pin(&request)).await?;
+        if !whole_log {
+            self.renew_lease(&lease, pinned.begin.checkpoint.next(), &source).await?;
+        }
+        Ok(Arc::new(pinned))
+    }
+}
+
+impl DeltaPeer for Arc<DeltaSource> {
+    async fn live(&self, from: SeqNo) -> Result<LiveChunk> {
+        Ok(self.live_from(from))
+    }
+
+    async fn documents(&self, from: SeqNo) -> Result<DocumentChunk> {
+        let source = self.clone();
+        blocking::run(move || source.documents_from(from)).await
+    }
+
+    async fn fetch(&self, wanted: SeqNoSet) -> Result<DocumentChunk> {
+        let source = self.clone();
+        blocking::run(move || source.fetch_live(&wanted)).await
+    }
+
+    async fn tombstones(&self, from: SeqNo) -> Result<TombstoneChunk> {
+        Ok(self.tombstones_from(from))
+    }
+}
+
+/// Visits the sequence number and address of every live document. Blocks if the pages are not in memory.
+pub(crate) fn visit_live(searcher: &ShardSearcher, mut visit: impl FnMut(SeqNo, DocAddress) -> Result<()>) -> Result<()> {
+    for (ordinal, segment) in (0..).zip(searcher.searcher.segment_readers()) {
+        let seq_nos = segment.fast_fields().i64(searcher.name(searcher.schema.seq_no())).map_err(failed)?;
+        let versions = segment.fast_fields().i64(searcher.name(searcher.schema.version())).map_err(failed)?;
+        for doc in segment.doc_ids_alive() {
+            // Nested documents have no version of their own.
+            if versions.first(doc).is_none() {
+                continue;
+            }
+            let seq_no = seq_nos.first(doc).ok_or_else(|| Error::Corrupt { reason: "a document has no sequence number".into() })?;
+            visit(SeqNo(seq_no), DocAddress::new(ordinal, doc))?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns the addresses of the live documents that the given operations wrote.
+pub(crate) fn find_operations(searcher: &ShardSearcher, wanted: &SeqNoSet) -> Result<HashMap<SeqNo, DocAddress>> {
+    let mut found = HashMap::new();
+    let (Some(lowest), Some(highest)) = (wanted.iter().next(), wanted.iter().last()) else { return Ok(found) };
+    let mut within = Vec::new();
+    for (ordinal, segment) in (0..).zip(searcher.searcher.segment_readers()) {
+        let seq_nos = segment.fast_fields().i64(searcher.name(searcher.schema.seq_no())).map_err(failed)?;
+        let versions = segment.fast_fields().i64(searcher.name(searcher.schema.version())).map_err(failed)?;
+        within.clear();
+        seq_nos.get_docids_for_value_range(lowest.0..=highest.0, 0..segment.max_doc(), &mut within);
+        for doc in &within {
+            // Nested documents have no version of their own.
+            if let Some(seq_no) = seq_nos.first(*doc).map(SeqNo)
+                && wanted.contains(seq_no)
+                && !segment.is_deleted(*doc)
+                && versions.first(*doc).is_some()
+            {
+                found.insert(seq_no, DocAddress::new(ordinal, *doc));
+            }
+        }
+    }
+    Ok(found)
+}
+
+/// Reads the whole document at an address.
+pub(crate) fn document_at(searcher: &ShardSearcher, seq_no: SeqNo, address: DocAddress) -> Result<DeltaDocument> {
+    let segment = searcher.searcher.segment_reader(address.segment_ord);
+    let missing = || Error::Corrupt { reason: format!("the document of operation [{seq_no}] is not whole") };
+    let columns = segment.fast_fields();
+    let version = columns.i64(searcher.name(searcher.schema.version())).map_err(failed)?.first(address.doc_id).ok_or_else(missing)?;
+    let op_term = columns.u64(searcher.name(searcher.schema.op_term())).map_err(failed)?.first(address.doc_id).ok_or_else(missing)?;
+    let document: StoredDocument = searcher.searcher.doc(address).map_err(failed)?;
+    let id = document.text(searcher.schema.id()).map(str::to_owned).ok_or_else(missing)?;
+    let routing = document.text(searcher.schema.routing()).map(str::to_owned);
+    let source = document.into_bytes(searcher.schema.source());
+    Ok(DeltaDocument { id, routing, seq_no, op_term: PrimaryTerm(op_term), version, source })
+}

@@ -1,0 +1,139 @@
+//! Bounds the index writers of a node, each of which has three threads.
+//!
+//! Work on an index needs a *turn*, and a writer holds its turn for as long as it lives. Some writers are *kept* between two pieces of
+//! work, and merge in the background. Any other is *brief*: it ends with its piece of work, and merges only small segments, at once. There
+//! are more turns than kept writers, so a long merge never makes a refresh wait.
+
+use super::merge::{self, CountingMergePolicy};
+use super::{CommitPayload, Engine, failed};
+use std::sync::Arc;
+use tandem_common::{Error, Result, SeqNo, blocking};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+/// The limits that the indices of a node share. Cheap to clone.
+#[derive(Clone, Debug)]
+pub(crate) struct Writers {
+    turns: Arc<Semaphore>,
+    kept: Arc<Semaphore>,
+}
+
+/// The right to work on an index.
+pub(crate) struct Turn {
+    _permit: OwnedSemaphorePermit,
+}
+
+/// The right to keep a writer.
+pub(crate) struct Keeping {
+    _permit: OwnedSemaphorePermit,
+}
+
+/// What one index holds of its node's limits.
+#[derive(Default)]
+pub(super) struct Share {
+    /// `None` for an index that no limit applies to.
+    writers: Option<Writers>,
+    /// The turn of a kept writer, between two pieces of work.
+    turn: Option<Turn>,
+    keeping: Option<Keeping>,
+    /// Whether the last writer that was created is brief.
+    pub(super) is_brief: bool,
+    /// Whether a brief writer may have left a merge of large segments undone.
+    pub(super) has_postponed: bool,
+}
+
+impl Default for Writers {
+    fn default() -> Self {
+        let (turns, kept) = (blocking::index_threads(), blocking::processors() + 2);
+        Self { turns: Arc::new(Semaphore::new(turns)), kept: Arc::new(Semaphore::new(kept)) }
+    }
+}
+
+impl Writers {
+    pub(crate) async fn turn(&self) -> Result<Turn> {
+        Ok(Turn { _permit: acquire(&self.turns).await? })
+    }
+
+    pub(crate) async fn keeping(&self) -> Result<Keeping> {
+        Ok(Keeping { _permit: acquire(&self.kept).await? })
+    }
+
+    /// Whether no further writer can be kept.
+    pub(crate) fn are_all_kept(&self) -> bool {
+        self.kept.available_permits() == 0
+    }
+}
+
+async fn acquire(permits: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit> {
+    Arc::clone(permits).acquire_owned().await.map_err(|_| Error::internal("the node has no index writers any more"))
+}
+
+impl Share {
+    /// Returns whether a writer may be kept, and reserves that if it can.
+    pub(super) fn try_keep(&mut self) -> bool {
+        let Some(writers) = &self.writers else { return true };
+        if self.keeping.is_none() {
+            self.keeping = Arc::clone(&writers.kept).try_acquire_owned().ok().map(|permit| Keeping { _permit: permit });
+        }
+        self.keeping.is_some()
+    }
+
+    pub(super) fn give_back(&mut self) {
+        (self.turn, self.keeping) = (None, None);
+    }
+}
+
+impl Engine {
+    /// Makes the writers that this index creates from now on count against `writers`.
+    pub(crate) fn limit_by(&mut self, writers: &Writers) {
+        self.share.writers = Some(writers.clone());
+    }
+
+    /// Reserves a kept writer for a force merge.
+    pub(crate) fn reserve_writer(&mut self, keeping: Keeping) {
+        self.share.keeping.get_or_insert(keeping);
+    }
+
+    /// Ends a reservation that no writer uses.
+    pub(crate) fn end_reservation(&mut self) {
+        if self.writer.is_none() {
+            self.share.give_back();
+        }
+    }
+
+    /// Returns the turn of a kept writer, for the next piece of work.
+    pub(crate) fn take_turn(&mut self) -> Option<Turn> {
+        self.share.turn.take()
+    }
+
+    /// Ends a piece of work. The turn stays with the writer, if there is one.
+    pub(crate) fn leave_turn(&mut self, turn: Turn) {
+        self.share.turn = self.writer.is_some().then_some(turn);
+    }
+
+    /// Drops a brief writer, after a commit of what it was given. If that fails, the index takes no further change until it is rewound.
+    pub(crate) fn end_brief_writer(&mut self, payload: impl FnOnce(SeqNo) -> CommitPayload) -> Result<()> {
+        if self.writer.is_none() || !self.share.is_brief {
+            return Ok(());
+        }
+        let committed = self.commit(payload);
+        self.writer = None;
+        committed
+    }
+
+    /// Starts the merges that brief writers have left undone, if a writer can be kept now. Returns whether some are still waiting.
+    pub(crate) fn resume_merges(&mut self) -> Result<bool> {
+        if !self.share.has_postponed || self.writer.is_some() {
+            return Ok(self.share.has_postponed);
+        }
+        let segments = self.index.searchable_segment_metas().map_err(failed)?;
+        let due = CountingMergePolicy::new(Arc::default()).due(&segments);
+        self.share.has_postponed = !due.is_empty() && !self.share.try_keep();
+        if !self.share.has_postponed {
+            for candidate in due {
+                self.merges.add(merge::live_docs(&segments, &candidate.0));
+                drop(self.writer()?.merge(&candidate.0));
+            }
+        }
+        Ok(self.share.has_postponed)
+    }
+}

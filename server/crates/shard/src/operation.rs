@@ -1,0 +1,169 @@
+//! The input and output types of a shard: write requests, translog operations and results.
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use tandem_common::{PrimaryTerm, SeqNo};
+use tandem_mapping::ParsedDocument;
+
+/// A requested write.
+#[derive(Clone, Debug, PartialEq)]
+pub struct WriteOperation {
+    /// The document id.
+    pub id: String,
+    /// Its routing, if one was given.
+    pub routing: Option<String>,
+    /// The kind of write.
+    pub kind: WriteKind,
+    /// The concurrency control condition.
+    pub condition: Condition,
+    /// Identifies the operation for idempotent retries; 0 for none. Ids should increase over time and be consecutive within a request: see
+    /// [`tandem_common::ids::operation_id`].
+    pub operation_id: u64,
+}
+
+/// What a write does.
+#[derive(Clone, Debug, PartialEq)]
+pub enum WriteKind {
+    /// Writes the document, whether it exists or not.
+    Index {
+        /// The document as it was sent.
+        source: Bytes,
+    },
+    /// Writes the document, which must not exist.
+    Create {
+        /// The document as it was sent.
+        source: Bytes,
+    },
+    /// Writes a document with an auto-generated id. Skips the version lookup, unless the operation could be a retry whose operation id is
+    /// no longer tracked.
+    IndexNew {
+        /// The document as it was sent.
+        source: Bytes,
+    },
+    /// Removes the document.
+    Delete,
+}
+
+/// The precondition of a write.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Condition {
+    /// The write is unconditional.
+    None,
+    /// The last operation on the document must be this one.
+    IfSeqNo {
+        /// Its sequence number.
+        seq_no: SeqNo,
+        /// Its op term.
+        primary_term: PrimaryTerm,
+    },
+    /// The given version must be greater than the current version, and replaces it.
+    External(i64),
+    /// The given version must be at least the current version, and replaces it.
+    ExternalOrEqual(i64),
+}
+
+/// A write whose document has been parsed and can be indexed.
+#[derive(Clone, Debug)]
+pub struct ParsedOperation {
+    pub(crate) operation: WriteOperation,
+    pub(crate) document: Option<ParsedDocument>,
+    pub(crate) mapping_version: u64,
+}
+
+impl ParsedOperation {
+    /// Returns the dynamic mapping update that the write requires, if any. After the update, the operation must be parsed again.
+    pub fn dynamic_update(&self) -> Option<&serde_json::Value> {
+        self.document.as_ref()?.dynamic_update.as_ref()
+    }
+
+    /// The document's id.
+    pub fn id(&self) -> &str {
+        &self.operation.id
+    }
+
+    /// The parsed document; `None` for a delete.
+    pub fn document(&self) -> Option<&ParsedDocument> {
+        self.document.as_ref()
+    }
+
+    /// Returns the original operation, to parse it again after a mapping update.
+    pub fn into_operation(self) -> WriteOperation {
+        self.operation
+    }
+}
+
+/// The result of a write.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct WriteResult {
+    /// The sequence number of the operation.
+    pub seq_no: SeqNo,
+    /// The term under which it was sequenced (`_primary_term`).
+    pub op_term: PrimaryTerm,
+    /// The document's version now.
+    pub version: i64,
+    /// What happened to the document.
+    pub outcome: WriteOutcome,
+}
+
+/// What happened to a document.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WriteOutcome {
+    /// The document did not exist before.
+    Created,
+    /// An existing document was replaced.
+    Updated,
+    /// The document was deleted.
+    Deleted,
+    /// The document did not exist. The delete is still written to the translog.
+    NotFound,
+}
+
+/// An operation as stored in the translog. It is identical on every copy and in every cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LoggedOperation {
+    /// The sequence number.
+    pub seq_no: SeqNo,
+    /// The term under which it was first sequenced.
+    pub op_term: PrimaryTerm,
+    /// The mapping version needed to parse the document.
+    pub mapping_version: u64,
+    /// The id for idempotent retries; 0 for none.
+    pub operation_id: u64,
+    /// The document's version after the operation.
+    pub version: i64,
+    /// The document id.
+    pub id: String,
+    /// Its routing, if one was given.
+    pub routing: Option<String>,
+    /// Whether the document is known not to have existed, so that no previous version needs deleting from the index. This is valid on every
+    /// copy, because all apply the same operations in the same order.
+    pub fresh: bool,
+    /// The kind of operation.
+    pub kind: LoggedKind,
+}
+
+/// What a logged operation does.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum LoggedKind {
+    /// Creates or replaces the document.
+    Index {
+        /// The document as it was sent.
+        source: Bytes,
+    },
+    /// Deletes the document.
+    Delete,
+}
+
+impl LoggedOperation {
+    /// Returns the approximate size in bytes, in memory or on disk.
+    pub fn bytes(&self) -> usize {
+        let source = match &self.kind {
+            LoggedKind::Index { source } => source.len(),
+            LoggedKind::Delete => 0,
+        };
+        OPERATION_OVERHEAD_BYTES + self.id.len() + self.routing.as_ref().map_or(0, String::len) + source
+    }
+}
+
+/// The size of an operation besides its id, routing and source: the struct, its version map entry and its record header.
+const OPERATION_OVERHEAD_BYTES: usize = 160;

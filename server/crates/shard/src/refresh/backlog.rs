@@ -1,0 +1,314 @@
+//! Memory accounting for unrefreshed operations, per shard and per node. Until a refresh, the operations, their parsed documents, their
+//! version map entries and the indexing buffers all use memory.
+//!
+//! Backpressure rises with the backlog: first the shard refreshes early, then writes wait for indexing, and finally writes are rejected
+//! before they are sequenced.
+
+use crate::ShardEvents;
+use crate::engine::Writers;
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use tandem_common::settings::catalogue::INDEX_BUFFER_SIZE;
+use tandem_common::{Error, Result, SeqNo, ShardId, units};
+use tokio::sync::Notify;
+use tokio::sync::futures::Notified;
+
+/// The backlog limit of one shard, regardless of the node's limit.
+const SHARD_BYTES_MAX: usize = 256 << 20;
+
+/// A backlog of this size takes about 100 ms to refresh.
+const REFRESH_THRESHOLD_BYTES: usize = 8 << 20;
+
+/// Up to this size, unapplied operations use far less memory than the buffers of an open segment would.
+const SMALL_BYTES: usize = 512 << 10;
+
+/// The minimum buffer size if it is set as a percentage (OpenSearch's `indices.memory.min_index_buffer_size`).
+const NODE_BYTES_MIN: usize = 48 << 20;
+
+/// The node-wide memory budget for unrefreshed operations. Every shard has a clone, so it also carries what else the shards share.
+#[derive(Clone, Debug)]
+pub struct IndexBuffer {
+    shared: Arc<Shared>,
+}
+
+#[derive(Debug)]
+struct Shared {
+    bytes_max: usize,
+    used: AtomicUsize,
+    /// The number of shards with unrefreshed operations.
+    shards: AtomicUsize,
+    /// Wakes all indexing loops when memory pressure requires a refresh, and throttled writes when the pressure ends.
+    changed: Notify,
+    deferred_refresh: tokio::sync::Mutex<()>,
+    writers: Writers,
+    events: ShardEvents,
+}
+
+impl Default for IndexBuffer {
+    /// Creates a budget equal to the limit of one shard.
+    fn default() -> Self {
+        Self::new(SHARD_BYTES_MAX)
+    }
+}
+
+impl IndexBuffer {
+    /// Creates a budget of `bytes_max` for all shards together.
+    pub fn new(bytes_max: usize) -> Self {
+        Self {
+            shared: Arc::new(Shared {
+                bytes_max,
+                used: AtomicUsize::new(0),
+                shards: AtomicUsize::new(0),
+                changed: Notify::new(),
+                deferred_refresh: tokio::sync::Mutex::default(),
+                writers: Writers::default(),
+                events: ShardEvents::default(),
+            }),
+        }
+    }
+
+    /// Parses `indices.memory.index_buffer_size`: a size, or a percentage of `memory` bytes such as `10%`.
+    ///
+    /// # Errors
+    /// The value is neither a size nor a percentage.
+    pub fn from_setting(text: &str, memory: u64) -> Result<Self> {
+        let key = INDEX_BUFFER_SIZE.key;
+        let bytes = match text.trim().strip_suffix('%') {
+            Some(share) => {
+                let share: f64 = share.trim().parse().map_err(|_| Error::parse(format!("failed to parse [{key}] with value [{text}]")))?;
+                #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a share of the memory, and the cast saturates")]
+                let bytes = (memory as f64 / 100.0 * share.clamp(0.0, 100.0)) as usize;
+                bytes.max(NODE_BYTES_MIN)
+            }
+            None => usize::try_from(units::parse_bytes(text, key)?).unwrap_or(usize::MAX),
+        };
+        Ok(Self::new(bytes))
+    }
+
+    /// Returns the counters of all shards that use this buffer.
+    pub fn events(&self) -> &ShardEvents {
+        &self.shared.events
+    }
+
+    pub(crate) fn writers(&self) -> &Writers {
+        &self.shared.writers
+    }
+
+    fn used(&self) -> usize {
+        self.shared.used.load(Ordering::Relaxed)
+    }
+
+    /// How many shards have something to refresh.
+    pub(crate) fn shards(&self) -> usize {
+        self.shared.shards.load(Ordering::Relaxed)
+    }
+
+    /// Whether usage exceeds this many quarters of the budget.
+    fn above(&self, quarters: usize) -> bool {
+        self.used() > self.shared.bytes_max / 4 * quarters
+    }
+
+    fn add(&self, bytes: usize) {
+        let needs_refresh_now = self.above(2);
+        self.shared.used.fetch_add(bytes, Ordering::Relaxed);
+        if !needs_refresh_now && self.above(2) {
+            self.shared.changed.notify_waiters();
+        }
+    }
+
+    fn subtract(&self, bytes: usize) {
+        let slowed = self.above(3);
+        self.shared.used.fetch_sub(bytes, Ordering::Relaxed);
+        if slowed && !self.above(3) {
+            self.shared.changed.notify_waiters();
+        }
+    }
+
+    /// Runs deferred refreshes one at a time. Shards written together become due together, and this lets them reuse the same memory.
+    pub(crate) async fn deferred_refresh_turn(&self) -> tokio::sync::MutexGuard<'_, ()> {
+        self.shared.deferred_refresh.lock().await
+    }
+
+    /// Completes when memory pressure requires a refresh, or when write throttling ends. Cancel-safe.
+    pub(crate) fn changed(&self) -> Notified<'_> {
+        self.shared.changed.notified()
+    }
+}
+
+/// The sizes of one shard's unrefreshed operations.
+#[derive(Debug)]
+pub(crate) struct Backlog {
+    buffer: IndexBuffer,
+    /// (last operation, bytes) of each batch that is not refreshed.
+    batches: VecDeque<(SeqNo, usize)>,
+    bytes: usize,
+    /// The number of leading batches that are fully applied.
+    applied_batches: usize,
+    applied_bytes: usize,
+}
+
+impl Backlog {
+    pub(crate) fn new(buffer: IndexBuffer) -> Self {
+        Self { buffer, batches: VecDeque::new(), bytes: 0, applied_batches: 0, applied_bytes: 0 }
+    }
+
+    /// Returns this shard's backlog limit.
+    fn bytes_max(&self) -> usize {
+        SHARD_BYTES_MAX.min(self.buffer.shared.bytes_max)
+    }
+
+    /// Adds a sequenced batch that ends at `last`.
+    pub(crate) fn add(&mut self, last: SeqNo, bytes: usize) {
+        if self.batches.is_empty() {
+            self.buffer.shared.shards.fetch_add(1, Ordering::Relaxed);
+        }
+        self.batches.push_back((last, bytes));
+        self.bytes += bytes;
+        self.buffer.add(bytes);
+    }
+
+    /// Releases the batches that end at or below `refreshed`.
+    pub(crate) fn release(&mut self, refreshed: SeqNo) {
+        let (before, had) = (self.bytes, !self.batches.is_empty());
+        while let Some((last, bytes)) = self.batches.front().copied()
+            && last <= refreshed
+        {
+            self.batches.pop_front();
+            self.bytes = self.bytes.saturating_sub(bytes);
+            if self.applied_batches > 0 {
+                self.applied_batches -= 1;
+                self.applied_bytes = self.applied_bytes.saturating_sub(bytes);
+            }
+        }
+        if had && self.batches.is_empty() {
+            self.buffer.shared.shards.fetch_sub(1, Ordering::Relaxed);
+            self.batches.shrink_to(16);
+        }
+        if before > self.bytes {
+            self.buffer.subtract(before - self.bytes);
+        }
+    }
+
+    /// Records that the index has applied operations up to `applied`.
+    pub(crate) fn note_applied(&mut self, applied: SeqNo) {
+        while let Some((last, bytes)) = self.batches.get(self.applied_batches).copied()
+            && last <= applied
+        {
+            self.applied_batches += 1;
+            self.applied_bytes += bytes;
+        }
+    }
+
+    /// Handles a translog truncation above `last`. Truncated batches keep their full size until `last` is refreshed.
+    pub(crate) fn cut(&mut self, last: SeqNo) {
+        for (counted, _) in &mut self.batches {
+            *counted = (*counted).min(last);
+        }
+    }
+
+    /// Whether memory pressure requires a refresh now. Only applied operations count, because a refresh frees no others.
+    pub(crate) fn needs_refresh_now(&self) -> bool {
+        self.applied_bytes > self.bytes_max() / 4 || (self.applied_bytes > 0 && self.buffer.above(2))
+    }
+
+    /// Whether refreshing the applied operations would noticeably delay a waiting search.
+    pub(crate) fn exceeds_refresh_threshold(&self) -> bool {
+        self.applied_bytes > REFRESH_THRESHOLD_BYTES
+    }
+
+    /// Whether the backlog is non-empty, but small enough to leave unapplied.
+    pub(crate) fn is_small(&self) -> bool {
+        (1..=SMALL_BYTES).contains(&self.bytes) && !self.buffer.above(1)
+    }
+
+    /// Whether writes should wait for indexing. This throttles a closed-loop client long before its writes would be rejected.
+    pub(crate) fn slowed(&self) -> bool {
+        self.bytes > self.bytes_max() / 2 || self.buffer.above(3)
+    }
+
+    /// Rejects writes if the shard or the node is over its limit.
+    ///
+    /// # Errors
+    /// [`Error::Rejected`].
+    pub(crate) fn admit(&self, shard: &ShardId) -> Result<()> {
+        let max = self.bytes_max();
+        if self.bytes <= max && !self.buffer.above(4) {
+            return Ok(());
+        }
+        let Self { bytes, buffer, .. } = self;
+        Err(Error::Rejected {
+            reason: format!(
+                "rejected execution of primary operation [shard_detail=[{shard}], primary_operation_bytes={bytes}, \
+                 max_primary_bytes={max}, node_bytes={}, max_node_bytes={}]",
+                buffer.used(),
+                buffer.shared.bytes_max
+            ),
+        })
+    }
+}
+
+impl Drop for Backlog {
+    fn drop(&mut self) {
+        if !self.batches.is_empty() {
+            self.buffer.shared.shards.fetch_sub(1, Ordering::Relaxed);
+        }
+        self.buffer.subtract(self.bytes);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tandem_common::IndexUuid;
+
+    fn shard() -> ShardId {
+        ShardId { index: "a".into(), index_uuid: IndexUuid("u".into()), shard: 0 }
+    }
+
+    #[test]
+    fn backpressure_rises_in_steps_and_falls_after_a_refresh() {
+        let mut backlog = Backlog::new(IndexBuffer::new(400));
+        let state = |backlog: &Backlog| (backlog.needs_refresh_now(), backlog.slowed(), backlog.admit(&shard()).is_err());
+        backlog.add(SeqNo(0), 101);
+        assert_eq!(state(&backlog), (false, false, false), "what is not applied would not be freed");
+        backlog.note_applied(SeqNo(0));
+        assert_eq!(state(&backlog), (true, false, false));
+        backlog.add(SeqNo(1), 100);
+        assert_eq!(state(&backlog), (true, true, false));
+        backlog.add(SeqNo(2), 200);
+        assert_eq!(state(&backlog), (true, true, true));
+        backlog.release(SeqNo(1));
+        assert_eq!(state(&backlog), (false, false, false));
+        assert_eq!(backlog.buffer.used(), 200);
+    }
+
+    #[test]
+    fn the_buffer_limit_is_shared_by_all_shards() {
+        let buffer = IndexBuffer::new(400);
+        let (mut small, mut large) = (Backlog::new(buffer.clone()), Backlog::new(buffer));
+        small.add(SeqNo(0), 1);
+        small.note_applied(SeqNo(0));
+        assert!(!small.needs_refresh_now());
+        assert_eq!(small.buffer.shards(), 1);
+        large.add(SeqNo(0), 400);
+        assert_eq!(small.buffer.shards(), 2);
+        assert!(small.needs_refresh_now() && small.slowed());
+        let refused = small.admit(&shard()).unwrap_err();
+        assert_eq!((refused.type_name(), refused.status()), ("rejected_execution_exception", 429));
+        drop(large);
+        assert!(!small.needs_refresh_now() && small.admit(&shard()).is_ok());
+        small.release(SeqNo(0));
+        small.release(SeqNo(0));
+        assert_eq!(small.buffer.shards(), 0);
+    }
+
+    #[test]
+    fn the_setting_is_a_size_or_a_percentage() {
+        let bytes = |text: &str| IndexBuffer::from_setting(text, 10 << 30).map(|buffer| buffer.shared.bytes_max);
+        assert_eq!(bytes("10%").unwrap(), 1 << 30);
+        assert_eq!(bytes("0.1%").unwrap(), NODE_BYTES_MIN);
+        assert_eq!(bytes("64mb").unwrap(), 64 << 20);
+        assert!(bytes("many").is_err() && bytes("x%").is_err());
+    }
+}

@@ -1,0 +1,573 @@
+//! A tantivy directory whose commits are cheap, and become durable only on a flush.
+//!
+//! tantivy commits often, to make documents searchable. The translog provides durability, so a commit syncs nothing and `meta.json` stays
+//! in memory. [`NrtDirectory::flush`] makes the current commit durable: it syncs the commit's files and the folder, replaces `meta.json`,
+//! then syncs the folder again. A file is deleted only when no commit references it, whether current, durable, possibly durable or leased.
+//!
+//! Edge cases:
+//! - A dropped writer may still have a merge running, whose files and commits must not mix with the next writer's. Each handle therefore
+//!   carries an *epoch*, and a handle of an old epoch cannot write.
+//! - A file name (`<segment>.<stamp>.del`) can be reused after work is discarded. An unreferenced file of that name is replaced.
+
+use super::{checksum, norms};
+use crate::planted::{self, Bug};
+use parking_lot::{Condvar, Mutex};
+use std::cell::Cell;
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::io::{self, BufWriter, Write};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use tandem_common::env::fs::{self, Contents, File, WeakContents};
+use tandem_common::{Error, Result, blocking, checked_file, log};
+use tantivy::directory::error::{DeleteError, LockError, OpenReadError, OpenWriteError};
+use tantivy::directory::{
+    AntiCallToken, Directory, DirectoryLock, FileHandle, Lock, OwnedBytes, TerminatingWrite, WatchCallback, WatchHandle, WritePtr,
+};
+use tantivy::schema::Schema;
+use tokio::sync::watch;
+
+const META: &str = "meta.json";
+const MANAGED: &str = ".managed.json";
+
+/// The name prefix of tantivy's merge threads.
+const MERGE_THREADS: &str = "merge_thread";
+
+/// The folder of one index. Cheap to clone.
+#[derive(Clone)]
+pub(crate) struct NrtDirectory {
+    inner: Arc<Inner>,
+    epoch: u64,
+}
+
+struct Inner {
+    root: PathBuf,
+    state: Mutex<State>,
+    locks: Mutex<HashSet<PathBuf>>,
+    unlocked: Condvar,
+    /// Serializes syncs, so that no thread treats a file as synced after another thread failed to sync it.
+    syncing: Mutex<()>,
+    /// Whether a tantivy write hit a full disk, which tantivy does not always report.
+    out_of_space: AtomicBool,
+    /// Signals each tantivy commit, including the one at the end of each merge.
+    commits: watch::Sender<()>,
+}
+
+#[derive(Default)]
+struct State {
+    epoch: u64,
+    /// The content of `meta.json` as tantivy last wrote it.
+    meta: Option<Vec<u8>>,
+    managed: Option<Vec<u8>>,
+    /// The fields of the current schema that have norms.
+    normed: Arc<[u32]>,
+    unsynced: HashSet<PathBuf>,
+    /// A weak cache of open files, because every new searcher reopens all files.
+    opened: HashMap<PathBuf, WeakContents>,
+    /// Files whose deletion is deferred until no commit references them.
+    deferred: HashSet<PathBuf>,
+    durable: Option<Arc<DurableCommit>>,
+    /// The commit being flushed. If the flush fails half-way, the disk may hold either this commit or `durable`, so the files of both must
+    /// be kept for the next open.
+    attempted: Option<Arc<DurableCommit>>,
+    leased: HashMap<u64, Arc<DurableCommit>>,
+    next_lease: u64,
+    /// Set when a sync has failed. All later syncs and flushes are rejected.
+    broken: bool,
+}
+
+/// A commit that is completely on disk.
+pub(crate) struct DurableCommit {
+    /// Its `meta.json` as it is on disk, checksum line included.
+    pub(crate) sealed_meta: Vec<u8>,
+    meta: Vec<u8>,
+    /// The files of the commit, excluding `meta.json`.
+    pub(crate) files: BTreeSet<String>,
+}
+
+/// Pins the files of a durable commit until dropped.
+pub(crate) struct FilesLease {
+    directory: NrtDirectory,
+    number: u64,
+    pub(crate) commit: Arc<DurableCommit>,
+}
+
+impl Drop for FilesLease {
+    fn drop(&mut self) {
+        self.directory.inner.state.lock().leased.remove(&self.number);
+        if let Err(error) = self.directory.remove_unreferenced() {
+            log::warn!(%error, "cannot remove the files of a released lease");
+        }
+    }
+}
+
+/// A segment entry in `meta.json`.
+#[derive(serde::Deserialize)]
+pub(crate) struct SegmentEntry {
+    segment_id: String,
+    pub(crate) max_doc: u32,
+    deletes: Option<DeletesEntry>,
+}
+
+#[derive(serde::Deserialize)]
+struct DeletesEntry {
+    opstamp: u64,
+}
+
+#[derive(serde::Deserialize)]
+struct MetaEntries {
+    segments: Vec<SegmentEntry>,
+}
+
+impl SegmentEntry {
+    /// Returns the name prefix of the segment's files.
+    pub(crate) fn stem(&self) -> String {
+        self.segment_id.replace('-', "")
+    }
+
+    fn names(&self, file: &str) -> bool {
+        match file.split_once('.') {
+            Some((stem, rest)) if stem == self.stem() => {
+                !rest.ends_with("del") || self.deletes.as_ref().is_some_and(|deletes| rest == format!("{}.del", deletes.opstamp))
+            }
+            _ => false,
+        }
+    }
+}
+
+pub(crate) fn segments_of(meta: &[u8]) -> Result<Vec<SegmentEntry>> {
+    serde_json::from_slice::<MetaEntries>(meta)
+        .map(|meta| meta.segments)
+        .map_err(|error| Error::Corrupt { reason: format!("[{META}] cannot be read: {error}") })
+}
+
+fn files_named(meta: &[u8], present: &[String]) -> Result<BTreeSet<String>> {
+    let segments: HashMap<String, SegmentEntry> = segments_of(meta)?.into_iter().map(|segment| (segment.stem(), segment)).collect();
+    let named = |file: &&String| {
+        let stem = file.split('.').next().unwrap_or_default();
+        segments.get(stem).is_some_and(|segment| segment.names(file))
+    };
+    Ok(present.iter().filter(named).cloned().collect())
+}
+
+impl NrtDirectory {
+    /// Opens a folder at its durable commit, if any, and deletes every file that the commit does not reference.
+    ///
+    /// # Errors
+    /// [`Error::Corrupt`] when `meta.json` is damaged.
+    pub(crate) fn open(root: &Path) -> Result<NrtDirectory> {
+        fs::create_folders(root)?;
+        let path = root.join(META);
+        let mut state = State::default();
+        let present = fs::list(root)?;
+        let mut named = BTreeSet::new();
+        if let Some(sealed_meta) = fs::read_if_exists(&path)? {
+            let meta = checked_file::unseal(&path, &sealed_meta)?;
+            named = files_named(&meta, &present)?;
+            state.meta = Some(meta.clone());
+            state.durable = Some(Arc::new(DurableCommit { sealed_meta, meta, files: named.clone() }));
+        }
+        for name in present.iter().filter(|name| *name != META && !named.contains(*name)) {
+            fs::remove_file_if_exists(&root.join(name))?;
+        }
+        let inner = Inner {
+            root: root.to_owned(),
+            state: Mutex::new(state),
+            locks: Mutex::new(HashSet::new()),
+            unlocked: Condvar::new(),
+            syncing: Mutex::default(),
+            out_of_space: AtomicBool::new(false),
+            commits: watch::Sender::default(),
+        };
+        Ok(NrtDirectory { inner: Arc::new(inner), epoch: 0 })
+    }
+
+    /// Verifies the checksum of every file of the durable commit.
+    ///
+    /// # Errors
+    /// [`Error::Corrupt`] for a damaged file, or an I/O error for an unreadable one. Both name the file.
+    pub(crate) fn verify(&self) -> Result<()> {
+        let Some(commit) = self.inner.state.lock().durable.clone() else { return Ok(()) };
+        for name in &commit.files {
+            checksum::verify(&self.root().join(name))?;
+        }
+        Ok(())
+    }
+
+    /// Returns the path of the folder.
+    pub(crate) fn root(&self) -> &Path {
+        &self.inner.root
+    }
+
+    /// Returns a handle with a new epoch. Older handles can no longer write, and their unreferenced files are deleted.
+    pub(crate) fn next_epoch(&self) -> Result<NrtDirectory> {
+        let epoch = {
+            let mut state = self.inner.state.lock();
+            state.epoch += 1;
+            state.managed = None;
+            let present = fs::list(&self.inner.root)?.into_iter().filter(|name| name != META);
+            state.deferred.extend(present.map(PathBuf::from));
+            state.epoch
+        };
+        let next = NrtDirectory { inner: self.inner.clone(), epoch };
+        next.remove_unreferenced()?;
+        Ok(next)
+    }
+
+    /// Stops all handles from creating or deleting files, including those of abandoned merges, so that the folder can be deleted.
+    pub(crate) fn close(&self) {
+        self.inner.state.lock().epoch += 1;
+    }
+
+    /// Replaces the current commit, for a change that tantivy cannot make itself.
+    pub(crate) fn replace_meta(&self, meta: Vec<u8>) {
+        self.inner.state.lock().meta = Some(meta);
+    }
+
+    /// Records which fields have norms, so that segments older than a field can be padded.
+    pub(crate) fn set_schema(&self, schema: &Schema) {
+        let normed = schema.fields().filter(|(_, entry)| entry.is_indexed() && entry.has_fieldnorms());
+        self.inner.state.lock().normed = normed.map(|(field, _)| field.field_id()).collect();
+    }
+
+    /// Subscribes to future commits, including those of merges.
+    pub(crate) fn commits(&self) -> watch::Receiver<()> {
+        self.inner.commits.subscribe()
+    }
+
+    /// Returns the in-memory content of `meta.json`.
+    pub(crate) fn meta(&self) -> Option<Vec<u8>> {
+        self.inner.state.lock().meta.clone()
+    }
+
+    /// Whether a tantivy write hit a full disk since the last call.
+    pub(crate) fn ran_out_of_space(&self) -> bool {
+        self.inner.out_of_space.swap(false, Ordering::AcqRel)
+    }
+
+    /// Makes the current commit durable. Blocking.
+    ///
+    /// # Errors
+    /// [`Error::DiskFull`] leaves the previous durable commit intact. Any other error is permanent: a failed sync is never retried.
+    pub(crate) fn flush(&self) -> Result<()> {
+        self.once(|| {
+            let Some(commit) = self.synced_commit()? else { return Ok(()) };
+            self.inner.state.lock().attempted = Some(commit.commit.clone());
+            fs::write_durably(&self.root().join(META), &commit.commit.sealed_meta)?;
+            {
+                let mut state = self.inner.state.lock();
+                state.durable = state.attempted.take();
+            }
+            drop(commit);
+            self.remove_unreferenced()
+        })
+    }
+
+    /// Syncs the files of the current commit ahead of a flush. Indexing can continue during this call, so the flush, which pauses indexing,
+    /// has little left to sync. Blocking.
+    ///
+    /// # Errors
+    /// See [`NrtDirectory::flush`].
+    pub(crate) fn sync_ahead(&self) -> Result<()> {
+        if self.inner.state.lock().unsynced.is_empty() {
+            return Ok(());
+        }
+        self.once(|| self.synced_commit().map(drop))
+    }
+
+    /// Runs `work`, unless an earlier call failed for a reason other than a full disk.
+    fn once(&self, work: impl FnOnce() -> Result<()>) -> Result<()> {
+        let _turn = self.inner.syncing.lock();
+        if std::mem::replace(&mut self.inner.state.lock().broken, true) {
+            return Err(Error::Io { reason: format!("an earlier sync in [{}] failed", self.root().display()) });
+        }
+        let outcome = work();
+        self.inner.state.lock().broken = !matches!(outcome, Ok(()) | Err(Error::DiskFull { .. }));
+        outcome
+    }
+
+    /// Syncs the files of the current commit, if any, and returns a lease on it. The lease keeps a concurrent merge from deleting them.
+    fn synced_commit(&self) -> Result<Option<FilesLease>> {
+        let (commit, unsynced) = {
+            let mut state = self.inner.state.lock();
+            let Some(meta) = state.meta.clone() else { return Ok(None) };
+            // List under the lock. Otherwise a merge could commit files that are missing from the list, and they would be neither synced
+            // nor copied.
+            let present = fs::list(self.root())?;
+            let files = files_named(&meta, &present)?;
+            let unsynced: Vec<PathBuf> = files.iter().map(PathBuf::from).filter(|file| state.unsynced.contains(file)).collect();
+            let commit = Arc::new(DurableCommit { sealed_meta: checked_file::seal(&meta), meta, files });
+            state.next_lease += 1;
+            let number = state.next_lease;
+            state.leased.insert(number, commit.clone());
+            (FilesLease { directory: self.clone(), number, commit }, unsynced)
+        };
+        for file in unsynced.iter().filter(|_| !planted::is(Bug::SegmentNotSynced, self.root())) {
+            File::open_read(&self.root().join(file))?.sync_data()?;
+        }
+        if !unsynced.is_empty() && !planted::is(Bug::SegmentNameNotSynced, self.root()) {
+            // Sync the directory entries before `meta.json` references them: the file system may persist entries in any order.
+            fs::sync_folder(self.root())?;
+        }
+        let mut state = self.inner.state.lock();
+        for file in &unsynced {
+            state.unsynced.remove(file);
+        }
+        drop(state);
+        Ok(Some(commit))
+    }
+
+    /// Returns the durable commit, if any.
+    pub(crate) fn durable(&self) -> Option<Arc<DurableCommit>> {
+        self.inner.state.lock().durable.clone()
+    }
+
+    /// Pins the files of the durable commit.
+    pub(crate) fn lease(&self) -> Option<FilesLease> {
+        let mut state = self.inner.state.lock();
+        let commit = state.durable.clone()?;
+        state.next_lease += 1;
+        let number = state.next_lease;
+        state.leased.insert(number, commit.clone());
+        Some(FilesLease { directory: self.clone(), number, commit })
+    }
+
+    /// Deletes the deferred files that no commit references any more.
+    fn remove_unreferenced(&self) -> Result<()> {
+        let mut state = self.inner.state.lock();
+        let mut going = Vec::new();
+        for file in &state.deferred {
+            let name = file.to_string_lossy();
+            if !state.names(&name)? {
+                going.push(file.clone());
+            }
+        }
+        for file in going {
+            fs::remove_file_if_exists(&self.inner.root.join(&file))?;
+            state.deferred.remove(&file);
+            state.forget(&file);
+        }
+        Ok(())
+    }
+
+    /// Returns the contents of a completely written file.
+    fn contents(&self, path: &Path) -> io::Result<Contents> {
+        if let Some(open) = self.inner.state.lock().opened.get(path).and_then(WeakContents::upgrade) {
+            return Ok(open);
+        }
+        let contents = fs::contents(&self.inner.root.join(path))?;
+        self.inner.state.lock().opened.insert(path.to_owned(), contents.downgrade());
+        Ok(contents)
+    }
+
+    /// Whether this handle is of the current epoch.
+    pub(crate) fn can_write(&self) -> bool {
+        self.inner.state.lock().epoch == self.epoch
+    }
+
+    /// Refuses a handle of an old epoch.
+    fn check_epoch(&self, state: &State) -> io::Result<()> {
+        if state.epoch == self.epoch { Ok(()) } else { Err(io::Error::other("the writer of this handle was replaced")) }
+    }
+}
+
+impl Inner {
+    fn note_space(&self, error: io::Error) -> io::Error {
+        if matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) {
+            self.out_of_space.store(true, Ordering::Release);
+        }
+        error
+    }
+}
+
+impl State {
+    /// Drops the state of a file that is being deleted or replaced.
+    fn forget(&mut self, file: &Path) {
+        self.unsynced.remove(file);
+        self.opened.remove(file);
+    }
+
+    /// Whether the current commit or a retained one references the file.
+    fn names(&self, file: &str) -> Result<bool> {
+        if self.is_kept(file) {
+            return Ok(true);
+        }
+        match &self.meta {
+            Some(meta) => Ok(segments_of(meta)?.iter().any(|segment| segment.names(file))),
+            None => Ok(false),
+        }
+    }
+
+    /// Whether a durable, possibly durable or leased commit references the file.
+    fn is_kept(&self, file: &str) -> bool {
+        let mut kept = self.durable.iter().chain(&self.attempted).chain(self.leased.values());
+        kept.any(|commit| commit.files.contains(file))
+    }
+}
+
+impl DurableCommit {
+    /// Returns `meta.json` without the checksum line.
+    pub(crate) fn meta(&self) -> &[u8] {
+        &self.meta
+    }
+}
+
+impl std::fmt::Debug for NrtDirectory {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "NrtDirectory({})", self.inner.root.display())
+    }
+}
+
+/// A file being written. It is synced by the next flush that needs it, not here.
+struct NrtFile {
+    file: File,
+    name: PathBuf,
+    inner: Arc<Inner>,
+}
+
+impl Write for NrtFile {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        assert!(!planted::is(Bug::LibraryPanics, self.file.path()), "a planted panic");
+        self.file.write_all(bytes).map_err(|error| self.inner.note_space(error))?;
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+impl TerminatingWrite for NrtFile {
+    fn terminate_ref(&mut self, _: AntiCallToken) -> io::Result<()> {
+        self.inner.state.lock().unsynced.insert(self.name.clone());
+        Ok(())
+    }
+}
+
+/// A tantivy directory lock, released on drop.
+struct HeldLock {
+    inner: Arc<Inner>,
+    path: PathBuf,
+}
+
+impl Drop for HeldLock {
+    fn drop(&mut self) {
+        self.inner.locks.lock().remove(&self.path);
+        self.inner.unlocked.notify_all();
+    }
+}
+
+/// Lowers the priority of the current thread if it is a merge thread, so that searches and writes go first. tantivy spawns these threads
+/// itself, and only their names identify them. Every merge opens a file early, so `open_write` is the hook.
+fn lower_merge_thread_priority() {
+    thread_local! {
+        static ASKED: Cell<bool> = const { Cell::new(false) };
+    }
+    if !ASKED.replace(true) && std::thread::current().name().is_some_and(|name| name.starts_with(MERGE_THREADS)) {
+        blocking::lower_thread_priority();
+    }
+}
+
+impl Directory for NrtDirectory {
+    fn get_file_handle(&self, path: &Path) -> Result<Arc<dyn FileHandle>, OpenReadError> {
+        let contents = self.contents(path).map_err(|error| {
+            if error.kind() == io::ErrorKind::NotFound {
+                OpenReadError::FileDoesNotExist(path.to_owned())
+            } else {
+                OpenReadError::wrap_io_error(error, path.to_owned())
+            }
+        })?;
+        let bytes = if contents.is_empty() { OwnedBytes::empty() } else { OwnedBytes::new(contents) };
+        if path.extension().is_some_and(|extension| extension == "fieldnorm") {
+            let (meta, normed) = {
+                let state = self.inner.state.lock();
+                (state.meta.clone().unwrap_or_default(), state.normed.clone())
+            };
+            return norms::padded(path, bytes, &normed, &meta).map_err(|error| OpenReadError::wrap_io_error(error, path.to_owned()));
+        }
+        Ok(Arc::new(bytes))
+    }
+
+    fn delete(&self, path: &Path) -> Result<(), DeleteError> {
+        let mut state = self.inner.state.lock();
+        let failed = |error: io::Error| {
+            if error.kind() == io::ErrorKind::NotFound {
+                DeleteError::FileDoesNotExist(path.to_owned())
+            } else {
+                DeleteError::IoError { io_error: Arc::new(error), filepath: path.to_owned() }
+            }
+        };
+        self.check_epoch(&state).map_err(failed)?;
+        if path == Path::new(META) || state.is_kept(&path.to_string_lossy()) {
+            state.deferred.insert(path.to_owned());
+            return Ok(());
+        }
+        state.forget(path);
+        fs::remove_file(&self.inner.root.join(path)).map_err(failed)
+    }
+
+    fn exists(&self, path: &Path) -> Result<bool, OpenReadError> {
+        if path == Path::new(META) {
+            return Ok(self.inner.state.lock().meta.is_some());
+        }
+        Ok(fs::exists(&self.inner.root.join(path)))
+    }
+
+    fn open_write(&self, path: &Path) -> Result<WritePtr, OpenWriteError> {
+        lower_merge_thread_priority();
+        let failed = |error: io::Error| OpenWriteError::wrap_io_error(error, path.to_owned());
+        let full = self.inner.root.join(path);
+        let mut state = self.inner.state.lock();
+        self.check_epoch(&state).map_err(failed)?;
+        if fs::exists(&full) {
+            if state.names(&path.to_string_lossy()).unwrap_or(true) {
+                return Err(OpenWriteError::FileAlreadyExists(path.to_owned()));
+            }
+            fs::remove_file_if_exists(&full).map_err(failed)?;
+        }
+        state.deferred.remove(path);
+        state.forget(path);
+        let file = File::create_new(&full).map_err(|error| failed(self.inner.note_space(error)))?;
+        Ok(BufWriter::new(Box::new(NrtFile { file, name: path.to_owned(), inner: self.inner.clone() })))
+    }
+
+    fn atomic_read(&self, path: &Path) -> Result<Vec<u8>, OpenReadError> {
+        let state = self.inner.state.lock();
+        let content = if path == Path::new(META) { &state.meta } else { &state.managed };
+        content.clone().ok_or_else(|| OpenReadError::FileDoesNotExist(path.to_owned()))
+    }
+
+    fn atomic_write(&self, path: &Path, data: &[u8]) -> io::Result<()> {
+        let mut state = self.inner.state.lock();
+        self.check_epoch(&state)?;
+        if path == Path::new(META) {
+            state.meta = Some(data.to_vec());
+            self.inner.commits.send_replace(());
+        } else if path == Path::new(MANAGED) {
+            state.managed = Some(data.to_vec());
+        } else {
+            return Err(io::Error::other(format!("unexpected file [{}]", path.display())));
+        }
+        Ok(())
+    }
+
+    fn sync_directory(&self) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn acquire_lock(&self, lock: &Lock) -> Result<DirectoryLock, LockError> {
+        let mut held = self.inner.locks.lock();
+        while held.contains(&lock.filepath) {
+            if !lock.is_blocking {
+                return Err(LockError::LockBusy);
+            }
+            self.inner.unlocked.wait(&mut held);
+        }
+        held.insert(lock.filepath.clone());
+        Ok(DirectoryLock::from(Box::new(HeldLock { inner: self.inner.clone(), path: lock.filepath.clone() })))
+    }
+
+    fn watch(&self, _: WatchCallback) -> tantivy::Result<WatchHandle> {
+        Ok(WatchHandle::empty())
+    }
+}

@@ -1,0 +1,69 @@
+//! Force merge.
+
+use crate::{IndexShard, Inner};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use tandem_common::blocking::{self, Lane};
+use tandem_common::env::clock;
+use tandem_common::{Error, Result};
+use tokio::sync::oneshot;
+
+/// The attempt limit of a force merge. It retries when other merges hold its segments or new segments appear.
+const FORCE_MERGE_ATTEMPTS: usize = 20;
+
+impl IndexShard {
+    /// Merges the index down to `max_segments` segments and refreshes.
+    ///
+    /// # Errors
+    /// The error of a failed shard.
+    ///
+    /// # Cancel safety
+    /// A merge that has got its writer continues if the future is dropped.
+    #[tandem_common::boxed]
+    pub async fn force_merge(&self, max_segments: usize) -> Result<()> {
+        self.inner.check()?;
+        let keeping = self.inner.buffer.writers().keeping().await?;
+        let (inner, (tell, told)) = (self.inner.clone(), oneshot::channel());
+        self.inner.tasks.spawn("force-merge", async move {
+            inner.work.merging.fetch_add(1, Ordering::AcqRel);
+            inner.engine.lock().await.reserve_writer(keeping);
+            let outcome = inner.force_merge(max_segments).await.inspect_err(|error| inner.judge(error));
+            let mut engine = inner.engine.lock().await;
+            if inner.work.merging.fetch_sub(1, Ordering::AcqRel) == 1 {
+                engine.end_reservation();
+            }
+            drop(engine);
+            inner.wake_index();
+            // The caller may have been cancelled.
+            let _ = tell.send(outcome);
+        });
+        told.await.map_err(|_| self.inner.closed())?
+    }
+}
+
+impl Inner {
+    /// Indexing continues while the merge runs.
+    async fn force_merge(self: &Arc<Self>, max_segments: usize) -> Result<()> {
+        let started = clock::now();
+        // The shard may have been closed during the wait for a writer.
+        self.check()?;
+        self.catch_up(self.global()).await?;
+        for _ in 0..FORCE_MERGE_ATTEMPTS {
+            let Some(merge) = self.with_engine(move |_, engine| engine.begin_force_merge(max_segments)).await? else {
+                self.counters.force_merge.add(1, clock::now().saturating_duration_since(started));
+                return self.with_engine(Inner::refresh).await;
+            };
+            let merged = blocking::run_in(Lane::Express, move || Ok(merge.wait().is_ok())).await?;
+            self.with_engine(move |_, engine| {
+                if merged {
+                    return engine.note_merged();
+                }
+                engine.settle_merges()?;
+                let full = || Error::DiskFull { reason: "a merge found no space on the disk".into() };
+                if engine.ran_out_of_space() { Err(full()) } else { Ok(()) }
+            })
+            .await?;
+        }
+        Err(Error::internal("the forced merge did not come to an end"))
+    }
+}

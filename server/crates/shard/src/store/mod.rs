@@ -1,0 +1,11 @@
+//! The files of a copy: opening, flushing, checksums, and commits that are pinned for a recovery.
+
+mod checksum;
+pub(crate) mod commit_stats;
+pub(crate) mod directory;
+pub(crate) mod files;
+pub(crate) mod flush;
+mod force_merge;
+pub(crate) mod generation;
+pub(crate) mod norms;
+pub(crate) mod open;

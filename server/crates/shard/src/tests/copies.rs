@@ -1,0 +1,534 @@
+//! A primary and its replicas in one process. The test acts as the network.
+
+use super::*;
+use tandem_mapping::MappingRules;
+use tokio::task::JoinHandle;
+
+const PATIENCE: Duration = Duration::from_millis(30);
+
+pub(super) fn name(text: &str) -> AllocationId {
+    AllocationId(text.into())
+}
+
+pub(super) fn names(texts: &[&str]) -> BTreeSet<AllocationId> {
+    texts.iter().map(|text| name(text)).collect()
+}
+
+fn in_background<T: Send + 'static>(work: impl Future<Output = T> + Send + 'static) -> JoinHandle<T> {
+    #[expect(clippy::disallowed_methods, reason = "a test that waits for the outcome itself")]
+    tokio::spawn(work)
+}
+
+/// Starts a write in the background.
+pub(super) fn writing(shard: &Arc<IndexShard>, operations: Vec<WriteOperation>) -> JoinHandle<Result<Vec<Result<WriteResult>>>> {
+    let (shard, parsed) = (shard.clone(), operations.into_iter().map(|operation| shard.parse_any(operation)).collect());
+    in_background(async move { shard.write(parsed, soon()).await })
+}
+
+/// Waits until `end` is locally durable, then lets pending tasks run as far as they can without the other copies.
+pub(super) async fn durable(shard: &IndexShard, end: i64) {
+    shard.inner.wait(soon(), "the log", |progress| progress.local >= SeqNo(end)).await.unwrap();
+    for _ in 0..10 {
+        tokio::task::yield_now().await;
+    }
+}
+
+async fn replica(place: &TestStore, primary_term: u64) -> Arc<IndexShard> {
+    let shard = IndexShard::create(place.open_shard(), HistoryId("history".into())).await.unwrap();
+    shard.activate_replica(PrimaryTerm(primary_term)).await.unwrap();
+    shard
+}
+
+/// Matches the translogs and reports the copy's local checkpoint to the primary.
+pub(super) async fn connect(primary: &IndexShard, copy: &str, shard: &IndexShard) -> SeqNo {
+    let primary_term = primary.primary_term().unwrap();
+    let history = primary.history();
+    shard.activate_replica(primary_term).await.unwrap();
+    let matched = shard.match_log(primary_term, &history.lineage, history.max_seq_no).await.unwrap();
+    primary.track_copy(&name(copy), matched);
+    matched
+}
+
+/// Replicates all of the primary's operations to the copy, reports the responses, then sends the resulting global checkpoint.
+pub(super) async fn pump(primary: &IndexShard, copy: &str, shard: &IndexShard) -> CopyProgress {
+    let primary_term = primary.primary_term().unwrap();
+    loop {
+        let previous = shard.history().max_seq_no;
+        let operations = primary.operations_for_copy(previous.next(), 1000).await.unwrap();
+        let done = operations.is_empty();
+        let global = primary.history().global_checkpoint;
+        let progress = shard.append_as_replica(primary_term, previous, operations, global, soon()).await.unwrap();
+        primary.update_copy_checkpoint(&name(copy), progress.local_checkpoint);
+        if done {
+            let global = primary.history().global_checkpoint;
+            return shard.append_as_replica(primary_term, previous, Vec::new(), global, soon()).await.unwrap();
+        }
+    }
+}
+
+async fn primary_with(place: &TestStore, others: &[&str]) -> Arc<IndexShard> {
+    let shard = IndexShard::create(place.open_shard(), HistoryId("history".into())).await.unwrap();
+    shard.activate_primary(PrimaryTerm(1), &names(others)).await.unwrap();
+    shard
+}
+
+#[tokio::test]
+async fn a_write_is_acknowledged_and_visible_only_once_every_in_sync_copy_has_it() {
+    let (here, there, third) = (TestStore::new(), TestStore::new(), TestStore::new());
+    let primary = primary_with(&here, &["b", "c"]).await;
+    assert_eq!(primary.copies_in_sync(), names(&["b", "c"]));
+    let (b, c) = (replica(&there, 1).await, replica(&third, 1).await);
+    connect(&primary, "b", &b).await;
+    connect(&primary, "c", &c).await;
+    let write = writing(&primary, vec![index("1", "a"), index("2", "a")]);
+    durable(&primary, 1).await;
+    pump(&primary, "b", &b).await;
+    primary.refresh().await.unwrap();
+    b.refresh().await.unwrap();
+    assert!(!write.is_finished() && primary.searchable("1").await.is_none() && b.searchable("1").await.is_none());
+    assert_eq!(b.history().global_checkpoint, SeqNo::NONE, "c has not got it");
+    pump(&primary, "c", &c).await;
+    assert_eq!(write.await.unwrap().unwrap().len(), 2);
+    pump(&primary, "b", &b).await;
+    for shard in [&primary, &b, &c] {
+        shard.refresh_at(SeqNo(1), soon()).await.unwrap();
+        assert_eq!(shard.searchable("2").await.unwrap().source, source("a"));
+    }
+    assert_eq!((b.history(), c.history()), (primary.history(), primary.history()));
+    let refused = b.write(vec![b.parse_any(index("3", "a"))], soon()).await.unwrap_err();
+    assert_eq!(refused, Error::ShardNotReady { reason: "[books][0] is not the active primary".into() });
+    let late = b.refresh_at(SeqNo(2), clock::now() + PATIENCE).await;
+    assert!(matches!(late, Err(Error::Timeout { .. })), "{late:?}");
+}
+
+#[tokio::test]
+async fn a_replica_refresh_waits_for_the_global_checkpoint_to_show_acknowledged_writes() {
+    let (here, there) = (TestStore::new(), TestStore::new());
+    let primary = primary_with(&here, &["b"]).await;
+    let b = replica(&there, 1).await;
+    connect(&primary, "b", &b).await;
+    let write = writing(&primary, vec![index("1", "a")]);
+    durable(&primary, 0).await;
+    let operations = primary.operations_for_copy(SeqNo(0), 1000).await.unwrap();
+    let progress = b.append_as_replica(PrimaryTerm(1), SeqNo::NONE, operations, SeqNo::NONE, soon()).await.unwrap();
+    primary.update_copy_checkpoint(&name("b"), progress.local_checkpoint);
+    write.await.unwrap().unwrap();
+    let early = b.refresh_acknowledged(clock::now() + PATIENCE).await;
+    assert!(matches!(early, Err(Error::Timeout { .. })), "{early:?}");
+    let (shown, _) = tokio::join!(b.refresh_acknowledged(soon()), pump(&primary, "b", &b));
+    shown.unwrap();
+    assert!(b.searchable("1").await.is_some());
+}
+
+#[tokio::test]
+async fn async_writes_are_acknowledged_once_every_in_sync_copy_has_written_them() {
+    let here = TestStore::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
+    let there = TestStore::new();
+    let primary = primary_with(&here, &["b"]).await;
+    let b = replica(&there, 1).await;
+    connect(&primary, "b", &b).await;
+    let write = writing(&primary, vec![index("1", "a")]);
+    primary.inner.wait(soon(), "the file", |progress| progress.written >= SeqNo(0)).await.unwrap();
+    tokio::task::yield_now().await;
+    assert!(!write.is_finished());
+    pump(&primary, "b", &b).await;
+    write.await.unwrap().unwrap();
+    assert_eq!(primary.stats().global_checkpoint, -1, "nothing is on the primary's disk yet");
+    primary.refresh_at(SeqNo(0), soon()).await.unwrap();
+    assert!(primary.searchable("1").await.is_some());
+}
+
+#[tokio::test]
+async fn a_new_primary_accepts_writes_at_once_but_hides_them_until_its_replicas_report() {
+    let (here, there) = (TestStore::new(), TestStore::new());
+    let old = primary_with(&here, &["b"]).await;
+    let b = replica(&there, 1).await;
+    connect(&old, "b", &b).await;
+    let acknowledged = writing(&old, vec![index("1", "a")]);
+    durable(&old, 0).await;
+    pump(&old, "b", &b).await;
+    acknowledged.await.unwrap().unwrap();
+    let unknown = writing(&old, vec![index("1", "b")]);
+    durable(&old, 1).await;
+    let last = old.operations_for_copy(SeqNo(1), 1000).await.unwrap();
+    b.append_as_replica(PrimaryTerm(1), SeqNo(0), last, SeqNo(0), soon()).await.unwrap();
+
+    let same = b.activate_primary(PrimaryTerm(1), &alone()).await;
+    assert!(matches!(same, Err(Error::IllegalState { .. })), "a promotion has a term of its own");
+    b.activate_primary(PrimaryTerm(2), &names(&["a"])).await.unwrap();
+    b.activate_primary(PrimaryTerm(2), &alone()).await.unwrap();
+    assert_eq!(b.copies_in_sync(), names(&["a"]), "once active, who counts is told one by one");
+    let written = writing(&b, vec![index("2", "c")]);
+    durable(&b, 2).await;
+    let patience = || clock::now() + PATIENCE;
+    for refused in [b.get("1", true, patience()).await.map(drop), b.wait_refreshed(SeqNo(0), patience()).await] {
+        let error = refused.unwrap_err();
+        assert_eq!((error.status(), error.is_retryable()), (503, true), "{error}");
+    }
+    let (reader, refresher) = (b.clone(), b.clone());
+    let reading = in_background(async move { reader.text("1").await });
+    let refreshing = in_background(async move { refresher.refresh().await });
+    tokio::task::yield_now().await;
+    assert!(!reading.is_finished() && !refreshing.is_finished() && !written.is_finished());
+
+    // The old primary learns of the new term. Its translog is a prefix of the new primary's, so its pending write is committed.
+    assert_eq!(connect(&b, "a", &old).await, SeqNo(1));
+    assert_eq!((reading.await.unwrap(), refreshing.await.unwrap()), (Some(source("b")), Ok(())));
+    assert!(!written.is_finished(), "the old primary does not have it yet");
+    pump(&b, "a", &old).await;
+    assert_eq!(written.await.unwrap().unwrap()[0].as_ref().unwrap().op_term, PrimaryTerm(2));
+    assert_eq!(unknown.await.unwrap().unwrap()[0].as_ref().unwrap().seq_no, SeqNo(1), "answered by the copy that is a replica by now");
+    assert_eq!(old.history(), b.history());
+}
+
+#[tokio::test]
+async fn a_cancelled_role_change_can_be_retried() {
+    let here = TestStore::new();
+    let shard = replica(&here, 1).await;
+    // Simulates an activation that was cancelled after recording the term but before changing the role.
+    shard.inner.log.note_term(PrimaryTerm(2));
+    assert!(matches!(shard.activate_replica(PrimaryTerm(1)).await, Err(Error::IllegalState { .. })));
+    shard.activate_replica(PrimaryTerm(2)).await.unwrap();
+    assert!(matches!(shard.activate_primary(PrimaryTerm(2), &alone()).await, Err(Error::IllegalState { .. })));
+}
+
+#[tokio::test]
+async fn a_deposed_primary_discards_operations_that_the_new_one_lacks() {
+    let (here, there) = (TestStore::new(), TestStore::new());
+    let old = primary_with(&here, &["b"]).await;
+    let b = replica(&there, 1).await;
+    connect(&old, "b", &b).await;
+    let undone = writing(&old, vec![index("1", "old")]);
+    durable(&old, 0).await;
+    b.activate_primary(PrimaryTerm(2), &names(&["a"])).await.unwrap();
+    let written = writing(&b, vec![index("1", "new")]);
+    let refused = b.append_as_replica(PrimaryTerm(1), SeqNo::NONE, Vec::new(), SeqNo(0), soon()).await.unwrap_err();
+    assert_eq!(refused, Error::IllegalState { reason: "[books][0] has seen primary term [2], it cannot act under [1]".into() });
+
+    old.activate_replica(PrimaryTerm(2)).await.unwrap();
+    assert!(matches!(old.activate_replica(PrimaryTerm(1)).await, Err(Error::IllegalState { .. })));
+    let operations = b.operations_for_copy(SeqNo(0), 1000).await.unwrap();
+    let early = old.append_as_replica(PrimaryTerm(2), SeqNo::NONE, operations, SeqNo(0), soon()).await;
+    assert!(matches!(early, Err(Error::ShardNotReady { .. })), "not before the logs were compared: {early:?}");
+    let global = old.append_as_replica(PrimaryTerm(2), SeqNo::NONE, Vec::new(), SeqNo(0), soon()).await;
+    assert!(global.is_err() && old.history().global_checkpoint == SeqNo::NONE, "nor is a global checkpoint taken");
+    assert!(!undone.is_finished());
+    assert_eq!(connect(&b, "a", &old).await, SeqNo::NONE);
+    let told = undone.await.unwrap().unwrap_err();
+    assert_eq!(told, Error::ShardNotReady { reason: "[books][0] is not the primary any more: [0] was undone".into() });
+    pump(&b, "a", &old).await;
+    written.await.unwrap().unwrap();
+    assert_eq!(old.text("1").await, Some(source("new")));
+    drop(old);
+    let again = here.try_reopen().await.unwrap();
+    assert_eq!((again.history().lineage, again.stats().max_seq_no), (b.history().lineage, 0));
+}
+
+#[tokio::test]
+async fn a_delayed_match_request_truncates_nothing() {
+    let (here, there) = (TestStore::new(), TestStore::new());
+    let leader = TestStore::new();
+    let leader = leader.primary().await;
+    leader.all((0..6).map(|id| index(&id.to_string(), "a")).collect()).await;
+    // On a follower, op terms come from the leader and do not identify the primary that sent the operations.
+    let primary = IndexShard::create(here.open_shard(), HistoryId("history".into())).await.unwrap();
+    primary.activate_follower(PrimaryTerm(7), &names(&["b"])).await.unwrap();
+    let b = replica(&there, 7).await;
+    let old = primary.history();
+    connect(&primary, "b", &b).await;
+    let (follower, operations) = (primary.clone(), leader.operations(SeqNo(0), usize::MAX).await.unwrap());
+    let following = in_background(async move { follower.append_replicated(operations, soon()).await });
+    durable(&primary, 5).await;
+    let operations = primary.operations_for_copy(SeqNo(0), usize::MAX).await.unwrap();
+    let answer = b.append_as_replica(PrimaryTerm(7), SeqNo::NONE, operations, SeqNo::NONE, soon()).await.unwrap();
+    assert_eq!(answer.local_checkpoint, SeqNo(5));
+    let matched = b.match_log(PrimaryTerm(7), &old.lineage, old.max_seq_no).await.unwrap();
+    assert_eq!((matched, b.stats().max_seq_no), (SeqNo(5), 5), "it has answered for them");
+    drop(b);
+    let b = there.try_reopen().await.unwrap();
+    b.activate_replica(PrimaryTerm(7)).await.unwrap();
+    assert_eq!(b.match_log(PrimaryTerm(7), &old.lineage, old.max_seq_no).await.unwrap(), SeqNo(5), "also in its next life");
+    primary.update_copy_checkpoint(&name("b"), SeqNo(5));
+    assert_eq!(following.await.unwrap().unwrap(), SeqNo(5));
+}
+
+#[tokio::test]
+async fn a_copy_reports_whether_it_has_more_than_its_primary_recovered() {
+    let (here, there) = (TestStore::new(), TestStore::new());
+    let primary = here.primary().await;
+    primary.all((0..4).map(|id| index(&id.to_string(), "a")).collect()).await;
+    let b = replica(&there, 1).await;
+    connect(&primary, "b", &b).await;
+    pump(&primary, "b", &b).await;
+    let lineage = primary.history().lineage;
+    // (`recovered_max_seq_no`, primary term, expected). After a match under a term, extra operations came from that term's primary.
+    for (began, primary_term, more) in [(1, 2, true), (3, 2, false), (i64::MAX, 2, false), (1, 1, false)] {
+        assert_eq!(b.has_more_than(PrimaryTerm(primary_term), &lineage, SeqNo(began)), more, "[{began}] under [{primary_term}]");
+    }
+}
+
+#[tokio::test]
+async fn a_replica_accepts_only_contiguous_operations() {
+    let (here, there) = (TestStore::new(), TestStore::new());
+    let primary = here.primary().await;
+    for text in ["a", "b", "c", "d"] {
+        primary.one(index("1", text)).await.unwrap();
+    }
+    let b = replica(&there, 1).await;
+    connect(&primary, "b", &b).await;
+    let all = primary.operations_for_copy(SeqNo(0), usize::MAX).await.unwrap();
+    let send = async |from: usize, to: usize, global: i64| {
+        let previous = SeqNo(from as i64 - 1);
+        b.append_as_replica(PrimaryTerm(1), previous, all[from..to].to_vec(), SeqNo(global), soon()).await
+    };
+    assert!(matches!(send(1, 2, -1).await, Err(Error::IllegalState { .. })), "a gap");
+    let astray = b.append_as_replica(PrimaryTerm(1), SeqNo(0), all[..1].to_vec(), SeqNo::NONE, soon()).await;
+    assert!(matches!(astray, Err(Error::IllegalState { .. })), "not where it says");
+    assert_eq!(send(0, 2, 3).await.unwrap().local_checkpoint, SeqNo(1));
+    assert_eq!(b.history().global_checkpoint, SeqNo(1), "it vouches for what it has");
+    assert_eq!(send(0, 2, 0).await.unwrap().local_checkpoint, SeqNo(1), "a range comes twice");
+    assert_eq!(b.history().global_checkpoint, SeqNo(1));
+    assert_eq!(send(1, 4, 1).await.unwrap().local_checkpoint, SeqNo(3), "a range overlaps");
+    let other = LoggedOperation { op_term: PrimaryTerm(9), ..all[3].clone() };
+    let differs = b.append_as_replica(PrimaryTerm(1), SeqNo(2), vec![other], SeqNo(3), soon()).await;
+    assert!(matches!(differs, Err(Error::HistoryMismatch { seq_no: 3, .. })), "{differs:?}");
+    let higher = b.append_as_replica(PrimaryTerm(2), SeqNo(3), Vec::new(), SeqNo(3), soon()).await;
+    assert!(matches!(higher, Err(Error::ShardNotReady { .. })), "{higher:?}");
+    assert_eq!(b.stats().max_seq_no, 3);
+    let progress = pump(&primary, "b", &b).await;
+    b.refresh_at(SeqNo(3), soon()).await.unwrap();
+    assert_eq!((progress.local_checkpoint, b.searchable("1").await.unwrap().version), (SeqNo(3), 4));
+    b.flush().await.unwrap();
+    drop(b);
+    let b = there.try_reopen().await.unwrap();
+    assert_eq!((b.history().global_checkpoint, b.searchable("1").await.unwrap().version), (SeqNo(3), 4));
+}
+
+#[tokio::test]
+async fn a_replica_waits_for_the_mapping_that_operations_need() {
+    let (here, there) = (TestStore::new(), TestStore::new());
+    let primary = here.primary().await;
+    let b = replica(&there, 1).await;
+    connect(&primary, "b", &b).await;
+    let parsed = primary.parse(index("1", "a")).unwrap();
+    let update = parsed.dynamic_update().cloned().unwrap();
+    let mapping = Arc::new(primary.mapping().merge(&update, &MappingRules::from_settings(&Settings::new())).unwrap());
+    primary.set_mapping(mapping.clone());
+    let parsed = primary.parse(parsed.into_operation()).unwrap();
+    primary.write(vec![parsed], soon()).await.unwrap();
+    let operations = primary.operations_for_copy(SeqNo(0), usize::MAX).await.unwrap();
+    let early = b.append_as_replica(PrimaryTerm(1), SeqNo::NONE, operations.clone(), SeqNo(0), clock::now() + PATIENCE).await;
+    assert!(matches!(early, Err(Error::ShardNotReady { .. })), "{early:?}");
+    assert_eq!(b.stats().max_seq_no, -1);
+    let copy = b.clone();
+    let waiting = in_background(async move { copy.append_as_replica(PrimaryTerm(1), SeqNo::NONE, operations, SeqNo(0), soon()).await });
+    tokio::task::yield_now().await;
+    b.set_mapping(mapping);
+    assert_eq!(waiting.await.unwrap().unwrap().local_checkpoint, SeqNo(0));
+}
+
+#[tokio::test]
+async fn a_replica_accepts_operations_even_when_its_memory_is_full() {
+    let (here, there) = (TestStore::new(), TestStore::new());
+    let primary = here.primary().await;
+    primary.all((0..40).map(|id| index(&id.to_string(), &"x".repeat(100))).collect()).await;
+    let open = OpenShard { buffer: IndexBuffer::new(1000), ..there.open_shard() };
+    let b = IndexShard::create(open, HistoryId("history".into())).await.unwrap();
+    connect(&primary, "b", &b).await;
+    let operations = primary.operations_for_copy(SeqNo(0), usize::MAX).await.unwrap();
+    for operation in operations {
+        let previous = SeqNo(operation.seq_no.0 - 1);
+        b.append_as_replica(PrimaryTerm(1), previous, vec![operation], previous, soon()).await.unwrap();
+    }
+    pump(&primary, "b", &b).await;
+    b.refresh_at(SeqNo(39), soon()).await.unwrap();
+    assert_eq!(b.stats().docs, 40);
+}
+
+/// Returns the result of `wait_for_operations_or_checkpoint`, and panics if nothing wakes it long before its timeout.
+async fn news(shard: &IndexShard, end: i64, global: i64) -> (i64, i64) {
+    let waiting = shard.wait_for_operations_or_checkpoint(SeqNo(end), SeqNo(global), Duration::from_secs(300));
+    let (end, global) = clock::timeout(Duration::from_secs(20), waiting).await.expect("nothing came");
+    (end.0, global.0)
+}
+
+#[tokio::test]
+async fn replication_wakes_on_a_new_operation_without_waiting_for_its_sync() {
+    let place = TestStore::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
+    let shard = primary_with(&place, &["b"]).await;
+    assert_eq!(
+        shard.wait_for_operations_or_checkpoint(SeqNo::NONE, SeqNo::NONE, PATIENCE).await,
+        (SeqNo::NONE, SeqNo::NONE),
+        "there are none"
+    );
+    let waiter = shard.clone();
+    let waiting = in_background(async move { news(&waiter, -1, -1).await });
+    tokio::task::yield_now().await;
+    let write = writing(&shard, vec![index("1", "a")]);
+    assert_eq!(waiting.await.unwrap(), (0, -1));
+    assert_eq!(shard.operations_for_copy(SeqNo(0), 1000).await.unwrap().len(), 1);
+    assert_eq!(shard.operations_for_copy(SeqNo(1), 1000).await.unwrap(), []);
+    assert_eq!(shard.stats().local_checkpoint, -1);
+    let waiter = shard.clone();
+    let waiting = in_background(async move { news(&waiter, 0, -1).await });
+    tokio::task::yield_now().await;
+    shard.update_copy_checkpoint(&name("b"), SeqNo(7));
+    shard.refresh().await.unwrap();
+    assert_eq!(waiting.await.unwrap(), (0, 0), "a copy has no more than there is");
+    write.await.unwrap().unwrap();
+    let waiter = shard.clone();
+    let waiting = in_background(async move { news(&waiter, 0, 0).await });
+    tokio::task::yield_now().await;
+    shard.close().await.unwrap();
+    assert_eq!(waiting.await.unwrap(), (0, 0), "nobody waits for a closed shard");
+}
+
+#[tokio::test]
+async fn a_joining_copy_stays_in_sync_only_if_it_catches_up() {
+    let (here, there) = (TestStore::new(), TestStore::new());
+    let primary = here.primary().await;
+    primary.one(index("1", "a")).await.unwrap();
+    assert!(!primary.bring_in_sync(&name("stranger"), PATIENCE).await);
+    let b = replica(&there, 1).await;
+    let matched = connect(&primary, "b", &b).await;
+    assert_eq!(matched, SeqNo::NONE);
+    assert!(!primary.bring_in_sync(&name("b"), PATIENCE).await, "nothing came");
+    assert_eq!(primary.copies_in_sync(), alone());
+    assert!(clock::timeout(PATIENCE, primary.bring_in_sync(&name("b"), Duration::from_secs(30))).await.is_none());
+    assert_eq!(primary.copies_in_sync(), alone(), "nobody waits for it any more");
+    primary.one(index("2", "a")).await.unwrap();
+
+    let (joining, shard) = (primary.clone(), primary.clone());
+    let joining = in_background(async move { joining.bring_in_sync(&name("b"), Duration::from_secs(30)).await });
+    tokio::task::yield_now().await;
+    let write = writing(&shard, vec![index("3", "a")]);
+    durable(&primary, 2).await;
+    assert!(!write.is_finished() && !joining.is_finished(), "the global checkpoint stands still, the log goes on");
+    pump(&primary, "b", &b).await;
+    assert!(joining.await.unwrap());
+    write.await.unwrap().unwrap();
+    assert_eq!(primary.copies_in_sync(), names(&["b"]));
+    let write = writing(&primary, vec![index("4", "a")]);
+    durable(&primary, 3).await;
+    assert!(primary.bring_in_sync(&name("b"), PATIENCE).await, "a copy that counts is behind at times and goes on counting");
+    primary.remove_copy(&name("b"));
+    write.await.unwrap().unwrap();
+    assert_eq!(primary.copies_in_sync(), alone());
+}
+
+#[tokio::test]
+async fn copies_learn_of_a_fork_when_they_are_matched() {
+    let (here, there) = (TestStore::new(), TestStore::new());
+    let leader = TestStore::new();
+    let leader = leader.primary().await;
+    leader.all(vec![index("1", "a"), index("2", "a")]).await;
+    let primary = IndexShard::create(here.open_shard(), HistoryId("history".into())).await.unwrap();
+    primary.activate_follower(PrimaryTerm(7), &names(&["b"])).await.unwrap();
+    let b = replica(&there, 7).await;
+    connect(&primary, "b", &b).await;
+    let (follower, operations) = (primary.clone(), leader.operations(SeqNo(0), usize::MAX).await.unwrap());
+    let following = in_background(async move { follower.append_replicated(operations, soon()).await });
+    durable(&primary, 1).await;
+    let opening = primary.clone();
+    let opening = in_background(async move { opening.open_for_writes(HistoryId("own".into()), PrimaryTerm(1000), &names(&["b"])).await });
+    tokio::task::yield_now().await;
+    assert!(!opening.is_finished(), "the copy has not got everything");
+    let operations = primary.operations_for_copy(SeqNo(0), usize::MAX).await.unwrap();
+    b.append_as_replica(PrimaryTerm(7), SeqNo::NONE, operations, SeqNo::NONE, soon()).await.unwrap();
+    primary.update_copy_checkpoint(&name("b"), SeqNo(1));
+    opening.await.unwrap().unwrap();
+    following.await.unwrap().unwrap();
+    assert_eq!(b.history().history, HistoryId("history".into()));
+    assert_eq!(connect(&primary, "b", &b).await, SeqNo(1));
+    let write = writing(&primary, vec![index("1", "own")]);
+    durable(&primary, 2).await;
+    pump(&primary, "b", &b).await;
+    write.await.unwrap().unwrap();
+    assert_eq!(b.history(), primary.history());
+    assert_eq!(b.history().lineage.forks, [Fork { parent: HistoryId("history".into()), fork: SeqNo(1) }]);
+    drop(b);
+    assert_eq!(there.try_reopen().await.unwrap().history().lineage, primary.history().lineage);
+    let elsewhere = TestStore::new();
+    let stranger = IndexShard::create(elsewhere.open_shard(), HistoryId("other".into())).await.unwrap();
+    stranger.activate_replica(PrimaryTerm(1000)).await.unwrap();
+    let history = primary.history();
+    let nothing = stranger.match_log(PrimaryTerm(1000), &history.lineage, history.max_seq_no).await;
+    assert!(matches!(nothing, Err(Error::HistoryMismatch { .. })), "{nothing:?}");
+}
+
+#[tokio::test]
+async fn a_replica_retains_history_for_the_leases_of_the_primary() {
+    let keep = |place: TestStore| place.with("index.gc_deletes", "0s").with("index.soft_deletes.retention_lease.period", "0s");
+    let (here, there) = (TestStore::new().with("index.gc_deletes", "0s"), keep(TestStore::new()));
+    let primary = here.primary().await;
+    let b = replica(&there, 1).await;
+    connect(&primary, "b", &b).await;
+    let before = primary.leases_version();
+    primary.add_lease("follower", SeqNo(2), "ccr").await.unwrap();
+    assert!(primary.leases_version() > before);
+    let granted = primary.leases_version();
+    assert!(primary.add_lease("follower", SeqNo(2), "ccr").await.is_err());
+    assert_eq!(primary.leases_version(), granted + 1, "an attempt that failed counts as well");
+    b.replace_leases(primary.leases()).await.unwrap();
+    let refused = primary.replace_leases(Vec::new()).await;
+    assert!(matches!(refused, Err(Error::IllegalState { .. })), "{refused:?}");
+    for id in 0..4 {
+        primary.one(index(&id.to_string(), "a")).await.unwrap();
+        pump(&primary, "b", &b).await;
+        b.flush().await.unwrap();
+    }
+    assert_eq!(b.history().lowest_retained, SeqNo(2));
+    assert_eq!(b.leases(), primary.leases(), "a replica ends none, however old");
+    drop(b);
+    let b = there.try_reopen().await.unwrap();
+    b.activate_replica(PrimaryTerm(1)).await.unwrap();
+    b.flush().await.unwrap();
+    assert_eq!((b.leases(), b.operations(SeqNo(2), usize::MAX).await.unwrap().len()), (primary.leases(), 2));
+    primary.remove_lease("follower").await.unwrap();
+    b.replace_leases(primary.leases()).await.unwrap();
+    b.trim_history().await.unwrap();
+    assert_eq!((b.leases(), b.history().lowest_retained), (Vec::new(), SeqNo(4)));
+    let too_low = RetentionLease { id: "late".into(), retaining_seq_no: SeqNo(1), timestamp: 0, source: "ccr".into() };
+    let missing = b.replace_leases(vec![too_low.clone()]).await.unwrap_err();
+    assert_eq!((missing, b.leases()), (Error::HistoryNotAvailable { from: 1, lowest: 4 }, vec![too_low]));
+}
+
+#[tokio::test]
+async fn the_primary_retains_the_operations_that_a_joining_copy_needs() {
+    let place = TestStore::new().with("index.gc_deletes", "0s");
+    let primary = place.primary().await;
+    for id in 0..6 {
+        primary.one(index(&id.to_string(), "a")).await.unwrap();
+        primary.flush().await.unwrap();
+        if id == 1 {
+            primary.track_copy(&name("b"), SeqNo(1));
+        }
+    }
+    assert_eq!(primary.history().lowest_retained, SeqNo(2));
+    for _ in ["from memory", "from files"] {
+        let gone = primary.operations_for_copy(SeqNo(1), 1000).await.unwrap_err();
+        assert_eq!(gone, Error::HistoryNotAvailable { from: 1, lowest: 2 });
+        assert_eq!(primary.operations_for_copy(SeqNo(2), usize::MAX).await.unwrap().len(), 4);
+        primary.inner.log.shrink_tail(0);
+    }
+    primary.remove_copy(&name("b"));
+    primary.trim_history().await.unwrap();
+    assert_eq!(primary.history().lowest_retained, SeqNo(6));
+}
+
+#[tokio::test]
+async fn a_new_primary_refreshes_inherited_operations_once_committed_whatever_the_refresh_interval() {
+    let place = TestStore::new().with("index.refresh_interval", "-1");
+    let shard = primary_with(&place, &["b"]).await;
+    let write = writing(&shard, vec![index("1", "a")]);
+    assert_eq!(shard.wait_for_operations_or_checkpoint(SeqNo::NONE, SeqNo::NONE, PATIENCE).await.0, SeqNo(0));
+    shard.close().await.unwrap();
+    assert!(write.await.unwrap().is_err());
+    drop(shard);
+
+    let shard = place.try_reopen().await.unwrap();
+    shard.activate_primary(PrimaryTerm(2), &names(&["b"])).await.unwrap();
+    assert_eq!(shard.stats().refreshed_checkpoint, -1, "another copy may not have it");
+    shard.update_copy_checkpoint(&name("b"), SeqNo(0));
+    shard.inner.wait(soon(), "a refresh", |progress| progress.refreshed == SeqNo(0)).await.unwrap();
+}

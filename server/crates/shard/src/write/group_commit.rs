@@ -1,0 +1,145 @@
+//! Group commit of the translog: one sync serves every write that arrived during the previous sync.
+//!
+//! The loop runs only while there is something to write.
+
+use crate::{Inner, RETRY_PAUSE, SELF};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+use tandem_common::env::clock::{self, Instant};
+use tandem_common::{Error, Result, blocking};
+
+/// The translog is idle after this long without a write.
+const QUIET_PAUSE: Duration = Duration::from_millis(20);
+
+impl Inner {
+    /// Wakes the group commit loop, or starts it if it is not running.
+    pub(crate) fn wake_log(self: &Arc<Self>) {
+        self.work.log_wake.notify_one();
+        if !self.stopped() && !self.work.log_running.swap(true, Ordering::AcqRel) {
+            self.tasks.spawn("shard-log", run_log(self.clone()));
+        }
+    }
+
+    /// Runs one group commit. Returns whether written data is still unsynced.
+    async fn commit_log(self: &Arc<Self>) -> Result<bool> {
+        let settings = self.settings.load_full();
+        let now = clock::now();
+        let due = now >= self.work.times.lock().synced + settings.sync_interval;
+        // Always clear the flag; otherwise it would keep the loop spinning.
+        let wanted = self.work.sync_wanted.swap(false, Ordering::AcqRel);
+        let sync = !settings.asynchronous || due || wanted;
+        let owned = self.clone();
+        let committed = self.syncs.run(move || owned.log.commit(sync, settings.generation_threshold_bytes)).await;
+        let committed = committed?;
+        self.note_space(committed.full, &self.work.log_full);
+        if sync {
+            self.work.times.lock().synced = now;
+        }
+        let checkpoints = committed.durable.map(|durable| {
+            let mut tracker = self.tracker.lock();
+            // Check under the tracker lock: a truncation first cuts the translog, then lowers the local checkpoint under this lock.
+            let valid = self.log.cuts() == committed.cuts;
+            let global = if valid { tracker.update_local_checkpoint(SELF, durable) } else { tracker.global_checkpoint() };
+            let confirmed = tracker.confirmed_checkpoint();
+            drop(tracker);
+            self.log.set_global_checkpoint(global);
+            (global, confirmed)
+        });
+        self.progress.send_modify(|progress| {
+            if progress.cuts != committed.cuts {
+                return;
+            }
+            progress.written = progress.written.max(committed.written);
+            progress.local = progress.local.max(committed.durable.unwrap_or(progress.local));
+            if let Some((global, confirmed)) = checkpoints {
+                if global > progress.global {
+                    self.buffer.events().count_checkpoint();
+                    progress.global = global;
+                }
+                progress.confirmed = progress.confirmed.max(confirmed);
+            }
+        });
+        if checkpoints.is_some() {
+            self.wake_index();
+            self.work.news.notify_waiters();
+        }
+        if committed.full {
+            // Keep the sync request, since the queued operations are still not durable.
+            self.work.sync_wanted.store(sync, Ordering::Release);
+            return Err(Error::DiskFull { reason: format!("{} has no space for its log", self.shard) });
+        }
+        Ok(committed.durable.is_none())
+    }
+
+    /// Waits briefly for more work and returns whether any arrived. A client that writes sequentially then finds the loop still running,
+    /// and its next operation is not delayed by an idle mark.
+    async fn more_to_log(&self) -> bool {
+        let until = clock::now() + QUIET_PAUSE;
+        loop {
+            if self.log.has_pending() || self.work.sync_wanted.load(Ordering::Acquire) {
+                return true;
+            }
+            let left = until.saturating_duration_since(clock::now());
+            if self.stopped() || clock::timeout(left, self.work.log_wake.notified()).await.is_none() {
+                return false;
+            }
+        }
+    }
+
+    /// Waits until all operations now in the translog are locally durable. If this is the only in-sync copy, they are then committed.
+    pub(crate) async fn sync_log(self: &Arc<Self>, deadline: Instant) -> Result<()> {
+        let cuts = self.log.cuts();
+        let end = self.log.max_seq_no();
+        if self.progress.borrow().local < end {
+            // Commit directly, because this also runs during node shutdown, after the loop has ended.
+            self.work.sync_wanted.store(true, Ordering::Release);
+            self.commit_log().await.inspect_err(|error| {
+                self.judge(error);
+                self.wake_log();
+            })?;
+        }
+        self.wait(deadline, "the log", |progress| progress.cuts > cuts || progress.local >= end).await
+    }
+}
+
+async fn run_log(inner: Arc<Inner>) {
+    loop {
+        let open = match inner.commit_log().await {
+            Ok(open) => open,
+            Err(Error::DiskFull { .. }) if !inner.stopped() => {
+                clock::sleep(RETRY_PAUSE).await;
+                continue;
+            }
+            Err(error) => return inner.judge(&error),
+        };
+        if inner.log.has_pending() {
+            continue;
+        }
+        if open && inner.stopped() {
+            return;
+        }
+        if open {
+            let due = inner.work.times.lock().synced + inner.settings.load().sync_interval;
+            let left = due.saturating_duration_since(clock::now());
+            // Wait for more work or for the sync interval; the next iteration handles both.
+            clock::timeout(left, inner.work.log_wake.notified()).await;
+            continue;
+        }
+        if inner.more_to_log().await {
+            continue;
+        }
+        let owned = inner.clone();
+        if let Err(error) = blocking::run(move || owned.log.mark_quiet()).await {
+            return inner.judge(&error);
+        }
+        if inner.stopped() {
+            return;
+        }
+        inner.work.log_running.store(false, Ordering::Release);
+        let more = inner.log.has_pending() || inner.work.sync_wanted.swap(false, Ordering::AcqRel);
+        if !more || inner.work.log_running.swap(true, Ordering::AcqRel) {
+            return;
+        }
+    }
+}

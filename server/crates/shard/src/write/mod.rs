@@ -1,0 +1,5 @@
+//! The write path of a primary: check conditions, assign sequence numbers, append to the translog, sync.
+
+mod group_commit;
+pub(crate) mod operation_ids;
+pub(crate) mod sequencer;

@@ -1,0 +1,331 @@
+//! Shard allocation and rebalancing.
+//!
+//! - *What it is*: [`allocate`], a pure function that runs while a command is applied.
+//! - *Types to know*: [`ShardRouting`], `routing_nodes::RoutingNodes`, the [`deciders`].
+//! - **Invariants**: no clock, randomness or I/O, and integer weights. Two copies of a shard never share a node. Only an in-sync copy
+//!   becomes the primary, unless the shard is new. A relocating copy serves until its target has started.
+//! - *How it fails*: a copy that no node accepts stays unassigned.
+//! - *How it is tested*: by comparing the state before and after.
+
+pub(crate) mod balance;
+pub mod deciders;
+pub(crate) mod describe;
+pub mod explain;
+pub(crate) mod filters;
+pub(crate) mod routing_nodes;
+pub(crate) mod rules;
+#[cfg(test)]
+mod tests;
+pub mod watermarks;
+
+use crate::facts::Facts;
+use crate::{AllocationAttempt, ClusterState, CopyState, IndexMetadata, ShardRouting, Unassigned, UnassignedReason};
+use deciders::{Verdict, may_allocate};
+use routing_nodes::{NodeView, RoutingNodes, Subject};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tandem_common::planted::{self, Bug};
+use tandem_common::{AllocationId, IndexUuid, NodeId, PrimaryTerm};
+
+/// After this many failures, a replica's previous node is no longer preferred.
+const HOME_ATTEMPTS: u32 = 3;
+/// The delay before a copy that exhausted its retries is tried again, in milliseconds.
+const GIVEN_UP_MILLIS: i64 = 15_000;
+
+/// The shards whose unassigned copies are considered. Shards with throttled copies are considered in every scope.
+#[derive(Clone, Copy, Debug)]
+pub enum Scope<'a> {
+    /// Every shard.
+    All,
+    /// The shards of an index.
+    Index(&'a IndexUuid),
+    /// One shard.
+    Shard(&'a IndexUuid, u32),
+}
+
+impl Scope<'_> {
+    fn has(self, index: &IndexUuid, shard: u32) -> bool {
+        match self {
+            Scope::All => true,
+            Scope::Index(uuid) => uuid == index,
+            Scope::Shard(uuid, number) => uuid == index && number == shard,
+        }
+    }
+}
+
+/// Assigns a primary to each shard in `scope` that has an eligible copy, and assigns replicas once their primary has started. Then moves
+/// copies off nodes where they may not remain, and rebalances.
+///
+/// Every node runs this as it applies commands, so unaffected shards must be cheap to skip.
+pub fn allocate(state: &mut ClusterState, facts: &mut Facts, scope: Scope<'_>) {
+    let mut routing_nodes = RoutingNodes::of(state);
+    if routing_nodes.relocating > 0 && drop_lost_targets(state) {
+        routing_nodes = RoutingNodes::of(state);
+    }
+    let waiting = if routing_nodes.unassigned.copies > 0 { waiting(state, scope) } else { Vec::new() };
+    // Relocation decisions need the counts from after the assignments below.
+    let mut afterwards = routing_nodes.clone();
+    for (uuid, numbers) in &waiting {
+        let Some(index) = state.index_by_uuid(uuid).cloned() else { continue };
+        let Some(mut shared) = state.routing.remove(uuid) else { continue };
+        afterwards.count(&shared, true, -1);
+        let routing = Arc::make_mut(&mut shared);
+        let mut of_index = RoutingNodes::of_index(&routing.shards);
+        for number in numbers.iter().copied() {
+            let Some(copies) = routing.shards.get_mut(number as usize) else { continue };
+            let mut allocation = Allocation {
+                index: &index,
+                number,
+                copies,
+                routing_nodes: &mut routing_nodes,
+                of_index: &mut of_index,
+                facts: &mut *facts,
+            };
+            if let Some(primary_term) = allocation.run()
+                && let Some(shard) = state.indices.get_mut(&index.name).and_then(|i| Arc::make_mut(i).shards.get_mut(number as usize))
+            {
+                shard.primary_term = primary_term;
+            }
+        }
+        afterwards.count(&shared, true, 1);
+        state.routing.insert(uuid.clone(), shared);
+    }
+    let mut routing_nodes = afterwards;
+    debug_assert_eq!(routing_nodes, RoutingNodes::of(state), "the routing_nodes is what the state says");
+    balance::move_away(state, &mut routing_nodes, facts);
+    balance::rebalance(state, &mut routing_nodes, facts);
+}
+
+/// Returns the shards with unassigned copies to consider, sorted by index name.
+fn waiting(state: &ClusterState, scope: Scope<'_>) -> Vec<(IndexUuid, Vec<u32>)> {
+    let mut found: Vec<(&Arc<IndexMetadata>, Vec<u32>)> = Vec::new();
+    for (uuid, routing) in &state.routing {
+        let numbers = (0u32..).zip(&routing.shards).filter(|(number, copies)| {
+            copies.iter().any(|copy| !copy.is_assigned()) && (scope.has(uuid, *number) || copies.iter().any(ShardRouting::is_throttled))
+        });
+        let numbers: Vec<u32> = numbers.map(|(number, _)| number).collect();
+        if numbers.is_empty() {
+            continue;
+        }
+        found.extend(state.index_by_uuid(uuid).filter(|index| state.allocates(index)).map(|index| (index, numbers)));
+    }
+    found.sort_by(|(one, _), (other, _)| one.name.cmp(&other.name));
+    found.into_iter().map(|(index, numbers)| (index.uuid.clone(), numbers)).collect()
+}
+
+/// Removes relocation targets whose source is no longer started, since they may have to recover from a different primary. Returns whether
+/// any was removed.
+fn drop_lost_targets(state: &mut ClusterState) -> bool {
+    let mut found = false;
+    let is_lost = |copy: &ShardRouting, copies: &[ShardRouting]| copy.is_target() && copy.source_in(copies).is_none();
+    for routing in state.routing.values_mut() {
+        if !routing.shards.iter().any(|copies| copies.iter().any(|copy| is_lost(copy, copies))) {
+            continue;
+        }
+        found = true;
+        for copies in &mut Arc::make_mut(routing).shards {
+            *copies = copies.iter().filter(|copy| !is_lost(copy, copies)).cloned().collect();
+        }
+    }
+    found
+}
+
+/// Assigns the copies of one shard to nodes.
+struct Allocation<'a> {
+    index: &'a IndexMetadata,
+    number: u32,
+    copies: &'a mut Vec<ShardRouting>,
+    routing_nodes: &'a mut RoutingNodes,
+    of_index: &'a mut BTreeMap<NodeId, usize>,
+    facts: &'a mut Facts,
+}
+
+impl Allocation<'_> {
+    /// Returns the new primary term if a started replica was promoted.
+    fn run(&mut self) -> Option<PrimaryTerm> {
+        let mut promoted = None;
+        if !self.copies.iter().any(|copy| copy.primary && copy.is_assigned()) {
+            promoted = self.choose_primary();
+        }
+        if !self.copies.iter().any(|copy| copy.primary && copy.is_assigned()) {
+            self.unassign_initializing_replicas();
+        }
+        if self.copies.iter().any(|copy| copy.primary && copy.is_started()) {
+            for position in 0..self.copies.len() {
+                self.place_replica(position);
+            }
+        }
+        promoted
+    }
+
+    /// Unassigns initializing replicas, which cannot recover without a primary. This frees their nodes for a manually allocated primary.
+    fn unassign_initializing_replicas(&mut self) {
+        for copy in self.copies.iter_mut().filter(|copy| copy.state == CopyState::Initializing) {
+            let why = Unassigned::new(UnassignedReason::PrimaryFailed, self.facts.at_millis);
+            copy.unassign(Unassigned { details: "primary failed while replica initializing".into(), ..why });
+        }
+    }
+
+    fn is_in_sync(&self, copy: &ShardRouting) -> bool {
+        let shard = self.index.shards.get(self.number as usize);
+        let counts = |id: &AllocationId| shard.is_some_and(|shard| shard.in_sync.contains(id)) || planted::is(Bug::StaleCopyPromoted);
+        copy.allocation_id.as_ref().is_some_and(counts)
+    }
+
+    fn choose_primary(&mut self) -> Option<PrimaryTerm> {
+        let shard = self.index.shards.get(self.number as usize)?;
+        // Every in-sync copy holds all acknowledged writes. Prefer a started one, which can serve at once.
+        if let Some(position) = self.copies.iter().position(|copy| copy.is_started() && self.is_in_sync(copy)) {
+            self.make_primary(position);
+            return Some(PrimaryTerm(shard.primary_term.0 + 1));
+        }
+        let coming = |copy: &ShardRouting| copy.state == CopyState::Initializing && self.is_in_sync(copy);
+        if let Some(position) = self.copies.iter().position(coming) {
+            self.make_primary(position);
+            return None;
+        }
+        let homes: Vec<(usize, NodeId)> = (0..self.copies.len())
+            .filter(|position| self.is_in_sync(&self.copies[*position]))
+            .filter_map(|position| Some((position, self.home_of(&self.copies[position])?)))
+            .collect();
+        // Prefer the previous primary.
+        if let Some((position, home)) = homes.into_iter().max_by_key(|(position, _)| self.copies[*position].primary) {
+            self.make_primary(position);
+            // The data is only on that node, so only the retry limit and throttling can block the assignment.
+            match self.verdict(position, &home) {
+                Verdict::Throttle => self.note(position, AllocationAttempt::Throttled),
+                _ => {
+                    let id = self.copies[position].allocation_id.clone()?;
+                    self.place(position, home, id);
+                }
+            }
+            return None;
+        }
+        let position = self.copies.iter().position(|copy| copy.primary)?;
+        if !shard.in_sync.is_empty() {
+            self.note(position, AllocationAttempt::NoData);
+            return None;
+        }
+        match self.lightest(position) {
+            (Verdict::Yes, Some(node)) => {
+                let id = self.facts.allocation_id();
+                self.place(position, node, id);
+            }
+            (Verdict::Throttle, _) => self.note(position, AllocationAttempt::Throttled),
+            _ => self.note(position, AllocationAttempt::Refused),
+        }
+        None
+    }
+
+    /// Returns an unassigned copy's previous node, if the copy has retries left and the node is a member with no other copy of the shard.
+    fn home_of(&self, copy: &ShardRouting) -> Option<NodeId> {
+        let max = deciders::attempts_max(self.index);
+        let why = copy.unassigned.as_ref().filter(|why| !copy.is_assigned() && why.failed_attempts < max)?;
+        let holds_one = |node: &NodeId| self.copies.iter().any(|copy| copy.node.as_ref() == Some(node));
+        why.last_node.clone().filter(|node| self.routing_nodes.nodes.contains_key(node) && !holds_one(node))
+    }
+
+    fn verdict(&self, position: usize, node: &NodeId) -> Verdict {
+        let (Some(copy), Some(view)) = (self.copies.get(position), self.routing_nodes.nodes.get(node)) else { return Verdict::No };
+        may_allocate(self.routing_nodes, &self.subject(copy), view)
+    }
+
+    fn subject<'b>(&'b self, copy: &'b ShardRouting) -> Subject<'b> {
+        Subject { index: self.index, shard: self.number, copies: self.copies, copy, of_index: self.of_index, by_hand: false }
+    }
+
+    /// Returns the lightest node that accepts or only throttles the copy. The node where the copy last failed is tried last.
+    fn lightest(&self, position: usize) -> (Verdict, Option<NodeId>) {
+        let Some(copy) = self.copies.get(position) else { return (Verdict::No, None) };
+        let subject = self.subject(copy);
+        let mut nodes: Vec<&NodeView> = self.routing_nodes.nodes.values().collect();
+        let failed_at = copy.unassigned.as_ref().filter(|why| why.failed_attempts > 0).and_then(|why| why.last_node.as_ref());
+        nodes.sort_by_key(|view| (failed_at == Some(&view.node.id), balance::weight(view, self.of_index)));
+        let verdicts = nodes.into_iter().map(|view| (may_allocate(self.routing_nodes, &subject, view), Some(view.node.id.clone())));
+        verdicts.into_iter().find(|(verdict, _)| *verdict != Verdict::No).unwrap_or((Verdict::No, None))
+    }
+
+    fn make_primary(&mut self, chosen: usize) {
+        for (position, copy) in self.copies.iter_mut().enumerate() {
+            copy.primary = position == chosen;
+        }
+    }
+
+    fn place_replica(&mut self, position: usize) {
+        let copy = &self.copies[position];
+        if copy.is_assigned() || copy.primary {
+            return;
+        }
+        let tried = copy.unassigned.as_ref().map_or(0, |why| why.failed_attempts);
+        // The data on the previous node is worth a few attempts, but not all of them: the disk may be full or broken.
+        let home = self.home_of(copy).filter(|_| tried < HOME_ATTEMPTS);
+        // The delay ends when the node rejoins, even if it now holds another copy.
+        let away = |why: &&Unassigned| why.last_node.as_ref().is_none_or(|node| !self.routing_nodes.nodes.contains_key(node));
+        let delayed = copy.unassigned.as_ref().filter(away).and_then(|why| why.delayed_until);
+        if delayed.is_some_and(|until| until > self.facts.at_millis) && home.is_none() {
+            return;
+        }
+        if let Some(home) = home {
+            match self.verdict(position, &home) {
+                Verdict::Yes => {
+                    // An in-sync copy keeps its allocation id: it lacks only later operations.
+                    let copy = &self.copies[position];
+                    let kept = copy.allocation_id.clone().filter(|_| self.is_in_sync(copy));
+                    let id = kept.unwrap_or_else(|| self.facts.allocation_id());
+                    return self.place(position, home, id);
+                }
+                Verdict::Throttle => return self.note(position, AllocationAttempt::Throttled),
+                Verdict::No => {}
+            }
+        }
+        match self.lightest(position) {
+            (Verdict::Yes, Some(node)) => {
+                let id = self.facts.allocation_id();
+                self.place(position, node, id);
+            }
+            (Verdict::Throttle, _) => self.note(position, AllocationAttempt::Throttled),
+            _ => self.note(position, AllocationAttempt::None),
+        }
+    }
+
+    fn note(&mut self, position: usize, attempt: AllocationAttempt) {
+        if let Some(why) = self.copies.get_mut(position).and_then(|copy| copy.unassigned.as_mut()) {
+            why.last_attempt = attempt;
+        }
+    }
+
+    fn place(&mut self, position: usize, node: NodeId, id: AllocationId) {
+        *self.of_index.entry(node.clone()).or_default() += 1;
+        self.copies[position].assign(node, id);
+        let placed = self.copies[position].clone();
+        self.routing_nodes.placed(self.copies, &placed);
+    }
+}
+
+/// When to retry unassigned copies even if the state has not changed, in epoch milliseconds.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct NextRetry {
+    /// When the earliest allocation delay expires.
+    pub delayed_until: Option<i64>,
+    /// The earliest retry of a copy that exhausted its attempts. It is automatic, because the cause of the failures may have gone away.
+    pub given_up_until: Option<i64>,
+}
+
+/// Returns when allocation must next be retried. Pure.
+pub fn next_retry(state: &ClusterState) -> NextRetry {
+    let mut next = NextRetry::default();
+    let sooner = |known: Option<i64>, at: i64| Some(known.map_or(at, |known| known.min(at)));
+    for (uuid, routing) in &state.routing {
+        for why in routing.shards.iter().flatten().filter(|copy| !copy.is_assigned()).filter_map(|copy| copy.unassigned.as_ref()) {
+            if let Some(at) = why.delayed_until {
+                next.delayed_until = sooner(next.delayed_until, at);
+            }
+            if why.failed_attempts > 0
+                && state.index_by_uuid(uuid).is_some_and(|index| why.failed_attempts >= deciders::attempts_max(index))
+            {
+                next.given_up_until = sooner(next.given_up_until, why.at_millis.saturating_add(GIVEN_UP_MILLIS));
+            }
+        }
+    }
+    next
+}

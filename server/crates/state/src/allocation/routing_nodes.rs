@@ -1,0 +1,185 @@
+//! The deciders' view of the nodes: their shard copies and their ongoing recoveries.
+
+use super::rules::Rules;
+use crate::{ClusterState, CopyState, DiscoveryNode, DiskPressure, IndexMetadata, IndexRouting, ShardRouting};
+use std::collections::{BTreeMap, BTreeSet};
+use tandem_common::{IndexUuid, NodeId, Settings};
+
+/// One data node.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct NodeView {
+    pub(crate) node: DiscoveryNode,
+    /// The copies on the node, excluding relocation sources.
+    pub(crate) copies: usize,
+    /// Incoming peer recoveries.
+    pub(crate) incoming: usize,
+    /// Outgoing peer recoveries.
+    pub(crate) outgoing: usize,
+    /// The primaries that the node is opening or creating.
+    pub(crate) initial_primaries: usize,
+    pub(crate) disk: Option<DiskPressure>,
+}
+
+/// A number of copies, and how many of them are primaries.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Tally {
+    pub(crate) copies: usize,
+    pub(crate) primaries: usize,
+}
+
+impl Tally {
+    fn add(&mut self, copy: &ShardRouting, by: isize) {
+        shift(&mut self.copies, by);
+        shift(&mut self.primaries, if copy.primary { by } else { 0 });
+    }
+}
+
+/// All data nodes, and the cluster-wide counts.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct RoutingNodes {
+    pub(crate) rules: Rules,
+    pub(crate) nodes: BTreeMap<NodeId, NodeView>,
+    /// Relocating copies.
+    pub(crate) relocating: usize,
+    /// The unassigned copies of open indices.
+    pub(crate) unassigned: Tally,
+    /// The inactive copies of open indices. Relocating copies are active.
+    pub(crate) inactive: Tally,
+}
+
+/// A copy, with the context that the deciders need.
+#[derive(Clone, Copy)]
+pub(crate) struct Subject<'a> {
+    pub(crate) index: &'a IndexMetadata,
+    pub(crate) shard: u32,
+    /// All copies of the shard.
+    pub(crate) copies: &'a [ShardRouting],
+    pub(crate) copy: &'a ShardRouting,
+    /// The number of copies of the index per node, excluding relocation sources.
+    pub(crate) of_index: &'a BTreeMap<NodeId, usize>,
+    /// Whether a reroute command moves the copy.
+    pub(crate) by_hand: bool,
+}
+
+impl Subject<'_> {
+    /// Whether the copy is a primary that never had data.
+    pub(crate) fn is_new_primary(&self) -> bool {
+        let shard = self.index.shards.get(self.shard as usize);
+        self.copy.primary && !self.copy.is_assigned() && shard.is_some_and(|shard| shard.in_sync.is_empty())
+    }
+
+    /// Returns the node of the shard's primary, if the primary is started.
+    pub(crate) fn primary_node(&self) -> Option<&NodeId> {
+        self.copies.iter().find(|copy| copy.primary && copy.is_started()).and_then(|copy| copy.node.as_ref())
+    }
+}
+
+impl RoutingNodes {
+    pub(crate) fn of(state: &ClusterState) -> Self {
+        let settings: Settings = state.effective_settings();
+        let view = |node: &DiscoveryNode| NodeView {
+            node: node.clone(),
+            copies: 0,
+            incoming: 0,
+            outgoing: 0,
+            initial_primaries: 0,
+            disk: state.disks.get(&node.id).copied(),
+        };
+        let data = state.nodes.values().filter(|node| node.is_data());
+        let mut routing_nodes = Self {
+            rules: Rules::of(&settings),
+            nodes: data.map(|node| (node.id.clone(), view(node))).collect(),
+            relocating: 0,
+            unassigned: Tally::default(),
+            inactive: Tally::default(),
+        };
+        let closed = state.indices.values().filter(|index| !state.allocates(index));
+        let closed: BTreeSet<&IndexUuid> = closed.map(|index| &index.uuid).collect();
+        for (uuid, routing) in &state.routing {
+            routing_nodes.count(routing, closed.is_empty() || !closed.contains(uuid), 1);
+        }
+        routing_nodes
+    }
+
+    /// Adds the copies of an index to the counts if `by` is 1, or subtracts them if it is -1.
+    pub(crate) fn count(&mut self, routing: &IndexRouting, open: bool, by: isize) {
+        for copies in &routing.shards {
+            for copy in copies {
+                self.count_copy(copies, copy, open, by);
+            }
+        }
+    }
+
+    fn count_copy(&mut self, copies: &[ShardRouting], copy: &ShardRouting, open: bool, by: isize) {
+        let Some(node) = &copy.node else {
+            if open {
+                self.unassigned.add(copy, by);
+            }
+            return;
+        };
+        if copy.is_target() {
+            shift(&mut self.relocating, by);
+        } else if copy.state == CopyState::Initializing && open {
+            self.inactive.add(copy, by);
+        }
+        if copy.target_in(copies).is_none()
+            && let Some(view) = self.nodes.get_mut(node)
+        {
+            shift(&mut view.copies, by);
+        }
+        if open {
+            self.count_recovery(copies, copy, by);
+        }
+    }
+
+    /// Counts the recovery of an initializing copy against the nodes involved.
+    fn count_recovery(&mut self, copies: &[ShardRouting], copy: &ShardRouting, by: isize) {
+        let Some(node) = copy.node.as_ref().filter(|_| copy.state == CopyState::Initializing) else { return };
+        if copy.primary {
+            if let Some(view) = self.nodes.get_mut(node) {
+                shift(&mut view.initial_primaries, by);
+            }
+            return;
+        }
+        if let Some(view) = self.nodes.get_mut(node) {
+            shift(&mut view.incoming, by);
+        }
+        let primary = copies.iter().find(|copy| copy.primary).and_then(|copy| copy.node.as_ref());
+        if let Some(view) = primary.and_then(|primary| self.nodes.get_mut(primary)) {
+            shift(&mut view.outgoing, by);
+        }
+    }
+
+    /// Records that a copy was allocated.
+    pub(crate) fn placed(&mut self, copies: &[ShardRouting], copy: &ShardRouting) {
+        if let Some(view) = copy.node.as_ref().and_then(|node| self.nodes.get_mut(node)) {
+            view.copies += 1;
+        }
+        // The source of a relocation no longer counts.
+        if let Some(source) = copy.source_in(copies) {
+            self.relocating += 1;
+            if let Some(view) = source.node.as_ref().and_then(|node| self.nodes.get_mut(node)) {
+                view.copies = view.copies.saturating_sub(1);
+            }
+        } else {
+            self.inactive.add(copy, 1);
+        }
+        self.count_recovery(copies, copy, 1);
+    }
+
+    /// Counts the copies of an index per node, excluding relocation sources.
+    pub(crate) fn of_index(shards: &[Vec<ShardRouting>]) -> BTreeMap<NodeId, usize> {
+        let mut counts: BTreeMap<NodeId, usize> = BTreeMap::new();
+        for copies in shards {
+            let staying = copies.iter().filter(|copy| copy.target_in(copies).is_none());
+            for node in staying.filter_map(|copy| copy.node.clone()) {
+                *counts.entry(node).or_default() += 1;
+            }
+        }
+        counts
+    }
+}
+
+fn shift(count: &mut usize, by: isize) {
+    *count = count.saturating_add_signed(by);
+}

@@ -1,0 +1,105 @@
+//! Releases what a delayed group holds back: deletions, metadata and operations, in one step.
+
+use super::super::{DeleteIndex, Facts};
+use super::{journal, metadata, names};
+use crate::ClusterState;
+use crate::groups::Moment;
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use tandem_common::{Error, IndexUuid, Result};
+
+/// Brings the members of a group to the state that their leaders had at a moment.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ReleaseMoment {
+    /// The group.
+    pub group: String,
+    /// The group's epoch as the submitter saw it.
+    pub epoch: u64,
+    /// The moment to release. It must be due, and the group must not be paused. `None` releases everything and ends the delay, which
+    /// requires `apply_delay` to be zero.
+    pub moment: Option<u64>,
+    /// The follower indices to delete: the moment lacks their leader indices, and the leader cluster has confirmed that they are gone.
+    pub deleted: Vec<IndexUuid>,
+}
+
+impl ReleaseMoment {
+    /// Applies the command. On error, `state` may be partly changed, so the caller passes a copy.
+    pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
+        let group = Arc::clone(state.followed_group(&self.group)?);
+        let due = group.moments.due(group.options.apply_delay).map(|due| due.id);
+        let moment = self.moment.and_then(|id| group.moments.get(id)).filter(|moment| Some(moment.id) > group.moments.released);
+        let is_allowed = match self.moment {
+            Some(id) => moment.is_some() && Some(id) <= due && !group.is_paused(),
+            None => !group.is_delayed(),
+        };
+        if group.epoch != self.epoch || !is_allowed {
+            return Err(Error::IllegalState { reason: format!("replication group [{}] was changed meanwhile", self.group) });
+        }
+        for name in journal::members(state, &self.group) {
+            let Some(uuid) = state.indices.get(&name).map(|index| index.uuid.clone()) else { continue };
+            if self.deleted.contains(&uuid) {
+                state.replications.remove(&name);
+                DeleteIndex { uuids: vec![uuid] }.apply(state)?;
+            }
+        }
+        journal::forget_deleted(state);
+        let moments = &mut state.group_mut(&self.group)?.moments;
+        match moment {
+            Some(moment) => moments.release(moment.id),
+            None => moments.released = None,
+        }
+        names::give_free_names(state, &self.group);
+        for name in journal::members(state, &self.group) {
+            match moment {
+                Some(moment) => release_up_to(state, facts, &name, moment),
+                None => release_all(state, Some(&mut *facts), &name),
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Raises the ceilings of a follower to the checkpoints of a moment, and applies the metadata of that moment.
+fn release_up_to(state: &mut ClusterState, facts: &mut Facts, name: &str, moment: &Moment) {
+    journal::begin_holding(state, name);
+    let Some(entry) = state.replications.get(name).cloned() else { return };
+    let Some(place) = moment.indices.get(&entry.leader_uuid) else { return };
+    let Some(journal) = state.journal_mut(&entry.follower_uuid).filter(|journal| journal.first_moment <= moment.id) else { return };
+    journal.raise(&place.checkpoints);
+    let position = journal.position_at(place);
+    journal.metadata.drain(..position);
+    if let Some(leader) = journal.metadata.first().filter(|_| position > 0).cloned() {
+        metadata::take_settings(state, Some(facts), name, &leader);
+        metadata::take_mapping(state, name, &leader);
+    }
+    journal::settle_aliases(state, name);
+}
+
+/// Ends the journal of a follower, which lifts its ceilings, and applies the newest metadata.
+pub(super) fn release_all(state: &mut ClusterState, facts: Option<&mut Facts>, name: &str) {
+    let Some(index) = state.indices.get(name).filter(|index| state.delays.journals.contains_key(&index.uuid)).cloned() else { return };
+    let journal = Arc::make_mut(&mut state.delays).journals.remove(&index.uuid);
+    let Some(leader) = journal.as_ref().and_then(|journal| journal.metadata.last()) else { return };
+    metadata::take_settings(state, facts, name, leader);
+    metadata::take_mapping(state, name, leader);
+    if !index.is_held() {
+        metadata::take_aliases(state, name, leader);
+    }
+}
+
+/// See [`super::DelayCommand::Lift`].
+pub(super) fn lift(state: &mut ClusterState, facts: &mut Facts, follower: &IndexUuid) {
+    let name = state.index_by_uuid(follower).map(|index| index.name.clone());
+    if let Some(name) = name.filter(|name| state.group_of_follower(name).is_none()) {
+        release_all(state, Some(facts), &name);
+    }
+}
+
+/// See [`super::DelayCommand::TakeOverrides`].
+pub(super) fn take_overrides(state: &mut ClusterState, facts: &mut Facts, follower: &IndexUuid) {
+    let name = state.index_by_uuid(follower).map(|index| index.name.clone());
+    let released = state.delays.journals.get(follower).and_then(|journal| journal.metadata.first()).cloned();
+    if let (Some(name), Some(released)) = (name, released) {
+        metadata::take_settings(state, Some(facts), &name, &released);
+    }
+}

@@ -1,0 +1,206 @@
+//! Creates, changes and deletes the definition of a group, on the follower's and on the leader's side.
+
+use super::super::{Facts, FollowAgain, synchronous};
+use super::{TakeMetadata, TakeStep, member_names, raise_epochs, stale, write_aliases};
+use crate::groups::{Group, MetadataPart, Side};
+use crate::{ClusterState, FollowRule, ReplicationState};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use tandem_common::{IndexUuid, Result};
+
+/// Creates or changes a group that this cluster follows. If this cluster led the group, the direction of replication is reversed.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct PutGroup {
+    /// The definition. Only its name, rule, options, peer and promotions are used.
+    pub group: Group,
+    /// The epoch of the group of this name that the submitter saw; `None` if there was none.
+    pub replaces: Option<u64>,
+    /// The regular indices that become members by a delta resync, if one of the clusters is below feature level 6.
+    pub resyncs: Vec<FollowAgain>,
+    /// The leader's metadata, if the group gets new members. Its epoch and serial are not used.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metadata: Option<Box<TakeMetadata>>,
+}
+
+/// Deletes a group. Its members remain as independent indices.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct DeleteGroup {
+    /// The group.
+    pub group: String,
+}
+
+/// Stores on the leader a group that its follower has announced.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct AdoptGroup {
+    /// The group, from [`Group::for_leader`].
+    pub group: Group,
+}
+
+/// Drops on the leader a group that its follower has deleted.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct WithdrawGroup {
+    /// The group.
+    pub group: String,
+    /// The UUID of the follower cluster. The group is kept if it belongs to another follower.
+    pub follower: String,
+}
+
+impl PutGroup {
+    /// Returns the names of the existing indices that follow by a delta resync.
+    pub fn resynced(&self) -> impl Iterator<Item = &String> {
+        let taken = self.metadata.iter().flat_map(|metadata| &metadata.taken).filter_map(|taken| match &taken.step {
+            TakeStep::Resync(resync) => Some(&**resync),
+            TakeStep::Update(_) | TakeStep::Create { .. } => None,
+        });
+        self.resyncs.iter().chain(taken).map(|resync| &resync.follower_index)
+    }
+
+    pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
+        let name = &self.group.name;
+        let before = state.groups.get(name).cloned();
+        if before.as_ref().map(|group| group.epoch) != self.replaces {
+            return Err(stale(name));
+        }
+        let mut group = self.group.clone();
+        // Only lead commands switch failover on and off.
+        group.options.failover = before.as_ref().and_then(|before| before.options.failover.clone());
+        let followed = before.filter(|before| before.is_followed());
+        let has_new_settings =
+            followed.as_ref().map_or(!group.rule.settings.is_empty(), |before| before.rule.settings != group.rule.settings);
+        match followed {
+            Some(before) => change(state, &before, group)?,
+            None => follow(state, group)?,
+        }
+        let members = member_names(state, name)?;
+        raise_epochs(state, &members);
+        for member in &members {
+            let Some(entry) = state.replications.get_mut(member).map(Arc::make_mut) else { continue };
+            if self.group.rule.roles.is_some() {
+                entry.roles.clone_from(&self.group.rule.roles);
+            }
+            if has_new_settings {
+                entry.overrides = self.group.rule.settings.clone();
+                // This makes the task of the new epoch start by comparing the settings.
+                entry.taken_over.settings = 0;
+            }
+        }
+        for resync in &self.resyncs {
+            resync.apply(state, facts)?;
+            synchronous::forget_index(state, &resync.follower_uuid);
+        }
+        if let Some(metadata) = &self.metadata {
+            metadata.take(state, facts)?;
+            write_aliases::resume(state);
+        }
+        release_former_members(state);
+        Ok(())
+    }
+}
+
+/// Stores a group that this cluster starts to follow. It replaces any group of that name that this cluster led.
+fn follow(state: &mut ClusterState, mut group: Group) -> Result<()> {
+    let before = state.groups.get(&group.name);
+    group.side = Side::Follower;
+    group.epoch = before.map_or(0, |before| before.epoch) + 1;
+    group.moments = before.map(|before| before.moments.clone()).unwrap_or_default();
+    group.moments.clear();
+    group.reason.clear();
+    group.deleted.clear();
+    group.promoted.clear();
+    group.unfollowed.clear();
+    (group.metadata_serial, group.confirmed) = (0, None);
+    let rule = Arc::make_mut(&mut group.rule);
+    (rule.name, rule.paused) = (Group::rule_name(&group.name), false);
+    insert(state, group)
+}
+
+/// Replaces the definition of a followed group, and keeps its progress.
+fn change(state: &mut ClusterState, before: &Group, wanted: Group) -> Result<()> {
+    before.check_change(&wanted)?;
+    let mut group = Group {
+        rule: Arc::new(FollowRule { paused: before.is_paused(), ..FollowRule::clone(&wanted.rule) }),
+        options: wanted.options,
+        peer: wanted.peer,
+        promotions: wanted.promotions,
+        epoch: before.epoch + 1,
+        ..before.clone()
+    };
+    // Moments from another leader cluster do not apply. Moments taken without a delay have no metadata, so they cannot be released.
+    if group.peer.uuid != before.peer.uuid || (group.is_delayed() && !before.may_hold_back()) {
+        group.moments.clear();
+    }
+    // Another leader may be of an earlier release.
+    if group.peer.uuid != before.peer.uuid {
+        group.metadata_serial = 0;
+    }
+    insert(state, group)
+}
+
+/// Makes the followers that no group takes the metadata for any more copy their own, as single indices do.
+fn release_former_members(state: &mut ClusterState) {
+    let groups = &state.groups;
+    for (name, entry) in &mut state.replications {
+        if entry.taken.is_some() && !groups.values().any(|group| group.takes_metadata() && group.would_start(name, entry)) {
+            let entry = Arc::make_mut(entry);
+            (entry.taken, entry.taken_over, entry.epoch) = (None, Default::default(), entry.epoch + 1);
+            // A single follower of a closed index is paused, until it is resumed.
+            if state.kept_open.remove(&entry.follower_uuid) {
+                entry.state = ReplicationState::Paused;
+                "the leader index was closed when this index left its group".clone_into(&mut entry.reason);
+            }
+        }
+    }
+}
+
+impl DeleteGroup {
+    pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
+        let group = state.group(&self.group)?;
+        state.check_group_deletable(group)?;
+        if group.is_followed() {
+            let members = member_names(state, &self.group)?;
+            raise_epochs(state, &members);
+        }
+        remove(state, &self.group);
+        release_former_members(state);
+        Ok(())
+    }
+}
+
+impl AdoptGroup {
+    pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
+        let mut group = state.adopted(&self.group)?;
+        let is_synchronous_with = |before: &Arc<Group>| before.options.synchronous && before.peer.uuid == group.peer.uuid;
+        if !state.groups.get(&group.name).is_some_and(is_synchronous_with) {
+            let confirms = self.group.metadata_serial > 0 && state.feature_level >= 6;
+            group.confirmed = confirms.then(|| MetadataPart::joining(state.version));
+        }
+        group.metadata_serial = 0;
+        insert(state, Group { epoch: group.epoch + 1, ..group })
+    }
+}
+
+impl WithdrawGroup {
+    pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
+        if state.groups.get(&self.group).is_some_and(|group| !group.is_followed() && group.peer.uuid == self.follower) {
+            state.leads.refuse_while_on(&self.group, "be deleted")?;
+            remove(state, &self.group);
+        }
+        Ok(())
+    }
+}
+
+/// Removes a group. If this cluster has led it, its indices stop waiting for its follower.
+fn remove(state: &mut ClusterState, name: &str) {
+    let Some(group) = state.groups.get(name).cloned() else { return };
+    let members: Vec<IndexUuid> = state.members_of(&group).into_iter().map(|index| index.uuid.clone()).collect();
+    state.groups.remove(name);
+    if !group.is_followed() {
+        synchronous::release(state, &members, &group.peer.uuid);
+    }
+}
+
+fn insert(state: &mut ClusterState, group: Group) -> Result<()> {
+    state.check_room_for(&group)?;
+    state.groups.insert(group.name.clone(), Arc::new(group));
+    Ok(())
+}

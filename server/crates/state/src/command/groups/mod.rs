@@ -1,0 +1,113 @@
+//! The commands of replication groups. Each changes all indices of a group atomically, so a crash cannot leave a group half changed.
+
+mod checks;
+mod confirm;
+mod definition;
+mod note_moment;
+mod pause;
+mod promote;
+mod take_metadata;
+mod write_aliases;
+
+pub use confirm::ConfirmMetadata;
+pub use definition::{AdoptGroup, DeleteGroup, PutGroup, WithdrawGroup};
+pub use note_moment::{NewMoment, NoteMoment};
+pub use pause::{PauseGroup, ResumeGroup};
+pub use promote::{OpenedIndex, PromoteGroup};
+pub use take_metadata::{Removal, TakeMetadata, TakeStep, TakenIndex};
+
+use super::Facts;
+use crate::{ClusterState, IndexState};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use tandem_common::{Error, IndexUuid, Result};
+
+/// Changes replication groups or their moments.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum GroupCommand {
+    /// Creates or changes a group that this cluster follows.
+    Put(PutGroup),
+    /// Deletes a group.
+    Delete(DeleteGroup),
+    /// Stores a group that a follower has announced.
+    Adopt(AdoptGroup),
+    /// Drops a group that a follower had announced.
+    Withdraw(WithdrawGroup),
+    /// Pauses a group.
+    Pause(PauseGroup),
+    /// Resumes a group.
+    Resume(ResumeGroup),
+    /// Promotes a group.
+    Promote(PromoteGroup),
+    /// Stores a moment, or advances the common checkpoint.
+    NoteMoment(NoteMoment),
+    /// Takes the leader's metadata.
+    TakeMetadata(TakeMetadata),
+    /// Records what the follower has taken.
+    ConfirmMetadata(ConfirmMetadata),
+    /// Stops counting on the follower of this group to have every acknowledged change of metadata.
+    MetadataAlone(String),
+    /// Opens the stores of these closed indices, so that they can be compared and replicated.
+    KeepOpen(Vec<IndexUuid>),
+}
+
+impl GroupCommand {
+    /// Whether the command needs feature level 6.
+    pub(super) fn is_about_metadata(&self) -> bool {
+        match self {
+            GroupCommand::Put(command) => command.metadata.is_some(),
+            GroupCommand::TakeMetadata(_)
+            | GroupCommand::ConfirmMetadata(_)
+            | GroupCommand::MetadataAlone(_)
+            | GroupCommand::KeepOpen(_) => true,
+            _ => false,
+        }
+    }
+
+    /// Applies the command. On error, the state is unchanged.
+    pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
+        let mut changed = state.clone();
+        match self {
+            GroupCommand::Put(command) => command.apply(&mut changed, facts),
+            GroupCommand::Delete(command) => command.apply(&mut changed),
+            GroupCommand::Adopt(command) => command.apply(&mut changed),
+            GroupCommand::Withdraw(command) => command.apply(&mut changed),
+            GroupCommand::Pause(command) => command.apply(&mut changed, facts),
+            GroupCommand::Resume(command) => command.apply(&mut changed, facts),
+            GroupCommand::Promote(command) => command.apply(&mut changed, facts),
+            GroupCommand::NoteMoment(command) => command.apply(&mut changed),
+            GroupCommand::TakeMetadata(command) => command.apply(&mut changed, facts),
+            GroupCommand::ConfirmMetadata(command) => command.apply(&mut changed),
+            GroupCommand::MetadataAlone(group) => confirm::go_alone(&mut changed, group),
+            GroupCommand::KeepOpen(indices) => {
+                let is_closed = |uuid: &&IndexUuid| state.live_index(uuid).is_some_and(|index| index.state == IndexState::Close);
+                changed.kept_open.extend(indices.iter().filter(is_closed).cloned());
+                Ok(())
+            }
+        }?;
+        *state = changed;
+        Ok(())
+    }
+}
+
+/// The error for a command that was planned under an older epoch of its group.
+pub(super) fn stale(group: &str) -> Error {
+    Error::IllegalState { reason: format!("replication group [{group}] was changed meanwhile") }
+}
+
+/// Returns the names of the members of a followed group.
+fn member_names(state: &ClusterState, group: &str) -> Result<Vec<String>> {
+    Ok(state.followers_of(state.followed_group(group)?).into_iter().map(|(name, _)| name.clone()).collect())
+}
+
+/// Raises the epochs of replications, which restarts their tasks.
+fn raise_epochs(state: &mut ClusterState, names: &[String]) {
+    for name in names {
+        if let Some(entry) = state.replications.get_mut(name) {
+            Arc::make_mut(entry).epoch += 1;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,71 @@
+//! Pauses and resumes all members of a group, and its rule.
+
+use super::super::{Facts, ResumeReplication, StartReplication};
+use super::{member_names, stale};
+use crate::{ClusterState, ReplicationState};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use tandem_common::{Error, Result};
+
+/// Pauses a group. Members that are paused already keep their reason.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct PauseGroup {
+    /// The group.
+    pub group: String,
+    /// The human-readable reason.
+    pub reason: String,
+}
+
+/// Resumes a group, or the members of a running group that have paused themselves.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ResumeGroup {
+    /// The group.
+    pub group: String,
+    /// The group's epoch as the submitter saw it.
+    pub epoch: u64,
+    /// The members that continue from their checkpoints or with a delta resync.
+    pub resumed: Vec<ResumeReplication>,
+    /// The members that share no history with their leader any more, and are replaced by a new bootstrap.
+    pub replaced: Vec<StartReplication>,
+}
+
+impl PauseGroup {
+    pub(super) fn apply(&self, state: &mut ClusterState, facts: &Facts) -> Result<()> {
+        if state.followed_group(&self.group)?.is_paused() {
+            return Err(Error::AlreadyExists { reason: format!("replication group [{}] is already paused", self.group) });
+        }
+        for name in member_names(state, &self.group)? {
+            pause_entry(state, facts, &name, &self.reason);
+        }
+        let group = state.group_mut(&self.group)?;
+        Arc::make_mut(&mut group.rule).paused = true;
+        group.reason.clone_from(&self.reason);
+        group.epoch += 1;
+        Ok(())
+    }
+}
+
+/// Pauses a follower index if it is running.
+pub(super) fn pause_entry(state: &mut ClusterState, facts: &Facts, name: &str, reason: &str) {
+    if let Some(entry) = state.replications.get_mut(name).filter(|entry| entry.state == ReplicationState::Running) {
+        let entry = Arc::make_mut(entry);
+        entry.state = ReplicationState::Paused;
+        entry.reason = reason.to_owned();
+        entry.still_since_millis = Some(facts.at_millis);
+        entry.epoch += 1;
+    }
+}
+
+impl ResumeGroup {
+    pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
+        if state.followed_group(&self.group)?.epoch != self.epoch {
+            return Err(stale(&self.group));
+        }
+        let group = state.group_mut(&self.group)?;
+        Arc::make_mut(&mut group.rule).paused = false;
+        group.reason.clear();
+        group.epoch += 1;
+        self.resumed.iter().try_for_each(|resume| resume.apply(state))?;
+        self.replaced.iter().try_for_each(|start| start.apply(state, facts))
+    }
+}

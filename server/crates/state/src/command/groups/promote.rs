@@ -1,0 +1,145 @@
+//! Promotes the indices of a group in one step.
+
+use super::super::delay::{self, PromotionTarget};
+use super::super::{Facts, StopReplication};
+use super::pause::pause_entry;
+use super::{Removal, member_names, stale, write_aliases};
+use crate::allocation::{Scope, allocate};
+use crate::groups::{MetadataPart, Side};
+use crate::{ClusterState, FollowRule, ShardRouting, Unassigned, UnassignedReason};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use tandem_common::{IndexUuid, PrimaryTerm, Result};
+
+/// The reason that a member shows if its group was promoted without it.
+const LEFT_BEHIND: &str = "Its group was promoted at a moment without it";
+
+/// Turns members of a group into regular indices, each with a history of its own.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct PromoteGroup {
+    /// The group.
+    pub group: String,
+    /// The group's epoch as the submitter saw it.
+    pub epoch: u64,
+    /// The members to promote.
+    pub indices: Vec<OpenedIndex>,
+    /// Whether this cluster leads the group from now on. Otherwise the members that are not in `indices` keep following.
+    pub whole: bool,
+    /// Where a delayed group is truncated; `None` to keep everything that was received.
+    pub way_back: Option<PromotionTarget>,
+    /// The delayed members that are retired instead, because the leader has deleted their indices.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub removed: Vec<Removal>,
+}
+
+/// A member to promote.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OpenedIndex {
+    /// The UUID of the follower index.
+    pub uuid: IndexUuid,
+    /// The highest op term in its translogs.
+    pub highest_op_term: PrimaryTerm,
+}
+
+impl PromoteGroup {
+    pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
+        let group = Arc::clone(state.followed_group(&self.group)?);
+        if group.epoch != self.epoch {
+            return Err(stale(&self.group));
+        }
+        if !self.whole {
+            state.leads.refuse_while_on(&self.group, "be promoted in part")?;
+        }
+        self.removed.iter().try_for_each(|removal| removal.apply(state, facts, &self.group))?;
+        let (mut stops, mut leaders) = (Vec::new(), Vec::new());
+        for opened in &self.indices {
+            let index = state.index_by_uuid(&opened.uuid).filter(|index| state.can_be_promoted(index)).ok_or_else(|| stale(&self.group))?;
+            let entry = state.replications.get(&index.name).filter(|entry| group.has_follower(&index.name, entry));
+            leaders.push(entry.ok_or_else(|| stale(&self.group))?.leader_uuid.clone());
+            stops.push(StopReplication {
+                follower_index: index.name.clone(),
+                histories: index.shards.iter().map(|_| facts.history_id()).collect(),
+                highest_op_term: opened.highest_op_term,
+                term_offset: facts.number(),
+            });
+        }
+        let promotion = delay::begin_promotion(state, facts, &self.group, &stops, self.way_back.as_ref())?;
+        let chosen = self.way_back.as_ref().and_then(|way_back| way_back.moment);
+        let moment = chosen.map_or(group.moments.newest(), |id| group.moments.get(id));
+        // The aliases of a group that takes its metadata as a whole have their write flags, and may be newer than any moment.
+        let moment = moment.filter(|_| !group.takes_metadata() || chosen.is_some());
+        for (stop, leader) in stops.iter().zip(&leaders) {
+            stop.fork(state)?;
+            start_empty(state, facts, &stop.follower_index);
+            if let Some(place) = moment.and_then(|moment| moment.indices.get(leader)) {
+                write_aliases::restore(state, &stop.follower_index, &place.write_aliases);
+            }
+        }
+        // The leader may have rolled over to an index that never arrived. The alias then keeps the write index that it had before.
+        if let Some((newest, common)) = moment.zip(group.moments.common()).filter(|_| self.whole && chosen.is_none()) {
+            let is_written = |alias: &&String| newest.indices.values().any(|place| place.write_aliases.contains(alias));
+            for (stop, leader) in stops.iter().zip(&leaders) {
+                let before = common.indices.get(leader).into_iter().flat_map(|place| &place.write_aliases);
+                write_aliases::restore(state, &stop.follower_index, &before.filter(is_written).cloned().collect::<Vec<_>>());
+            }
+        }
+        if self.whole {
+            self.leave_behind(state, facts)?;
+            lead(state, &self.group)?;
+        } else {
+            state.group_mut(&self.group)?.promoted.extend(leaders);
+        }
+        state.group_mut(&self.group)?.epoch += 1;
+        promotion.finish(state);
+        write_aliases::resume(state);
+        Ok(())
+    }
+
+    /// Handles the members that a promotion of the whole group has left out.
+    fn leave_behind(&self, state: &mut ClusterState, facts: &Facts) -> Result<()> {
+        for name in member_names(state, &self.group)? {
+            if self.way_back.is_some() {
+                pause_entry(state, facts, &name, LEFT_BEHIND);
+            } else if state.indices.get(&name).is_some_and(|index| state.can_be_promoted(index)) {
+                // It was created, or its bootstrap has finished, since the promotion was planned.
+                return Err(stale(&self.group));
+            } else {
+                // An incomplete bootstrap is unusable, so stopping the replication deletes the index.
+                let dropped = state.indices.get(&name).filter(|_| state.feature_level >= 6).cloned();
+                let stop = StopReplication { follower_index: name, histories: Vec::new(), highest_op_term: PrimaryTerm(0), term_offset: 0 };
+                stop.apply(state)?;
+                dropped.inspect(|dropped| write_aliases::roll_back(state, dropped));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Lets the shards of a promoted index that have no copy yet start empty. A new allocation id ends each bootstrap.
+fn start_empty(state: &mut ClusterState, facts: &mut Facts, name: &str) {
+    let Some(index) = state.indices.get(name).filter(|index| !index.all_shards_have_started()).cloned() else { return };
+    let why = Unassigned::new(UnassignedReason::IndexCreated, facts.at_millis);
+    let routing = state.routing_mut(&index.uuid).into_iter().flat_map(|routing| &mut routing.shards);
+    for (copies, _) in routing.zip(&index.shards).filter(|(_, shard)| shard.in_sync.is_empty()) {
+        copies.retain(|copy| !copy.is_target());
+        copies.iter_mut().for_each(|copy| *copy = ShardRouting::unassigned(copy.primary, why.clone()));
+    }
+    allocate(state, facts, Scope::Index(&index.uuid));
+}
+
+/// Turns a followed group into one that this cluster leads, and translates its patterns to the local index names.
+fn lead(state: &mut ClusterState, name: &str) -> Result<()> {
+    let version = state.version;
+    let group = state.group_mut(name)?;
+    group.rule = Arc::new(FollowRule { paused: false, ..group.local_rule() });
+    group.confirmed = group.takes_metadata().then(|| MetadataPart::joining(version));
+    group.metadata_serial = 0;
+    group.unfollowed.clear();
+    group.side = Side::Leader;
+    group.promotions += 1;
+    group.reason.clear();
+    group.moments.clear();
+    group.deleted.clear();
+    group.promoted.clear();
+    Ok(())
+}

@@ -1,0 +1,237 @@
+//! Brings all indices of a followed group to the metadata that their leader had at one version of its cluster state, in one step.
+
+use super::super::retired::retire;
+use super::super::{DeleteIndex, Facts, FollowAgain, StartReplication, delay, leader_metadata, standby};
+use super::pause::pause_entry;
+use super::stale;
+use crate::groups::{Group, TakenMetadata};
+use crate::retired::RetiredReason;
+use crate::standby::Change;
+use crate::{ClusterState, IndexMetadata, ReplicationState};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tandem_common::planted::{self, Bug};
+use tandem_common::{IndexUuid, PrimaryTerm, Result};
+
+/// Takes the leader's metadata. The submitter has compared it with this cluster's.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct TakeMetadata {
+    /// The group.
+    pub group: String,
+    /// The group's epoch as the submitter saw it.
+    pub epoch: u64,
+    /// Its `metadata_serial` as the submitter saw it. A late command therefore cannot undo a newer one.
+    pub serial: u64,
+    /// The indices that go, which frees their names.
+    pub removed: Vec<Removal>,
+    /// If present, every regular index that the group covers is retired, except these and those that begin to follow.
+    pub spared: Option<Vec<IndexUuid>>,
+    /// The members that are new or have changed.
+    pub taken: Vec<TakenIndex>,
+    /// The delayed members whose leader index is gone.
+    pub deleted: Vec<IndexUuid>,
+    /// The members that pause, each with the reason.
+    pub paused: Vec<(IndexUuid, String)>,
+    /// As [`Group::unfollowed`]. The indices that cannot be created are added.
+    pub unfollowed: BTreeMap<String, String>,
+    /// The changes of a standby's definitions.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub definitions: Vec<Change>,
+}
+
+/// An index that leaves its name.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Removal {
+    /// The index. If it is the follower of a failed start, only its replication entry is left.
+    pub uuid: IndexUuid,
+    /// The highest op term in its translogs, if it is a follower.
+    pub highest_op_term: PrimaryTerm,
+    /// Why it is retired; `None` to delete it.
+    pub reason: Option<RetiredReason>,
+}
+
+/// A leader index, and how this cluster takes it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct TakenIndex {
+    /// Its metadata on the leader.
+    pub leader: Arc<IndexMetadata>,
+    /// The digest of that.
+    pub digest: u64,
+    /// Its lifecycle policy on the leader.
+    pub policy: Option<String>,
+    /// What becomes of it here.
+    pub step: TakeStep,
+}
+
+/// How a leader index gets its follower.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum TakeStep {
+    /// This member follows it already. If it is paused, it is resumed.
+    Update(IndexUuid),
+    /// A new index is bootstrapped.
+    Create {
+        /// The follower. Its aliases are not used.
+        start: Box<StartReplication>,
+        /// As [`TakenMetadata::opens_empty`].
+        opens_empty: bool,
+    },
+    /// An existing index follows by delta resync. The settings and aliases of the command are not used.
+    Resync(Box<FollowAgain>),
+}
+
+impl TakeMetadata {
+    /// Whether the command would leave a group as it is.
+    pub fn is_empty_for(&self, group: &Group) -> bool {
+        let has_steps = !(self.removed.is_empty() && self.taken.is_empty() && self.deleted.is_empty() && self.paused.is_empty());
+        !has_steps && self.definitions.is_empty() && self.spared.is_none() && self.unfollowed == group.unfollowed && group.takes_metadata()
+    }
+
+    pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
+        let group = state.followed_group(&self.group)?;
+        if group.epoch != self.epoch || group.metadata_serial != self.serial {
+            return Err(stale(&self.group));
+        }
+        self.take(state, facts)
+    }
+
+    /// Applies the steps. An alias or an index may take a name that another gives up, so all names are freed first.
+    pub(super) fn take(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
+        self.removed.iter().try_for_each(|removal| removal.apply(state, facts, &self.group))?;
+        let mut members = Vec::new();
+        for taken in &self.taken {
+            let name = match &taken.step {
+                TakeStep::Update(uuid) => name_of_follower(state, uuid).ok_or_else(|| stale(&self.group))?,
+                TakeStep::Resync(resync) => resync.follow(state).map(|()| resync.follower_index.clone())?,
+                TakeStep::Create { .. } => continue,
+            };
+            if !taken.is_held_back(state, &name) {
+                free_aliases(state, &name, &taken.leader);
+            }
+            members.push((taken, name));
+        }
+        self.retire_strays(state, facts)?;
+        let mut unfollowed = self.unfollowed.clone();
+        for taken in &self.taken {
+            let TakeStep::Create { start, .. } = &taken.step else { continue };
+            match start.apply(state, facts) {
+                Ok(()) => members.push((taken, start.follower_index.clone())),
+                Err(error) => drop(unfollowed.insert(start.follower_index.clone(), error.to_string())),
+            }
+        }
+        for (taken, name) in members {
+            taken.apply(state, facts, &name);
+        }
+        for name in self.deleted.iter().filter_map(|uuid| name_of_follower(state, uuid)).collect::<Vec<_>>() {
+            mark_deleted(state, &name);
+        }
+        for (uuid, reason) in &self.paused {
+            let name = name_of_follower(state, uuid).ok_or_else(|| stale(&self.group))?;
+            pause_entry(state, facts, &name, reason);
+        }
+        standby::take(state, &self.group, &self.definitions)?;
+        let group = state.group_mut(&self.group)?;
+        group.metadata_serial += 1;
+        group.unfollowed = unfollowed;
+        Ok(())
+    }
+
+    /// The command finds these itself, because a former leader may have created one since the plan was made.
+    fn retire_strays(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
+        let Some(spared) = self.spared.as_ref().filter(|_| !planted::is(Bug::StrayIndexKept)) else { return Ok(()) };
+        let group = state.group(&self.group)?;
+        let local = Group { rule: Arc::new(group.local_rule()), ..Group::clone(group) };
+        let is_stray = |index: &&Arc<IndexMetadata>| local.covers(index) && state.is_leader_index(index) && !spared.contains(&index.uuid);
+        let strays: Vec<IndexUuid> = state.indices.values().filter(is_stray).map(|index| index.uuid.clone()).collect();
+        strays.iter().try_for_each(|uuid| retire(state, facts, (uuid, PrimaryTerm(0)), &self.group, RetiredReason::NotOnLeader))
+    }
+}
+
+impl Removal {
+    pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts, group: &str) -> Result<()> {
+        // An index that is in a running snapshot cannot be deleted, and must not hold up the rest.
+        let may_be_deleted = state.check_delete_during_snapshots(std::slice::from_ref(&self.uuid)).is_ok();
+        match self.reason.clone().or((!may_be_deleted).then_some(RetiredReason::Deleted)) {
+            Some(reason) => retire(state, facts, (&self.uuid, self.highest_op_term), group, reason)?,
+            None => DeleteIndex { uuids: vec![self.uuid.clone()] }.remove(state)?,
+        }
+        state.replications.retain(|_, entry| entry.follower_uuid != self.uuid);
+        Ok(())
+    }
+}
+
+impl TakenIndex {
+    /// Whether the change waits in the journal of a delayed member. A first copy and a resync are not delayed.
+    fn is_held_back(&self, state: &ClusterState, name: &str) -> bool {
+        matches!(self.step, TakeStep::Update(_)) && state.indices.get(name).is_some_and(|index| state.holds_back(index))
+    }
+
+    fn apply(&self, state: &mut ClusterState, facts: &mut Facts, name: &str) {
+        let (leader, version) = (&self.leader, state.version);
+        let Some(entry) = state.replications.get_mut(name).map(Arc::make_mut) else { return };
+        let opens_empty = match &self.step {
+            TakeStep::Create { opens_empty, .. } => *opens_empty,
+            _ => entry.taken.as_ref().is_some_and(|before| before.opens_empty),
+        };
+        let history = leader.shards.first().map(|shard| shard.history.clone());
+        entry.taken = Some(TakenMetadata { digest: self.digest, history, opens_empty, is_deleted: false });
+        entry.leader_policy.clone_from(&self.policy);
+        if !matches!(self.step, TakeStep::Update(_)) {
+            // A task of the index that had this name before must not take the entry for its own.
+            entry.epoch = version;
+        } else if entry.state == ReplicationState::Paused {
+            (entry.state, entry.still_since_millis, entry.epoch) = (ReplicationState::Running, None, entry.epoch + 1);
+            "User initiated".clone_into(&mut entry.reason);
+        }
+        let (uuid, has_other_settings) = (entry.follower_uuid.clone(), entry.taken_over.settings != leader.settings_version);
+        if self.is_held_back(state, name) {
+            delay::begin_holding(state, name);
+            state.journal_mut(&uuid).into_iter().for_each(|journal| journal.add(leader));
+            return;
+        }
+        leader_metadata::take_settings(state, Some(facts), name, leader);
+        leader_metadata::take_mapping(state, name, leader);
+        // A leader that has begun to follow another cluster has that one's mapping, whose version may be lower, and new settings.
+        if let Some(index) = state.indices.get_mut(name).filter(|index| has_other_settings && !index.has_mapping(&leader.mapping)) {
+            let index = Arc::make_mut(index);
+            index.replace_mapping(&leader.mapping);
+            index.settings_version += 1;
+        }
+        if matches!(self.step, TakeStep::Resync(_)) {
+            delay::note_following_again(state, name);
+        }
+        let next_moment = state.group_of_follower(name).map_or(0, |group| group.moments.last_id + 1);
+        match state.journal_mut(&uuid) {
+            Some(journal) => {
+                // Earlier moments may have the index as it was before a restore.
+                if leader.is_restored() {
+                    journal.first_moment = journal.first_moment.max(next_moment);
+                }
+                journal.metadata = vec![Arc::clone(leader)];
+                delay::settle_aliases(state, name);
+            }
+            None => leader_metadata::take_aliases(state, name, leader),
+        }
+    }
+}
+
+fn name_of_follower(state: &ClusterState, uuid: &IndexUuid) -> Option<String> {
+    state.index_by_uuid(uuid).filter(|index| !state.is_leader_index(index)).map(|index| index.name.clone())
+}
+
+/// Removes the aliases that the leader index does not have any more.
+fn free_aliases(state: &mut ClusterState, name: &str, leader: &IndexMetadata) {
+    let has_others = |index: &&mut Arc<IndexMetadata>| index.aliases.keys().any(|alias| !leader.aliases.contains_key(alias));
+    if let Some(index) = state.indices.get_mut(name).filter(has_others).map(Arc::make_mut) {
+        index.aliases.retain(|alias, _| leader.aliases.contains_key(alias));
+        index.aliases_version += 1;
+    }
+}
+
+fn mark_deleted(state: &mut ClusterState, name: &str) {
+    if let Some(entry) = state.replications.get_mut(name).map(Arc::make_mut) {
+        let unknown = || TakenMetadata { digest: 0, history: None, opens_empty: false, is_deleted: true };
+        entry.taken.get_or_insert_with(unknown).is_deleted = true;
+    }
+}

@@ -1,0 +1,85 @@
+//! The command of automatic failover. The transitions themselves are those of [`crate::lead::Change`].
+
+use super::{Facts, PauseReplication};
+use crate::groups::{Failover, FailoverMode};
+use crate::lead::{Change, Mode, Record};
+use crate::{ClusterState, ReplicationState};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use tandem_common::{Error, Result};
+
+/// Changes the lead of a group, or the vote of this cluster.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct LeadCommand {
+    /// The id of the record.
+    pub id: String,
+    /// The change.
+    pub change: Change,
+    /// The alias of the connection to the witness, if the submitter knows it. For display only.
+    pub witness_alias: Option<String>,
+}
+
+impl LeadCommand {
+    pub(super) fn apply(&self, state: &mut ClusterState, _facts: &mut Facts) -> Result<()> {
+        match &self.change {
+            Change::Join(record) => check_group(state, record)?,
+            Change::Propose(_, record) => check_heirs(state, record)?,
+            _ => {}
+        }
+        let contended = |state: &ClusterState| state.leads.groups.iter().find(|(_, lead)| lead.id == self.id).map(|(name, _)| name.clone());
+        let before = contended(state);
+        Arc::make_mut(&mut state.leads).apply(&state.cluster_uuid, &self.id, &self.change)?;
+        if let Some(name) = before.or_else(|| contended(state)) {
+            self.show_in_group(state, &name);
+        }
+        Ok(())
+    }
+
+    /// Keeps the `failover` of the group's definition equal to the record.
+    fn show_in_group(&self, state: &mut ClusterState, name: &str) {
+        let Some(group) = state.groups.get(name) else { return };
+        let known = self.witness_alias.as_ref().or_else(|| group.options.failover.as_ref()?.witnesses.first());
+        let shown = state.leads.record(name).filter(|record| record.terms.mode != Mode::Off).map(|record| Failover {
+            mode: if record.is_automatic() { FailoverMode::Automatic } else { FailoverMode::Observe },
+            witnesses: vec![known.unwrap_or(&record.terms.witness.name).clone()],
+            lease: record.terms.lease,
+            max_loss: record.terms.max_loss,
+            rejoin: record.terms.rejoin,
+        });
+        if shown != group.options.failover
+            && let Ok(group) = state.group_mut(name)
+        {
+            group.options.failover = shown;
+        }
+    }
+}
+
+/// A lead guards the indices of its group, so the group must exist, and be shared with the other contender.
+fn check_group(state: &ClusterState, record: &Record) -> Result<()> {
+    let group = state.group(&record.group)?;
+    if group.peer.uuid == record.other(&state.cluster_uuid).uuid && record.is_contender(&state.cluster_uuid) {
+        return Ok(());
+    }
+    Err(Error::illegal_argument(format!("replication group [{}] is shared with another cluster", record.group)))
+}
+
+/// Only a follower that has every acknowledged write may become an heir. It may have fallen behind since the holder checked.
+fn check_heirs(state: &ClusterState, record: &Record) -> Result<()> {
+    let other = &record.other(&state.cluster_uuid).uuid;
+    let is_added = record.heirs.contains(other) && state.leads.record(&record.group).is_some_and(|before| !before.heirs.contains(other));
+    if is_added && !state.is_group_complete(&record.group, other) {
+        return Err(Error::IllegalState { reason: format!("the follower of replication group [{}] is no longer complete", record.group) });
+    }
+    Ok(())
+}
+
+/// Pauses a follower index whose primary was forced onto a stale or empty copy, if its group has failover. This cluster may still be listed
+/// as an heir, and the pause keeps it from standing for election.
+pub(super) fn pause_after_data_loss(state: &mut ClusterState, index: &str, facts: &Facts) {
+    if state.group_of_follower(index).is_some_and(|group| state.leads.get(&group.name).is_some()) {
+        let reason = "A primary was allocated with data loss".to_owned();
+        let pause = PauseReplication { follower_index: index.to_owned(), state: ReplicationState::Paused, reason, epoch: None };
+        // This fails only if the replication is not running anyway.
+        let _ = pause.apply(state, facts);
+    }
+}

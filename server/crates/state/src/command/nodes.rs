@@ -1,0 +1,114 @@
+//! Nodes join and leave. When a restarted node joins, its previous process is treated as lost.
+
+use super::{Facts, ingest, replicas};
+use crate::allocation::{Scope, allocate};
+use crate::{ClusterState, DiscoveryNode, FEATURE_LEVEL, Unassigned, UnassignedReason};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use tandem_common::planted::{self, Bug};
+use tandem_common::settings::catalogue::NODE_LEFT_DELAY;
+use tandem_common::{NodeId, Result, SessionId, Settings};
+
+/// A node has joined.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct NodeJoined {
+    /// The joining node.
+    pub node: DiscoveryNode,
+    /// The cluster's name.
+    pub cluster_name: String,
+    /// The UUID to give the cluster if it has none yet.
+    pub cluster_uuid_if_new: String,
+    /// Whether this is a full cluster restart: the node has just started, is the cluster manager, and found no surviving member.
+    #[serde(default)]
+    pub full_restart: bool,
+}
+
+/// A node's process has become unreachable.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct NodeLeft {
+    /// The node.
+    pub node: NodeId,
+    /// The session of the lost process. The command is ignored if the node has rejoined with another session.
+    pub session: SessionId,
+    /// The human-readable reason.
+    pub reason: String,
+}
+
+impl NodeJoined {
+    pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
+        state.check_feature_level(&self.node)?;
+        if state.cluster_uuid.is_empty() {
+            state.cluster_uuid = self.cluster_uuid_if_new.clone();
+        }
+        state.cluster_name = self.cluster_name.clone();
+        let known = state.nodes.get(&self.node.id).map(|known| known.session);
+        if known != Some(self.node.session) {
+            unassign_all(state, &self.node.id, UnassignedReason::NodeRestarting, "a new process of the node has joined", facts);
+        }
+        state.nodes.insert(self.node.id.clone(), self.node.clone());
+        let level_before = state.feature_level;
+        state.feature_level = state.nodes.values().map(|node| node.feature_level).min().unwrap_or(FEATURE_LEVEL);
+        if level_before < 4 && state.feature_level >= 4 {
+            ingest::await_named_pipelines(state);
+        }
+        if self.full_restart {
+            state.transient = Settings::new();
+        }
+        // The node's data is back, so retry the copies that failed on it.
+        for copy in state.copies_mut() {
+            copy.failed_moves = 0;
+            if let Some(why) = copy.unassigned.as_mut().filter(|why| why.last_node.as_ref() == Some(&self.node.id)) {
+                why.failed_attempts = 0;
+            }
+        }
+        replicas::expand_all(state, facts);
+        allocate(state, facts, Scope::All);
+        Ok(())
+    }
+}
+
+impl NodeLeft {
+    pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
+        if state.nodes.get(&self.node).is_none_or(|known| known.session != self.session) {
+            return Ok(());
+        }
+        state.nodes.remove(&self.node);
+        state.disks.remove(&self.node);
+        unassign_all(state, &self.node, UnassignedReason::NodeLeft, &self.reason, facts);
+        replicas::expand_all(state, facts);
+        allocate(state, facts, Scope::All);
+        Ok(())
+    }
+}
+
+/// Unassigns all copies on a node. The in-sync sets do not change.
+fn unassign_all(state: &mut ClusterState, node: &NodeId, reason: UnassignedReason, details: &str, facts: &Facts) {
+    let ClusterState { routing, indices, .. } = state;
+    if planted::is(Bug::GoneCopyForgotten) {
+        for index in indices.values_mut().map(Arc::make_mut) {
+            let copies = routing.get(&index.uuid).map(|routing| routing.shards.as_slice()).unwrap_or_default();
+            for (shard, copies) in index.shards.iter_mut().zip(copies) {
+                let gone = copies.iter().filter(|copy| copy.node.as_ref() == Some(node)).filter_map(|copy| copy.allocation_id.as_ref());
+                shard.in_sync.retain(|id| !gone.clone().any(|gone| gone == id));
+            }
+        }
+    }
+    for index in indices.values() {
+        let Some(routing) = routing.get_mut(&index.uuid).map(Arc::make_mut) else { continue };
+        let delay = delay_millis(&index.settings);
+        for copies in &mut routing.shards {
+            // Drop the relocation targets on this node; their sources stay. `allocate` drops the targets whose source was on this node.
+            copies.retain(|copy| copy.relocates.is_none() || copy.node.as_ref() != Some(node));
+            for copy in copies.iter_mut().filter(|copy| copy.node.as_ref() == Some(node)) {
+                let delayed_until = Some(facts.at_millis + delay);
+                copy.unassign(Unassigned { details: details.to_owned(), delayed_until, ..Unassigned::new(reason, facts.at_millis) });
+            }
+        }
+    }
+}
+
+/// Returns how long the replicas of a lost node stay unassigned. Every release treats -1 as the default.
+fn delay_millis(settings: &Settings) -> i64 {
+    let delays = [NODE_LEFT_DELAY.get(settings), NODE_LEFT_DELAY.default_value()];
+    delays.into_iter().find_map(|delay| i64::try_from(delay?.as_millis()).ok()).unwrap_or_default()
+}

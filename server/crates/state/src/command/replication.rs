@@ -1,0 +1,242 @@
+//! The durable steps of cross-cluster replication, each fenced by the entry's epoch.
+
+use super::delete_index::DeleteIndex;
+use super::shards::random_term_in_next_block;
+use super::{CreateIndex, Facts, WantedDeltas};
+use crate::groups::Group;
+use crate::{ClusterState, IndexOrigin, LeaderVersions, ReplicationEntry, ReplicationState, UseRoles};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use tandem_common::settings::catalogue::LEADER_INDEX;
+use tandem_common::{Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings};
+
+/// Creates a follower of an index in another cluster.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct StartReplication {
+    /// The follower index's name.
+    pub follower_index: String,
+    /// The remote cluster alias.
+    pub leader_alias: String,
+    /// The leader index.
+    pub leader_index: String,
+    /// The leader index's UUID.
+    pub leader_uuid: IndexUuid,
+    /// The leader cluster's UUID.
+    #[serde(default)]
+    pub leader_cluster: String,
+    /// The versions of the leader metadata that the follower is created from.
+    #[serde(default)]
+    pub taken_over: LeaderVersions,
+    /// Settings that override the leader's.
+    pub overrides: Settings,
+    /// The follower index. It is created atomically with the replication entry, so neither is created without the other.
+    pub index: CreateIndex,
+    /// A paused follower to delete and recreate in the same step, because the operations that it lacks are no longer available.
+    #[serde(default)]
+    pub replaces: Option<IndexUuid>,
+    /// The key of the auto-follow rule behind this command. The command fails if the rule has been deleted.
+    #[serde(default)]
+    pub rule: Option<String>,
+    /// The roles that the replication runs under.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub roles: Option<UseRoles>,
+    /// The lifecycle policy of the leader index.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub leader_policy: Option<String>,
+}
+
+/// Pauses a follower index, or marks its start as failed.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct PauseReplication {
+    /// The follower index's name.
+    pub follower_index: String,
+    /// Paused, or failed.
+    pub state: ReplicationState,
+    /// The human-readable reason.
+    pub reason: String,
+    /// The entry's epoch as the submitter saw it; `None` for a user request.
+    pub epoch: Option<u64>,
+}
+
+/// Resumes a follower index.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ResumeReplication {
+    /// The follower index's name.
+    pub follower_index: String,
+    /// The shards that cannot catch up by replaying operations and need a delta resync.
+    #[serde(default)]
+    pub deltas: WantedDeltas,
+    /// The UUID of a leader index that was restored from a snapshot in place of the followed one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restored_leader: Option<IndexUuid>,
+}
+
+/// Promotes a follower to a regular index: removes the replication entry and gives each shard a new history.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct StopReplication {
+    /// The follower index's name.
+    pub follower_index: String,
+    /// A new history for each shard.
+    pub histories: Vec<HistoryId>,
+    /// The highest op term in the follower's translogs, which may be far above its own primary term.
+    pub highest_op_term: PrimaryTerm,
+    /// A random offset that keeps the new primary terms distinct from the leader's future terms.
+    pub term_offset: u64,
+}
+
+pub(super) fn entry_of<'a>(state: &'a mut ClusterState, index: &str) -> Result<&'a mut Arc<ReplicationEntry>> {
+    state.replications.get_mut(index).ok_or_else(|| Error::illegal_argument(format!("No replication in progress for index:{index}")))
+}
+
+impl StartReplication {
+    pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
+        if let Some(rule) = self.rule.as_ref().filter(|rule| !state.all_follow_rules().any(|(key, _)| key == **rule)) {
+            return Err(Error::IllegalState { reason: format!("the rule [{rule}] was deleted meanwhile") });
+        }
+        if let Some(old) = &self.replaces {
+            return self.replace(old, state, facts);
+        }
+        let is_paused = |group: &&Arc<Group>| group.is_paused() && group.has_follower(&self.follower_index, &self.entry(0));
+        if let Some(group) = state.groups.values().find(is_paused) {
+            return Err(Error::illegal_argument(format!("replication group [{}] is paused; resume it first", group.name)));
+        }
+        let epoch = match state.replications.get(&self.follower_index) {
+            // A failed start that left no index does not block a new start.
+            Some(entry) if entry.state == ReplicationState::Failed && !state.indices.contains_key(&self.follower_index) => entry.epoch + 1,
+            Some(_) => return Err(in_use(&self.follower_index)),
+            None => 1,
+        };
+        if state.indices.contains_key(&self.follower_index) {
+            return Err(in_use(&self.follower_index));
+        }
+        self.index.apply(state, facts)?;
+        state.replications.insert(self.follower_index.clone(), Arc::new(self.entry(epoch)));
+        super::delay::begin_holding(state, &self.follower_index);
+        Ok(())
+    }
+
+    /// Atomically replaces the old follower index with a new one of the same name.
+    fn replace(&self, old: &IndexUuid, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
+        let entry = entry_of(state, &self.follower_index)?;
+        if entry.follower_uuid != *old || entry.state == ReplicationState::Running {
+            return Err(stale(&self.follower_index));
+        }
+        let epoch = entry.epoch + 1;
+        let mut changed = state.clone();
+        DeleteIndex { uuids: vec![old.clone()] }.apply(&mut changed)?;
+        self.index.apply(&mut changed, facts)?;
+        changed.replications.insert(self.follower_index.clone(), Arc::new(self.entry(epoch)));
+        super::delay::begin_holding(&mut changed, &self.follower_index);
+        *state = changed;
+        Ok(())
+    }
+
+    fn entry(&self, epoch: u64) -> ReplicationEntry {
+        ReplicationEntry {
+            epoch,
+            state: ReplicationState::Running,
+            reason: "User initiated".into(),
+            still_since_millis: None,
+            leader_alias: self.leader_alias.clone(),
+            leader_index: self.leader_index.clone(),
+            leader_uuid: self.leader_uuid.clone(),
+            leader_cluster: self.leader_cluster.clone(),
+            follower_uuid: self.index.uuid.clone(),
+            overrides: self.overrides.clone(),
+            taken_over: self.taken_over,
+            deltas: Default::default(),
+            roles: self.roles.clone(),
+            leader_policy: self.leader_policy.clone(),
+            taken: None,
+        }
+    }
+}
+
+pub(super) fn in_use(index: &str) -> Error {
+    Error::illegal_argument(format!("Cant use same index again for replication. Delete the index:{index}"))
+}
+
+pub(super) fn stale(index: &str) -> Error {
+    Error::IllegalState { reason: format!("the replication of index [{index}] was changed meanwhile") }
+}
+
+impl PauseReplication {
+    pub(super) fn apply(&self, state: &mut ClusterState, facts: &Facts) -> Result<()> {
+        let entry = entry_of(state, &self.follower_index)?;
+        if self.epoch.is_some_and(|epoch| epoch != entry.epoch) {
+            return Err(stale(&self.follower_index));
+        }
+        if entry.state == ReplicationState::Paused {
+            return Err(Error::AlreadyExists { reason: format!("Index {} is already paused", self.follower_index) });
+        }
+        if !entry.state.can_become(self.state) {
+            return Err(Error::IllegalState { reason: format!("Cannot pause when in {} state", entry.state.as_str()) });
+        }
+        let entry = Arc::make_mut(entry);
+        entry.state = self.state;
+        entry.reason.clone_from(&self.reason);
+        entry.still_since_millis = Some(facts.at_millis);
+        entry.epoch += 1;
+        let uuid = entry.follower_uuid.clone();
+        if self.state == ReplicationState::Failed && state.index_by_uuid(&uuid).is_some_and(|index| !index.all_shards_have_started()) {
+            // A partly bootstrapped index is unusable and would block the next start.
+            return DeleteIndex { uuids: vec![uuid] }.apply(state);
+        }
+        Ok(())
+    }
+}
+
+impl ResumeReplication {
+    pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
+        let entry = entry_of(state, &self.follower_index)?;
+        if !entry.state.can_become(ReplicationState::Running) {
+            return Err(Error::AlreadyExists { reason: format!("Replication on Index {} is already running", self.follower_index) });
+        }
+        let entry = Arc::make_mut(entry);
+        entry.state = ReplicationState::Running;
+        entry.reason = "User initiated".into();
+        entry.still_since_millis = None;
+        entry.epoch += 1;
+        if let Some(uuid) = &self.restored_leader {
+            // The restored leader is a different index, so the recorded settings and alias versions no longer apply.
+            (entry.leader_uuid, entry.taken_over) = (uuid.clone(), LeaderVersions::default());
+            let origin = IndexOrigin::Leader { alias: entry.leader_alias.clone(), index: entry.leader_index.clone(), uuid: uuid.clone() };
+            if let Some(index) = state.indices.get_mut(&self.follower_index) {
+                Arc::make_mut(index).origin = origin;
+            }
+        }
+        self.deltas.note(state, &self.follower_index)
+    }
+}
+
+impl StopReplication {
+    pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
+        let entry = Arc::clone(entry_of(state, &self.follower_index)?);
+        let unfinished = state.indices.get(&self.follower_index).filter(|index| entry.follows(index) && !index.all_shards_have_started());
+        let Some(uuid) = unfinished.map(|index| index.uuid.clone()) else { return self.fork(state) };
+        // An index that never finished bootstrapping is unusable.
+        super::delay::stop_holding(state, &self.follower_index);
+        state.replications.remove(&self.follower_index);
+        DeleteIndex { uuids: vec![uuid] }.apply(state)
+    }
+
+    /// Ends the replication, and gives the index its own history even if some of its shards have no copy yet.
+    pub(super) fn fork(&self, state: &mut ClusterState) -> Result<()> {
+        let entry = Arc::clone(entry_of(state, &self.follower_index)?);
+        super::delay::stop_holding(state, &self.follower_index);
+        state.replications.remove(&self.follower_index);
+        let Some(index) = state.indices.get_mut(&self.follower_index).filter(|index| entry.follows(index)) else {
+            return Ok(());
+        };
+        let index = Arc::make_mut(index);
+        if Arc::make_mut(&mut index.settings).remove(LEADER_INDEX.key).is_some() {
+            index.settings_version += 1;
+        }
+        index.origin = IndexOrigin::Empty;
+        for (shard, history) in index.shards.iter_mut().zip(&self.histories) {
+            shard.history = history.clone();
+            shard.primary_term = random_term_in_next_block(shard.primary_term.max(self.highest_op_term), self.term_offset);
+        }
+        Ok(())
+    }
+}

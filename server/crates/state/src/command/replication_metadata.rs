@@ -1,0 +1,207 @@
+//! The commands that sync a follower index with its leader: its settings, its aliases, and its deletion.
+
+use super::delete_index::DeleteIndex;
+use super::replication::{entry_of, stale};
+use super::{Facts, UpdateIndexSettings};
+use crate::{AliasMetadata, ClusterState, IndexMetadata, IndexState, LeaderVersions, ReplicationState};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tandem_common::settings::catalogue::{
+    ALONE_AFTER, AUTO_EXPAND_REPLICAS, BLOCKS_METADATA, BLOCKS_READ, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, BLOCKS_WRITE,
+    INDEX_ALLOCATION_ENABLE, INDEX_REBALANCE_ENABLE, LEADER_INDEX, LEASE_PRUNING, NUMBER_OF_REPLICAS, READ_CONSISTENCY,
+    RETENTION_LEASE_PERIOD, SYNCHRONOUS_FOLLOWERS, WAIT_FOR_ACTIVE_SHARDS, scope_of,
+};
+use tandem_common::settings::{Definition, SettingScope, SettingValue};
+use tandem_common::{Error, Result, Settings};
+
+/// Leader settings that are never replicated, because they are about its own nodes and followers. Overrides may set some of them.
+const NOT_COPIED: &[&Definition] = &[
+    BLOCKS_READ_ONLY_ALLOW_DELETE.definition(),
+    INDEX_REBALANCE_ENABLE.definition(),
+    INDEX_ALLOCATION_ENABLE.definition(),
+    LEADER_INDEX.definition(),
+    SYNCHRONOUS_FOLLOWERS.definition(),
+];
+
+/// Leader settings that only the members of a group take, so that they hold after a promotion.
+const COPIED_IN_GROUPS: &[&Definition] = &[
+    BLOCKS_READ_ONLY.definition(),
+    BLOCKS_READ.definition(),
+    BLOCKS_WRITE.definition(),
+    BLOCKS_METADATA.definition(),
+    RETENTION_LEASE_PERIOD.definition(),
+    WAIT_FOR_ACTIVE_SHARDS.definition(),
+    LEASE_PRUNING.definition(),
+    ALONE_AFTER.definition(),
+    READ_CONSISTENCY.definition(),
+];
+
+/// Whether a setting can change after the index is created.
+fn can_change(key: &str) -> bool {
+    !matches!(scope_of(key), Some(SettingScope::IndexPrivate | SettingScope::IndexFinal))
+}
+
+/// The parts of a leader's metadata that a follower copies.
+impl IndexMetadata {
+    /// Returns the settings that are replicated.
+    pub fn replicated_settings(&self) -> Settings {
+        self.settings_except(COPIED_IN_GROUPS)
+    }
+
+    fn settings_except(&self, left_out: &[&Definition]) -> Settings {
+        let is_left_out = |key: &str| NOT_COPIED.iter().chain(left_out).any(|setting| setting.key == key);
+        let wanted = |key: &str| !is_left_out(key) && scope_of(key) != Some(SettingScope::IndexPrivate);
+        self.settings.iter().filter(|(key, _)| wanted(key)).map(|(key, value)| (key.to_owned(), value.clone())).collect()
+    }
+
+    /// Returns the aliases with `is_write_index` turned off.
+    pub fn replicated_aliases(&self) -> BTreeMap<String, AliasMetadata> {
+        let mut aliases = self.aliases_for_member();
+        aliases.values_mut().for_each(|alias| alias.writes_when_promoted = false);
+        aliases
+    }
+
+    /// Returns the aliases with `is_write_index` turned off until a promotion.
+    pub(super) fn aliases_for_member(&self) -> BTreeMap<String, AliasMetadata> {
+        let mut aliases = self.aliases.clone();
+        for alias in aliases.values_mut().filter(|alias| alias.is_write_index == Some(true)) {
+            (alias.is_write_index, alias.writes_when_promoted) = (Some(false), true);
+        }
+        aliases
+    }
+
+    /// Returns the changes that make a follower's settings equal to these plus the overrides. Null removes a setting.
+    pub fn changes_for_follower(&self, overrides: &Settings, follower: &Settings) -> Settings {
+        Self::changes(self.replicated_settings(), overrides, follower)
+    }
+
+    /// As [`Self::changes_for_follower`], for a member of a group.
+    pub(super) fn changes_for_member(&self, overrides: &Settings, follower: &Settings) -> Settings {
+        Self::changes(self.settings_except(&[]), overrides, follower)
+    }
+
+    fn changes(mut wanted: Settings, overrides: &Settings, follower: &Settings) -> Settings {
+        wanted.apply(overrides);
+        let expands = AUTO_EXPAND_REPLICAS.text(&wanted) != "false";
+        // The flood-stage block depends on the follower's own disks, so leave it alone.
+        let own = |key: &str| key == BLOCKS_READ_ONLY_ALLOW_DELETE.key && overrides.get(key).is_none();
+        let compared = |key: &str| can_change(key) && !own(key) && !(expands && key == NUMBER_OF_REPLICAS.key);
+        let mut changes = Settings::new();
+        for (key, value) in wanted.iter().filter(|(key, value)| compared(key) && follower.get(key) != Some(*value)) {
+            if *value != SettingValue::Null || follower.get(key).is_some() {
+                changes.insert(key, value.clone());
+            }
+        }
+        for (key, _) in follower.iter().filter(|(key, _)| compared(key) && *key != LEADER_INDEX.key && wanted.get(key).is_none()) {
+            changes.insert(key, SettingValue::Null);
+        }
+        changes
+    }
+}
+
+/// Copies the settings and aliases of a leader index to its follower. The submitter has computed the differences.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct SyncFollower {
+    /// The follower index's name.
+    pub follower_index: String,
+    /// The epoch of the replication entry that the submitter saw.
+    pub epoch: u64,
+    /// The changed settings; null removes one.
+    pub changes: Settings,
+    /// Whether a changed setting is read only when a store is opened. The index is then closed, and reopened once that is observed.
+    pub reopen: bool,
+    /// All aliases.
+    pub aliases: BTreeMap<String, AliasMetadata>,
+    /// The versions of the leader's metadata that this corresponds to.
+    pub taken_over: LeaderVersions,
+}
+
+/// Replaces the settings that override the leader's. The next [`SyncFollower`] applies them.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ChangeOverrides {
+    /// The follower index's name.
+    pub follower_index: String,
+    /// The complete set of overrides.
+    pub overrides: Settings,
+}
+
+/// Deletes a follower index because its leader index was deleted.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct AbandonReplication {
+    /// The follower index's name.
+    pub follower_index: String,
+    /// The epoch of the replication entry that the submitter saw.
+    pub epoch: u64,
+}
+
+impl SyncFollower {
+    pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
+        let entry = entry_of(state, &self.follower_index)?;
+        if entry.epoch != self.epoch || entry.state != ReplicationState::Running || entry.taken.is_some() {
+            return Err(stale(&self.follower_index));
+        }
+        let entry = Arc::clone(entry);
+        let uuid = entry.follower_uuid.clone();
+        // A delay has begun since the submitter read the state.
+        if state.delays.journals.contains_key(&uuid) {
+            return Err(stale(&self.follower_index));
+        }
+        // A late response from the leader must not undo a newer one.
+        let newer = LeaderVersions {
+            settings: self.taken_over.settings.max(entry.taken_over.settings),
+            aliases: self.taken_over.aliases.max(entry.taken_over.aliases),
+        };
+        if newer != self.taken_over {
+            return Ok(());
+        }
+        // An alias cannot have the name of a local index.
+        let aliases: BTreeMap<String, AliasMetadata> = self
+            .aliases
+            .iter()
+            .filter(|(name, _)| !state.indices.contains_key(*name))
+            .map(|(name, alias)| (name.clone(), alias.clone()))
+            .collect();
+        let index = state.indices.values_mut().find(|index| index.uuid == uuid);
+        let index = index.map(Arc::make_mut).ok_or_else(|| Error::IndexNotFound { index: self.follower_index.clone() })?;
+        if index.aliases != aliases {
+            index.aliases = aliases;
+            index.aliases_version += 1;
+        }
+        if self.reopen {
+            index.state = IndexState::Close;
+        }
+        Arc::make_mut(entry_of(state, &self.follower_index)?).taken_over = newer;
+        if self.changes.is_empty() {
+            return Ok(());
+        }
+        UpdateIndexSettings { uuids: vec![uuid], changes: self.changes.clone(), preserve_existing: false }.apply(state, facts)
+    }
+}
+
+impl ChangeOverrides {
+    pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
+        let entry = entry_of(state, &self.follower_index)?;
+        if entry.state == ReplicationState::Failed {
+            return Err(Error::IllegalState { reason: format!("Cannot update settings when in {} state", entry.state.as_str()) });
+        }
+        let entry = Arc::make_mut(entry);
+        entry.overrides = self.overrides.clone();
+        // The current task only waits for changes on the leader. A new epoch starts a new task, which first compares the settings.
+        entry.taken_over.settings = 0;
+        entry.epoch += 1;
+        Ok(())
+    }
+}
+
+impl AbandonReplication {
+    pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
+        let entry = entry_of(state, &self.follower_index)?;
+        if entry.epoch != self.epoch {
+            return Err(stale(&self.follower_index));
+        }
+        let uuid = entry.follower_uuid.clone();
+        state.replications.remove(&self.follower_index);
+        DeleteIndex { uuids: vec![uuid] }.apply(state)
+    }
+}

@@ -1,0 +1,60 @@
+//! The commands of auto-follow rules, which follow matching indices of a remote cluster as soon as they exist.
+
+use crate::{ClusterState, FollowRule};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use tandem_common::{Error, Result};
+
+/// Adds an auto-follow rule.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct PutFollowRule {
+    /// The rule.
+    pub rule: FollowRule,
+}
+
+/// Deletes an auto-follow rule. The replications that it started continue.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct DeleteFollowRule {
+    /// The remote cluster alias.
+    pub leader_alias: String,
+    /// The rule's name.
+    pub name: String,
+}
+
+/// Pauses or resumes an auto-follow rule.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct PauseFollowRule {
+    /// The remote cluster alias.
+    pub leader_alias: String,
+    /// The rule's name.
+    pub name: String,
+    /// Whether to pause the rule.
+    pub paused: bool,
+}
+
+impl PauseFollowRule {
+    pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
+        let key = FollowRule::key_of(&self.leader_alias, &self.name);
+        let missing = || Error::ResourceNotFound { reason: format!("Autofollow replication rule {key} does not exist") };
+        Arc::make_mut(state.follow_rules.get_mut(&key).ok_or_else(missing)?).paused = self.paused;
+        Ok(())
+    }
+}
+
+impl PutFollowRule {
+    pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
+        let key = self.rule.key();
+        if state.follow_rules.contains_key(&key) {
+            return Err(Error::AlreadyExists { reason: format!("task with id {{autofollow:{key}}} already exist") });
+        }
+        state.follow_rules.insert(key, Arc::new(self.rule.clone()));
+        Ok(())
+    }
+}
+
+impl DeleteFollowRule {
+    pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
+        state.follow_rules.remove(&FollowRule::key_of(&self.leader_alias, &self.name));
+        Ok(())
+    }
+}

@@ -1,0 +1,85 @@
+//! Retires an index, and restores a retired one. Purging is an ordinary deletion.
+
+use super::{DeleteIndex, Facts, SetIndexState, StopReplication, leader_metadata, synchronous};
+use crate::retired::{RETIRED_PREFIX, Retired, RetiredReason};
+use crate::{ClusterState, IndexMetadata, IndexState, index_names};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use tandem_common::settings::catalogue::{INDEX_HIDDEN, PROVIDED_NAME};
+use tandem_common::{Error, IndexUuid, PrimaryTerm, Result};
+
+/// Makes a retired index a regular, open index without aliases.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct RestoreRetired {
+    /// The index.
+    pub uuid: IndexUuid,
+    /// The name that it gets. The submitter has validated it.
+    pub name: String,
+}
+
+impl RestoreRetired {
+    pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
+        let missing = || Error::ResourceNotFound { reason: format!("no retired index has the id [{}]", self.uuid) };
+        let stored = state.index_by_uuid(&self.uuid).filter(|index| state.is_retired(index)).ok_or_else(missing)?.name.clone();
+        index_names::refuse_taken(state, &self.name)?;
+        let mut changed = state.clone();
+        changed.retired.remove(&self.uuid);
+        // An entry without an index is left by a failed start.
+        changed.replications.remove(&self.name);
+        if let Some(index) = rename(&mut changed, &stored, &self.name) {
+            Arc::make_mut(&mut index.settings).set(PROVIDED_NAME.key, self.name.as_str());
+        }
+        changed.adopt_backing_index(&self.name);
+        SetIndexState { uuids: vec![self.uuid.clone()], state: IndexState::Open }.apply(&mut changed, facts)?;
+        *state = changed;
+        Ok(())
+    }
+}
+
+/// Takes an index out of its name, its aliases, its data stream, its replication and its policy, and closes it. `highest_op_term` is as for
+/// [`StopReplication`]. An index without a usable copy is deleted instead.
+pub(super) fn retire(
+    state: &mut ClusterState,
+    facts: &mut Facts,
+    (uuid, highest_op_term): (&IndexUuid, PrimaryTerm),
+    group: &str,
+    reason: RetiredReason,
+) -> Result<()> {
+    let Some(index) = state.live_index(uuid).cloned() else { return Ok(()) };
+    let entry = state.replications.get(&index.name).filter(|entry| entry.follows(&index)).cloned();
+    if entry.is_some() {
+        let histories = index.shards.iter().map(|_| facts.history_id()).collect();
+        StopReplication { follower_index: index.name.clone(), histories, highest_op_term, term_offset: facts.number() }.apply(state)?;
+    } else if index.shards.iter().all(|shard| shard.in_sync.is_empty()) {
+        DeleteIndex { uuids: vec![uuid.clone()] }.remove(state)?;
+    }
+    let Some(renamed) = rename(state, &index.name, &format!("{RETIRED_PREFIX}{}", uuid.as_str().to_lowercase())) else { return Ok(()) };
+    renamed.aliases.clear();
+    renamed.aliases_version += 1;
+    leader_metadata::set_state(renamed, IndexState::Close);
+    if index.is_held() && index.backed_stream().is_none() {
+        Arc::make_mut(&mut renamed.settings).remove(INDEX_HIDDEN.key);
+    }
+    state.release_backing_index(&index.name);
+    state.kept_open.remove(uuid);
+    synchronous::forget_index(state, uuid);
+    let lifecycle = Arc::make_mut(&mut state.lifecycle);
+    lifecycle.managed.remove(uuid);
+    lifecycle.removed.insert(uuid.clone());
+    let leader = entry.map(|entry| (entry.leader_alias.clone(), entry.leader_index.clone()));
+    let retired = Retired { index: index.wanted_name().to_owned(), group: group.to_owned(), reason, at_millis: facts.at_millis, leader };
+    state.retired.insert(uuid.clone(), Arc::new(retired));
+    Ok(())
+}
+
+/// Stores an index under a name that is free, and returns it. Its nodes reopen its copies.
+pub(super) fn rename<'a>(state: &'a mut ClusterState, from: &str, to: &str) -> Option<&'a mut IndexMetadata> {
+    let mut shared = state.indices.remove(from)?;
+    let index = Arc::make_mut(&mut shared);
+    to.clone_into(&mut index.name);
+    index.settings_version += 1;
+    if let Some(routing) = state.routing_mut(&shared.uuid) {
+        to.clone_into(&mut routing.index);
+    }
+    Some(Arc::make_mut(state.indices.entry(to.to_owned()).or_insert(shared)))
+}

@@ -1,0 +1,87 @@
+//! The part of the cluster state that a snapshot holds besides its indices. Users, roles and certificates are never part of it.
+
+use crate::command::lifecycle::{Expected, LifecycleCommand};
+use crate::facts::Facts;
+use crate::{ClusterState, Templates};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tandem_common::script::StoredScripts;
+use tandem_common::security::User;
+use tandem_common::settings::catalogue::STANDBY_ALLOWED_CLUSTERS;
+use tandem_common::{Result, Settings};
+
+/// Whether a setting decides who gets in, or who gets the users. Those are neither saved nor replaced.
+fn is_of_security(key: &str) -> bool {
+    key.starts_with("plugins.security.") || key == STANDBY_ALLOWED_CLUSTERS.key
+}
+
+/// The global state of a snapshot. It is a stored format: a new field needs a default.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct GlobalState {
+    persistent: Settings,
+    templates: Templates,
+    scripts: StoredScripts,
+    search_pipelines: BTreeMap<String, Arc<Value>>,
+    ingest_pipelines: BTreeMap<String, Arc<Value>>,
+    policies: BTreeMap<String, Policy>,
+}
+
+/// A lifecycle policy. It keeps its user, so that a restore does not widen what the policy may do.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+struct Policy {
+    definition: Value,
+    user: Option<User>,
+}
+
+impl GlobalState {
+    /// Extracts the global state of a cluster.
+    pub fn of(state: &ClusterState) -> Self {
+        let policies = state.lifecycle.policies.iter();
+        Self {
+            persistent: filtered(&state.persistent, &|key| !is_of_security(key)),
+            templates: Templates::clone(&state.templates),
+            scripts: StoredScripts::clone(&state.scripts),
+            search_pipelines: state.search_pipelines.clone(),
+            ingest_pipelines: state.ingest_pipelines.clone(),
+            policies: policies
+                .map(|(id, kept)| (id.clone(), Policy { definition: kept.definition.clone(), user: kept.user.clone() }))
+                .collect(),
+        }
+    }
+
+    /// Restores it as OpenSearch does. Persistent settings are replaced. Legacy templates and policies are added by name. Every other kind
+    /// is replaced as a whole, unless the snapshot has none of it.
+    pub(super) fn restore(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
+        let mut persistent = filtered(&state.persistent, &is_of_security);
+        persistent.apply(&filtered(&self.persistent, &|key| !is_of_security(key)));
+        state.persistent = persistent;
+        let templates = Arc::make_mut(&mut state.templates);
+        templates.legacy.extend(self.templates.legacy.clone());
+        // Composable templates name their components, so the two are replaced together.
+        if !self.templates.composable.is_empty() {
+            templates.composable.clone_from(&self.templates.composable);
+            templates.components.clear();
+        }
+        templates.components.extend(self.templates.components.clone());
+        if !self.scripts.is_empty() {
+            state.scripts = Arc::new(self.scripts.clone());
+        }
+        if !self.search_pipelines.is_empty() {
+            state.search_pipelines.clone_from(&self.search_pipelines);
+        }
+        if !self.ingest_pipelines.is_empty() {
+            state.ingest_pipelines.clone_from(&self.ingest_pipelines);
+        }
+        for (id, Policy { definition, user }) in self.policies.clone() {
+            LifecycleCommand::PutPolicy { id, definition, user, expected: Expected::Anything }.apply(state, facts)?;
+        }
+        Ok(())
+    }
+}
+
+fn filtered(settings: &Settings, keep: &dyn Fn(&str) -> bool) -> Settings {
+    settings.iter().filter(|(key, _)| keep(key)).map(|(key, value)| (key.to_owned(), value.clone())).collect()
+}

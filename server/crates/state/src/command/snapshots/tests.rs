@@ -1,0 +1,133 @@
+//! Tests that apply snapshot commands and check the resulting state.
+
+use super::*;
+use crate::command::tests::{cluster_with, create, facts, joined_as, start_all};
+use crate::command::{Command, DeleteIndex, SetIndexState};
+use crate::snapshots::{RunningIndex, SnapshotHeader, SnapshotSource};
+use crate::{IndexMetadata, IndexOrigin, IndexState};
+use tandem_common::{IndexUuid, Settings};
+
+fn apply(state: &mut ClusterState, command: SnapshotCommand) -> Result<()> {
+    let before = state.clone();
+    command.apply(state, &mut facts()).inspect_err(|_| assert_eq!(*state, before, "a refused command changes nothing"))
+}
+
+/// A repository `r`, and a started index `a` with two shards.
+fn cluster() -> ClusterState {
+    let mut state = cluster_with(&[joined_as("n1", 1), Command::CreateIndex(create("a", 2, 0))]);
+    start_all(&mut state, "a");
+    let metadata = RepositoryMetadata { kind: "fs".into(), settings: Settings::new() };
+    apply(&mut state, SnapshotCommand::PutRepository("r".into(), metadata)).unwrap();
+    state
+}
+
+fn started(name: &str, partial: bool) -> SnapshotCommand {
+    let index = RunningIndex { uuid: IndexUuid("u-a".into()), base: None, shards: vec![None, None] };
+    let header = SnapshotHeader { name: name.into(), uuid: name.into(), ..SnapshotHeader::default() };
+    let indices = [("a".to_owned(), Arc::new(index))].into();
+    SnapshotCommand::Start(RunningSnapshot { repository: "r".into(), header, partial, indices, clone_of: None, stopped: None })
+}
+
+fn shard_failed(snapshot: &str) -> SnapshotCommand {
+    let outcome = ShardOutcome::Failed { node: None, reason: "lost".into() };
+    SnapshotCommand::FinishShard { snapshot: snapshot.into(), index: "a".into(), shard: 1, outcome }
+}
+
+fn restore(state: &ClusterState, name: &str) -> SnapshotCommand {
+    let mut index = IndexMetadata::clone(&state.indices["a"]);
+    let source =
+        SnapshotSource { repository: "r".into(), snapshot: "s".into(), index: "a".into(), record: "k".into(), restore: "id".into() };
+    (index.name, index.uuid, index.state) = (name.into(), IndexUuid("new".into()), IndexState::Open);
+    index.origin = IndexOrigin::Snapshot(Box::new(source));
+    index.shards.iter_mut().for_each(|shard| shard.in_sync.clear());
+    SnapshotCommand::StartRestore(StartRestore {
+        id: "id".into(),
+        repository: "r".into(),
+        snapshot: "s".into(),
+        snapshot_uuid: "s".into(),
+        indices: vec![index],
+        keep_aliases: false,
+        global_state: None,
+    })
+}
+
+fn close(state: &mut ClusterState) -> Result<()> {
+    Command::SetIndexState(SetIndexState { uuids: vec![IndexUuid("u-a".into())], state: IndexState::Close }).apply(state, &mut facts())
+}
+
+#[test]
+fn a_snapshot_either_succeeds_or_is_stopped_never_both() {
+    let mut state = cluster();
+    ["won", "lost"].into_iter().for_each(|name| apply(&mut state, started(name, false)).unwrap());
+    apply(&mut state, SnapshotCommand::Succeed("won".into())).unwrap();
+    assert!(apply(&mut state, SnapshotCommand::Stop("won".into(), "late".into())).is_err());
+    assert!(apply(&mut state, SnapshotCommand::Discard("lost".into())).is_err(), "it is not stopped");
+    apply(&mut state, shard_failed("lost")).unwrap();
+    assert!(apply(&mut state, SnapshotCommand::Succeed("lost".into())).is_err());
+    apply(&mut state, SnapshotCommand::Discard("lost".into())).unwrap();
+    assert_eq!(state.snapshots.outcome("won").unwrap().error, None);
+    assert_eq!(state.snapshots.failed[0].reason, "shard [a][1] failed: lost");
+}
+
+#[test]
+fn a_partial_snapshot_goes_on_without_a_shard() {
+    let mut state = cluster();
+    apply(&mut state, started("s", true)).unwrap();
+    apply(&mut state, shard_failed("s")).unwrap();
+    apply(&mut state, SnapshotCommand::Succeed("s".into())).unwrap();
+}
+
+#[test]
+fn a_running_snapshot_holds_its_name_its_index_and_its_repository_until_it_is_aborted() {
+    let mut state = cluster();
+    apply(&mut state, started("s", false)).unwrap();
+    let delete = Command::DeleteIndex(DeleteIndex { uuids: vec![IndexUuid("u-a".into())] });
+    assert_eq!(apply(&mut state, started("s", false)).unwrap_err().type_name(), "invalid_snapshot_name_exception");
+    assert_eq!(delete.apply(&mut state, &mut facts()).unwrap_err().type_name(), "snapshot_in_progress_exception");
+    assert!(close(&mut state).is_err() && apply(&mut state, SnapshotCommand::DeleteRepositories(vec!["r".into()])).is_err());
+    let deletion = Deletion { repository: "r".into(), snapshots: ["s".to_owned()].into() };
+    apply(&mut state, SnapshotCommand::StartDeletion("d".into(), deletion)).unwrap();
+    apply(&mut state, SnapshotCommand::Discard("s".into())).unwrap();
+    assert!(state.snapshots.failed.is_empty(), "an aborted snapshot is not listed");
+    delete.apply(&mut state, &mut facts()).unwrap();
+}
+
+#[test]
+fn a_restore_over_a_closed_index_keeps_its_identity_and_forks_its_history() {
+    let mut state = cluster();
+    let (before, command) = (Arc::clone(&state.indices["a"]), restore(&state, "a"));
+    assert_eq!(apply(&mut state, command.clone()).unwrap_err().type_name(), "snapshot_restore_exception");
+    close(&mut state).unwrap();
+    apply(&mut state, command).unwrap();
+    let index = &state.indices["a"];
+    assert!(index.uuid == before.uuid && index.is_restored() && index.settings_version > before.settings_version);
+    assert!(index.shards.iter().zip(&before.shards).all(|(shard, old)| shard.primary_term > old.primary_term));
+    assert!(close(&mut state).is_err() && apply(&mut state, SnapshotCommand::EndRestore("id".into())).is_err());
+    start_all(&mut state, "a");
+    assert_eq!(state.indices["a"].origin, IndexOrigin::Empty);
+    apply(&mut state, SnapshotCommand::EndRestore("id".into())).unwrap();
+    assert_eq!(state.snapshots.outcome("id").unwrap().failed_shards, 0);
+}
+
+#[test]
+fn deleting_an_index_ends_its_restore_and_frees_the_snapshot() {
+    let mut state = cluster();
+    let command = restore(&state, "b");
+    apply(&mut state, command).unwrap();
+    let deletion = SnapshotCommand::StartDeletion("d".into(), Deletion { repository: "r".into(), snapshots: ["s".to_owned()].into() });
+    assert_eq!(apply(&mut state, deletion.clone()).unwrap_err().type_name(), "concurrent_snapshot_execution_exception");
+    Command::DeleteIndex(DeleteIndex { uuids: vec![IndexUuid("new".into())] }).apply(&mut state, &mut facts()).unwrap();
+    apply(&mut state, SnapshotCommand::EndRestore("id".into())).unwrap();
+    assert_eq!(state.snapshots.outcome("id").unwrap().failed_shards, 2);
+    apply(&mut state, deletion).unwrap();
+}
+
+#[test]
+fn the_global_state_leaves_security_settings_alone() {
+    let (mut source, mut target) = (cluster(), cluster());
+    source.persistent.set("search.max_buckets", "7").set("plugins.security.a", "theirs");
+    target.persistent.set("cluster.max_shards_per_node", "9").set("plugins.security.b", "ours");
+    GlobalState::of(&source).restore(&mut target, &mut facts()).unwrap();
+    let keys: Vec<&str> = target.persistent.iter().map(|(key, _)| key).collect();
+    assert_eq!(keys, ["plugins.security.b", "search.max_buckets"]);
+}

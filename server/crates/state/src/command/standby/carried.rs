@@ -1,0 +1,110 @@
+//! Tells which commands change a definition that a standby takes from its leader. The standby refuses them, and the leader of a
+//! synchronous group acknowledges them when the standby has the result.
+
+use crate::ClusterState;
+use crate::command::lifecycle::LifecycleCommand;
+use crate::command::security::SecurityCommand;
+use crate::command::snapshots::{PolicyCommand, SnapshotCommand};
+use crate::command::{Command, UpdateClusterSettings};
+use crate::groups::Group;
+use crate::security::Change;
+use crate::standby::{OWN_ADMINISTRATOR, OwnEntries, holds_saved_objects, is_carried_setting};
+use tandem_common::{Error, IndexUuid, Result};
+
+impl Command {
+    /// Names the carried definitions that the command changes. `None` if there are none, or no group has the option `standby`.
+    pub fn carried_definitions(&self, state: &ClusterState) -> Option<String> {
+        let group = state.standby_group()?;
+        let named = |what: &str| Some(what.to_owned());
+        match self {
+            Command::PutTemplate(_) | Command::DeleteTemplates(_) => named("templates"),
+            Command::PutScript(_) | Command::DeleteScript(_) => named("stored scripts"),
+            Command::PutSearchPipeline(_) | Command::DeleteSearchPipelines(_) => named("search pipelines"),
+            Command::Ingest(_) => named("ingest pipelines"),
+            Command::Workload(_) => named("workload groups"),
+            Command::Channel(_) => named("notification channels"),
+            Command::CreateIndex(index) if holds_saved_objects(&index.name) => named("saved objects"),
+            Command::UpdateClusterSettings(command) => in_settings(state, command),
+            Command::Security(command) => in_security(state, group, command),
+            Command::Lifecycle(command) => in_lifecycle(state, group, command),
+            Command::Snapshot(command) => match &**command {
+                SnapshotCommand::PutRepository(..) | SnapshotCommand::DeleteRepositories(_) => named("repositories"),
+                SnapshotCommand::Policy(name, PolicyCommand::Put(..) | PolicyCommand::Delete) => Some(format!("snapshot policy [{name}]")),
+                SnapshotCommand::StartRestore(restore) if restore.global_state.is_some() => named("the global state"),
+                _ => None,
+            },
+            _ => None,
+        }
+    }
+
+    /// Refuses a command that a group with the option `standby` rules out.
+    pub(in crate::command) fn check_standby(&self, state: &ClusterState) -> Result<()> {
+        let Some(group) = state.standby_group() else { return Ok(()) };
+        // The leader needs them too: it may become the standby without a person.
+        let roles = state.seat(&group.name).and_then(|seat| seat.record().terms.roles.as_ref());
+        let is_needed = |change: &&Change| match change {
+            Change::User(name, None) => name == OWN_ADMINISTRATOR,
+            Change::Role(name, None) => roles.is_some_and(|roles| roles.follower == *name),
+            _ => false,
+        };
+        if let Command::Security(command) = self
+            && let SecurityCommand::Change { changes, .. } = &**command
+            && let Some((kind, name)) = changes.iter().find(is_needed).map(Change::target)
+        {
+            let group = &group.name;
+            return Err(Error::illegal_argument(format!(
+                "{kind} [{name}] cannot be deleted while replication group [{group}] has the option [standby]"
+            )));
+        }
+        if !group.is_followed() {
+            return Ok(());
+        }
+        self.carried_definitions(state).map_or(Ok(()), |what| state.refuse_on_standby(&what))
+    }
+}
+
+fn in_settings(state: &ClusterState, command: &UpdateClusterSettings) -> Option<String> {
+    // A key with a wildcard removes settings that the command does not name.
+    let mut after = state.persistent.clone();
+    after.apply(&command.persistent);
+    let mut keys = after.iter().chain(state.persistent.iter()).map(|(key, _)| key);
+    let key =
+        keys.find(|key| is_carried_setting(key) && (after.get(key) != state.persistent.get(key) || is_awaited(state, command, key)))?;
+    Some(format!("persistent setting [{key}]"))
+}
+
+/// Whether a leader sets a key again. The first request may have timed out before the standby had the value.
+fn is_awaited(state: &ClusterState, command: &UpdateClusterSettings, key: &str) -> bool {
+    state.followed_standby_group().is_none() && command.persistent.get(key).is_some()
+}
+
+fn in_security(state: &ClusterState, group: &Group, command: &SecurityCommand) -> Option<String> {
+    let changes = match command {
+        SecurityCommand::Initialize(_) => return None,
+        SecurityCommand::Rehash { user, .. } => return (user != OWN_ADMINISTRATOR).then(|| format!("internalusers [{user}]")),
+        SecurityCommand::Change { changes, .. } => changes,
+    };
+    let own = if group.is_followed() { OwnEntries::of(state) } else { OwnEntries::default() };
+    let is_carried = |change: &&Change| match change {
+        Change::User(name, _) => name != OWN_ADMINISTRATOR,
+        Change::Role(name, _) => !own.roles.contains(name),
+        Change::ActionGroup(name, _) => !own.action_groups.contains(name),
+        Change::RoleMapping(..) | Change::ApiToken(..) | Change::Tenant(..) | Change::Config(_) => true,
+        Change::NodesDn(..) | Change::Audit(_) => false,
+    };
+    changes.iter().find(is_carried).map(Change::target).map(|(kind, name)| format!("{kind} [{name}]"))
+}
+
+fn in_lifecycle(state: &ClusterState, group: &Group, command: &LifecycleCommand) -> Option<String> {
+    let indices: &[IndexUuid] = match command {
+        LifecycleCommand::PutPolicy { id, .. } | LifecycleCommand::DeletePolicy(id) => return Some(format!("policy [{id}]")),
+        LifecycleCommand::Attach { indices, .. } | LifecycleCommand::Detach(indices) | LifecycleCommand::ChangePolicy(indices, _) => {
+            indices
+        }
+        LifecycleCommand::Advance { index, .. } => std::slice::from_ref(index),
+        LifecycleCommand::DeletingFollowerOf(_) => return None,
+    };
+    let mut indices = indices.iter().filter_map(|uuid| state.index_by_uuid(uuid));
+    let member = indices.find(|index| state.group_of(index).is_some_and(|found| found.name == group.name))?;
+    Some(format!("the policy of index [{}]", member.name))
+}

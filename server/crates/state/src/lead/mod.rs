@@ -1,0 +1,125 @@
+//! The persistent state of automatic failover: this cluster's votes, and its state as a contender for the groups that it may lead.
+
+mod change;
+mod record;
+mod seat;
+
+pub use change::{Change, VOTES_MAX};
+pub use record::{COUNT_MAX, LEASE_MAX, LEASE_MIN, Mode, Phase, Record, Terms, Version};
+pub use seat::{Blocked, LEAD_BLOCK, Seat, is_lead_block};
+
+use super::ClusterState;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tandem_common::{Error, Result};
+
+/// The votes of this cluster, and the groups that it may lead.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Leads {
+    /// What this cluster has stored as a voter, by the id of the record.
+    pub votes: BTreeMap<String, Vote>,
+    /// The groups with failover for which this cluster has the data, by name.
+    pub groups: BTreeMap<String, Arc<Lead>>,
+}
+
+/// The durable state of a voter.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Vote {
+    /// The highest epoch that it has voted in or heard of. It grants no lease in a lower one.
+    pub epoch: u64,
+    /// The UUID of the cluster that it has voted for in that epoch.
+    pub candidate: String,
+    /// The newest record that it knows.
+    pub record: Arc<Record>,
+}
+
+/// The durable state of a cluster that leads a group or may take it over.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Lead {
+    /// The id of the record.
+    pub id: String,
+    /// The newest record that this cluster has written and a quorum has stored.
+    pub settled: Option<Arc<Record>>,
+    /// The requested configuration, which the holder is to put into the record.
+    pub wanted: Option<Terms>,
+    /// Whether writes need the lead. It is set before any voter may elect another cluster, and cleared only when no voter can any more.
+    pub is_enforced: bool,
+    /// Whether the holder has stopped taking writes in order to release the lead.
+    pub is_yielding: bool,
+    /// Increases when one of the two flags above is set. All nodes have to know of it before the voters are told.
+    pub fence: u64,
+    /// Whether an operator has made this cluster lead without a quorum. It ends when a quorum is back.
+    pub is_forced: bool,
+    /// Whether a `_promote` request is waiting for the lead.
+    pub is_claimed: bool,
+}
+
+impl Leads {
+    /// Returns this cluster's contender state for a group with failover.
+    pub fn get(&self, group: &str) -> Option<&Arc<Lead>> {
+        self.groups.get(group)
+    }
+
+    /// Returns the newest record of a group that this cluster may lead.
+    pub fn record(&self, group: &str) -> Option<&Arc<Record>> {
+        Some(&self.votes.get(&self.get(group)?.id)?.record)
+    }
+
+    /// Returns all that the cluster `me` has stored about a group that it may lead.
+    pub fn seat<'a>(&'a self, me: &'a str, group: &str) -> Option<Seat<'a>> {
+        let lead = self.groups.get(group)?;
+        Some(Seat { me, vote: self.votes.get(&lead.id)?, lead })
+    }
+
+    /// Rejects an operation that is not allowed while a group has failover. The operation is described by a phrase such as `be deleted`.
+    ///
+    /// # Errors
+    /// `illegal_argument_exception`.
+    pub fn refuse_while_on(&self, group: &str, what: &str) -> Result<()> {
+        if !self.groups.contains_key(group) {
+            return Ok(());
+        }
+        Err(Error::illegal_argument(format!(
+            "replication group [{group}] cannot {what} while it has failover; switch it off first with DELETE \
+             /_plugins/_replication/_group/{group}/_failover"
+        )))
+    }
+}
+
+impl ClusterState {
+    /// Returns all that this cluster has stored about a group that it may lead.
+    pub fn seat(&self, group: &str) -> Option<Seat<'_>> {
+        self.leads.seat(&self.cluster_uuid, group)
+    }
+
+    /// Whether writes to a group need the lead. A follower that only observes blocks nothing.
+    pub fn enforces_lead(&self, seat: Seat<'_>) -> bool {
+        let follows = || self.groups.get(&seat.record().group).is_some_and(|group| group.is_followed());
+        seat.lead.is_enforced && (seat.record().is_automatic() || !follows())
+    }
+
+    /// Returns the group whose lead is needed to change or create the index `name`. A follower index has a block of its own.
+    pub fn lead_over(&self, name: &str) -> Option<Seat<'_>> {
+        if self.leads.groups.is_empty() {
+            return None;
+        }
+        let index = self.indices.get(name);
+        if index.is_some_and(|index| self.replications.get(name).is_some_and(|entry| entry.follows(index))) {
+            return None;
+        }
+        let groups = self.groups.values().filter(|group| index.map_or_else(|| group.covers_name(name), |index| group.covers(index)));
+        groups.filter_map(|group| self.seat(&group.name)).find(|seat| self.enforces_lead(*seat))
+    }
+
+    /// Whether the cluster `follower` has every acknowledged write and change of a synchronous group, and all further ones wait for it.
+    pub fn is_group_complete(&self, name: &str, follower: &str) -> bool {
+        self.groups.get(name).is_some_and(|group| {
+            group.options.synchronous
+                && !group.is_followed()
+                && group.confirmed.as_ref().is_none_or(super::groups::MetadataPart::is_complete)
+                && self.members_of(group).iter().all(|index| self.is_follower_complete(index, follower))
+        })
+    }
+}

@@ -1,0 +1,116 @@
+//! What the stored state of a group allows: whether this cluster may serve it, and whether it may acknowledge a write.
+
+use super::{Lead, Phase, Record, Vote};
+use tandem_common::Error;
+use tandem_common::error::BlockReason;
+use tandem_common::planted::{self, Bug};
+
+/// The id of the block on the indices of a group whose lead this cluster does not hold.
+pub const LEAD_BLOCK: u32 = 1001;
+
+/// Whether the error says that this cluster does not hold the lead.
+pub fn is_lead_block(error: &Error) -> bool {
+    matches!(error, Error::ClusterBlock { blocks, .. } if blocks.iter().any(|block| block.id == LEAD_BLOCK))
+}
+
+/// All that a cluster has stored about a group that it may lead.
+#[derive(Clone, Copy, Debug)]
+pub struct Seat<'a> {
+    /// The UUID of this cluster.
+    pub me: &'a str,
+    /// Its state as a voter.
+    pub vote: &'a Vote,
+    /// Its state as a contender.
+    pub lead: &'a Lead,
+}
+
+/// Why a cluster does not serve a group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Blocked {
+    /// The other cluster has won the newest epoch.
+    LedElsewhere,
+    /// This cluster is giving the lead up.
+    Yielding,
+    /// It has won the epoch, and has no lease in it yet.
+    Opening,
+    /// Its lease has expired.
+    Expired,
+    /// The other cluster could take over without the write.
+    Heirs,
+}
+
+impl Blocked {
+    /// Whether the block normally ends within a round trip to the voters.
+    pub fn is_brief(self) -> bool {
+        matches!(self, Blocked::Opening | Blocked::Heirs)
+    }
+}
+
+impl<'a> Seat<'a> {
+    /// The newest record that this cluster knows.
+    pub fn record(self) -> &'a Record {
+        &self.vote.record
+    }
+
+    /// The UUID of the other contender.
+    pub fn other(self) -> &'a str {
+        &self.record().other(self.me).uuid
+    }
+
+    /// Whether this cluster has won the newest epoch that it knows.
+    pub fn is_holder(self) -> bool {
+        self.record().holder == self.me
+    }
+
+    /// Whether a quorum has stored the newest record.
+    pub fn is_settled(self) -> bool {
+        self.lead.settled.as_ref().is_some_and(|settled| settled.version() == self.record().version())
+    }
+
+    /// Whether the holder needs no grants: an operator has forced the lead, or no voter would elect another cluster.
+    pub fn needs_no_grants(self) -> bool {
+        self.lead.is_forced || !(self.record().is_automatic() || self.lead.settled.as_ref().is_none_or(|settled| settled.is_automatic()))
+    }
+
+    /// Whether the other contender could still be elected as an heir.
+    pub fn other_may_be_heir(self) -> bool {
+        let is_heir = |record: &Record| record.heirs.contains(self.other());
+        is_heir(self.record()) || (self.lead.settled.as_deref().is_some_and(is_heir) && !planted::is(Bug::AloneBeforeHeirs))
+    }
+
+    /// Returns the epoch in which this cluster may serve the group, given a valid lease.
+    ///
+    /// # Errors
+    /// The reason why it may not, even with a valid lease.
+    pub fn open_epoch(self) -> Result<u64, Blocked> {
+        let record = self.record();
+        if !self.is_holder() {
+            Err(Blocked::LedElsewhere)
+        } else if self.lead.is_yielding || record.phase == Phase::Released {
+            Err(Blocked::Yielding)
+        } else if record.phase != Phase::Open || self.lead.settled.as_ref().is_none_or(|settled| settled.phase != Phase::Open) {
+            Err(Blocked::Opening)
+        } else {
+            Ok(record.epoch)
+        }
+    }
+
+    /// Describes why this cluster does not serve the group.
+    pub fn explain(self, blocked: Blocked) -> String {
+        let (record, other) = (self.record(), self.record().name_of(self.other()));
+        let why = match blocked {
+            Blocked::LedElsewhere => format!("is led by cluster [{other}]"),
+            Blocked::Yielding => format!("is being handed over to cluster [{other}]"),
+            Blocked::Opening => "has no confirmed lead in this cluster yet".to_owned(),
+            Blocked::Expired => "has lost its quorum of voters".to_owned(),
+            Blocked::Heirs => format!("could fail over to cluster [{other}], which lacks the write"),
+        };
+        format!("replication group [{}] {why} in epoch [{}]", record.group, record.epoch)
+    }
+
+    /// Returns the error for a request to `index`.
+    pub fn block(self, index: &str, blocked: Blocked) -> Error {
+        let block = BlockReason { id: LEAD_BLOCK, description: self.explain(blocked), status_name: "SERVICE_UNAVAILABLE".into() };
+        Error::ClusterBlock { index: Some(index.to_owned()), blocks: vec![block], status: 503 }
+    }
+}

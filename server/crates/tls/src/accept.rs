@@ -1,0 +1,89 @@
+//! The server's side of a handshake.
+
+use super::trust::Side;
+use super::{Chain, PeerCertificate, Stream, Tls};
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::env::net::TcpStream;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio_rustls::{TlsAcceptor, TlsStream};
+
+/// The timeout of a client's handshake.
+const HANDSHAKE_LIMIT: Duration = Duration::from_secs(10);
+/// The first byte of every TLS connection.
+const HANDSHAKE_RECORD: u8 = 0x16;
+/// How much of a plain HTTP request is drained, so that the client receives the hint instead of a connection reset.
+const DRAINED_BYTES_MAX: u64 = 1 << 20;
+const HINT: &str = "{\"error\":{\"type\":\"illegal_argument_exception\",\"reason\":\"this port speaks TLS: use https:// instead of http://\"},\"status\":400}\n";
+
+/// How a client on the transport port has identified itself.
+#[derive(Clone, Debug)]
+pub enum Caller {
+    /// It does not use TLS.
+    Plain,
+    /// It has no certificate.
+    Anonymous,
+    /// It holds the key of a certificate that is not verified yet.
+    Certified(Box<Chain>),
+}
+
+impl Tls {
+    /// Accepts a connection on the REST port, and returns the client's certificate if it presented one.
+    ///
+    /// # Errors
+    /// The handshake fails or takes too long. Plain HTTP is answered with a hint first.
+    #[tandem_common::boxed]
+    pub async fn accept_http(&self, mut socket: TcpStream) -> io::Result<(Stream, Option<PeerCertificate>)> {
+        let Some(loaded) = &self.http else { return Ok((Stream::plain(socket), None)) };
+        let handshake = async move {
+            if socket.peek_byte().await? != HANDSHAKE_RECORD {
+                send_https_hint(socket).await;
+                return Err(io::Error::other("plain HTTP was sent to the HTTPS port"));
+            }
+            let acceptor = TlsAcceptor::from(Arc::clone(&loaded.load().server));
+            let stream = acceptor.accept(socket).await?;
+            let peer = client_chain(stream.get_ref().1).map(|chain| PeerCertificate { subject_dn: chain.leaf.subject_dn });
+            Ok((Stream::encrypted(TlsStream::Server(stream)), peer))
+        };
+        clock::timeout(HANDSHAKE_LIMIT, handshake).await.unwrap_or_else(|| Err(handshake_timeout_error()))
+    }
+
+    /// Accepts a connection on the transport port. The code that serves the connection must verify the returned [`Caller`].
+    ///
+    /// # Errors
+    /// The handshake fails or takes too long.
+    #[tandem_common::boxed]
+    pub async fn accept_transport(&self, mut socket: TcpStream) -> io::Result<(Stream, Caller)> {
+        let handshake = async move {
+            if socket.peek_byte().await? != HANDSHAKE_RECORD {
+                let stream = if self.is_dual_mode() { Stream::tolerated(socket, &self.dual_mode) } else { Stream::plain(socket) };
+                return Ok((stream, Caller::Plain));
+            }
+            let acceptor = TlsAcceptor::from(Arc::clone(&self.transport.load().server));
+            let stream = acceptor.accept(socket).await?;
+            let caller = client_chain(stream.get_ref().1).map_or(Caller::Anonymous, |chain| Caller::Certified(Box::new(chain)));
+            Ok::<_, io::Error>((Stream::encrypted(TlsStream::Server(stream)), caller))
+        };
+        clock::timeout(HANDSHAKE_LIMIT, handshake).await.unwrap_or_else(|| Err(handshake_timeout_error()))
+    }
+}
+
+fn client_chain(connection: &rustls::ServerConnection) -> Option<Chain> {
+    Chain::new(connection.peer_certificates()?, Side::Client)
+}
+
+fn handshake_timeout_error() -> io::Error {
+    io::Error::new(io::ErrorKind::TimedOut, "the TLS handshake took too long")
+}
+
+async fn send_https_hint(mut socket: TcpStream) {
+    let length = HINT.len();
+    let answer = format!(
+        "HTTP/1.1 400 Bad Request\r\ncontent-type: application/json\r\ncontent-length: {length}\r\nconnection: close\r\n\r\n{HINT}"
+    );
+    if socket.write_all(answer.as_bytes()).await.is_ok() && socket.shutdown().await.is_ok() {
+        tokio::io::copy(&mut socket.take(DRAINED_BYTES_MAX), &mut tokio::io::sink()).await.ok();
+    }
+}

@@ -1,0 +1,194 @@
+//! The security files of a node, in the folder `tls` of its data directory. A node is secured if that folder exists, and open otherwise.
+//!
+//! A join token is stored in a file on the node that created it, not in the cluster state, because nodes need tokens before their cluster
+//! has a quorum.
+
+use super::{Authority, Issued, JoinToken, sha256};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use tandem_common::env::{clock, fs, user};
+use tandem_common::{Error, Result};
+
+/// The file with the initial password of `admin`, relative to the data directory.
+pub const PASSWORD_FILE: &str = "security/admin-password";
+/// A marker file next to the `tls` folder. It lets an open node listen on non-loopback addresses, as `--insecure` does.
+const STAYS_OPEN: &str = "stays-open";
+const DUAL_MODE: &str = "dual-mode";
+const TOKEN_PREFIX: &str = "token-";
+
+/// The security files of one data directory. Every method blocks.
+#[derive(Clone, Debug)]
+pub struct Folder {
+    data: PathBuf,
+}
+
+impl Folder {
+    /// The files of the data directory `data`.
+    pub fn of(data: &Path) -> Self {
+        Self { data: data.to_owned() }
+    }
+
+    /// The folder `tls`.
+    pub fn path(&self) -> PathBuf {
+        self.data.join("tls")
+    }
+
+    /// The certificate of the authority, which clients need.
+    pub fn authority_file(&self) -> PathBuf {
+        self.path().join("ca.pem")
+    }
+
+    /// The file with the initial password of `admin`.
+    pub fn password_file(&self) -> PathBuf {
+        self.data.join(PASSWORD_FILE)
+    }
+
+    /// Whether a node has run on this directory.
+    pub fn is_used(&self) -> bool {
+        fs::exists(&self.data.join("raft/log"))
+    }
+
+    /// Whether the directory is that of a secured node.
+    pub fn is_secured(&self) -> bool {
+        fs::exists(&self.path())
+    }
+
+    /// Whether `tandem certs init` has left the directory open.
+    pub fn stays_open(&self) -> bool {
+        fs::exists(&self.data.join(STAYS_OPEN))
+    }
+
+    /// Lets an open node on this directory listen on non-loopback addresses.
+    ///
+    /// # Errors
+    /// The directory cannot be written.
+    pub fn keep_open(&self) -> Result<()> {
+        Ok(fs::write_durably(&self.data.join(STAYS_OPEN), b"`tandem certs init --used secure` turns security on.\n")?)
+    }
+
+    /// Marks the directory as secured. If an open node has run on it, this also starts dual mode (TLS and plain connections), because the
+    /// other nodes are still open.
+    ///
+    /// # Errors
+    /// The directory cannot be written.
+    pub fn secure(&self) -> Result<()> {
+        let was_open = self.is_used() && !self.is_secured();
+        self.secure_alone()?;
+        if was_open { self.remember_dual_mode("true") } else { Ok(()) }
+    }
+
+    /// Marks the directory as secured without starting dual mode, for a node that has no peers.
+    ///
+    /// # Errors
+    /// The directory cannot be written.
+    pub fn secure_alone(&self) -> Result<()> {
+        fs::create_folders(&self.path())?;
+        Ok(fs::remove_file_if_exists(&self.data.join(STAYS_OPEN))?)
+    }
+
+    /// Whether dual mode has started (`true`) or ended (`false`) on this node. The node needs this before it can reach its cluster.
+    pub(crate) fn dual_mode(&self) -> Result<Option<bool>> {
+        Ok(fs::read_if_exists(&self.path().join(DUAL_MODE))?.map(|text| text == b"true"))
+    }
+
+    pub(crate) fn remember_dual_mode(&self, text: &str) -> Result<()> {
+        Ok(fs::write_durably(&self.path().join(DUAL_MODE), text.as_bytes())?)
+    }
+
+    /// Deletes the stored dual mode state, so that only the settings decide it the next time security is turned on.
+    ///
+    /// # Errors
+    /// The directory cannot be written.
+    pub fn forget_dual_mode(&self) -> Result<()> {
+        Ok(fs::remove_file_if_exists(&self.path().join(DUAL_MODE))?)
+    }
+
+    /// Reads the authority, if there is one.
+    ///
+    /// # Errors
+    /// Its files are damaged, or the key is missing.
+    pub fn authority(&self) -> Result<Option<Authority>> {
+        let Some(certificate) = fs::read_if_exists(&self.authority_file())? else { return Ok(None) };
+        let text = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
+        let own = Issued { certificate: text(certificate), key: text(fs::read(&self.path().join("ca.key"))?) };
+        Authority::of(own).map(Some).map_err(|error| Error::Settings { reason: format!("[{}]: {error}", self.path().display()) })
+    }
+
+    /// Stores the authority in a directory that is marked as secured.
+    ///
+    /// # Errors
+    /// The directory cannot be written.
+    pub fn store(&self, authority: &Authority) -> Result<()> {
+        // Write the key first, so that the presence of the certificate implies that both files exist.
+        user::write_secret(&self.path().join("ca.key"), authority.own().key.as_bytes())?;
+        Ok(fs::write_durably(&self.authority_file(), authority.own().certificate.as_bytes())?)
+    }
+
+    /// Creates a single-use join token that this directory's node accepts within `lifetime`. Only its hash is stored.
+    ///
+    /// # Errors
+    /// The directory cannot be written.
+    pub fn new_token(&self, authority: &Authority, lifetime: Duration) -> Result<JoinToken> {
+        for name in fs::list(&self.path())?.iter().filter(|name| name.starts_with(TOKEN_PREFIX)) {
+            let path = self.path().join(name);
+            if !is_valid(&path)? {
+                fs::remove_file_if_exists(&path)?;
+            }
+        }
+        let token = JoinToken::generate(authority.fingerprint());
+        let expires = clock::wall_millis().saturating_add(i64::try_from(lifetime.as_millis()).unwrap_or(i64::MAX));
+        let path = self.token_file(&token.secret);
+        fs::write_durably(&path, expires.to_string().as_bytes())?;
+        // Root may have created the token for a node that runs as another user.
+        user::set_mode(&path, 0o644)?;
+        Ok(token)
+    }
+
+    /// Consumes a token. Returns whether it was valid.
+    pub(crate) fn redeem(&self, secret: &str) -> Result<bool> {
+        let path = self.token_file(secret);
+        // If two callers race with the same token, only one succeeds in removing the file.
+        if !is_valid(&path)? || fs::remove_file(&path).is_err() {
+            return Ok(false);
+        }
+        fs::sync_folder(&self.path())?;
+        Ok(true)
+    }
+
+    fn token_file(&self, secret: &str) -> PathBuf {
+        self.path().join(format!("{TOKEN_PREFIX}{}", sha256(secret.as_bytes())))
+    }
+}
+
+fn is_valid(token: &Path) -> Result<bool> {
+    let expires = fs::read_if_exists(token)?.and_then(|text| String::from_utf8_lossy(&text).parse::<i64>().ok());
+    Ok(expires.is_some_and(|expires| clock::wall_millis() < expires))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_token_is_single_use_and_expires() {
+        let data = tempfile::tempdir().unwrap();
+        let (folder, authority) = (Folder::of(data.path()), Authority::generate().unwrap());
+        folder.secure().unwrap();
+        let token = folder.new_token(&authority, Duration::from_secs(600)).unwrap();
+        let expired = folder.new_token(&authority, Duration::ZERO).unwrap();
+        assert_eq!(JoinToken::parse(&token.text()).unwrap(), token);
+        let redeemed = [expired.secret.as_str(), "../ca.pem", &token.secret, &token.secret].map(|secret| folder.redeem(secret).unwrap());
+        assert_eq!(redeemed, [false, false, true, false]);
+    }
+
+    #[test]
+    fn dual_mode_begins_only_where_an_open_node_has_run() {
+        let (new, used) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        fs::create_folders(&used.path().join("raft/log")).unwrap();
+        for (data, expected) in [(new, None), (used, Some(true))] {
+            let folder = Folder::of(data.path());
+            folder.secure().unwrap();
+            assert_eq!(folder.dual_mode().unwrap(), expected);
+        }
+    }
+}

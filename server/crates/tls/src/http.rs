@@ -1,0 +1,56 @@
+//! The HTTP client for servers that are not nodes: object stores, `url` repositories, reindex from remote, OpenID providers, webhooks.
+
+use crate::Trust;
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject as _;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::{Error, Result, pattern};
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Starts a client that trusts the certificate authorities in `trusted_pem`, or else those of the operating system.
+///
+/// It follows no redirect and uses no proxy, so a request reaches only the host that was checked against an allowlist.
+///
+/// # Errors
+/// `trusted_pem` holds no certificate.
+pub fn client(trusted_pem: Option<&[u8]>) -> Result<reqwest::ClientBuilder> {
+    let builder = reqwest::Client::builder().tls_backend_preconfigured(tls_config(trusted_pem)?);
+    Ok(builder.redirect(reqwest::redirect::Policy::none()).no_proxy().connect_timeout(CONNECT_TIMEOUT))
+}
+
+/// Returns the `host:port` that a request to `url` connects to.
+pub fn address(url: &reqwest::Url) -> String {
+    format!("{}:{}", url.host_str().unwrap_or_default(), url.port_or_known_default().unwrap_or_default())
+}
+
+/// Requires that a request to `url` connects to an address in `allowlist`, the patterns of the setting `key`.
+///
+/// # Errors
+/// `illegal_argument_exception`.
+pub fn require_allowed(url: &reqwest::Url, allowlist: &[String], key: &str) -> Result<()> {
+    let address = address(url);
+    if allowlist.iter().any(|allowed| pattern::matches(&allowed.to_lowercase(), &address)) {
+        return Ok(());
+    }
+    Err(Error::illegal_argument(format!("[{address}] not allowlisted in {key}")))
+}
+
+/// The TLS configuration of [`client`], for other protocols.
+///
+/// # Errors
+/// `trusted_pem` holds no certificate.
+pub fn tls_config(trusted_pem: Option<&[u8]>) -> Result<rustls::ClientConfig> {
+    let trust = Trust::of(match trusted_pem {
+        Some(pem) => CertificateDer::pem_slice_iter(pem).flatten().collect(),
+        None => rustls_native_certs::load_native_certs().certs,
+    });
+    if trusted_pem.is_some() && trust.is_empty() {
+        return Err(Error::illegal_argument("the trusted certificate authorities hold no PEM certificate"));
+    }
+    let versions = rustls::ClientConfig::builder_with_provider(crate::provider())
+        .with_safe_default_protocol_versions()
+        .map_err(|error| Error::internal(error.to_string()))?;
+    Ok(versions.dangerous().with_custom_certificate_verifier(Arc::new(trust)).with_no_client_auth())
+}

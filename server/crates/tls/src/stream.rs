@@ -1,0 +1,85 @@
+//! A connection with or without TLS.
+
+use std::io;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::{Context, Poll};
+use tandem_common::env::net::TcpStream;
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio_rustls::TlsStream;
+
+/// One end of a connection.
+pub struct Stream(Kind);
+
+enum Kind {
+    Plain(TcpStream),
+    /// A plain connection that is usable only while the dual mode flag is true.
+    Tolerated(TcpStream, Arc<AtomicBool>),
+    Encrypted(Box<TlsStream<TcpStream>>),
+}
+
+trait Io: AsyncRead + AsyncWrite + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Unpin> Io for T {}
+
+impl Stream {
+    /// A connection without TLS.
+    pub fn plain(socket: TcpStream) -> Self {
+        Self(Kind::Plain(socket))
+    }
+
+    /// A connection without TLS that breaks when dual mode ends.
+    pub(crate) fn tolerated(socket: TcpStream, dual_mode: &Arc<AtomicBool>) -> Self {
+        Self(Kind::Tolerated(socket, Arc::clone(dual_mode)))
+    }
+
+    pub(crate) fn encrypted(stream: TlsStream<TcpStream>) -> Self {
+        Self(Kind::Encrypted(Box::new(stream)))
+    }
+
+    fn io(&mut self) -> io::Result<Pin<&mut dyn Io>> {
+        let io: &mut dyn Io = match &mut self.0 {
+            Kind::Plain(socket) => socket,
+            Kind::Tolerated(socket, dual_mode) => {
+                if !dual_mode.load(Ordering::Relaxed) {
+                    return Err(io::Error::new(io::ErrorKind::ConnectionAborted, "dual mode has ended"));
+                }
+                socket
+            }
+            Kind::Encrypted(stream) => &mut **stream,
+        };
+        Ok(Pin::new(io))
+    }
+}
+
+impl AsyncRead for Stream {
+    fn poll_read(self: Pin<&mut Self>, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        self.get_mut().io()?.poll_read(context, buffer)
+    }
+}
+
+impl AsyncWrite for Stream {
+    fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        self.get_mut().io()?.poll_write(context, bytes)
+    }
+
+    fn poll_flush(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.get_mut().io()?.poll_flush(context)
+    }
+
+    fn poll_shutdown(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.get_mut().io()?.poll_shutdown(context)
+    }
+
+    fn poll_write_vectored(self: Pin<&mut Self>, context: &mut Context<'_>, parts: &[io::IoSlice<'_>]) -> Poll<io::Result<usize>> {
+        self.get_mut().io()?.poll_write_vectored(context, parts)
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        match &self.0 {
+            Kind::Plain(socket) | Kind::Tolerated(socket, _) => socket.is_write_vectored(),
+            Kind::Encrypted(stream) => stream.is_write_vectored(),
+        }
+    }
+}

@@ -1,7 +1,0 @@
-//! From the translog to the searcher: when operations are indexed, and when they become searchable.
-
-pub(super) mod backlog;
-mod idle;
-mod indexing;
-mod read_barrier;
-mod schedule;

@@ -1,5 +1,0 @@
-//! The write path of a primary: check conditions, assign sequence numbers, append to the translog, sync.
-
-mod group_commit;
-pub(super) mod operation_ids;
-pub(super) mod sequencer;
