@@ -22,7 +22,7 @@ const TASK: &str = "cluster:indices/shards/replication*";
 
 /// The statistics of a shard copy.
 #[derive(Clone, Debug)]
-pub struct CopyFigures {
+pub struct CopyStats {
     /// Whether it is the primary.
     pub primary: bool,
     /// The last operation of its translog.
@@ -62,22 +62,22 @@ fn ask(pair: &Pair, side: Side, target: &str) -> io::Result<Value> {
 ///
 /// # Errors
 /// The statistics are unavailable.
-pub fn figures(pair: &Pair, side: Side, index: &str) -> io::Result<BTreeMap<u32, Vec<CopyFigures>>> {
+pub fn figures(pair: &Pair, side: Side, index: &str) -> io::Result<BTreeMap<u32, Vec<CopyStats>>> {
     look_until(TOLD_LIMIT, || figures_now(pair, side, index), io::Result::is_ok)
 }
 
-fn figures_now(pair: &Pair, side: Side, index: &str) -> io::Result<BTreeMap<u32, Vec<CopyFigures>>> {
+fn figures_now(pair: &Pair, side: Side, index: &str) -> io::Result<BTreeMap<u32, Vec<CopyStats>>> {
     let stats = ask(pair, side, &format!("/{index}/_stats/docs?level=shards"))?;
     let mut shards = BTreeMap::new();
     for (number, copies) in stats["indices"][index]["shards"].as_object().into_iter().flatten() {
-        let copies = copies.as_array().into_iter().flatten().map(copy_figures).collect::<Option<Vec<_>>>();
+        let copies = copies.as_array().into_iter().flatten().map(copy_stats).collect::<Option<Vec<_>>>();
         let copies = copies.ok_or_else(|| io::Error::other(format!("copies without figures: {stats}")))?;
         shards.insert(number.parse().map_err(io::Error::other)?, copies);
     }
     Ok(shards)
 }
 
-fn copy_figures(copy: &Value) -> Option<CopyFigures> {
+fn copy_stats(copy: &Value) -> Option<CopyStats> {
     let node = copy["routing"]["node"].as_str()?.to_owned();
     let max_seq_no = copy["seq_no"]["max_seq_no"].as_i64()?;
     let leases = copy["retention_leases"]["leases"].as_array()?.iter();
@@ -88,7 +88,7 @@ fn copy_figures(copy: &Value) -> Option<CopyFigures> {
         leases: leases.filter(|(id, _)| id.starts_with(OF_FOLLOWERS)).collect(),
     };
     let global_checkpoint = copy["seq_no"]["global_checkpoint"].as_i64()?;
-    Some(CopyFigures { primary: copy["routing"]["primary"] == true, max_seq_no, global_checkpoint, keeper })
+    Some(CopyStats { primary: copy["routing"]["primary"] == true, max_seq_no, global_checkpoint, keeper })
 }
 
 /// Returns the shards of an index with their history ids and global checkpoints.

@@ -13,7 +13,7 @@ use tandem_common::{Context, Error, NodeId, Result, budget};
 use tandem_proto::shard as wire;
 
 /// The timeout for requests that only read statistics.
-pub const FIGURES_LIMIT: Duration = Duration::from_secs(5);
+pub const STATS_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A family of node-level requests. They are sent as JSON, so the names of variants and fields must not change between releases.
 pub trait Question: Serialize + DeserializeOwned + Send + 'static {

@@ -1,9 +1,9 @@
 //! Requests about one node and its shard copies. Local and remote requests use the same handlers.
 
 use super::Services;
-use super::ask::{FIGURES_LIMIT, Question, ask};
+use super::ask::{STATS_TIMEOUT, Question, ask};
 use super::monitor::hot_threads::{self, BusyThreads};
-use super::monitor::node_stats::{NodeFigures, local_figures};
+use super::monitor::node_stats::{NodeStats, local_stats};
 use super::monitor::stores::{self, Store};
 use super::monitor::tasks::{self, NodeTasksRequest, Task, TaskInfo};
 use futures::future::BoxFuture;
@@ -36,7 +36,7 @@ pub enum NodeQuestion {
     /// Waits until a copy is active under at least this primary term.
     ActiveSince(IndexUuid, u32, PrimaryTerm),
     /// The node statistics.
-    NodeFigures,
+    NodeStats,
     /// The recovery progress of the copies of these indices.
     Recoveries(Vec<IndexUuid>),
     /// Whether the node has a directory for this shard.
@@ -78,11 +78,11 @@ pub enum NodeAnswer {
     /// Success, with no payload.
     Done,
     /// Statistics, by copy.
-    Figures(Vec<CopyFigures>),
+    Figures(Vec<CopyStats>),
     /// Segments, by copy.
     Segments(Vec<CopySegments>),
     /// Node statistics.
-    NodeFigures(Box<NodeFigures>),
+    NodeStats(Box<NodeStats>),
     /// Recovery progress, by copy.
     Recoveries(Vec<(ShardKey, RecoveryCounters)>),
     /// Yes or no.
@@ -113,7 +113,7 @@ pub enum NodeAnswer {
 
 /// The statistics of one shard copy.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct CopyFigures {
+pub struct CopyStats {
     /// The index UUID.
     pub uuid: IndexUuid,
     /// The shard number.
@@ -125,12 +125,12 @@ pub struct CopyFigures {
     /// The highest op term in the translog.
     pub last_op_term: Option<PrimaryTerm>,
     /// The latest fork, from another cluster's history or from the shard's own before a restore. Set only on a primary that accepts writes.
-    pub fork: Option<ForkFigures>,
+    pub fork: Option<ForkStats>,
 }
 
 /// The point where a copy forked from a history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ForkFigures {
+pub struct ForkStats {
     /// The parent history.
     pub parent: HistoryId,
     /// The last operation shared with the parent.
@@ -139,7 +139,7 @@ pub struct ForkFigures {
     pub op_term: Option<PrimaryTerm>,
 }
 
-impl ForkFigures {
+impl ForkStats {
     fn of(lineage: &Lineage) -> Option<Self> {
         let Fork { parent, fork } = lineage.forks.last()?;
         Some(Self { parent: parent.clone(), last: *fork, op_term: lineage.op_term_at(*fork) })
@@ -172,17 +172,17 @@ impl Question for NodeQuestion {
 
 /// Fetches shard statistics from every node that has a copy of these indices. Omits nodes that do not respond.
 #[tandem_common::boxed]
-pub async fn figures(services: &Services, context: &Context, uuids: Vec<IndexUuid>) -> BTreeMap<(NodeId, ShardKey), CopyFigures> {
+pub async fn figures(services: &Services, context: &Context, uuids: Vec<IndexUuid>) -> BTreeMap<(NodeId, ShardKey), CopyStats> {
     let nodes = nodes_of(services, &uuids);
     let asked = nodes.iter().map(async |node| {
-        let answer = ask(services, context, node, NodeQuestion::Figures(uuids.clone()), FIGURES_LIMIT).await;
+        let answer = ask(services, context, node, NodeQuestion::Figures(uuids.clone()), STATS_TIMEOUT).await;
         (node.clone(), answer)
     });
     let mut found = BTreeMap::new();
     for (node, answer) in futures::future::join_all(asked).await {
         match answer {
-            Ok(NodeAnswer::Figures(figures)) => {
-                found.extend(figures.into_iter().map(|figures| ((node.clone(), (figures.uuid.clone(), figures.shard)), figures)));
+            Ok(NodeAnswer::Figures(stats)) => {
+                found.extend(stats.into_iter().map(|stats| ((node.clone(), (stats.uuid.clone(), stats.shard)), stats)));
             }
             Ok(_) => {}
             Err(error) => log::debug!(%node, %error, "a node did not tell its figures"),
@@ -233,9 +233,9 @@ async fn answer(services: &Services, context: &Context, question: NodeQuestion) 
                 let lineage = copy.history().lineage;
                 // Until the copy accepts writes, its lineage may still end with an older fork.
                 let active = services.indices.active(&(uuid.clone(), shard));
-                let fork = active.filter(|(_, role, _)| *role == Role::Primary).and_then(|_| ForkFigures::of(&lineage));
+                let fork = active.filter(|(_, role, _)| *role == Role::Primary).and_then(|_| ForkStats::of(&lineage));
                 let last_op_term = lineage.last_op_term();
-                CopyFigures { uuid, shard, stats: copy.stats(), leases: copy.leases(), last_op_term, fork }
+                CopyStats { uuid, shard, stats: copy.stats(), leases: copy.leases(), last_op_term, fork }
             });
             return Ok(NodeAnswer::Figures(figures.collect()));
         }
@@ -259,7 +259,7 @@ async fn answer(services: &Services, context: &Context, question: NodeQuestion) 
         NodeQuestion::HotThreads(interval) => return Ok(NodeAnswer::HotThreads(hot_threads::watch(interval).await?)),
         NodeQuestion::Tasks(order) => return Ok(NodeAnswer::Tasks(tasks::handle_local(services, order).await?)),
         NodeQuestion::Task(id, wait) => return Ok(NodeAnswer::Task(Box::new(tasks::find(services, id, wait).await?))),
-        NodeQuestion::NodeFigures => return Ok(NodeAnswer::NodeFigures(Box::new(local_figures(services).await?))),
+        NodeQuestion::NodeStats => return Ok(NodeAnswer::NodeStats(Box::new(local_stats(services).await?))),
         NodeQuestion::Segments(uuids) => {
             let mut found = Vec::new();
             for ((uuid, shard), copy) in services.indices.open_copies(&uuids) {

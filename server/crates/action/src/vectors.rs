@@ -53,14 +53,14 @@ pub async fn execute(services: &Services, context: &Context, names: IndexNames, 
 
 /// The vectors of one node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct VectorFigures {
+pub struct VectorStats {
     /// The counts since the node started.
     pub counts: VectorCounts,
     /// By index: how many fields of segments are open, and their bytes.
     pub open: BTreeMap<String, (u64, u64)>,
 }
 
-impl VectorFigures {
+impl VectorStats {
     pub(crate) fn of_node(services: &Services) -> Self {
         let (state, mut open) = (services.cluster.state(), BTreeMap::<String, (u64, u64)>::new());
         let uuids: Vec<_> = state.indices.values().filter(|index| INDEX_KNN.get(&index.settings)).map(|index| index.uuid.clone()).collect();

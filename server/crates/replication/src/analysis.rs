@@ -3,7 +3,7 @@
 use super::CcrServices;
 use super::questions::CcrQuestion;
 use tandem_action::admin::dictionaries;
-use tandem_action::ask::{FIGURES_LIMIT, ask};
+use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_analysis::{AnalyzerRegistry, has_word_file};
 use tandem_common::settings::Settings;
 use tandem_common::settings::analysis::files;
@@ -24,7 +24,7 @@ pub(crate) async fn check_follower(services: &CcrServices, context: &Context, le
         return check_here(settings).await;
     }
     for node in state.nodes.values().filter(|node| node.is_data()) {
-        match ask(services, context, &node.id, CcrQuestion::CheckAnalysis(settings.clone()), FIGURES_LIMIT).await {
+        match ask(services, context, &node.id, CcrQuestion::CheckAnalysis(settings.clone()), STATS_TIMEOUT).await {
             // A node that does not answer is about to leave.
             Err(error) if !error.is_retryable() => return Err(Error::illegal_argument(format!("node [{}]: {error}", node.name))),
             _ => {}

@@ -319,8 +319,8 @@ async fn is_open(services: &CcrServices, context: &Context, uuid: &IndexUuid, nu
 
 /// Returns the highest op term in the follower's translogs. With chained replication, they hold op terms from several clusters.
 async fn highest_op_term(services: &CcrServices, context: &Context, follower: &IndexMetadata) -> PrimaryTerm {
-    let figures = figures(services, context, vec![follower.uuid.clone()]).await;
-    figures.values().filter_map(|copy| copy.last_op_term).max().unwrap_or(PrimaryTerm(0))
+    let stats = figures(services, context, vec![follower.uuid.clone()]).await;
+    stats.values().filter_map(|copy| copy.last_op_term).max().unwrap_or(PrimaryTerm(0))
 }
 
 /// Tries to release the retention leases on the leader. Returns whether all were released.
@@ -454,13 +454,13 @@ async fn take_leases(
 ) -> Result<Vec<u32>> {
     let remote = services.remotes.get(state, &entry.leader_alias)?;
     let follower = state.index(index)?;
-    let figures = figures(services, context, vec![follower.uuid.clone()]).await;
+    let stats = figures(services, context, vec![follower.uuid.clone()]).await;
     let mut gone = Vec::new();
     // Skip shards with a pending delta resync: they will not resume from their current checkpoint.
     for number in (0..follower.number_of_shards()).filter(|number| !resync::waits(entry, *number)) {
         let primary = state.primary(&follower.uuid, number);
         let node = primary.and_then(|copy| copy.node.clone());
-        let copy = node.and_then(|node| figures.get(&(node, (follower.uuid.clone(), number))));
+        let copy = node.and_then(|node| stats.get(&(node, (follower.uuid.clone(), number))));
         let missing = || Error::UnavailableShards { reason: format!("[{index}][{number}] primary shard is not active") };
         let checkpoint = SeqNo(copy.ok_or_else(missing)?.stats.confirmed());
         let (lease_id, lease_source) = lease_of(state, follower, number);

@@ -11,7 +11,7 @@ use super::{CcrServices, groups, names, roles, stats, status};
 pub use crate::bulk_tasks::BulkStatus;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
-use tandem_action::ask::{FIGURES_LIMIT, ask};
+use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_action::monitor::tasks::TaskId;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::log;
@@ -365,7 +365,7 @@ async fn ask_node(services: &CcrServices, context: &Context, id: &str, question:
     if !services.cluster.state().nodes.contains_key(&task.node) {
         return Err(unknown(id));
     }
-    ask(services, context, &task.node, question(task.id), FIGURES_LIMIT).await
+    ask(services, context, &task.node, question(task.id), STATS_TIMEOUT).await
 }
 
 fn unknown(id: &str) -> Error {

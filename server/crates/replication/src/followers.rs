@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::Services;
-use tandem_action::questions::{CopyFigures, figures};
+use tandem_action::questions::{CopyStats, figures};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::RETENTION_LEASE_PERIOD;
 use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, log};
@@ -122,13 +122,13 @@ fn add_part(followers: &mut Vec<Follower>, status: PartStatus) {
 
 async fn of(services: &Services, context: &Context, indices: &[Arc<IndexMetadata>]) -> BTreeMap<String, Vec<Follower>> {
     let uuids: Vec<IndexUuid> = indices.iter().map(|index| index.uuid.clone()).collect();
-    let figures = figures(services, context, uuids).await;
+    let stats = figures(services, context, uuids).await;
     let state = services.cluster.state();
     let mut found = BTreeMap::new();
     for index in indices {
         let primaries = (0..index.number_of_shards()).filter_map(|shard| {
             let node = state.primary(&index.uuid, shard)?.node.clone()?;
-            figures.get(&(node, (index.uuid.clone(), shard)))
+            stats.get(&(node, (index.uuid.clone(), shard)))
         });
         let followers = followers_of(index, primaries, clock::wall_millis());
         if !followers.is_empty() {
@@ -139,7 +139,7 @@ async fn of(services: &Services, context: &Context, indices: &[Arc<IndexMetadata
 }
 
 /// Derives the followers of an index from the retention leases of its primaries. Pure.
-fn followers_of<'a>(index: &IndexMetadata, primaries: impl Iterator<Item = &'a CopyFigures>, now_millis: i64) -> Vec<Follower> {
+fn followers_of<'a>(index: &IndexMetadata, primaries: impl Iterator<Item = &'a CopyStats>, now_millis: i64) -> Vec<Follower> {
     let period = RETENTION_LEASE_PERIOD.get(&index.settings);
     let mut followers: BTreeMap<Holder<'_>, Follower> = BTreeMap::new();
     for copy in primaries {

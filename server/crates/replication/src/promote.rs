@@ -9,7 +9,7 @@ use super::status::{ShardStatus, SharedHistory, StatusDetails, ask_leader, descr
 use super::{CcrServices, api, names, roles, synchronous};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
-use tandem_action::questions::{ForkFigures, figures};
+use tandem_action::questions::{ForkStats, figures};
 use tandem_common::env::clock;
 use tandem_common::planted::{self, Bug};
 use tandem_common::{Context, Error, Result};
@@ -213,12 +213,12 @@ async fn update_checkpoints(services: &CcrServices, context: &Context, before: &
 }
 
 /// Returns where each shard of a promoted index forked from the leader's history. Omits shards without an active primary.
-async fn forks(services: &CcrServices, context: &Context, state: &ClusterState, index: &IndexMetadata) -> Vec<(u32, ForkFigures)> {
+async fn forks(services: &CcrServices, context: &Context, state: &ClusterState, index: &IndexMetadata) -> Vec<(u32, ForkStats)> {
     let uuid = &index.uuid;
-    let figures = figures(services, context, vec![uuid.clone()]).await;
+    let stats = figures(services, context, vec![uuid.clone()]).await;
     let fork = |number| {
         let node = state.primary(uuid, number)?.node.clone()?;
-        Some((number, figures.get(&(node, (uuid.clone(), number)))?.fork.clone()?))
+        Some((number, stats.get(&(node, (uuid.clone(), number)))?.fork.clone()?))
     };
     (0..index.number_of_shards()).filter_map(fork).collect()
 }

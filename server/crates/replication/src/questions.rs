@@ -2,7 +2,7 @@
 
 use super::bulk_tasks::BulkStatus;
 use super::resync::{self, Compared, ShardPair};
-use super::stats::{self, ReplicationFigures};
+use super::stats::{self, ReplicationStats};
 use super::status::{self, ShardStatus};
 use super::verify::{self, VerifiedShard};
 use super::{CcrServices, activity, groups, lead, synchronous};
@@ -49,7 +49,7 @@ pub enum CcrAnswer {
     /// The shard status, if the shard is on the node.
     Status(Option<ShardStatus>),
     /// The node's replication statistics.
-    Figures(Box<ReplicationFigures>),
+    Figures(Box<ReplicationStats>),
     /// The fingerprint.
     Activity(u64),
     /// The result of the verification.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 use tandem_action::admin::{create_index, publish};
-use tandem_action::ask::{FIGURES_LIMIT, ask};
+use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_common::env::fs;
 use tandem_common::{Context, Error, IndexUuid, NodeId, Result, blocking, log};
 use tandem_indices::ShardKey;
@@ -40,7 +40,7 @@ pub async fn list(services: &CcrServices, context: &Context, group: Option<&str>
     }
     let mut sizes = BTreeMap::new();
     for (node, shards) in by_node {
-        if let Ok(CcrAnswer::Sizes(found)) = ask(services, context, node, CcrQuestion::Sizes(shards.clone()), FIGURES_LIMIT).await {
+        if let Ok(CcrAnswer::Sizes(found)) = ask(services, context, node, CcrQuestion::Sizes(shards.clone()), STATS_TIMEOUT).await {
             sizes.extend(shards.into_iter().zip(found));
         }
     }

@@ -12,12 +12,12 @@ const ATTEMPTS_MAX: usize = 1_000;
 /// The progress of the auto-follow rules that this node runs.
 #[derive(Debug, Default)]
 pub struct RuleProgress {
-    rules: Mutex<BTreeMap<String, RuleFigures>>,
+    rules: Mutex<BTreeMap<String, RuleStats>>,
 }
 
 /// The statistics of one auto-follow rule.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct RuleFigures {
+pub struct RuleStats {
     /// The number of indices that the rule started to follow.
     pub started: u64,
     /// Calls to the leader that failed.
@@ -46,7 +46,7 @@ pub struct Attempt {
     pub retry_millis: i64,
 }
 
-impl RuleFigures {
+impl RuleStats {
     /// Returns the leader indices whose replication failed to start and will be retried.
     pub fn failed_indices(&self) -> impl Iterator<Item = &str> {
         self.attempts.iter().filter(|(_, attempt)| attempt.retry_millis > 0).map(|(name, _)| name.as_str())
@@ -68,12 +68,12 @@ impl RuleFigures {
 
 impl RuleProgress {
     /// Returns the statistics of every rule, by rule key.
-    pub fn all(&self) -> BTreeMap<String, RuleFigures> {
+    pub fn all(&self) -> BTreeMap<String, RuleStats> {
         self.rules.lock().clone()
     }
 
     /// Returns the statistics of one rule.
-    pub fn of(&self, key: &str) -> RuleFigures {
+    pub fn of(&self, key: &str) -> RuleStats {
         self.rules.lock().get(key).cloned().unwrap_or_default()
     }
 
@@ -84,18 +84,18 @@ impl RuleProgress {
 
     /// Retains the attempts for which `matters(leader_index, attempt)` is true.
     pub fn keep(&self, key: &str, matters: impl Fn(&str, &Attempt) -> bool) {
-        if let Some(figures) = self.rules.lock().get_mut(key) {
-            figures.attempts.retain(|leader, attempt| matters(leader, attempt));
+        if let Some(stats) = self.rules.lock().get_mut(key) {
+            stats.attempts.retain(|leader, attempt| matters(leader, attempt));
         }
     }
 
     /// Records a poll of the leader.
     pub fn record_poll(&self, key: &str, failure: Option<Error>) {
         let mut rules = self.rules.lock();
-        let figures = rules.entry(key.to_owned()).or_default();
-        figures.looked_millis = clock::wall_millis();
-        figures.failed_calls += u64::from(failure.is_some());
-        figures.leader_failure = failure;
+        let stats = rules.entry(key.to_owned()).or_default();
+        stats.looked_millis = clock::wall_millis();
+        stats.failed_calls += u64::from(failure.is_some());
+        stats.leader_failure = failure;
     }
 
     /// Records the outcome of a template sync.
@@ -115,7 +115,7 @@ mod tests {
 
     #[test]
     fn the_oldest_attempts_are_forgotten_first() {
-        let mut figures = RuleFigures::default();
+        let mut stats = RuleStats::default();
         let attempt = |at_millis, failed: bool| Attempt {
             follower_index: "f".into(),
             at_millis,
@@ -123,10 +123,10 @@ mod tests {
             retry_millis: i64::from(failed),
         };
         for at in 0..=ATTEMPTS_MAX {
-            figures.record(&format!("l{at}"), attempt(at as i64, at % 2 == 1));
+            stats.record(&format!("l{at}"), attempt(at as i64, at % 2 == 1));
         }
-        assert_eq!(figures.attempts.len(), ATTEMPTS_MAX);
-        assert!(!figures.attempts.contains_key("l0") && figures.attempts.contains_key("l1"));
-        assert_eq!((figures.started, figures.failed_indices().count()), (501, 500));
+        assert_eq!(stats.attempts.len(), ATTEMPTS_MAX);
+        assert!(!stats.attempts.contains_key("l0") && stats.attempts.contains_key("l1"));
+        assert_eq!((stats.started, stats.failed_indices().count()), (501, 500));
     }
 }

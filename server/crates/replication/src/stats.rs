@@ -1,13 +1,13 @@
 //! Cross-cluster replication statistics, collected per node and summed over the cluster.
 
 use super::questions::{CcrAnswer, CcrQuestion};
-use super::rule_progress::{Attempt, RuleFigures};
+use super::rule_progress::{Attempt, RuleStats};
 use super::{CcrServices, roles};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ops::AddAssign;
 use std::sync::Arc;
-use tandem_action::ask::{FIGURES_LIMIT, ask};
+use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_common::env::clock;
 use tandem_common::{Context, NodeId, log};
 use tandem_indices::Role;
@@ -18,18 +18,18 @@ const LEASE_PREFIX: &str = "replication:";
 
 /// The replication statistics of one node.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct ReplicationFigures {
+pub struct ReplicationStats {
     /// The local shards that other clusters read, each with its index name.
-    pub leaders: Vec<(String, LeaderFigures)>,
+    pub leaders: Vec<(String, LeaderStats)>,
     /// The local follower primaries, including paused ones, each with its index name.
-    pub followers: Vec<(String, FollowerFigures)>,
+    pub followers: Vec<(String, FollowerStats)>,
     /// The auto-follow rules that the node runs, by rule key.
-    pub rules: BTreeMap<String, RuleFigures>,
+    pub rules: BTreeMap<String, RuleStats>,
     /// Whether the node is running a bulk replication task.
     pub bulk_is_running: bool,
     /// The local primaries that are bootstrapping from their leaders.
     #[serde(default)]
-    pub copies: Vec<(String, CopyingFigures)>,
+    pub copies: Vec<(String, CopyingStats)>,
     /// How many connections the node has made to each remote cluster, by alias.
     #[serde(default)]
     pub connects: BTreeMap<String, u64>,
@@ -37,14 +37,14 @@ pub struct ReplicationFigures {
 
 /// The bootstrap progress of follower shards.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CopyingFigures {
+pub struct CopyingStats {
     /// Bytes to copy.
     pub bytes_total: u64,
     /// Bytes copied.
     pub bytes_recovered: u64,
 }
 
-impl AddAssign for CopyingFigures {
+impl AddAssign for CopyingStats {
     fn add_assign(&mut self, other: Self) {
         self.bytes_total += other.bytes_total;
         self.bytes_recovered += other.bytes_recovered;
@@ -53,7 +53,7 @@ impl AddAssign for CopyingFigures {
 
 /// Statistics of reads by follower clusters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LeaderFigures {
+pub struct LeaderStats {
     /// Operations read.
     pub operations_read: u64,
     /// Bytes read.
@@ -66,7 +66,7 @@ pub struct LeaderFigures {
     pub leases: u64,
 }
 
-impl AddAssign for LeaderFigures {
+impl AddAssign for LeaderStats {
     fn add_assign(&mut self, other: Self) {
         self.operations_read += other.operations_read;
         self.bytes_read += other.bytes_read;
@@ -78,7 +78,7 @@ impl AddAssign for LeaderFigures {
 
 /// Statistics of follower shards.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct FollowerFigures {
+pub struct FollowerStats {
     /// The number of shards.
     pub shards: u64,
     /// Operations written.
@@ -106,7 +106,7 @@ pub struct FollowerFigures {
     pub unheard: u64,
 }
 
-impl AddAssign for FollowerFigures {
+impl AddAssign for FollowerStats {
     fn add_assign(&mut self, other: Self) {
         self.shards += other.shards;
         self.operations_written += other.operations_written;
@@ -124,9 +124,9 @@ impl AddAssign for FollowerFigures {
 }
 
 /// Returns the statistics of this node.
-pub(crate) fn local(services: &CcrServices) -> ReplicationFigures {
+pub(crate) fn local(services: &CcrServices) -> ReplicationStats {
     let state = services.cluster.state();
-    ReplicationFigures {
+    ReplicationStats {
         leaders: leaders(services, &state),
         followers: followers(services, &state),
         rules: services.rules.all(),
@@ -136,7 +136,7 @@ pub(crate) fn local(services: &CcrServices) -> ReplicationFigures {
     }
 }
 
-fn copies(services: &CcrServices, state: &ClusterState) -> Vec<(String, CopyingFigures)> {
+fn copies(services: &CcrServices, state: &ClusterState) -> Vec<(String, CopyingStats)> {
     let mut found = Vec::new();
     for (name, entry) in state.replications.iter().filter(|(_, entry)| entry.state == ReplicationState::Running) {
         let Some(index) = state.indices.get(name).filter(|index| entry.follows(index) && !index.all_shards_have_started()) else {
@@ -145,13 +145,13 @@ fn copies(services: &CcrServices, state: &ClusterState) -> Vec<(String, CopyingF
         let progress = (0..index.number_of_shards()).filter_map(|shard| services.indices.recovery_progress(&(index.uuid.clone(), shard)));
         found.extend(progress.map(|progress| {
             let numbers = progress.get();
-            (name.clone(), CopyingFigures { bytes_total: numbers.bytes_total, bytes_recovered: numbers.bytes_recovered })
+            (name.clone(), CopyingStats { bytes_total: numbers.bytes_total, bytes_recovered: numbers.bytes_recovered })
         }));
     }
     found
 }
 
-fn leaders(services: &CcrServices, state: &ClusterState) -> Vec<(String, LeaderFigures)> {
+fn leaders(services: &CcrServices, state: &ClusterState) -> Vec<(String, LeaderStats)> {
     let mut found = Vec::new();
     for (key, reads) in services.indices.leader_reads().recent() {
         let Some(index) = state.index_by_uuid(&key.0) else { continue };
@@ -160,19 +160,19 @@ fn leaders(services: &CcrServices, state: &ClusterState) -> Vec<(String, LeaderF
         if leases == 0 {
             continue;
         }
-        let figures = LeaderFigures {
+        let stats = LeaderStats {
             operations_read: reads.operations,
             bytes_read: reads.bytes,
             read_millis: reads.millis,
             translog_bytes: shard.stats().history_bytes,
             leases,
         };
-        found.push((index.name.clone(), figures));
+        found.push((index.name.clone(), stats));
     }
     found
 }
 
-fn followers(services: &CcrServices, state: &ClusterState) -> Vec<(String, FollowerFigures)> {
+fn followers(services: &CcrServices, state: &ClusterState) -> Vec<(String, FollowerStats)> {
     let mut found = Vec::new();
     for (name, entry) in &state.replications {
         let Some(index) = state.indices.get(name).filter(|index| entry.follows(index)) else { continue };
@@ -186,7 +186,7 @@ fn followers(services: &CcrServices, state: &ClusterState) -> Vec<(String, Follo
             let here = shard.confirmed_checkpoint().0;
             let leader = known.leader_checkpoint.map_or(here, |checkpoint| checkpoint.0).max(here);
             let behind = leader > here;
-            let figures = FollowerFigures {
+            let stats = FollowerStats {
                 shards: 1,
                 operations_written: known.operations_written,
                 operations_read: known.operations_read,
@@ -200,18 +200,18 @@ fn followers(services: &CcrServices, state: &ClusterState) -> Vec<(String, Follo
                 seconds_behind: known.seconds_behind().max(still),
                 unheard: u64::from(progress.failure().is_some_and(|(error, _)| error.is_unreachable_or_timeout())),
             };
-            found.push((name.clone(), figures));
+            found.push((name.clone(), stats));
         }
     }
     found
 }
 
 /// Collects the statistics of all nodes, skipping those that do not respond.
-async fn everywhere(services: &CcrServices, context: &Context) -> Vec<ReplicationFigures> {
+async fn everywhere(services: &CcrServices, context: &Context) -> Vec<ReplicationStats> {
     let nodes: Vec<NodeId> = services.cluster.state().nodes.keys().cloned().collect();
     let asked = nodes.iter().map(|node| async move {
-        match ask(services, context, node, CcrQuestion::Figures, FIGURES_LIMIT).await {
-            Ok(CcrAnswer::Figures(figures)) => Some(*figures),
+        match ask(services, context, node, CcrQuestion::Figures, STATS_TIMEOUT).await {
+            Ok(CcrAnswer::Figures(stats)) => Some(*stats),
             Ok(_) => None,
             Err(error) => {
                 log::debug!(%node, %error, "a node did not tell its figures");
@@ -224,8 +224,8 @@ async fn everywhere(services: &CcrServices, context: &Context) -> Vec<Replicatio
 
 fn by_index<F: AddAssign + Copy + Default>(parts: impl Iterator<Item = (String, F)>) -> BTreeMap<String, F> {
     let mut sums = BTreeMap::new();
-    for (index, figures) in parts {
-        *sums.entry(index).or_insert_with(F::default) += figures;
+    for (index, stats) in parts {
+        *sums.entry(index).or_insert_with(F::default) += stats;
     }
     sums
 }
@@ -237,7 +237,7 @@ pub(crate) async fn bulk_is_running(services: &CcrServices, context: &Context) -
 
 /// Returns the statistics of reads by follower clusters, by index name.
 #[tandem_common::boxed]
-pub async fn leader_stats(services: &CcrServices, context: &Context) -> BTreeMap<String, LeaderFigures> {
+pub async fn leader_stats(services: &CcrServices, context: &Context) -> BTreeMap<String, LeaderStats> {
     let is_shown = roles::shown(services, context);
     by_index(everywhere(services, context).await.into_iter().flat_map(|node| node.leaders).filter(|(index, _)| is_shown(index)))
 }
@@ -257,22 +257,22 @@ pub enum FollowerState {
 
 /// The states and statistics of all follower indices.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct FollowerStats {
+pub struct FollowerStatsResponse {
     /// The state of each index.
     pub states: BTreeMap<String, FollowerState>,
     /// The statistics of syncing indices.
-    pub indices: BTreeMap<String, FollowerFigures>,
+    pub indices: BTreeMap<String, FollowerStats>,
     /// The statistics of paused or failed indices.
-    pub still: BTreeMap<String, FollowerFigures>,
+    pub still: BTreeMap<String, FollowerStats>,
     /// The progress of bootstrapping indices.
-    pub copies: BTreeMap<String, CopyingFigures>,
+    pub copies: BTreeMap<String, CopyingStats>,
     /// How many connections were made to each remote cluster, by alias.
     pub connects: BTreeMap<String, u64>,
     /// The leader alias of each follower index.
     pub aliases: BTreeMap<String, String>,
 }
 
-impl FollowerStats {
+impl FollowerStatsResponse {
     /// Returns the number of indices in `state`.
     pub fn count(&self, state: FollowerState) -> usize {
         self.states.values().filter(|one| **one == state).count()
@@ -281,7 +281,7 @@ impl FollowerStats {
 
 /// Returns the states and statistics of all follower indices.
 #[tandem_common::boxed]
-pub async fn follower_stats(services: &CcrServices, context: &Context) -> FollowerStats {
+pub async fn follower_stats(services: &CcrServices, context: &Context) -> FollowerStatsResponse {
     let (mut followers, mut copies, mut connects) = (Vec::new(), Vec::new(), Vec::new());
     for node in everywhere(services, context).await {
         followers.extend(node.followers);
@@ -291,7 +291,7 @@ pub async fn follower_stats(services: &CcrServices, context: &Context) -> Follow
     let state = services.cluster.state();
     let aliases = state.replications.iter().map(|(index, entry)| (index.clone(), entry.leader_alias.clone())).collect();
     let (copies, connects) = (by_index(copies.into_iter()), by_index(connects.into_iter()));
-    let mut stats = FollowerStats { copies, connects, aliases, ..derive_states(&state, by_index(followers.into_iter())) };
+    let mut stats = FollowerStatsResponse { copies, connects, aliases, ..derive_states(&state, by_index(followers.into_iter())) };
     let is_shown = roles::shown(services, context);
     stats.states.retain(|index, _| is_shown(index));
     stats.indices.retain(|index, _| is_shown(index));
@@ -303,15 +303,15 @@ pub async fn follower_stats(services: &CcrServices, context: &Context) -> Follow
 
 /// Returns the statistics of every follower index that has an active primary, whoever asks.
 #[tandem_common::boxed]
-pub(crate) async fn follower_figures(services: &CcrServices, context: &Context) -> BTreeMap<String, FollowerFigures> {
+pub(crate) async fn follower_stats(services: &CcrServices, context: &Context) -> BTreeMap<String, FollowerStats> {
     by_index(everywhere(services, context).await.into_iter().flat_map(|node| node.followers))
 }
 
 /// Derives the state of each follower index, and separates the statistics of syncing indices from the rest. Pure.
-fn derive_states(state: &ClusterState, figures: BTreeMap<String, FollowerFigures>) -> FollowerStats {
+fn derive_states(state: &ClusterState, stats: BTreeMap<String, FollowerStats>) -> FollowerStatsResponse {
     let stands = |(name, entry): (&String, &Arc<ReplicationEntry>)| {
         let stands = match entry.state {
-            ReplicationState::Running if figures.contains_key(name) => FollowerState::Syncing,
+            ReplicationState::Running if stats.contains_key(name) => FollowerState::Syncing,
             ReplicationState::Running => FollowerState::Bootstrapping,
             ReplicationState::Paused => FollowerState::Paused,
             ReplicationState::Failed => FollowerState::Failed,
@@ -319,24 +319,24 @@ fn derive_states(state: &ClusterState, figures: BTreeMap<String, FollowerFigures
         (name.clone(), stands)
     };
     let states: BTreeMap<_, _> = state.replications.iter().map(stands).collect();
-    let (indices, still) = figures.into_iter().partition(|(name, _)| states.get(name) == Some(&FollowerState::Syncing));
-    FollowerStats { states, indices, still, ..FollowerStats::default() }
+    let (indices, still) = stats.into_iter().partition(|(name, _)| states.get(name) == Some(&FollowerState::Syncing));
+    FollowerStatsResponse { states, indices, still, ..FollowerStatsResponse::default() }
 }
 
 /// Returns the auto-follow rules with their statistics, ordered by rule key.
 #[tandem_common::boxed]
-pub async fn rule_stats(services: &CcrServices, context: &Context) -> Vec<(FollowRule, RuleFigures)> {
-    let mut known: BTreeMap<String, RuleFigures> = BTreeMap::new();
+pub async fn rule_stats(services: &CcrServices, context: &Context) -> Vec<(FollowRule, RuleStats)> {
+    let mut known: BTreeMap<String, RuleStats> = BTreeMap::new();
     for node in everywhere(services, context).await {
         known.extend(node.rules);
     }
     let state = services.cluster.state();
     let is_shown = roles::shown(services, context);
     let of = |(key, rule): (&String, &Arc<FollowRule>)| {
-        let mut figures = known.remove(key).unwrap_or_default();
-        figures.attempts.retain(|leader, attempt| attempt.failure.is_none() || !is_followed(&state, rule, leader, attempt));
-        figures.attempts.retain(|_, attempt| is_shown(&attempt.follower_index));
-        (FollowRule::clone(rule), figures)
+        let mut stats = known.remove(key).unwrap_or_default();
+        stats.attempts.retain(|leader, attempt| attempt.failure.is_none() || !is_followed(&state, rule, leader, attempt));
+        stats.attempts.retain(|_, attempt| is_shown(&attempt.follower_index));
+        (FollowRule::clone(rule), stats)
     };
     state.follow_rules.iter().map(of).collect()
 }
@@ -353,7 +353,7 @@ mod tests {
 
     #[test]
     fn shard_statistics_are_summed_per_index_and_the_largest_lag_is_reported() {
-        let part = |seconds_behind| FollowerFigures { shards: 1, leader_checkpoint: -1, seconds_behind, ..FollowerFigures::default() };
+        let part = |seconds_behind| FollowerStats { shards: 1, leader_checkpoint: -1, seconds_behind, ..FollowerStats::default() };
         let sums = by_index([("a".to_owned(), part(1.0)), ("b".to_owned(), part(0.0)), ("a".to_owned(), part(3.0))].into_iter());
         assert_eq!((sums["a"].shards, sums["a"].leader_checkpoint, sums["a"].seconds_behind), (2, -2, 3.0));
         assert_eq!(sums["b"].shards, 1);

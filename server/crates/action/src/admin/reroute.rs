@@ -1,7 +1,7 @@
 //! `cluster:admin/reroute`: manual allocation of shard copies.
 
 use crate::Services;
-use crate::ask::{FIGURES_LIMIT, ask};
+use crate::ask::{STATS_TIMEOUT, ask};
 use crate::questions::{NodeAnswer, NodeQuestion};
 use std::sync::Arc;
 use std::time::Duration;
@@ -98,13 +98,13 @@ async fn ask_joining(services: &Services, context: &Context, node: &NodeId, ques
     let mut backoff = Backoff::new(JOINING_FIRST, JOINING_MAX, JOINING_SPREAD);
     let asked = async {
         loop {
-            match ask(services, context, node, question.clone(), FIGURES_LIMIT).await {
+            match ask(services, context, node, question.clone(), STATS_TIMEOUT).await {
                 Err(Error::ShardNotReady { .. }) => clock::sleep(backoff.step()).await,
                 answer => return answer,
             }
         }
     };
-    let limit = FIGURES_LIMIT.min(context.remaining());
+    let limit = STATS_TIMEOUT.min(context.remaining());
     let not_yet = || Err(Error::ShardNotReady { reason: format!("the node [{node}] has not joined the cluster yet") });
     clock::timeout(limit, asked).await.unwrap_or_else(not_yet)
 }

@@ -9,7 +9,7 @@ pub(crate) use dual_mode::check_settings;
 pub use dual_mode::start;
 
 use super::Services;
-use super::ask::{FIGURES_LIMIT, ask};
+use super::ask::{STATS_TIMEOUT, ask};
 use super::questions::{NodeAnswer, NodeQuestion};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -66,7 +66,7 @@ pub fn local(services: &Services) -> NodeCertificates {
 pub async fn list(services: &Services, context: &Context, nodes: &[NodeId]) -> Result<Vec<Result<NodeCertificates>>> {
     services.cluster.state().require_feature_level(4, "asking other nodes for their certificates")?;
     let question = || NodeQuestion::Certificate(Box::new(CertificateQuestion::List));
-    let asked: Vec<_> = nodes.iter().map(|node| ask(services, context, node, question(), FIGURES_LIMIT)).collect();
+    let asked: Vec<_> = nodes.iter().map(|node| ask(services, context, node, question(), STATS_TIMEOUT)).collect();
     let read = |outcome: Result<NodeAnswer>| match outcome? {
         NodeAnswer::Certificate(answer) => {
             let CertificateAnswer::List(certificates) = *answer;

@@ -46,8 +46,8 @@ pub async fn execute(services: &Services, context: &Context, request: ExplainReq
     let disks = match request.include_disk_info {
         false => None,
         true => {
-            let figures = node_stats::execute(services, context, "data:true").await?;
-            Some(figures.into_iter().filter_map(|(node, figures)| Some((node, figures.ok()?.disk))).collect())
+            let stats = node_stats::execute(services, context, "data:true").await?;
+            Some(stats.into_iter().filter_map(|(node, stats)| Some((node, stats.ok()?.disk))).collect())
         }
     };
     Ok(ExplainResponse { explanation, disks })

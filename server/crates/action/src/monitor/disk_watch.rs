@@ -37,9 +37,9 @@ async fn poll_disks(services: &Services) -> Result<()> {
     let known = services.cluster.state().disks.clone();
     let mut disks: BTreeMap<NodeId, DiskPressure> = BTreeMap::new();
     if DISK_THRESHOLD.get(&settings) {
-        for (node, figures) in node_stats::execute(services, &context, "data:true").await? {
-            let pressure = match figures {
-                Ok(figures) => watermarks::pressure(&settings, figures.disk.total, figures.disk.available),
+        for (node, stats) in node_stats::execute(services, &context, "data:true").await? {
+            let pressure = match stats {
+                Ok(stats) => watermarks::pressure(&settings, stats.disk.total, stats.disk.available),
                 // A node that does not respond keeps its last known level.
                 Err(_) => known.get(&node.id).copied(),
             };

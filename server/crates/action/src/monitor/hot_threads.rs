@@ -2,7 +2,7 @@
 
 use super::nodes::{self, NodeDescription};
 use crate::Services;
-use crate::ask::{FIGURES_LIMIT, ask};
+use crate::ask::{STATS_TIMEOUT, ask};
 use crate::questions::{NodeAnswer, NodeQuestion};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -25,7 +25,7 @@ pub async fn execute(
 ) -> Vec<(NodeDescription, Result<BusyThreads>)> {
     let interval = interval.min(INTERVAL_MAX);
     let asked = nodes::pick(services, filter).into_iter().map(async |node| {
-        let threads = match ask(services, context, &node.id, NodeQuestion::HotThreads(interval), FIGURES_LIMIT + interval).await {
+        let threads = match ask(services, context, &node.id, NodeQuestion::HotThreads(interval), STATS_TIMEOUT + interval).await {
             Ok(NodeAnswer::HotThreads(threads)) => Ok(threads),
             Ok(_) => Err(Error::internal("a node told something else")),
             Err(error) => Err(error),

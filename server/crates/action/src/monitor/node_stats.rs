@@ -5,12 +5,12 @@ use super::request_stats::RequestStats;
 use super::stats::{self, IndexStats};
 use super::volume::{self, Volume};
 use crate::Services;
-use crate::ask::{FIGURES_LIMIT, ask};
+use crate::ask::{STATS_TIMEOUT, ask};
 use crate::memory::MemoryUse;
 use crate::questions::{NodeAnswer, NodeQuestion};
 use crate::read::replica_selection::ResponseStats;
 use crate::task_manager::Usage;
-use crate::vectors::VectorFigures;
+use crate::vectors::VectorStats;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -25,7 +25,7 @@ use tandem_state::resolve::{IndexNames, IndicesOptions};
 
 /// The statistics of one node, excluding shard statistics.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct NodeFigures {
+pub struct NodeStats {
     /// The time of the sample, in epoch milliseconds.
     pub timestamp: i64,
     /// The time since the node started.
@@ -93,7 +93,7 @@ pub struct NodeFigures {
     pub search_pipelines: Value,
     /// The use of vectors.
     #[serde(default)]
-    pub vectors: VectorFigures,
+    pub vectors: VectorStats,
 }
 
 /// The traffic of a node's transport port and of its own connections.
@@ -121,7 +121,7 @@ pub struct Disk {
 }
 
 /// A node with its statistics, or the error from fetching them.
-pub type NodeStatsResult = (NodeDescription, Result<NodeFigures>);
+pub type NodeStatsResult = (NodeDescription, Result<NodeStats>);
 
 /// Returns the statistics of the nodes that match `filter`.
 ///
@@ -135,12 +135,12 @@ pub async fn execute(services: &Services, context: &Context, filter: &str) -> Re
 /// Fetches the statistics of the nodes concurrently.
 pub(crate) async fn collect_from_nodes(services: &Services, context: &Context, nodes: Vec<NodeDescription>) -> Vec<NodeStatsResult> {
     let asked = nodes.into_iter().map(async |node| {
-        let figures = match ask(services, context, &node.id, NodeQuestion::NodeFigures, FIGURES_LIMIT).await {
-            Ok(NodeAnswer::NodeFigures(figures)) => Ok(*figures),
+        let stats = match ask(services, context, &node.id, NodeQuestion::NodeStats, STATS_TIMEOUT).await {
+            Ok(NodeAnswer::NodeStats(stats)) => Ok(*stats),
             Ok(_) => Err(Error::internal("a node told something else")),
             Err(error) => Err(error),
         };
-        (node, figures)
+        (node, stats)
     });
     futures::future::join_all(asked).await
 }
@@ -150,10 +150,10 @@ pub(crate) async fn collect_from_nodes(services: &Services, context: &Context, n
 /// # Errors
 /// The disk space of the data directory cannot be read.
 #[tandem_common::boxed]
-pub async fn local_figures(services: &Services) -> Result<NodeFigures> {
+pub async fn local_stats(services: &Services) -> Result<NodeStats> {
     let path = data_path(services);
     let machine = services.machine.clone();
-    let (figures, disk, volume, os_version) = blocking::run(move || {
+    let (stats, disk, volume, os_version) = blocking::run(move || {
         let space = fs::disk_space(Path::new(&path))?;
         let (volume, os_version) = (volume::of(Path::new(&path)), volume::kernel_text("/proc/sys/kernel/osrelease"));
         Ok((machine.figures(), Disk { path, total: space.total, available: space.available }, volume, os_version))
@@ -162,8 +162,8 @@ pub async fn local_figures(services: &Services) -> Result<NodeFigures> {
     let (in_flight, writes) = services.memory_use();
     let total = memory::total();
     let buffer = INDEX_BUFFER_SIZE.text(&services.settings);
-    let (state, transport) = (services.cluster.state(), net::transport_figures());
-    Ok(NodeFigures {
+    let (state, transport) = (services.cluster.state(), net::transport_stats());
+    Ok(NodeStats {
         usage: services.task_manager.usage(),
         traffic: Traffic {
             accepted_open: transport.server_open,
@@ -176,11 +176,11 @@ pub async fn local_figures(services: &Services) -> Result<NodeFigures> {
         pending_changes: services.cluster.pending_changes().len(),
         ingest: services.ingest.stats(&state),
         search_pipelines: services.ingest.search_stats(&state),
-        vectors: VectorFigures::of_node(services),
+        vectors: VectorStats::of_node(services),
         timestamp: clock::wall_millis(),
         uptime_millis: u64::try_from(services.machine.uptime().as_millis()).unwrap_or(u64::MAX),
         process_id: std::process::id(),
-        machine: figures,
+        machine: stats,
         memory_max: total,
         disk,
         volume,

@@ -1,7 +1,7 @@
 //! `cluster:monitor/task`: the cluster state changes queued on the cluster manager.
 
 use crate::Services;
-use crate::ask::{FIGURES_LIMIT, ask};
+use crate::ask::{STATS_TIMEOUT, ask};
 use crate::questions::{NodeAnswer, NodeQuestion};
 pub use tandem_cluster::service::PendingChange;
 use tandem_common::{Context, Error, Result};
@@ -15,7 +15,7 @@ use tandem_security::access;
 pub async fn execute(services: &Services, context: &Context) -> Result<Vec<PendingChange>> {
     let manager = services.cluster.manager();
     let manager = manager.ok_or_else(|| Error::ClusterManagerNotDiscovered { reason: "the cluster manager is not known".into() })?;
-    match ask(services, context, &manager.id, NodeQuestion::PendingChanges, FIGURES_LIMIT).await? {
+    match ask(services, context, &manager.id, NodeQuestion::PendingChanges, STATS_TIMEOUT).await? {
         NodeAnswer::PendingChanges(changes) if access::sees_all(&services.access, context) => Ok(changes),
         // Keep only the first word of each source, because the rest may name indices that the user may not see.
         NodeAnswer::PendingChanges(changes) => {

@@ -2,7 +2,7 @@
 
 use super::nodes::{self, NodeDescription};
 use crate::Services;
-use crate::ask::{FIGURES_LIMIT, ask};
+use crate::ask::{STATS_TIMEOUT, ask};
 use crate::questions::{NodeAnswer, NodeQuestion, nodes_of};
 use crate::snapshots::origin_of;
 use std::collections::BTreeMap;
@@ -144,7 +144,7 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
 async fn numbers(services: &Services, context: &Context, uuids: Vec<IndexUuid>) -> BTreeMap<(NodeId, ShardKey), RecoveryCounters> {
     let nodes = nodes_of(services, &uuids);
     let asked = nodes.iter().map(async |node| {
-        let answer = ask(services, context, node, NodeQuestion::Recoveries(uuids.clone()), FIGURES_LIMIT).await;
+        let answer = ask(services, context, node, NodeQuestion::Recoveries(uuids.clone()), STATS_TIMEOUT).await;
         (node.clone(), answer)
     });
     let mut found = BTreeMap::new();

@@ -1,7 +1,7 @@
 //! `indices:monitor/stats`: index and shard statistics.
 
 use super::health;
-use crate::questions::{CopyFigures, figures};
+use crate::questions::{CopyStats, figures};
 use crate::{Services, ShardsHeader};
 use std::collections::BTreeMap;
 use tandem_common::{Context, IndexUuid, NodeId, Result, blocking};
@@ -102,8 +102,8 @@ pub async fn execute(
     let found = resolve::indices(&state, &indices, if forbid_closed { Purpose::Open } else { Purpose::Metadata })?;
     // Skip closed indices: their copies may still be shutting down.
     let open = found.iter().filter(|index| index.state == IndexState::Open);
-    let figures = figures(services, context, open.map(|index| index.uuid.clone()).collect()).await;
-    let mut all: Vec<IndexStats> = found.iter().map(|index| index_stats(services, &state, index, &figures)).collect();
+    let stats = figures(services, context, open.map(|index| index.uuid.clone()).collect()).await;
+    let mut all: Vec<IndexStats> = found.iter().map(|index| index_stats(services, &state, index, &stats)).collect();
     if with_unloaded {
         all = count_unloaded(services, all).await?;
     }
@@ -132,9 +132,9 @@ async fn count_unloaded(services: &Services, mut all: Vec<IndexStats>) -> Result
     .await
 }
 
-type Figures = BTreeMap<(NodeId, ShardKey), CopyFigures>;
+type StatsByCopy = BTreeMap<(NodeId, ShardKey), CopyStats>;
 
-fn index_stats(services: &Services, state: &ClusterState, index: &IndexMetadata, figures: &Figures) -> IndexStats {
+fn index_stats(services: &Services, state: &ClusterState, index: &IndexMetadata, stats: &StatsByCopy) -> IndexStats {
     let mut copies = Vec::new();
     let routing = state.shards(&index.uuid);
     for (number, shard) in (0u32..).zip(routing) {
@@ -143,7 +143,7 @@ fn index_stats(services: &Services, state: &ClusterState, index: &IndexMetadata,
         copies.extend(counted.map(|copy| ShardCopy {
             relocating_to: copy.target_in(shard).and_then(|target| target.node.clone()),
             state: if copy.target_in(shard).is_some() { "RELOCATING" } else { copy.state.as_str() },
-            ..copy_stats(figures, state, index, number, copy, primary_term)
+            ..copy_stats(stats, state, index, number, copy, primary_term)
         }));
     }
     IndexStats {
@@ -159,7 +159,7 @@ fn index_stats(services: &Services, state: &ClusterState, index: &IndexMetadata,
 }
 
 fn copy_stats(
-    figures: &Figures,
+    figures: &StatsByCopy,
     state: &ClusterState,
     index: &IndexMetadata,
     shard: u32,

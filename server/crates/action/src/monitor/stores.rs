@@ -3,7 +3,7 @@
 use super::node_stats::data_path;
 use super::stats::IndexStats;
 use crate::Services;
-use crate::ask::{FIGURES_LIMIT, ask};
+use crate::ask::{STATS_TIMEOUT, ask};
 use crate::questions::{NodeAnswer, NodeQuestion};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,7 +26,7 @@ pub async fn describe(services: &Services, context: &Context, indices: &mut [Ind
     let uuids: Vec<IndexUuid> = indices.iter().map(|index| index.uuid.clone()).collect();
     let answering = indices.iter().flat_map(|index| &index.copies).filter(|copy| copy.stats.is_some());
     let nodes: BTreeSet<NodeId> = answering.filter_map(|copy| copy.node.clone()).collect();
-    let asked = nodes.iter().map(|node| ask(services, context, node, NodeQuestion::Stores(uuids.clone()), FIGURES_LIMIT));
+    let asked = nodes.iter().map(|node| ask(services, context, node, NodeQuestion::Stores(uuids.clone()), STATS_TIMEOUT));
     let mut found = BTreeMap::new();
     for (node, answer) in nodes.iter().zip(futures::future::join_all(asked).await) {
         if let Ok(NodeAnswer::Stores(stores)) = answer {

@@ -5,7 +5,7 @@
 
 use super::nodes::{self, NodeDescription};
 use crate::Services;
-use crate::ask::{FIGURES_LIMIT, ask};
+use crate::ask::{STATS_TIMEOUT, ask};
 use crate::questions::{NodeAnswer, NodeQuestion};
 use crate::task_manager::{BY_USER, CLUSTER};
 pub use crate::task_manager::{Finished, Task, TaskFilter, TaskInfo};
@@ -115,7 +115,7 @@ fn asker(services: &Services, context: &Context) -> (NodeId, u64) {
 }
 
 async fn send_to_node(services: &Services, context: &Context, node: &NodeId, order: &NodeTasksRequest) -> Result<Vec<TaskInfo>> {
-    let limit = FIGURES_LIMIT + order.wait.unwrap_or_default();
+    let limit = STATS_TIMEOUT + order.wait.unwrap_or_default();
     match ask(services, context, node, NodeQuestion::Tasks(order.clone()), limit).await? {
         NodeAnswer::Tasks(tasks) => Ok(tasks.into_iter().map(|task| as_seen(services, context, task)).collect()),
         _ => Err(Error::internal("a node told something else")),
@@ -173,7 +173,7 @@ pub async fn get(services: &Services, context: &Context, task: &TaskId, wait: Op
             format!("task [{node}:{id}] belongs to the node [{node}] which isn't part of the cluster and there is no record of the task");
         return Err(Error::ResourceNotFound { reason });
     }
-    match ask(services, context, node, NodeQuestion::Task(id, wait), FIGURES_LIMIT + wait.unwrap_or_default()).await? {
+    match ask(services, context, node, NodeQuestion::Task(id, wait), STATS_TIMEOUT + wait.unwrap_or_default()).await? {
         NodeAnswer::Task(task) => match *task {
             Task::Running(info) => Ok(Task::Running(as_seen(services, context, info))),
             Task::Finished(finished) if may_see(services, context, &finished.info) => Ok(Task::Finished(finished)),

@@ -22,7 +22,7 @@ pub use request::{ByScrollRequest, Destination, Operation, Routing, Slices};
 
 use super::Services;
 use super::admin::broadcast::{self, BroadcastAction};
-use super::ask::{FIGURES_LIMIT, ask};
+use super::ask::{STATS_TIMEOUT, ask};
 use super::monitor::nodes;
 use super::monitor::tasks::{self, NodeTasks, TaskId, TaskInfo};
 use super::questions::{NodeAnswer, NodeQuestion};
@@ -161,7 +161,7 @@ pub async fn rethrottle(services: &Services, context: &Context, task: &TaskId, r
     // A node of an earlier release has no such tasks.
     let has_them = services.cluster.state().nodes.get(&task.node).is_some_and(|node| node.feature_level >= 4);
     let question = NodeQuestion::Reindex(Box::new(ReindexQuestion::Rethrottle(task.id, rate)));
-    let answer = if has_them { ask(services, context, &task.node, question, FIGURES_LIMIT).await } else { Ok(NodeAnswer::Done) };
+    let answer = if has_them { ask(services, context, &task.node, question, STATS_TIMEOUT).await } else { Ok(NodeAnswer::Done) };
     let missing = || Error::ResourceNotFound { reason: format!("task [{}:{}] is missing", task.node, task.id) };
     let tasks = answer.and_then(|answer| {
         let NodeAnswer::Reindex(answer) = answer else { return Err(missing()) };

@@ -22,7 +22,7 @@ pub use bootstrap::open;
 pub use entries::Kind;
 
 use super::Services;
-use super::ask::{FIGURES_LIMIT, ask};
+use super::ask::{STATS_TIMEOUT, ask};
 use super::questions::NodeQuestion;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -121,7 +121,7 @@ pub async fn flush_cache(services: &Services, context: &Context, user: Option<St
     let state = services.cluster.state();
     state.require_feature_level(4, "security")?;
     let question = NodeQuestion::Security(Box::new(SecurityQuestion::FlushCache(user)));
-    let asked: Vec<_> = state.nodes.keys().map(|node| ask(services, context, node, question.clone(), FIGURES_LIMIT)).collect();
+    let asked: Vec<_> = state.nodes.keys().map(|node| ask(services, context, node, question.clone(), STATS_TIMEOUT)).collect();
     futures::future::join_all(asked).await.into_iter().try_for_each(|answer| answer.map(|_| ()))
 }
 

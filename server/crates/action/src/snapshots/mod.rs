@@ -21,7 +21,7 @@ pub use get::{SnapshotState, state_of};
 pub use jobs::start;
 
 use super::Services;
-use super::ask::{FIGURES_LIMIT, ask};
+use super::ask::{STATS_TIMEOUT, ask};
 use super::questions::{NodeAnswer, NodeQuestion};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -81,7 +81,7 @@ pub(crate) async fn answer(services: &Services, _context: &Context, question: Sn
 /// Asks a node from which snapshot or index its copy of a shard was recovered.
 #[tandem_common::boxed]
 pub async fn origin_of(services: &Services, context: &Context, node: &NodeId, key: ShardKey) -> Option<IndexOrigin> {
-    match ask_node(services, context, node, SnapshotQuestion::Origin(key), FIGURES_LIMIT).await {
+    match ask_node(services, context, node, SnapshotQuestion::Origin(key), STATS_TIMEOUT).await {
         Ok(SnapshotAnswer::Origin(origin)) => origin,
         _ => None,
     }

@@ -3,7 +3,7 @@
 use super::get::{SnapshotInfo, SnapshotState, all};
 use super::{SnapshotAnswer, SnapshotQuestion, ask_node, missing};
 use crate::Services;
-use crate::ask::FIGURES_LIMIT;
+use crate::ask::STATS_TIMEOUT;
 use std::collections::BTreeMap;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::MAX_SNAPSHOT_STATUS_SHARDS;
@@ -161,7 +161,7 @@ fn keep_indices(repository: &str, info: &mut SnapshotInfo, request: &StatusReque
 /// Asks the data nodes for their running shard snapshots. Omits nodes that do not respond.
 async fn copies(services: &Services, context: &Context, state: &ClusterState) -> Copies {
     let nodes: Vec<&NodeId> = state.nodes.values().filter(|node| node.is_data()).map(|node| &node.id).collect();
-    let asked: Vec<_> = nodes.iter().map(|node| ask_node(services, context, node, SnapshotQuestion::Progress, FIGURES_LIMIT)).collect();
+    let asked: Vec<_> = nodes.iter().map(|node| ask_node(services, context, node, SnapshotQuestion::Progress, STATS_TIMEOUT)).collect();
     let answers = futures::future::join_all(asked).await;
     let mut found = Copies::new();
     for (node, answer) in nodes.into_iter().zip(answers) {

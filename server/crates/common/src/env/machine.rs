@@ -196,9 +196,9 @@ mod tests {
     #[test]
     fn this_process_has_statistics() {
         let machine = Machine::default();
-        let figures = machine.figures();
-        assert!(figures.resident > 0 && figures.memory_total > figures.resident && figures.threads > 0 && figures.open_files > 0);
-        assert!(figures.cpu_percent <= 100 && figures.process_cpu_percent <= 100);
+        let stats = machine.figures();
+        assert!(stats.resident > 0 && stats.memory_total > stats.resident && stats.threads > 0 && stats.open_files > 0);
+        assert!(stats.cpu_percent <= 100 && stats.process_cpu_percent <= 100);
         assert!(threads().values().any(|(_, time)| *time > Duration::ZERO));
     }
 

@@ -64,7 +64,7 @@ static RECEIVED: [AtomicU64; 2] = [const { AtomicU64::new(0) }; 2];
 static SENT: [AtomicU64; 2] = [const { AtomicU64::new(0) }; 2];
 
 /// Returns the traffic statistics of the [metered](TcpStream::metered) connections.
-pub fn transport_figures() -> TransportStats {
+pub fn transport_stats() -> TransportStats {
     let read = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
     TransportStats {
         server_open: read(&SERVER_OPEN),
@@ -234,7 +234,7 @@ impl TcpStream {
         Self(connected, None)
     }
 
-    /// Counts this connection in [`transport_figures`].
+    /// Counts this connection in [`transport_stats`].
     #[must_use]
     pub fn metered(mut self, direction: Direction) -> Self {
         let counter = if direction == Direction::Accepted { &SERVER_OPEN } else { &OUTBOUND_TOTAL };

@@ -83,12 +83,12 @@ struct Waits {
     missed: BTreeMap<String, Instant>,
     /// By the key of a part: the oldest and the newest unconfirmed operation that a write has waited for, and since when.
     unconfirmed: BTreeMap<String, [(SeqNo, Instant); 2]>,
-    figures: WaitFigures,
+    figures: WaitStats,
 }
 
 /// Statistics of writes that wait for followers. The items of one request for one shard count as one write.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct WaitFigures {
+pub struct WaitStats {
     /// Writes that wait now.
     pub waiting: u64,
     /// Waits that have ended.
@@ -244,7 +244,7 @@ impl ShardFollowers {
     }
 
     /// Returns the statistics of waits.
-    pub fn figures(&self) -> WaitFigures {
+    pub fn figures(&self) -> WaitStats {
         self.waits.lock().figures
     }
 }

@@ -165,9 +165,9 @@ impl RuleTask {
 
     /// Returns the wait for the long poll, capped at the time until the next retry is due.
     fn poll_wait(&self) -> Duration {
-        let figures = self.services.rules.of(&self.key);
+        let stats = self.services.rules.of(&self.key);
         let now = clock::wall_millis();
-        let retries = figures.attempts.values().map(|attempt| attempt.retry_millis).filter(|at| *at > now);
+        let retries = stats.attempts.values().map(|attempt| attempt.retry_millis).filter(|at| *at > now);
         let next = retries.min().map(|at| Duration::from_millis(u64::try_from(at - now).unwrap_or(0)));
         next.map_or(POLL_WAIT, |next| next.min(POLL_WAIT)).max(Duration::from_millis(1))
     }

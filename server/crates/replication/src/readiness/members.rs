@@ -1,7 +1,7 @@
 //! Compares the followers in this cluster with the indices of their leader.
 
 use crate::operations::ACTION;
-use crate::stats::FollowerFigures;
+use crate::stats::FollowerStats;
 use crate::status::{self, Lag, ShardStatus};
 use crate::{CcrServices, roles};
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,7 +24,7 @@ pub(crate) enum Source<'a> {
     /// Each shard asks its leader.
     Leader,
     /// What the shards have last heard from their leaders, by index.
-    LastHeard(&'a BTreeMap<String, FollowerFigures>),
+    LastHeard(&'a BTreeMap<String, FollowerStats>),
 }
 
 /// How some indices follow.
@@ -67,8 +67,8 @@ impl Members {
     /// Checks these followers.
     #[tandem_common::boxed]
     pub(crate) async fn of_followers(services: &CcrServices, state: &ClusterState, names: &[String], source: Source<'_>) -> Members {
-        if let Source::LastHeard(figures) = source {
-            return Self::last_heard(state, names, figures);
+        if let Source::LastHeard(stats) = source {
+            return Self::last_heard(state, names, stats);
         }
         let (mut members, context) = (Members::default(), Context::background(ACTION));
         for some in names.chunks(AT_ONCE) {
@@ -82,10 +82,10 @@ impl Members {
         members
     }
 
-    fn last_heard(state: &ClusterState, names: &[String], figures: &BTreeMap<String, FollowerFigures>) -> Members {
+    fn last_heard(state: &ClusterState, names: &[String], stats: &BTreeMap<String, FollowerStats>) -> Members {
         let mut members = Members::default();
         for name in names {
-            let (entry, known) = (state.replications.get(name), figures.get(name).copied().unwrap_or_default());
+            let (entry, known) = (state.replications.get(name), stats.get(name).copied().unwrap_or_default());
             let is_whole = state.indices.get(name).is_some_and(|index| index.shards.len() as u64 == known.shards);
             let obstacle = match entry.map(|entry| (entry, halted(entry))) {
                 None => Some("has no follower".to_owned()),

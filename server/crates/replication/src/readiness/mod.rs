@@ -121,8 +121,8 @@ pub async fn of_cluster(services: &CcrServices, context: &Context, lag_max: Dura
 /// As [`of_cluster`], with the progress that the shards have last heard of. The calls to a leader then do not grow with its shards.
 #[tandem_common::boxed]
 pub async fn of_cluster_as_last_heard(services: &CcrServices, context: &Context) -> Vec<LeaderReadiness> {
-    let figures = stats::follower_figures(services, context).await;
-    check_leaders(services, context, LAG_MAX, Source::LastHeard(&figures)).await
+    let stats = stats::follower_stats(services, context).await;
+    check_leaders(services, context, LAG_MAX, Source::LastHeard(&stats)).await
 }
 
 #[tandem_common::boxed]

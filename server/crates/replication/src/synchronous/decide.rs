@@ -107,7 +107,7 @@ mod tests {
     use super::*;
     use PartState::{Alone, Awaited, Complete, Joining};
     use tandem_common::{IndexUuid, SeqNo};
-    use tandem_indices::history::confirmations::WaitFigures;
+    use tandem_indices::history::confirmations::WaitStats;
 
     fn west(index_uuid: &str) -> FollowerIndex {
         FollowerIndex { cluster_uuid: "w".into(), cluster_name: "west".into(), index: "i".into(), index_uuid: index_uuid.into() }
@@ -121,7 +121,7 @@ mod tests {
             max_seq_no: SeqNo(5),
             links: vec![LinkReport { follower: west("a"), confirmed: SeqNo(confirmed), is_connected: true, has_answered }],
             stalls: [("west".to_owned(), Duration::from_secs(stall_seconds))].into(),
-            waits: WaitFigures::default(),
+            waits: WaitStats::default(),
         }
     }
 

@@ -5,10 +5,10 @@ use crate::questions::{CcrAnswer, CcrQuestion};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
-use tandem_action::ask::{FIGURES_LIMIT, ask};
+use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, IndexUuid, NodeId, Result, SeqNo, Subject};
-use tandem_indices::history::confirmations::{Awaited, Link, WaitFigures};
+use tandem_indices::history::confirmations::{Awaited, Link, WaitStats};
 use tandem_state::ClusterState;
 use tandem_state::synchronous::{FollowerIndex, PartState};
 
@@ -54,7 +54,7 @@ pub struct ShardReport {
     pub(super) links: Vec<LinkReport>,
     /// By the key of a part: for how long a write has been unconfirmed.
     pub(super) stalls: BTreeMap<String, Duration>,
-    pub(super) waits: WaitFigures,
+    pub(super) waits: WaitStats,
 }
 
 /// What a primary knows of one follower index.
@@ -86,7 +86,7 @@ pub(super) async fn reports(services: &CcrServices, context: &Context, state: &C
     let mut asked = Vec::with_capacity(by_node.len());
     for (node, goals) in &by_node {
         let question = CcrQuestion::Synchronous(SynchronousQuestion::Report(state.version, goals.clone()));
-        asked.push(ask::<CcrQuestion>(services, context, node, question, FIGURES_LIMIT));
+        asked.push(ask::<CcrQuestion>(services, context, node, question, STATS_TIMEOUT));
     }
     let answers = futures::future::join_all(asked).await;
     let mut found = Reports::new();

@@ -10,7 +10,7 @@ use std::time::Duration;
 use tandem_action::questions::figures;
 use tandem_common::settings::catalogue::ALONE_AFTER;
 use tandem_common::{Context, IndexUuid, units};
-use tandem_indices::history::confirmations::WaitFigures;
+use tandem_indices::history::confirmations::WaitStats;
 use tandem_state::groups::Group;
 use tandem_state::synchronous::{FollowerIndex, FollowerPart, PartState};
 use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry, ReplicationState};
@@ -29,7 +29,7 @@ pub struct PartStatus {
     /// For each primary that responded: the shard, the confirmed checkpoint, and the end of its translog.
     pub shards: Vec<(u32, i64, i64)>,
     /// Statistics of the index's writes that waited for any follower, since its primaries were opened.
-    pub waits: WaitFigures,
+    pub waits: WaitStats,
 }
 
 impl PartStatus {
@@ -104,10 +104,10 @@ pub(crate) fn noted_json(state: &ClusterState, index: &str) -> Option<Value> {
 pub(crate) async fn status_of(services: &CcrServices, context: &Context, index: &str) -> Option<Value> {
     let state = services.cluster.state();
     let (mut shown, index) = (noted_json(&state, index)?, state.indices.get(index)?);
-    let figures = figures(services, context, vec![index.uuid.clone()]).await;
+    let stats = figures(services, context, vec![index.uuid.clone()]).await;
     let confirmed = |shard| {
         let node = state.primary(&index.uuid, shard)?.node.clone()?;
-        Some((shard, figures.get(&(node, (index.uuid.clone(), shard)))?.stats.confirmed()))
+        Some((shard, stats.get(&(node, (index.uuid.clone(), shard)))?.stats.confirmed()))
     };
     add_confirmed(&mut shown, (0..index.number_of_shards()).filter_map(confirmed).collect());
     Some(shown)

@@ -8,7 +8,7 @@ use crate::root::{BUILD_HASH, VERSION};
 use http::Method;
 use std::sync::LazyLock;
 use std::time::Duration;
-use tandem_action::monitor::node_stats::{self, NodeFigures};
+use tandem_action::monitor::node_stats::{self, NodeStats};
 use tandem_action::monitor::nodes::{NodeDescription, host_of};
 use tandem_action::monitor::stats::IndexStats;
 use tandem_common::{Action, Result};
@@ -108,7 +108,7 @@ fn sums(node: &NodeDescription, indices: &[IndexStats]) -> ShardStats {
 }
 
 /// The columns from `id` to `jdk`.
-fn described(call: &Call, node: &NodeDescription, figures: Option<&NodeFigures>) -> Result<Vec<Cell>> {
+fn described(call: &Call, node: &NodeDescription, figures: Option<&NodeStats>) -> Result<Vec<Cell>> {
     let port = node.transport_address.rsplit_once(':').map(|(_, port)| port);
     Ok(vec![
         id_cell(call, node.id.as_str())?,
@@ -128,7 +128,7 @@ fn percent(part: u64, whole: u64) -> Cell {
 }
 
 /// The columns from `disk.total` to `uptime`.
-fn measured(figures: Option<&NodeFigures>) -> Vec<Cell> {
+fn measured(figures: Option<&NodeStats>) -> Vec<Cell> {
     const COUNT: usize = 18;
     let Some(figures) = figures else { return std::iter::repeat_n(Cell::None, COUNT).collect() };
     let (machine, disk) = (&figures.machine, &figures.disk);
@@ -205,7 +205,7 @@ mod tests {
     #[test]
     fn a_node_with_and_without_figures_has_a_value_for_each_column() {
         let node = some_node();
-        for figures in [None, Some(&NodeFigures::default())] {
+        for figures in [None, Some(&NodeStats::default())] {
             let parts = [
                 described(&Call::of("", ""), &node, figures).unwrap(),
                 measured(figures),

@@ -7,7 +7,7 @@ use crate::framework::routes::Route;
 use crate::monitor::nodes::ephemeral_id;
 use crate::monitor::thread_pools::{POOLS, Pool, Use};
 use http::Method;
-use tandem_action::monitor::node_stats::{self, NodeFigures};
+use tandem_action::monitor::node_stats::{self, NodeStats};
 use tandem_action::monitor::nodes::{NodeDescription, host_of};
 use tandem_common::pattern::matches;
 use tandem_common::{Action, Result};
@@ -53,23 +53,23 @@ async fn table(app: App, call: Call) -> Result<Answer> {
     patterns.extend(call.params.list("thread_pool_patterns"));
     let wanted = |pool: &&Pool| patterns.is_empty() || patterns.iter().any(|pattern| matches(pattern, pool.name));
     let mut rows = Vec::new();
-    for (node, figures) in node_stats::execute(&app.services, &call.context, "").await? {
-        let figures = figures.unwrap_or_default();
-        rows.extend(POOLS.iter().filter(wanted).map(|pool| row(&node, &figures, pool)));
+    for (node, stats) in node_stats::execute(&app.services, &call.context, "").await? {
+        let stats = stats.unwrap_or_default();
+        rows.extend(POOLS.iter().filter(wanted).map(|pool| row(&node, &stats, pool)));
     }
     Table::new(COLUMNS, rows).answer(&call, &[])
 }
 
-fn row(node: &NodeDescription, figures: &NodeFigures, pool: &Pool) -> Vec<Cell> {
+fn row(node: &NodeDescription, stats: &NodeStats, pool: &Pool) -> Vec<Cell> {
     let host = host_of(&node.transport_address);
-    let used = Use::of(pool, figures);
+    let used = Use::of(pool, stats);
     let count = |number: u64| Cell::Number(i64::try_from(number).unwrap_or(i64::MAX));
     let size = |shown: bool, number: u64| if shown { count(number) } else { Cell::None };
     vec![
         node.name.as_str().into(),
         node.id.as_str().into(),
         Cell::Text(ephemeral_id(node.session)),
-        Cell::Number(i64::from(figures.process_id)),
+        Cell::Number(i64::from(stats.process_id)),
         Cell::Text(host.clone()),
         Cell::Text(host),
         node.transport_address.rsplit_once(':').map(|(_, port)| port).into(),
@@ -84,7 +84,7 @@ fn row(node: &NodeDescription, figures: &NodeFigures, pool: &Pool) -> Vec<Cell> 
         count(used.completed),
         if pool.counts_waiting { "0s".into() } else { "-1".into() },
         size(!pool.has_size(), 1),
-        size(!pool.has_size(), figures.processors.into()),
+        size(!pool.has_size(), stats.processors.into()),
         size(pool.has_size(), used.threads),
         if pool.has_size() { Cell::None } else { "5m".into() },
     ]
@@ -99,7 +99,7 @@ mod tests {
     fn every_pool_has_a_value_for_each_column() {
         let node = some_node();
         for pool in &POOLS {
-            assert_eq!(row(&node, &NodeFigures::default(), pool).len(), COLUMNS.len());
+            assert_eq!(row(&node, &NodeStats::default(), pool).len(), COLUMNS.len());
         }
     }
 }

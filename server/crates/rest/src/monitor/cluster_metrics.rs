@@ -4,7 +4,7 @@ use super::prometheus::{labels, write_series};
 use std::time::Duration;
 use tandem_action::Services;
 use tandem_action::memory::MemoryUse;
-use tandem_action::monitor::node_stats::{self, NodeFigures};
+use tandem_action::monitor::node_stats::{self, NodeStats};
 use tandem_action::monitor::stats::sum_on;
 use tandem_action::snapshots::get::{self, SnapshotInfo, SnapshotState};
 use tandem_common::env::clock;
@@ -19,7 +19,7 @@ const REPOSITORY_LIMIT: Duration = Duration::from_secs(3);
 /// The figures of one node, and the sums over its shard copies.
 struct NodeSample {
     name: String,
-    node: NodeFigures,
+    node: NodeStats,
     shards: ShardStats,
     copies: usize,
 }
@@ -85,11 +85,11 @@ pub(crate) async fn render(services: &Services, context: &Context) -> Result<Str
         _ => format!("{name}/{id}"),
     };
     let (mut up, mut samples) = (Vec::new(), Vec::new());
-    for (node, figures) in answers {
+    for (node, stats) in answers {
         let name = name_of(&node.name, node.id.as_str());
-        up.push((labels(&[("node", &name)]), u8::from(figures.is_ok())));
+        up.push((labels(&[("node", &name)]), u8::from(stats.is_ok())));
         let copies = indices.iter().flat_map(|index| &index.copies).filter(|copy| copy.node.as_ref() == Some(&node.id)).count();
-        samples.extend(figures.ok().map(|figures| NodeSample { name, node: figures, shards: sum_on(&node.id, &indices), copies }));
+        samples.extend(stats.ok().map(|stats| NodeSample { name, node: stats, shards: sum_on(&node.id, &indices), copies }));
     }
     write_series(&mut text, "tandem_node_up", "gauge", "Whether a member has answered the scraped node.", up);
     nodes(&mut text, &samples);

@@ -12,7 +12,7 @@ use http::Method;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use tandem_action::monitor::health::{self, HealthRequest};
-use tandem_action::monitor::node_stats::{self, NodeFigures, NodeStatsResult};
+use tandem_action::monitor::node_stats::{self, NodeStats, NodeStatsResult};
 use tandem_action::monitor::nodes;
 use tandem_action::monitor::stats::{IndexStats, ShardCopy};
 use tandem_common::env::clock;
@@ -124,15 +124,15 @@ fn shards_json(held: &[Vec<&ShardCopy>]) -> Value {
 }
 
 fn nodes_json(answers: &[NodeStatsResult], state: &ClusterState) -> Value {
-    let known: Vec<&NodeFigures> = answers.iter().filter_map(|(_, figures)| figures.as_ref().ok()).collect();
-    let sum = |value: &dyn Fn(&NodeFigures) -> u64| known.iter().map(|figures| value(figures)).sum::<u64>();
+    let known: Vec<&NodeStats> = answers.iter().filter_map(|(_, stats)| stats.as_ref().ok()).collect();
+    let sum = |value: &dyn Fn(&NodeStats) -> u64| known.iter().map(|stats| value(stats)).sum::<u64>();
     let with_role = |role: &str| answers.iter().filter(|(node, _)| node.roles.iter().any(|own| own == role)).count();
     let mut count = Map::from_iter([("total".to_owned(), json!(answers.len()))]);
     count.extend(ROLES.into_iter().map(|role| (role.to_owned(), json!(with_role(role)))));
     count.insert("master".into(), with_role("cluster_manager").into());
     count.insert("coordinating_only".into(), answers.iter().filter(|(node, _)| node.roles.is_empty()).count().into());
-    let processors = sum(&|figures| u64::from(figures.processors));
-    let files: Vec<u64> = known.iter().map(|figures| figures.machine.open_files).collect();
+    let processors = sum(&|stats| u64::from(stats.processors));
+    let files: Vec<u64> = known.iter().map(|stats| stats.machine.open_files).collect();
     let (files_all, nodes) = (files.iter().sum::<u64>(), known.len());
     let version = env!("CARGO_PKG_VERSION");
     json!({
@@ -140,29 +140,29 @@ fn nodes_json(answers: &[NodeStatsResult], state: &ClusterState) -> Value {
         "os": {
             "available_processors": processors, "allocated_processors": processors,
             "names": [{"name": "Linux", "count": nodes}], "pretty_names": [{"pretty_name": "Linux", "count": nodes}],
-            "mem": memory_json(sum(&|figures| figures.machine.memory_total), sum(&|figures| figures.machine.memory_available)),
+            "mem": memory_json(sum(&|stats| stats.machine.memory_total), sum(&|stats| stats.machine.memory_available)),
         },
         "process": {
-            "cpu": {"percent": sum(&|figures| u64::from(figures.machine.process_cpu_percent))},
+            "cpu": {"percent": sum(&|stats| u64::from(stats.machine.process_cpu_percent))},
             "open_file_descriptors": {
                 "min": files.iter().min(), "max": files.iter().max(), "avg": files_all.checked_div(files.len() as u64).unwrap_or(0),
             },
         },
         "jvm": {
-            "max_uptime_in_millis": known.iter().map(|figures| figures.uptime_millis).max().unwrap_or(0),
+            "max_uptime_in_millis": known.iter().map(|stats| stats.uptime_millis).max().unwrap_or(0),
             "versions": [{
                 "version": version, "vm_name": "Tandem", "vm_version": version, "vm_vendor": "Tandem", "bundled_jdk": false,
                 "using_bundled_jdk": false, "count": nodes,
             }],
             "mem": {
-                "heap_used_in_bytes": sum(&|figures| figures.machine.resident),
-                "heap_max_in_bytes": sum(&|figures| figures.memory_max),
+                "heap_used_in_bytes": sum(&|stats| stats.machine.resident),
+                "heap_max_in_bytes": sum(&|stats| stats.memory_max),
             },
-            "threads": sum(&|figures| figures.machine.threads),
+            "threads": sum(&|stats| stats.machine.threads),
         },
         "fs": {
-            "total_in_bytes": sum(&|figures| figures.disk.total), "free_in_bytes": sum(&|figures| figures.disk.available),
-            "available_in_bytes": sum(&|figures| figures.disk.available), "cache_reserved_in_bytes": 0,
+            "total_in_bytes": sum(&|stats| stats.disk.total), "free_in_bytes": sum(&|stats| stats.disk.available),
+            "available_in_bytes": sum(&|stats| stats.disk.available), "cache_reserved_in_bytes": 0,
         },
         "plugins": super::nodes::plugins_json(),
         "network_types": {"transport_types": {"netty4": nodes}, "http_types": {"netty4": nodes}},
@@ -173,8 +173,8 @@ fn nodes_json(answers: &[NodeStatsResult], state: &ClusterState) -> Value {
 }
 
 /// Sums the statistics of ingest processors by their type.
-fn processors_json(nodes: &[&NodeFigures]) -> Value {
-    let pipelines = nodes.iter().filter_map(|figures| figures.ingest["pipelines"].as_object()).flat_map(Map::values);
+fn processors_json(nodes: &[&NodeStats]) -> Value {
+    let pipelines = nodes.iter().filter_map(|stats| stats.ingest["pipelines"].as_object()).flat_map(Map::values);
     let entries = pipelines.filter_map(|pipeline| pipeline["processors"].as_array()).flatten();
     let mut sums: BTreeMap<&str, BTreeMap<&str, u64>> = BTreeMap::new();
     for processor in entries.filter_map(Value::as_object).flat_map(Map::values) {

@@ -10,7 +10,7 @@ use crate::{App, Call};
 use http::Method;
 use serde_json::{Map, Value, json};
 use tandem_action::memory::{MemoryUse, OVERHEAD};
-use tandem_action::monitor::node_stats::{self, NodeFigures};
+use tandem_action::monitor::node_stats::{self, NodeStats};
 use tandem_action::monitor::nodes::{NodeDescription, host_of};
 use tandem_action::monitor::request_stats::RequestStats;
 use tandem_action::monitor::stats::{IndexStats, ShardCopy, sum_on};
@@ -138,22 +138,22 @@ async fn node_stats(app: App, call: Call) -> Result<Answer> {
         stores::describe(&app.services, &call.context, &mut indices).await;
     }
     let sees = |index: &str| access::sees(&app.services.access, &call.context, index);
-    Answer::ok(&answers_json(&app, &answers, |node, figures| stats_json(node, figures, &indices, &wanted, &sees)))
+    Answer::ok(&answers_json(&app, &answers, |node, stats| stats_json(node, stats, &indices, &wanted, &sees)))
 }
 
-fn stats_json(node: &NodeDescription, figures: &NodeFigures, indices: &[IndexStats], wanted: &Wanted, sees: Sees<'_>) -> Value {
+fn stats_json(node: &NodeDescription, stats: &NodeStats, indices: &[IndexStats], wanted: &Wanted, sees: Sees<'_>) -> Value {
     let mut body = json!({
-        "timestamp": figures.timestamp, "name": node.name, "transport_address": node.transport_address,
+        "timestamp": stats.timestamp, "name": node.name, "transport_address": node.transport_address,
         "host": host_of(&node.transport_address), "ip": node.transport_address, "roles": node.roles,
     });
     body["attributes"] = attributes_json(node).into();
     for metric in &wanted.metrics {
         let (key, part) = match *metric {
-            "indices" => ("indices", indices_json(node, &figures.requests, indices, wanted, sees)),
+            "indices" => ("indices", indices_json(node, &stats.requests, indices, wanted, sees)),
             "caches" => ("caches", caches_json(&sum_on(&node.id, indices))),
-            "resource_usage_stats" => (*metric, json!({node.id.as_str(): resource_usage_json(figures)})),
-            "breaker" => ("breakers", breakers_json(figures, sum_on(&node.id, indices).field_data.values().sum())),
-            other => (other, metric_json(other, figures)),
+            "resource_usage_stats" => (*metric, json!({node.id.as_str(): resource_usage_json(stats)})),
+            "breaker" => ("breakers", breakers_json(stats, sum_on(&node.id, indices).field_data.values().sum())),
+            other => (other, metric_json(other, stats)),
         };
         if !part.is_null() {
             body[key] = part;
@@ -209,10 +209,10 @@ pub(crate) fn memory_json(total: u64, free: u64) -> Value {
 }
 
 /// Renders one metric in OpenSearch's format, or null to omit it. Values that are not measured are zero.
-fn metric_json(metric: &str, figures: &NodeFigures) -> Value {
-    let machine = &figures.machine;
-    let now = figures.timestamp;
-    let scripts = || json!({"compilations": figures.scripts.0, "cache_evictions": figures.scripts.1, "compilation_limit_triggered": 0});
+fn metric_json(metric: &str, stats: &NodeStats) -> Value {
+    let machine = &stats.machine;
+    let now = stats.timestamp;
+    let scripts = || json!({"compilations": stats.scripts.0, "cache_evictions": stats.scripts.1, "compilation_limit_triggered": 0});
     match metric {
         "os" => {
             let [one, five, fifteen] = machine.load_average;
@@ -233,10 +233,10 @@ fn metric_json(metric: &str, figures: &NodeFigures) -> Value {
         }),
         // The resident memory of the process is reported as the heap.
         "jvm" => json!({
-            "timestamp": now, "uptime_in_millis": figures.uptime_millis,
+            "timestamp": now, "uptime_in_millis": stats.uptime_millis,
             "mem": {
-                "heap_used_in_bytes": machine.resident, "heap_used_percent": percent(machine.resident, figures.memory_max),
-                "heap_committed_in_bytes": machine.resident, "heap_max_in_bytes": figures.memory_max,
+                "heap_used_in_bytes": machine.resident, "heap_used_percent": percent(machine.resident, stats.memory_max),
+                "heap_committed_in_bytes": machine.resident, "heap_max_in_bytes": stats.memory_max,
                 "non_heap_used_in_bytes": 0, "non_heap_committed_in_bytes": 0, "pools": {},
             },
             "threads": {"count": machine.threads, "peak_count": machine.threads},
@@ -246,27 +246,27 @@ fn metric_json(metric: &str, figures: &NodeFigures) -> Value {
             }},
             "buffer_pools": {}, "classes": {"current_loaded_count": 0, "total_loaded_count": 0, "total_unloaded_count": 0},
         }),
-        "thread_pool" => thread_pools::stats_json(figures),
-        "fs" => fs_json(figures),
+        "thread_pool" => thread_pools::stats_json(stats),
+        "fs" => fs_json(stats),
         "transport" => {
-            let traffic = figures.traffic;
+            let traffic = stats.traffic;
             json!({
                 "server_open": traffic.accepted_open, "total_outbound_connections": traffic.connected, "rx_count": traffic.received.0,
                 "rx_size_in_bytes": traffic.received.1, "tx_count": traffic.sent.0, "tx_size_in_bytes": traffic.sent.1,
             })
         }
-        "http" => json!({"current_open": figures.connections_open, "total_opened": figures.connections_opened}),
+        "http" => json!({"current_open": stats.connections_open, "total_opened": stats.connections_opened}),
         "script" => scripts(),
         "discovery" => json!({
-            "cluster_state_queue": {"total": figures.pending_changes, "pending": figures.pending_changes, "committed": 0},
+            "cluster_state_queue": {"total": stats.pending_changes, "pending": stats.pending_changes, "committed": 0},
             "published_cluster_states": {"full_states": 0, "incompatible_diffs": 0, "compatible_diffs": 0},
-            "cluster_state_stats": {"overall": {"update_count": figures.state_version, "total_time_in_millis": 0, "failed_count": 0}},
+            "cluster_state_stats": {"overall": {"update_count": stats.state_version, "total_time_in_millis": 0, "failed_count": 0}},
         }),
-        "ingest" => figures.ingest.clone(),
-        "search_pipeline" => figures.search_pipelines.clone(),
-        "adaptive_selection" => figures.response_times.iter().map(|(node, seen)| (node.clone(), response_times_json(seen))).collect(),
+        "ingest" => stats.ingest.clone(),
+        "search_pipeline" => stats.search_pipelines.clone(),
+        "adaptive_selection" => stats.response_times.iter().map(|(node, seen)| (node.clone(), response_times_json(seen))).collect(),
         "script_cache" => json!({"sum": scripts(), "contexts": []}),
-        "indexing_pressure" => indexing_pressure_json(&figures.writes),
+        "indexing_pressure" => indexing_pressure_json(&stats.writes),
         other => absent_feature_json(other),
     }
 }
@@ -299,19 +299,19 @@ fn absent_feature_json(metric: &str) -> Value {
     }
 }
 
-fn fs_json(figures: &NodeFigures) -> Value {
-    let disk = &figures.disk;
+fn fs_json(stats: &NodeStats) -> Value {
+    let disk = &stats.disk;
     let sizes = json!({
         "total_in_bytes": disk.total, "free_in_bytes": disk.available, "available_in_bytes": disk.available, "cache_reserved_in_bytes": 0,
     });
     let mut data = sizes.clone();
     data["path"] = disk.path.as_str().into();
-    if let Some(volume) = &figures.volume {
+    if let Some(volume) = &stats.volume {
         data["mount"] = volume.mount.as_str().into();
         data["type"] = volume.kind.as_str().into();
     }
-    let io_stats = figures.volume.as_ref().and_then(|volume| volume.device.as_ref()).map_or_else(|| json!({}), io_stats_json);
-    json!({"timestamp": figures.timestamp, "total": sizes, "data": [data], "io_stats": io_stats})
+    let io_stats = stats.volume.as_ref().and_then(|volume| volume.device.as_ref()).map_or_else(|| json!({}), io_stats_json);
+    json!({"timestamp": stats.timestamp, "total": sizes, "data": [data], "io_stats": io_stats})
 }
 
 fn io_stats_json(DeviceStats { name, read, write, busy_millis, queue_millis }: &DeviceStats) -> Value {
@@ -333,10 +333,10 @@ fn caches_json(stats: &ShardStats) -> Value {
     }})
 }
 
-fn resource_usage_json(figures: &NodeFigures) -> Value {
-    let memory = figures.machine.resident as f64 * 100.0 / figures.memory_max.max(1) as f64;
+fn resource_usage_json(stats: &NodeStats) -> Value {
+    let memory = stats.machine.resident as f64 * 100.0 / stats.memory_max.max(1) as f64;
     json!({
-        "timestamp": figures.timestamp, "cpu_utilization_percent": format!("{}.0", figures.machine.process_cpu_percent),
+        "timestamp": stats.timestamp, "cpu_utilization_percent": format!("{}.0", stats.machine.process_cpu_percent),
         "memory_utilization_percent": format!("{memory:.1}"),
     })
 }
@@ -347,7 +347,7 @@ fn response_times_json(seen: &ResponseStats) -> Value {
     json!({"outgoing_searches": seen.under_way, "avg_response_time_ns": seen.response_nanos as u64, "rank": rank})
 }
 
-fn breakers_json(figures: &NodeFigures, field_data: u64) -> Value {
+fn breakers_json(stats: &NodeStats, field_data: u64) -> Value {
     let breaker = |used: u64, limit: u64, overhead: f64, tripped: u64| {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
         json!({
@@ -355,12 +355,12 @@ fn breakers_json(figures: &NodeFigures, field_data: u64) -> Value {
             "estimated_size": format_bytes(used), "overhead": overhead, "tripped": tripped,
         })
     };
-    let (bodies, aggregations, resident) = (&figures.in_flight, &figures.aggregations, figures.machine.resident);
+    let (bodies, aggregations, resident) = (&stats.in_flight, &stats.aggregations, stats.machine.resident);
     json!({
         "request": breaker(aggregations.used, aggregations.limit, 1.0, aggregations.refused),
-        "fielddata": breaker(field_data, figures.memory_max, 1.03, 0),
+        "fielddata": breaker(field_data, stats.memory_max, 1.03, 0),
         "in_flight_requests": breaker(bodies.used, bodies.limit, OVERHEAD as f64, bodies.refused),
-        "parent": breaker(resident, figures.memory_max, 1.0, 0),
+        "parent": breaker(resident, stats.memory_max, 1.0, 0),
     })
 }
 

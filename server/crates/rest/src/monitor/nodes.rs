@@ -15,7 +15,7 @@ use http::Method;
 use serde_json::{Map, Value, json};
 use std::time::Duration;
 use tandem_action::monitor::hot_threads;
-use tandem_action::monitor::node_stats::{self, NodeFigures, NodeStatsResult};
+use tandem_action::monitor::node_stats::{self, NodeStats, NodeStatsResult};
 use tandem_action::monitor::nodes::{self, NodeDescription, host_of};
 use tandem_common::env::clock;
 use tandem_common::settings::SettingValue;
@@ -129,25 +129,25 @@ async fn info(app: App, call: Call) -> Result<Answer> {
     let flat = call.params.bool("flat_settings", false)?;
     let answers = node_stats::execute(&app.services, &call.context, filter).await?;
     let content_bytes_max = app.content_bytes_max;
-    Answer::ok(&answers_json(&app, &answers, |node, figures| info_json(node, figures, content_bytes_max, flat, &wanted)))
+    Answer::ok(&answers_json(&app, &answers, |node, stats| info_json(node, stats, content_bytes_max, flat, &wanted)))
 }
 
 /// Renders the responses of nodes, with the `_nodes` header.
 pub(crate) fn answers_json(
     app: &App,
     answers: &[NodeStatsResult],
-    mut shown: impl FnMut(&NodeDescription, &NodeFigures) -> Value,
+    mut shown: impl FnMut(&NodeDescription, &NodeStats) -> Value,
 ) -> Value {
     let described: Map<String, Value> = answers
         .iter()
-        .filter_map(|(node, figures)| figures.as_ref().ok().map(|figures| (node.id.to_string(), shown(node, figures))))
+        .filter_map(|(node, stats)| stats.as_ref().ok().map(|stats| (node.id.to_string(), shown(node, stats))))
         .collect();
     json!({"_nodes": header_json(answers), "cluster_name": nodes::main(&app.services).cluster_name, "nodes": described})
 }
 
 /// Renders the `_nodes` header: the counts of nodes, and any failures.
 pub(crate) fn header_json(answers: &[NodeStatsResult]) -> Value {
-    let failure = |(node, figures): &NodeStatsResult| Some(errors::failed_node(&node.id, figures.as_ref().err()?));
+    let failure = |(node, stats): &NodeStatsResult| Some(errors::failed_node(&node.id, stats.as_ref().err()?));
     let failures: Vec<Value> = answers.iter().filter_map(failure).collect();
     let mut header = json!({"total": answers.len(), "successful": answers.len() - failures.len(), "failed": failures.len()});
     if !failures.is_empty() {
@@ -161,43 +161,43 @@ pub(crate) fn attributes_json(node: &NodeDescription) -> Map<String, Value> {
     node.attributes.iter().map(|(name, value)| (name.clone(), value.as_str().into())).collect()
 }
 
-fn info_json(node: &NodeDescription, figures: &NodeFigures, content_bytes_max: usize, flat: bool, wanted: &dyn Fn(&str) -> bool) -> Value {
+fn info_json(node: &NodeDescription, stats: &NodeStats, content_bytes_max: usize, flat: bool, wanted: &dyn Fn(&str) -> bool) -> Value {
     let host = host_of(&node.transport_address);
     let mut body = json!({
         "name": node.name, "transport_address": node.transport_address, "host": host, "ip": host,
         "version": VERSION, "build_type": "tar", "build_hash": BUILD_HASH,
     });
     if wanted("indices") {
-        body["total_indexing_buffer_in_bytes"] = figures.index_buffer.into();
+        body["total_indexing_buffer_in_bytes"] = stats.index_buffer.into();
     }
     body["roles"] = node.roles.clone().into();
     body["attributes"] = attributes_json(node).into();
-    let (started, processors) = (figures.timestamp - i64::try_from(figures.uptime_millis).unwrap_or(0), figures.processors);
+    let (started, processors) = (stats.timestamp - i64::try_from(stats.uptime_millis).unwrap_or(0), stats.processors);
     let parts: [(&str, Value); 11] = [
-        ("settings", shown(&settings_of(node, figures), flat)),
+        ("settings", shown(&settings_of(node, stats), flat)),
         (
             "os",
             json!({
                 "refresh_interval_in_millis": 1000, "name": "Linux", "pretty_name": "Linux", "arch": std::env::consts::ARCH,
-                "version": figures.os_version, "available_processors": processors, "allocated_processors": processors,
+                "version": stats.os_version, "available_processors": processors, "allocated_processors": processors,
             }),
         ),
-        ("process", json!({"refresh_interval_in_millis": 1000, "id": figures.process_id, "mlockall": false})),
+        ("process", json!({"refresh_interval_in_millis": 1000, "id": stats.process_id, "mlockall": false})),
         (
             // There is no JVM, but clients read the memory limit and the process start time here.
             "jvm",
             json!({
-                "pid": figures.process_id, "version": env!("CARGO_PKG_VERSION"), "vm_name": "Tandem",
+                "pid": stats.process_id, "version": env!("CARGO_PKG_VERSION"), "vm_name": "Tandem",
                 "vm_version": env!("CARGO_PKG_VERSION"), "vm_vendor": "Tandem", "bundled_jdk": false, "using_bundled_jdk": null,
                 "start_time_in_millis": started,
                 "mem": {
-                    "heap_init_in_bytes": 0, "heap_max_in_bytes": figures.memory_max, "non_heap_init_in_bytes": 0,
+                    "heap_init_in_bytes": 0, "heap_max_in_bytes": stats.memory_max, "non_heap_init_in_bytes": 0,
                     "non_heap_max_in_bytes": 0, "direct_max_in_bytes": 0,
                 },
                 "gc_collectors": [], "memory_pools": [], "using_compressed_ordinary_object_pointers": "false", "input_arguments": [],
             }),
         ),
-        ("thread_pool", thread_pools::info_json(figures)),
+        ("thread_pool", thread_pools::info_json(stats)),
         ("transport", json!({"bound_address": [node.transport_address], "publish_address": node.transport_address, "profiles": {}})),
         (
             "http",
@@ -225,8 +225,8 @@ fn aggregations_json() -> Value {
 }
 
 /// Returns a node's configured settings, plus a few that clients expect.
-fn settings_of(node: &NodeDescription, figures: &NodeFigures) -> Settings {
-    let mut settings = figures.settings.clone();
+fn settings_of(node: &NodeDescription, stats: &NodeStats) -> Settings {
+    let mut settings = stats.settings.clone();
     for key in ["path.data", "path.repo"] {
         if let Some(paths) = settings.list(key) {
             settings.insert(key, SettingValue::List(paths));
@@ -333,13 +333,13 @@ mod tests {
 
     #[test]
     fn only_the_requested_metrics_are_shown() {
-        let shown = info_json(&node(), &NodeFigures::default(), 100, false, &|metric| metric == "http");
+        let shown = info_json(&node(), &NodeStats::default(), 100, false, &|metric| metric == "http");
         assert_eq!(
             shown["http"],
             json!({"bound_address": ["10.0.0.1:9200"], "publish_address": "10.0.0.1:9200", "max_content_length_in_bytes": 100})
         );
         assert_eq!((shown.get("transport"), shown.get("plugins"), shown.get("modules")), (None, None, None));
-        let all = info_json(&node(), &NodeFigures::default(), 100, true, &|_| true);
+        let all = info_json(&node(), &NodeStats::default(), 100, true, &|_| true);
         assert!(METRICS.iter().filter(|metric| **metric != "indices").all(|metric| all.get(metric).is_some()));
         assert_eq!(all["settings"]["client.type"], "node");
         assert_eq!(all["plugins"][0]["name"], "opensearch-cross-cluster-replication");
@@ -347,7 +347,7 @@ mod tests {
 
     #[test]
     fn an_unresponsive_node_is_listed_as_a_failure() {
-        let answers = [(node(), Ok(NodeFigures::default())), (node(), Err(Error::unreachable("gone")))];
+        let answers = [(node(), Ok(NodeStats::default())), (node(), Err(Error::unreachable("gone")))];
         let header = header_json(&answers);
         assert_eq!((&header["total"], &header["successful"], &header["failed"]), (&json!(2), &json!(1), &json!(1)));
         assert_eq!(header["failures"][0]["caused_by"]["reason"], "gone");

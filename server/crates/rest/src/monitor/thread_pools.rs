@@ -5,7 +5,7 @@
 //! Only history reads for other clusters have a configured concurrency and a real queue.
 
 use serde_json::{Map, Value, json};
-use tandem_action::monitor::node_stats::NodeFigures;
+use tandem_action::monitor::node_stats::NodeStats;
 
 /// The pool that reads history for other clusters.
 const LEADER: &str = "replication_leader";
@@ -93,9 +93,9 @@ pub(crate) struct Use {
 
 impl Use {
     /// How busy a pool of a node is.
-    pub(crate) fn of(pool: &Pool, figures: &NodeFigures) -> Self {
-        let readers = figures.leader_readers;
-        let threads = if pool.has_size() { figures.processors.into() } else { 0 };
+    pub(crate) fn of(pool: &Pool, stats: &NodeStats) -> Self {
+        let readers = stats.leader_readers;
+        let threads = if pool.has_size() { stats.processors.into() } else { 0 };
         match pool.name {
             LEADER => Self {
                 threads: readers.size,
@@ -106,9 +106,9 @@ impl Use {
                 completed: readers.completed,
             },
             name => {
-                let rejected = if name == "write" { figures.writes.refused } else { 0 };
+                let rejected = if name == "write" { stats.writes.refused } else { 0 };
                 let mut used = Self { threads, queue_size: pool.queue_size, rejected, ..Self::default() };
-                for (_, usage) in figures.usage.iter().filter(|(action, _)| pool_of(action) == name) {
+                for (_, usage) in stats.usage.iter().filter(|(action, _)| pool_of(action) == name) {
                     used.active += usage.running;
                     used.completed += usage.begun.saturating_sub(usage.running);
                 }
@@ -136,13 +136,13 @@ fn pool_of(action: &str) -> &'static str {
 }
 
 /// Renders the pools for nodes info.
-pub(crate) fn info_json(figures: &NodeFigures) -> Value {
+pub(crate) fn info_json(stats: &NodeStats) -> Value {
     let shown = |pool: &Pool| {
-        let Use { threads, queue_size, .. } = Use::of(pool, figures);
+        let Use { threads, queue_size, .. } = Use::of(pool, stats);
         let body = if pool.has_size() {
             json!({"type": pool.kind, "size": threads, "queue_size": queue_size})
         } else {
-            json!({"type": pool.kind, "core": 1, "max": figures.processors, "keep_alive": "5m", "queue_size": queue_size})
+            json!({"type": pool.kind, "core": 1, "max": stats.processors, "keep_alive": "5m", "queue_size": queue_size})
         };
         (pool.name.to_owned(), body)
     };
@@ -150,9 +150,9 @@ pub(crate) fn info_json(figures: &NodeFigures) -> Value {
 }
 
 /// Renders the pools for nodes stats.
-pub(crate) fn stats_json(figures: &NodeFigures) -> Value {
+pub(crate) fn stats_json(stats: &NodeStats) -> Value {
     let shown = |pool: &Pool| {
-        let used = Use::of(pool, figures);
+        let used = Use::of(pool, stats);
         let mut body = Map::from_iter([
             ("threads".to_owned(), used.threads.into()),
             ("queue".to_owned(), used.queue.into()),
@@ -176,7 +176,7 @@ mod tests {
     #[test]
     fn pools_are_sorted_by_name_and_refused_writes_count_as_rejected() {
         assert!(POOLS.windows(2).all(|pair| pair[0].name < pair[1].name));
-        let mut figures = NodeFigures::default();
+        let mut figures = NodeStats::default();
         figures.writes.refused = 3;
         figures.leader_readers.active = 2;
         let stats = stats_json(&figures);

@@ -11,8 +11,8 @@ use tandem_action::monitor::remote_info::{self, RemoteInfo};
 use tandem_common::{Action, Context, Result};
 use tandem_replication::followers::{self, Follower};
 use tandem_replication::readiness::{self, LeaderReadiness, Problem};
-use tandem_replication::rule_progress::RuleFigures;
-use tandem_replication::stats::{self, CopyingFigures, FollowerFigures, FollowerState, FollowerStats, LeaderFigures};
+use tandem_replication::rule_progress::RuleStats;
+use tandem_replication::stats::{self, CopyingStats, FollowerStats, FollowerState, FollowerStatsResponse, LeaderStats};
 use tandem_replication::synchronous::PartStatus;
 use tandem_replication::{CcrServices, lead};
 use tandem_security::access::{self, Caller};
@@ -134,7 +134,7 @@ impl Text {
         self.series("readiness_problems", "gauge", "The reasons why something would be missing, by kind.", problems);
     }
 
-    fn followers(&mut self, stats: &FollowerStats) {
+    fn followers(&mut self, stats: &FollowerStatsResponse) {
         let values = STATES.map(|(name, state)| (labels(&[("state", name)]), stats.count(state).to_string()));
         self.series("follower_indices", "gauge", "Follower indices by state.", values);
         let states = stats.states.iter().flat_map(|(index, is)| {
@@ -145,11 +145,11 @@ impl Text {
             })
         });
         self.series("follower_index_state", "gauge", "1 for the state that a follower index is in.", states);
-        let each = |value: fn(&FollowerFigures) -> String| {
+        let each = |value: fn(&FollowerStats) -> String| {
             let of = stats.indices.iter().chain(&stats.still).map(move |(index, figures)| (labels_of(stats, index), value(figures)));
             of.collect::<Vec<_>>()
         };
-        let copies = |value: fn(&CopyingFigures) -> u64| {
+        let copies = |value: fn(&CopyingStats) -> u64| {
             let of = stats.copies.iter().map(move |(index, figures)| (labels_of(stats, index), value(figures).to_string()));
             of.collect::<Vec<_>>()
         };
@@ -172,7 +172,7 @@ impl Text {
     }
 
     /// Writes `leader_reachable`: whether the leader cluster responds both to this node and to the nodes of the follower's shards.
-    fn reachable(&mut self, stats: &FollowerStats, remotes: &[RemoteInfo]) {
+    fn reachable(&mut self, stats: &FollowerStatsResponse, remotes: &[RemoteInfo]) {
         let values = stats.aliases.iter().map(|(index, alias)| {
             let answers = remotes.iter().any(|remote| remote.alias == *alias && remote.contact.is_connected);
             let is_heard = stats.indices.get(index).is_none_or(|figures| figures.unheard == 0);
@@ -181,9 +181,9 @@ impl Text {
         self.series("leader_reachable", "gauge", "Whether the cluster answers that an index follows.", values);
     }
 
-    fn leaders(&mut self, indices: &BTreeMap<String, LeaderFigures>) {
-        let each = |value: fn(&LeaderFigures) -> u64| {
-            let of = indices.iter().map(move |(index, figures)| (labels(&[("index", index)]), value(figures).to_string()));
+    fn leaders(&mut self, indices: &BTreeMap<String, LeaderStats>) {
+        let each = |value: fn(&LeaderStats) -> u64| {
+            let of = indices.iter().map(move |(index, stats)| (labels(&[("index", index)]), value(stats).to_string()));
             of.collect::<Vec<_>>()
         };
         self.series("leader_operations_read_total", "counter", "Operations that other clusters read.", each(|f| f.operations_read));
@@ -234,10 +234,10 @@ impl Text {
         self.series("synchronous_wait_seconds", "summary", "How long writes have waited for followers.", times);
     }
 
-    fn rules(&mut self, rules: &[(FollowRule, RuleFigures)]) {
-        let each = |value: fn(&RuleFigures) -> u64| {
+    fn rules(&mut self, rules: &[(FollowRule, RuleStats)]) {
+        let each = |value: fn(&RuleStats) -> u64| {
             let labels = |rule: &FollowRule| labels(&[("leader_alias", &rule.leader_alias), ("rule", &rule.name)]);
-            rules.iter().map(|(rule, figures)| (labels(rule), value(figures).to_string())).collect::<Vec<_>>()
+            rules.iter().map(|(rule, stats)| (labels(rule), value(stats).to_string())).collect::<Vec<_>>()
         };
         self.series("autofollow_started_total", "counter", "Indices that a rule began to follow.", each(|f| f.started));
         self.series(
@@ -246,8 +246,8 @@ impl Text {
             "Indices that a rule could not start.",
             each(|f| f.failed_indices().count() as u64),
         );
-        let failed = rules.iter().flat_map(|(rule, figures)| {
-            let failures = figures.attempts.iter().filter_map(|(leader_index, of)| Some((leader_index, of, of.failure.as_ref()?)));
+        let failed = rules.iter().flat_map(|(rule, stats)| {
+            let failures = stats.attempts.iter().filter_map(|(leader_index, of)| Some((leader_index, of, of.failure.as_ref()?)));
             failures.map(move |(leader_index, attempt, failure)| {
                 // A failure without a retry means that the follower's name is taken and must be freed first.
                 let reason = if attempt.retry_millis == 0 { "name_taken" } else { failure.type_name() };
@@ -266,7 +266,7 @@ impl Text {
     }
 }
 
-fn labels_of(stats: &FollowerStats, index: &str) -> String {
+fn labels_of(stats: &FollowerStatsResponse, index: &str) -> String {
     labels(&[("index", index), ("leader_alias", stats.aliases.get(index).map_or("", String::as_str))])
 }
 
@@ -278,14 +278,14 @@ mod tests {
     use tandem_replication::rule_progress::Attempt;
 
     /// Two indices of one leader: `a` follows, `b` is paused.
-    fn stats() -> FollowerStats {
-        let figures = FollowerFigures { leader_checkpoint: 9, follower_checkpoint: 7, seconds_behind: 1.5, ..FollowerFigures::default() };
-        FollowerStats {
+    fn stats() -> FollowerStatsResponse {
+        let figures = FollowerStats { leader_checkpoint: 9, follower_checkpoint: 7, seconds_behind: 1.5, ..FollowerStats::default() };
+        FollowerStatsResponse {
             states: BTreeMap::from([("a".to_owned(), FollowerState::Syncing), ("b".to_owned(), FollowerState::Paused)]),
             indices: BTreeMap::from([("a".to_owned(), figures)]),
-            still: BTreeMap::from([("b".to_owned(), FollowerFigures { seconds_behind: 60.0, ..figures })]),
+            still: BTreeMap::from([("b".to_owned(), FollowerStats { seconds_behind: 60.0, ..figures })]),
             aliases: ["a", "b"].map(|index| (index.to_owned(), "e".to_owned())).into(),
-            ..FollowerStats::default()
+            ..FollowerStatsResponse::default()
         }
     }
 
@@ -319,7 +319,7 @@ mod tests {
             initial_connect_timeout: String::new(),
             contact: contact(is_connected),
         };
-        let reachable = |stats: &FollowerStats, remotes: &[RemoteInfo]| {
+        let reachable = |stats: &FollowerStatsResponse, remotes: &[RemoteInfo]| {
             let mut text = Text::default();
             text.reachable(stats, remotes);
             text.0.contains("leader_reachable{index=\"a\",leader_alias=\"e\"} 1")
@@ -342,7 +342,7 @@ mod tests {
         let attempts = attempts.map(|(leader, attempt)| (leader.to_owned(), attempt)).into();
         let rule = FollowRule { name: "r".into(), leader_alias: "e".into(), pattern: "*".into(), ..FollowRule::default() };
         let mut text = Text::default();
-        text.rules(&[(rule, RuleFigures { attempts, ..RuleFigures::default() })]);
+        text.rules(&[(rule, RuleStats { attempts, ..RuleStats::default() })]);
         let line = |leader: &str, reason: &str| {
             format!("autofollow_failed_index{{leader_alias=\"e\",rule=\"r\",leader_index=\"{leader}\",index=\"f\",reason=\"{reason}\"}} 1")
         };

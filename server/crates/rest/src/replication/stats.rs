@@ -8,8 +8,8 @@ use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::ops::AddAssign;
 use tandem_common::{Action, Result};
-use tandem_replication::rule_progress::{Attempt, RuleFigures};
-use tandem_replication::stats::{self, FollowerFigures, FollowerState, FollowerStats, LeaderFigures};
+use tandem_replication::rule_progress::{Attempt, RuleStats};
+use tandem_replication::stats::{self, FollowerStats, FollowerState, FollowerStatsResponse, LeaderStats};
 use tandem_state::FollowRule;
 
 /// Returns the routes of this module.
@@ -44,51 +44,51 @@ async fn autofollow(app: App, call: Call) -> Result<Answer> {
 }
 
 fn sum<F: AddAssign + Copy + Default>(indices: &BTreeMap<String, F>) -> F {
-    indices.values().fold(F::default(), |mut sum, figures| {
-        sum += *figures;
+    indices.values().fold(F::default(), |mut sum, stats| {
+        sum += *stats;
         sum
     })
 }
 
-fn leader_counters(figures: &LeaderFigures) -> Map<String, Value> {
+fn leader_counters(stats: &LeaderStats) -> Map<String, Value> {
     // History is read only from the translog, so the Lucene counters are zero.
     let counters = [
-        ("operations_read", figures.operations_read),
-        ("translog_size_bytes", figures.translog_bytes),
+        ("operations_read", stats.operations_read),
+        ("translog_size_bytes", stats.translog_bytes),
         ("operations_read_lucene", 0),
-        ("operations_read_translog", figures.operations_read),
+        ("operations_read_translog", stats.operations_read),
         ("total_read_time_lucene_millis", 0),
-        ("total_read_time_translog_millis", figures.read_millis),
-        ("bytes_read", figures.bytes_read),
+        ("total_read_time_translog_millis", stats.read_millis),
+        ("bytes_read", stats.bytes_read),
     ];
     counters.into_iter().map(|(name, value)| (name.to_owned(), value.into())).collect()
 }
 
-fn leader_json(indices: &BTreeMap<String, LeaderFigures>) -> Value {
+fn leader_json(indices: &BTreeMap<String, LeaderStats>) -> Value {
     let mut body = Map::new();
     body.insert("num_replicated_indices".into(), indices.len().into());
     body.extend(leader_counters(&sum(indices)));
-    let each: Map<String, Value> = indices.iter().map(|(name, figures)| (name.clone(), leader_counters(figures).into())).collect();
+    let each: Map<String, Value> = indices.iter().map(|(name, stats)| (name.clone(), leader_counters(stats).into())).collect();
     body.insert("index_stats".into(), each.into());
     body.into()
 }
 
-fn follower_counters(figures: &FollowerFigures) -> Map<String, Value> {
+fn follower_counters(stats: &FollowerStats) -> Map<String, Value> {
     let mut body = Map::new();
     let mut add = |name: &str, value: Value| drop(body.insert(name.to_owned(), value));
-    add("operations_written", figures.operations_written.into());
-    add("operations_read", figures.operations_read.into());
-    add("failed_read_requests", figures.failed_reads.into());
-    add("throttled_read_requests", figures.throttled_reads.into());
-    add("failed_write_requests", figures.failed_writes.into());
+    add("operations_written", stats.operations_written.into());
+    add("operations_read", stats.operations_read.into());
+    add("failed_read_requests", stats.failed_reads.into());
+    add("throttled_read_requests", stats.throttled_reads.into());
+    add("failed_write_requests", stats.failed_writes.into());
     add("throttled_write_requests", 0.into());
-    add("follower_checkpoint", figures.follower_checkpoint.into());
-    add("leader_checkpoint", figures.leader_checkpoint.into());
-    add("total_write_time_millis", figures.write_millis.into());
+    add("follower_checkpoint", stats.follower_checkpoint.into());
+    add("leader_checkpoint", stats.leader_checkpoint.into());
+    add("total_write_time_millis", stats.write_millis.into());
     body
 }
 
-fn follower_json(stats: &FollowerStats) -> Value {
+fn follower_json(stats: &FollowerStatsResponse) -> Value {
     let total = sum(&stats.indices);
     let mut body = Map::new();
     let (syncing, bootstrapping) = (stats.count(FollowerState::Syncing), stats.count(FollowerState::Bootstrapping));
@@ -107,37 +107,37 @@ fn follower_json(stats: &FollowerStats) -> Value {
     body.into()
 }
 
-fn rules_json(rules: &[(FollowRule, RuleFigures)]) -> Value {
-    let failed = |figures: &RuleFigures| figures.failed_indices().map(str::to_owned).collect::<Vec<_>>();
-    let all_failed: Vec<String> = rules.iter().flat_map(|(_, figures)| failed(figures)).collect();
+fn rules_json(rules: &[(FollowRule, RuleStats)]) -> Value {
+    let failed = |stats: &RuleStats| stats.failed_indices().map(str::to_owned).collect::<Vec<_>>();
+    let all_failed: Vec<String> = rules.iter().flat_map(|(_, stats)| failed(stats)).collect();
     let each: Vec<Value> = rules
         .iter()
-        .map(|(rule, figures)| {
-            let failed = failed(figures);
+        .map(|(rule, stats)| {
+            let failed = failed(stats);
             json!({
                 "name": rule.name,
                 "pattern": rule.pattern,
                 "leader_alias": rule.leader_alias,
-                "num_success_start_replication": figures.started,
+                "num_success_start_replication": stats.started,
                 "num_failed_start_replication": failed.len(),
-                "num_failed_leader_calls": figures.failed_calls,
+                "num_failed_leader_calls": stats.failed_calls,
                 "failed_indices": failed,
-                "last_execution_time": figures.looked_millis,
-                "tandem": rule_details(rule, figures),
+                "last_execution_time": stats.looked_millis,
+                "tandem": rule_details(rule, stats),
             })
         })
         .collect();
     json!({
-        "num_success_start_replication": rules.iter().map(|(_, figures)| figures.started).sum::<u64>(),
+        "num_success_start_replication": rules.iter().map(|(_, stats)| stats.started).sum::<u64>(),
         "num_failed_start_replication": all_failed.len(),
-        "num_failed_leader_calls": rules.iter().map(|(_, figures)| figures.failed_calls).sum::<u64>(),
+        "num_failed_leader_calls": rules.iter().map(|(_, stats)| stats.failed_calls).sum::<u64>(),
         "failed_indices": all_failed,
         "autofollow_stats": each,
     })
 }
 
 /// Renders the details that OpenSearch lacks: the outcome for each leader index, and the reasons for failures.
-fn rule_details(rule: &FollowRule, figures: &RuleFigures) -> Value {
+fn rule_details(rule: &FollowRule, stats: &RuleStats) -> Value {
     let attempt = |attempt: &Attempt| {
         let mut body = json!({"follower_index": attempt.follower_index, "last_attempt_millis": attempt.at_millis});
         if let Some(failure) = &attempt.failure {
@@ -148,15 +148,15 @@ fn rule_details(rule: &FollowRule, figures: &RuleFigures) -> Value {
         }
         body
     };
-    let indices: Map<String, Value> = figures.attempts.iter().map(|(name, of)| (name.clone(), attempt(of))).collect();
+    let indices: Map<String, Value> = stats.attempts.iter().map(|(name, of)| (name.clone(), attempt(of))).collect();
     let mut body = json!({"indices": indices});
     if rule.paused {
         body["paused"] = true.into();
     }
-    if let Some(failure) = &figures.template_failure {
+    if let Some(failure) = &stats.template_failure {
         body["template_failure"] = failure.to_string().into();
     }
-    if let Some(failure) = &figures.leader_failure {
+    if let Some(failure) = &stats.leader_failure {
         body["leader_failure"] = failure.to_string().into();
     }
     body
@@ -168,13 +168,13 @@ mod tests {
 
     #[test]
     fn the_number_of_keys_matches_opensearch() {
-        let leader = leader_json(&BTreeMap::from([("l".to_owned(), LeaderFigures { operations_read: 5, ..LeaderFigures::default() })]));
+        let leader = leader_json(&BTreeMap::from([("l".to_owned(), LeaderStats { operations_read: 5, ..LeaderStats::default() })]));
         assert_eq!((leader.as_object().unwrap().len(), leader["index_stats"]["l"].as_object().unwrap().len()), (9, 7));
         assert_eq!(leader["operations_read_translog"], 5);
-        let indices = BTreeMap::from([("f".to_owned(), FollowerFigures { shards: 2, ..FollowerFigures::default() })]);
+        let indices = BTreeMap::from([("f".to_owned(), FollowerStats { shards: 2, ..FollowerStats::default() })]);
         let states = [("f", FollowerState::Syncing), ("g", FollowerState::Bootstrapping), ("h", FollowerState::Paused)];
         let states = states.map(|(name, state)| (name.to_owned(), state)).into();
-        let follower = follower_json(&FollowerStats { states, indices, ..FollowerStats::default() });
+        let follower = follower_json(&FollowerStatsResponse { states, indices, ..FollowerStatsResponse::default() });
         assert_eq!((follower.as_object().unwrap().len(), follower["index_stats"]["f"].as_object().unwrap().len()), (16, 9));
         assert_eq!((&follower["num_shard_tasks"], &follower["num_index_tasks"]), (&json!(2), &json!(2)));
         assert_eq!(rules_json(&[]).as_object().unwrap().len(), 5);

@@ -8,7 +8,7 @@ use crate::monitor::nodes::answers_json;
 use crate::{App, Call};
 use http::Method;
 use serde_json::{Map, Value, json};
-use tandem_action::monitor::node_stats::{self, NodeFigures};
+use tandem_action::monitor::node_stats::{self, NodeStats};
 use tandem_action::vectors::{self, VectorOrder};
 use tandem_common::{Action, Error, Result};
 use tandem_security::access;
@@ -64,7 +64,7 @@ async fn train_model(_app: App, _call: Call) -> Result<Answer> {
 
 async fn stats(app: App, call: Call) -> Result<Answer> {
     let of_cluster = [("circuit_breaker_triggered", json!(false)), ("model_index_status", Value::Null)];
-    let of_node = node_json(&NodeFigures::default(), &|_| true);
+    let of_node = node_json(&NodeStats::default(), &|_| true);
     let known = || of_node.keys().map(String::as_str).chain(of_cluster.iter().map(|(name, _)| *name));
     let mut wanted = split_list(call.value("stat"));
     wanted.retain(|name| name != "_all");
@@ -81,7 +81,7 @@ async fn stats(app: App, call: Call) -> Result<Answer> {
 }
 
 /// Vectors are memory-mapped, so there is no capacity to reach and nothing to evict. The share is that of the node's memory.
-fn node_json(figures: &NodeFigures, sees: &dyn Fn(&str) -> bool) -> Map<String, Value> {
+fn node_json(figures: &NodeStats, sees: &dyn Fn(&str) -> bool) -> Map<String, Value> {
     let (counts, open, queries) = (figures.vectors.counts, &figures.vectors.open, figures.requests.vector_queries);
     let percentage = |bytes: u64| bytes as f64 * 100.0 / figures.memory_max.max(1) as f64;
     let of_index = |&(fields, bytes): &(u64, u64)| json!({"graph_memory_usage": bytes.div_ceil(1024), "graph_memory_usage_percentage": percentage(bytes), "graph_count": fields});

@@ -11,7 +11,7 @@ use crate::{App, Call};
 use http::Method;
 use serde_json::{Map, Value, json};
 use tandem_action::admin::workload;
-use tandem_action::monitor::node_stats::{self, NodeFigures};
+use tandem_action::monitor::node_stats::{self, NodeStats};
 use tandem_action::monitor::nodes;
 use tandem_common::escape::escaped;
 use tandem_common::{Action, Error, Result};
@@ -86,24 +86,24 @@ fn group_ids(app: &App, call: &Call) -> Result<Vec<String>> {
     }
 }
 
-fn completions(group: &str, figures: &NodeFigures) -> u64 {
-    if group == DEFAULT_GROUP { figures.requests.searches } else { 0 }
+fn completions(group: &str, stats: &NodeStats) -> u64 {
+    if group == DEFAULT_GROUP { stats.requests.searches } else { 0 }
 }
 
 async fn statistics(app: App, call: Call) -> Result<Answer> {
     let mut answers = node_stats::execute(&app.services, &call.context, call.value("nodes")).await?;
     // As in OpenSearch, an unknown group is a failure of every node.
     let groups = group_ids(&app, &call).unwrap_or_else(|error| {
-        answers.iter_mut().for_each(|(_, figures)| *figures = Err(error.clone()));
+        answers.iter_mut().for_each(|(_, stats)| *stats = Err(error.clone()));
         Vec::new()
     });
     let mut body = json!({"_nodes": header_json(&answers), "cluster_name": nodes::main(&app.services).cluster_name});
     let resource = json!({"current_usage": 0.0, "cancellations": 0, "rejections": 0});
-    for (node, figures) in &answers {
-        let Ok(figures) = figures else { continue };
+    for (node, stats) in &answers {
+        let Ok(stats) = stats else { continue };
         let shown = |group: &String| {
             let totals = json!({
-                "total_completions": completions(group, figures), "total_rejections": 0, "total_cancellations": 0,
+                "total_completions": completions(group, stats), "total_rejections": 0, "total_cancellations": 0,
                 "cpu": resource, "memory": resource,
             });
             (group.clone(), totals)
@@ -122,10 +122,10 @@ async fn list(app: App, call: Call) -> Result<Answer> {
     // As in OpenSearch, an unknown group leaves the list empty.
     let groups = group_ids(&app, &call).unwrap_or_default();
     let mut rows: Vec<[String; 7]> = Vec::new();
-    for (node, figures) in node_stats::execute(&app.services, &call.context, call.value("nodes")).await? {
-        let Ok(figures) = figures else { continue };
+    for (node, stats) in node_stats::execute(&app.services, &call.context, call.value("nodes")).await? {
+        let Ok(stats) = stats else { continue };
         for group in &groups {
-            let searches = completions(group, &figures).to_string();
+            let searches = completions(group, &stats).to_string();
             rows.push([node.id.as_str(), group.as_str(), searches.as_str(), "0", "0", "0.0", "0.0"].map(str::to_owned));
         }
     }

@@ -195,8 +195,8 @@ fn merge_threads_run_at_low_priority() {
     // In `stat`, the name in parentheses is followed by the state, field 3. Field 19 is the nice level.
     let nice = threads.iter().map(status).filter_map(|status| {
         let status = String::from_utf8(status).ok()?;
-        let (name, figures) = status.split_once('(')?.1.split_once(") ")?;
-        name.starts_with("merge_thread").then(|| figures.split(' ').nth(16).map(str::to_owned))?
+        let (name, stats) = status.split_once('(')?.1.split_once(") ")?;
+        name.starts_with("merge_thread").then(|| stats.split(' ').nth(16).map(str::to_owned))?
     });
     assert!(nice.collect::<Vec<_>>().contains(&"5".to_owned()));
 }

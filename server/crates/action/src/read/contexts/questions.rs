@@ -5,7 +5,7 @@ use super::owner::Requester;
 use super::registry::{Kind, PitInfo};
 use super::steps::{self, Queried, Step};
 use crate::Services;
-use crate::ask::{FIGURES_LIMIT, Question, ask};
+use crate::ask::{STATS_TIMEOUT, Question, ask};
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -104,5 +104,5 @@ pub(crate) async fn ask_all(services: &Services, context: &Context, question: Co
     let state = services.cluster.state();
     let question = question.of_caller(services, context, "");
     let nodes = state.nodes.values().filter(|node| node.feature_level >= 3);
-    futures::future::join_all(nodes.map(|node| ask(services, context, &node.id, question.clone(), FIGURES_LIMIT))).await
+    futures::future::join_all(nodes.map(|node| ask(services, context, &node.id, question.clone(), STATS_TIMEOUT))).await
 }

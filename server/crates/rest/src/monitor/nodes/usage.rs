@@ -41,13 +41,13 @@ const HANDLERS: &[(&str, &str)] = &[
 pub(super) async fn usage(app: App, call: Call) -> Result<Answer> {
     let answers = node_stats::execute(&app.services, &call.context, call.value("first")).await?;
     let wanted = |metric: &str| call.value("metric").split(',').any(|named| ["", "_all", metric].contains(&named));
-    Answer::ok(&answers_json(&app, &answers, |_, figures| {
-        let since = figures.timestamp - i64::try_from(figures.uptime_millis).unwrap_or(0);
-        let mut body = json!({"timestamp": figures.timestamp, "since": since});
+    Answer::ok(&answers_json(&app, &answers, |_, stats| {
+        let since = stats.timestamp - i64::try_from(stats.uptime_millis).unwrap_or(0);
+        let mut body = json!({"timestamp": stats.timestamp, "since": since});
         if wanted("rest_actions") {
             let mut counts: BTreeMap<String, u64> = BTreeMap::new();
             // Actions that end in `[c]` are persistent tasks.
-            for (action, usage) in figures.usage.iter().filter(|(action, _)| !action.ends_with("[c]")) {
+            for (action, usage) in stats.usage.iter().filter(|(action, _)| !action.ends_with("[c]")) {
                 *counts.entry(handler(action)).or_default() += usage.begun;
             }
             body["rest_actions"] = json!(counts);
