@@ -4,7 +4,7 @@
 #   docker-compose exec leader-1 /tandem req GET /_cat/nodes
 #   docker-compose down -v
 #
-# Volumes that an open cluster has used stay open until they are started with USED_VOLUMES=secure. See docs/containers.md.
+# Volumes that an open cluster has used stay open until they are started with USED_VOLUMES=secure. See docs/start/containers.md.
 version: "3.7"
 
 x-confined: &confined

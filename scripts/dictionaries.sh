@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs the dictionaries of the analysis plugins (docs/languages.md). Those that the folder has already are left alone.
+# Installs the dictionaries of the analysis plugins (docs/data/languages.md). Those that the folder has already are left alone.
 #
 #   scripts/dictionaries.sh [FOLDER [NAME...]]      default: dist/dictionaries, and ipadic, ko-dic, jieba and beider-morse
 #

@@ -25,8 +25,8 @@ PAGE_SECONDS = 180
 PARTS = 3
 # Their commands need a container engine or a build. These scripts do the same, but not word for word.
 LEFT_OUT = {
-    "docs/containers.md": "scripts/compose-check.sh",
-    "docs/packages.md": "scripts/package-check.sh",
+    "docs/start/containers.md": "scripts/compose-check.sh",
+    "docs/start/packages.md": "scripts/package-check.sh",
     "docs/internals/testing.md": "scripts/check.sh",
 }
 

@@ -48,7 +48,7 @@ stop_nodes() {
 }
 
 case $PAGE in
-  README.md | docs/quickstart.md)
+  README.md | docs/start/quickstart.md)
     # Skipped: scripts/package-check.sh tests the installation, scripts/compose-check.sh the containers, and scripts/check.sh is the
     # caller of this script.
     cargo() { :; }
@@ -56,25 +56,25 @@ case $PAGE in
     values[scripts/image.sh]=:
     values[scripts/check.sh]=:
     ;;
-  docs/configuration.md)
+  docs/start/configuration.md)
     three_hosts
     ;;
-  docs/coming-from-opensearch.md)
+  docs/start/coming-from-opensearch.md)
     cluster old 9210
     "$BINARY" req PUT '/orders/_doc/1?refresh' --body '{"total": 5}' --url "$FOLLOWER"
     values[old.example.com:9200]=$FOLLOWER
     ;;
-  docs/operations.md)
+  docs/operate/operations.md)
     values[/mnt/backups]=$PWD/backups
     start -E path.repo="$PWD/backups"
     request PUT /orders '{"settings": {"number_of_replicas": 0}}'
     ;;
-  docs/analysis-files.md)
+  docs/data/analysis-files.md)
     mkdir -p config/analysis
     echo "tv, television" > config/analysis/synonyms.txt
     start
     ;;
-  docs/reindex.md)
+  docs/data/reindex.md)
     cluster old 9210
     "$BINARY" req PUT '/logs/_doc/9?refresh' --body '{}' --url "$FOLLOWER"
     start -E "reindex.remote.allowlist=$FOLLOWER"
@@ -89,14 +89,14 @@ case $PAGE in
       values[NODE:ID]=$(grep -Eo '[^"]+:[0-9]+' <<< "$task")
     }
     ;;
-  docs/snapshots.md)
+  docs/operate/snapshots.md)
     values[/mnt/backups]=$PWD/backups
     tandem() {
       as_typed "$@"
       [[ $1 != -E ]] || request PUT /logs-1/_doc/1 '{}'
     }
     ;;
-  docs/security.md | docs/security/first-start.md)
+  docs/security/README.md | docs/security/first-start.md)
     three_hosts
     # curl asks for the password.
     curl() {
@@ -142,10 +142,10 @@ case $PAGE in
       start -E plugins.security.authcz.admin_dn=CN=admin,OU=client,O=Tandem
     }
     ;;
-  docs/dashboards.md | docs/security/*)
+  docs/operate/dashboards.md | docs/security/*)
     secured
     ;;
-  docs/aggregations.md | docs/logs.md | docs/search.md | docs/search/*)
+  docs/search/aggregations.md | docs/operate/logs.md | docs/search/README.md | docs/search/*)
     start
     examples
     ;;

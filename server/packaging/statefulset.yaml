@@ -1,4 +1,4 @@
-# A secured cluster of three nodes. It needs two secrets and an image that the Kubernetes nodes can pull: see docs/packages.md.
+# A secured cluster of three nodes. It needs two secrets and an image that the Kubernetes nodes can pull: see docs/start/packages.md.
 apiVersion: v1
 kind: Service
 metadata:

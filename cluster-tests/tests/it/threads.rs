@@ -36,6 +36,6 @@ fn threads_do_not_grow_with_the_number_of_shards() {
         }
     });
     let processors = std::thread::available_parallelism().unwrap().get().max(2);
-    // The figure of docs/cluster.md: 64 on two processors.
+    // The figure of docs/operate/cluster.md: 64 on two processors.
     assert!(most <= 38 + 13 * processors, "{most} threads on {processors} processors");
 }

@@ -14,7 +14,7 @@ fn handler_code() -> String {
 /// Names are compared across all routes, so this misses a parameter that one route reads and another ignores.
 #[test]
 fn every_parameter_is_read_or_documented_as_without_effect() {
-    let page = String::from_utf8(fs::read(&server().join("../docs/api.md")).unwrap()).unwrap();
+    let page = String::from_utf8(fs::read(&server().join("../docs/reference/api.md")).unwrap()).unwrap();
     let documented = page.split("\n## ").find(|section| section.starts_with("Parameters without effect")).unwrap();
     let code = handler_code();
     let declared = tandem_rest::families().into_iter().flat_map(|(_, routes)| routes).flat_map(|route| route.params.concat());

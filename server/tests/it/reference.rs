@@ -1,4 +1,4 @@
-//! The generated parts of `docs/settings.md` and `docs/api.md`. With `TANDEM_WRITE_DOCS=1` these tests rewrite them.
+//! The generated parts of `docs/reference/settings.md` and `docs/reference/api.md`. With `TANDEM_WRITE_DOCS=1` these tests rewrite them.
 
 use crate::tidy::server;
 use std::collections::{BTreeMap, BTreeSet};
@@ -70,7 +70,7 @@ fn the_settings_page_matches_the_catalogue() {
         with_effect(effect).for_each(|setting| by_reason.entry(setting.doc).or_default().push(setting.key));
         page += &section(title, ["Reason", "Settings"], by_reason.into_iter().map(|(reason, keys)| [reason.into(), code(keys, ", ")]));
     }
-    check_page("settings.md", &page);
+    check_page("reference/settings.md", &page);
 }
 
 #[test]
@@ -88,5 +88,5 @@ fn the_api_page_matches_the_routes() {
             rows.into_iter().map(|((action, parameters), routes)| [code(routes, "<br>"), code([action], ""), code(parameters, ", ")]);
         page += &section(title, ["Route", "Action", "Parameters"], rows);
     }
-    check_page("api.md", &page);
+    check_page("reference/api.md", &page);
 }

@@ -5,7 +5,7 @@
 //!   [`plan::Plan`] asks for confirmation.
 //! - **Invariants**: a command reaches a running node only through the REST API. Results go to standard output, everything else to
 //!   standard error. Text from a node is escaped before it is printed. A command that can lose data needs its plan confirmed first.
-//! - *How it fails*: a message on standard error and exit code 1; docs/cli.md has the other codes.
+//! - *How it fails*: a message on standard error and exit code 1; docs/reference/cli.md has the other codes.
 //! - *How it is tested*: unit tests and process tests.
 #![warn(missing_docs)]
 

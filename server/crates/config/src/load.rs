@@ -268,7 +268,7 @@ impl<'a> Loader<'a> {
         if let Some(paths) = paths {
             self.config
                 .warnings
-                .push(format!("the data folder is [{chosen}], although [{DATA_PATH}] is [{paths}]: see docs/configuration.md"));
+                .push(format!("the data folder is [{chosen}], although [{DATA_PATH}] is [{paths}]: see docs/start/configuration.md"));
         } else if let Some(unused) = self.image.as_ref().and_then(Image::mounted_data).filter(|mounted| mounted != Path::new(&chosen)) {
             self.config.warnings.push(format!("[{}] is not used, because this node's data is in [{chosen}]", unused.display()));
         }

@@ -53,7 +53,7 @@ pub struct App {
     pub head_bytes_max: usize,
 }
 
-/// Every route, under the headings of `docs/api.md`.
+/// Every route, under the headings of `docs/reference/api.md`.
 pub fn families() -> Vec<(&'static str, Vec<Route>)> {
     vec![
         (

@@ -165,7 +165,7 @@ pub struct VotingExclusion {
     pub node_name: String,
 }
 
-/// The feature level of this build. `docs/upgrades.md` lists what each level added.
+/// The feature level of this build. `docs/operate/upgrades.md` lists what each level added.
 pub const FEATURE_LEVEL: u32 = 9;
 
 /// How long a node may serve writes after the cluster manager last confirmed it.

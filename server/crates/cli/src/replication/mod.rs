@@ -1,4 +1,4 @@
-//! `tandem replication`: manages followers, and automates the runbook of docs/failover.md.
+//! `tandem replication`: manages followers, and automates the runbook of docs/replication/failover.md.
 
 mod change;
 mod define;

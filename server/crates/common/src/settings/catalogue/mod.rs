@@ -1,4 +1,4 @@
-//! Every setting, defined once. Code reads a setting through its constant, and `docs/settings.md` is generated from these lists.
+//! Every setting, defined once. Code reads a setting through its constant, and `docs/reference/settings.md` is generated from these lists.
 //!
 //! To implement a setting that is listed in `refused`, `warned` or `no_effect`, move its line to the file for its topic, and give it a
 //! constant name and a doc comment. Keys, types and defaults in those three files are those of OpenSearch 3.1.
