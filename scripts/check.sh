@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Checks format, lints, tests and documentation. It changes no file; --fix only formats the code.
 #
-# It runs only a share of the long tests, which scripts/share.sh selects. TANDEM_ROUNDS=full runs all of them.
+# It runs only a share of the long tests, which scripts/check/share.sh selects. TANDEM_ROUNDS=full runs all of them.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -40,30 +40,30 @@ long_tests=(
   delta::the_primary_of_a_shard_may_die
   scenarios::replication_is_the_same
 )
-part=$(scripts/share.sh process 6)
+part=$(scripts/check/share.sh process 6)
 skipped=()
 for number in "${!long_tests[@]}"; do
   [[ $part == all || $part -eq $((number % 6)) ]] || skipped+=(--skip "${long_tests[number]}")
 done
 
 step format cargo fmt --all --check
-step scripts scripts/lint-scripts.sh
+step scripts scripts/check/lint-scripts.sh
 step build cargo test --workspace --locked --no-run
 lint &
 linting=$!
 trap wait EXIT
 step tests cargo test --workspace --locked -- "${skipped[@]}"
 binary=${CARGO_TARGET_DIR:-target}/debug/tandem
-step manual scripts/manual-check.py "$binary"
-step console scripts/console-check.sh "$binary"
+step manual scripts/check/manual-check.py "$binary"
+step console scripts/check/console-check.sh "$binary"
 wait "$linting" || { echo "check: the lints or the documentation failed, see above" >&2; exit 1; }
-part=$(scripts/share.sh power-cuts 4)
+part=$(scripts/check/share.sh power-cuts 4)
 if [[ $part == all ]]; then cuts=(100); else cuts=(25 $((20 + part))); fi
-step "power cuts" scripts/power-cuts.sh "${cuts[@]}"
-step chaos scripts/chaos.sh --share
+step "power cuts" scripts/check/power-cuts.sh "${cuts[@]}"
+step chaos scripts/check/chaos.sh --share
 if [[ ${TANDEM_ROUNDS:-} == full ]]; then
-  step upgrade scripts/upgrade-check.sh
-  step "runbook of groups" scripts/failover-demo.sh --binary "$binary" --groups
-  step OpenAPI scripts/openapi-check.sh "$binary"
-  step packages scripts/package-check.sh
+  step upgrade scripts/check/upgrade-check.sh
+  step "runbook of groups" scripts/demo/failover-demo.sh --binary "$binary" --groups
+  step OpenAPI scripts/check/openapi-check.sh "$binary"
+  step packages scripts/check/package-check.sh
 fi

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The compiler wrapper of scripts/fuzz.sh: adds coverage counters to the crates with parsers, and links libFuzzer to the program.
+# The compiler wrapper of scripts/check/fuzz.sh: adds coverage counters to the crates with parsers, and links libFuzzer to the program.
 set -euo pipefail
 
 case ${CARGO_CRATE_NAME:-} in

@@ -49,11 +49,11 @@ stop_nodes() {
 
 case $PAGE in
   README.md | docs/start/quickstart.md)
-    # Skipped: scripts/package-check.sh tests the installation, scripts/compose-check.sh the containers, and scripts/check.sh is the
+    # Skipped: scripts/check/package-check.sh tests the installation, scripts/check/compose-check.sh the containers, and scripts/check.sh is the
     # caller of this script.
     cargo() { :; }
     docker() { :; }
-    values[scripts/image.sh]=:
+    values[scripts/release/image.sh]=:
     values[scripts/check.sh]=:
     ;;
   docs/start/configuration.md)

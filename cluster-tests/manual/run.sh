@@ -1,7 +1,7 @@
 # shellcheck shell=bash
-# Runs the blocks of one page, which are the arguments. scripts/manual-check.py starts it in new namespaces, with $ROOT, $BINARY and $PAGE.
+# Runs the blocks of one page, which are the arguments. scripts/check/manual-check.py starts it in new namespaces, with $ROOT, $BINARY and $PAGE.
 set -euo pipefail
-source "$ROOT/scripts/lib.sh"
+source "$ROOT/scripts/lib/lib.sh"
 
 ip link set lo up
 mkdir .bin .logs

@@ -1,4 +1,4 @@
-//! The program of `scripts/fuzz.sh`.
+//! The program of `scripts/check/fuzz.sh`.
 //!
 //! `fuzzer seed FOLDER` writes the seeds and prints the names of the targets. `fuzzer TARGET FOLDER SECONDS` runs one under libFuzzer.
 //!
@@ -61,7 +61,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             let fuzzing = thread::Builder::new().stack_size(tandem_query::STACK_BYTES).spawn(move || fuzz(&folder))?;
             watch(&fuzzing, limit)
         }
-        _ => Err("see scripts/fuzz.sh".into()),
+        _ => Err("see scripts/check/fuzz.sh".into()),
     }
 }
 

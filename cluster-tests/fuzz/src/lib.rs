@@ -1,4 +1,4 @@
-//! Fuzz targets for the parsers, with their seeds. `scripts/fuzz.sh` runs them under libFuzzer, and `tests/it.rs` on what that has found.
+//! Fuzz targets for the parsers, with their seeds. `scripts/check/fuzz.sh` runs them under libFuzzer, and `tests/it.rs` on what that has found.
 //!
 //! A target may refuse any input. It fails if it panics, or does not stop when its budget says so.
 //!

@@ -1,6 +1,6 @@
 //! Runs the scenarios against a running server.
 //!
-//! `conformance URL [options] [folder-or-file…]`; see `scripts/conformance.sh`.
+//! `conformance URL [options] [folder-or-file…]`; see `scripts/check/conformance.sh`.
 
 #![expect(clippy::print_stdout, reason = "the result is meant for standard output")]
 #![expect(clippy::disallowed_methods, reason = "the time taken is that of the real clock")]

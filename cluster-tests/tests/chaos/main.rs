@@ -1,5 +1,5 @@
 //! Chaos tests of one cluster, with and without planted bugs. Each needs the whole machine, so this target runs only when it is named:
-//! `scripts/chaos.sh`.
+//! `scripts/check/chaos.sh`.
 
 #![allow(clippy::disallowed_methods, reason = "these tests stand outside of the server, with the real clock and real files")]
 

@@ -1,6 +1,6 @@
 // What browser tests share: Chromium, a page that fails its test on any script error, waiting, accessibility checks and screenshots.
 //
-// CONSOLE_URL is the node whose console is opened. scripts/console-check.sh sets it, and CONSOLE_DEMO, to a fresh `tandem demo`.
+// CONSOLE_URL is the node whose console is opened. scripts/check/console-check.sh sets it, and CONSOLE_DEMO, to a fresh `tandem demo`.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-//! What a browser gets from a node: the console's files, its policy, and CORS. `scripts/console-check.sh` tests the pages themselves.
+//! What a browser gets from a node: the console's files, its policy, and CORS. `scripts/check/console-check.sh` tests the pages themselves.
 
 mod foreign;
 

@@ -16,7 +16,7 @@ const VARIABLE: &str = "TANDEM_DICTIONARIES";
 /// All dictionaries. The first run installs them into the target folder.
 static DICTIONARIES: LazyLock<PathBuf> = LazyLock::new(|| {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("dictionaries");
-    let installed = Command::new(crate_path("../scripts/dictionaries.sh")).arg(&folder).output().unwrap();
+    let installed = Command::new(crate_path("../scripts/release/dictionaries.sh")).arg(&folder).output().unwrap();
     assert!(installed.status.success(), "{}", String::from_utf8_lossy(&installed.stderr));
     folder
 });

@@ -1,4 +1,4 @@
-//! LDAP servers that hang or are down. `scripts/ldap-check.sh` has the checks against a real one.
+//! LDAP servers that hang or are down. `scripts/check/ldap-check.sh` has the checks against a real one.
 
 use super::{NODE, api, audited, has, user, who};
 use serde_json::json;

@@ -1,4 +1,4 @@
-//! Snapshots and restores with real processes. With `S3_TEST_ENDPOINT`, which `scripts/snapshots-s3.sh` sets, they go to an S3 server.
+//! Snapshots and restores with real processes. With `S3_TEST_ENDPOINT`, which `scripts/check/snapshots-s3.sh` sets, they go to an S3 server.
 
 mod api;
 mod bucket;

@@ -1,4 +1,4 @@
-//! The shard that `scripts/power-cuts.sh` tests. It verifies the writes that earlier runs acknowledged, then writes and prints
+//! The shard that `scripts/check/power-cuts.sh` tests. It verifies the writes that earlier runs acknowledged, then writes and prints
 //! acknowledgements to stdout until the power is cut.
 //!
 //! `power_cut FOLDER` reads one line `WRITER NUMBER HIGHEST` per writer from stdin. `NUMBER` is the last acknowledged operation. `HIGHEST`

@@ -54,7 +54,7 @@ impl Source {
         let debian = self.debian.map(|(package, _)| format!(", or install the Debian package [{package}]")).unwrap_or_default();
         Error::illegal_argument(format!(
             "the dictionary [{0}] is not installed: put it into [dictionaries/{0}] of the configuration folder of every node with \
-             [scripts/dictionaries.sh]{debian}",
+             [scripts/release/dictionaries.sh]{debian}",
             self.name
         ))
     }

@@ -3,7 +3,7 @@
 //! *What it is*: a catalogue, one folder per plugin. Its names are listed in `common::settings::analysis` too, for the feature level. ·
 //! *Types to know*: [`Morpheme`]. · **Invariants**: a component that needs a dictionary is built only with it. · *How it fails*: bad
 //! settings or a missing dictionary when the component is built. · *How it is tested*: scenarios and process tests with Lucene's tokens,
-//! and `scripts/compare-tokens.py` on whole texts.
+//! and `scripts/compare/compare-tokens.py` on whole texts.
 
 mod dictionaries;
 mod icu;

@@ -5,7 +5,7 @@
 //! - *Types to know*: [`Highlight`], [`Highlighter`].
 //! - **Invariants**: offsets and sizes count UTF-16 code units. The index is read once per fetch, to expand the query, and never per hit.
 //! - *How it fails*: an option that does not fit the field, or a text above `index.highlight.max_analyzed_offset`, fails the shard.
-//! - *How it is tested*: `scenarios/search/highlight.yaml` and `scripts/compare_features/highlight.py`, both against OpenSearch.
+//! - *How it is tested*: `scenarios/search/highlight.yaml` and `scripts/compare/compare_features/highlight.py`, both against OpenSearch.
 
 mod boundaries;
 mod field;

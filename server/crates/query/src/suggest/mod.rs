@@ -5,7 +5,7 @@
 //! - **Invariants**: a shard returns one [`Suggested`] per request, in the order of the requests. Frequencies are those of one shard and
 //!   include deleted documents; completions never do.
 //! - *How it fails*: an invalid option fails the request; a field, analyzer or context that the index lacks fails the shard.
-//! - *How it is tested*: `scenarios/search/suggest*.yaml` and `scripts/compare_features/suggest.py`, both against OpenSearch.
+//! - *How it is tested*: `scenarios/search/suggest*.yaml` and `scripts/compare/compare_features/suggest.py`, both against OpenSearch.
 
 mod collate;
 mod completion;

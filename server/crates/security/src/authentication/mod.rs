@@ -6,7 +6,7 @@
 //! - **Invariants**: nobody is signed in without the security document, except by an admin certificate. An unknown user and a wrong
 //!   password cost the same and get the same answer. Passwords are hashed on the blocking pool, a few at a time. Every map is bounded.
 //! - *How it fails*: with a [`Rejection`]; the reason goes only to the audit log.
-//! - *How it is tested*: unit tests of the parts; process tests in `cluster-tests/tests/it/sign_in`; LDAP by `scripts/ldap-check.sh`.
+//! - *How it is tested*: unit tests of the parts; process tests in `cluster-tests/tests/it/sign_in`; LDAP by `scripts/check/ldap-check.sh`.
 
 mod basic;
 mod certificate;

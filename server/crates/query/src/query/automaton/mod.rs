@@ -4,7 +4,7 @@
 //! - *Types to know*: [`TermAutomaton`], [`AutomatonQuery`].
 //! - **Invariants**: a pattern matches whole terms. Building an automaton takes bounded time, memory and stack.
 //! - *How it fails*: `illegal_argument_exception` for a syntax error, `too_complex_to_determinize_exception` beyond the bounds.
-//! - *How it is tested*: by a table here, and by `scripts/compare_features/patterns.py`.
+//! - *How it is tested*: by a table here, and by `scripts/compare/compare_features/patterns.py`.
 
 mod determinize;
 mod expression;

@@ -4,7 +4,7 @@
 //! - *Types to know*: [`MoreLikeThis`].
 //! - **Invariants**: documents contribute their best terms per field. A term of a text goes to the field in which it is most frequent.
 //! - *How it fails*: a field that is neither text nor keyword, or a text without a field.
-//! - *How it is tested*: `scenarios/search/term_vectors.yaml` and `scripts/compare_features/more_like_this.py`.
+//! - *How it is tested*: `scenarios/search/term_vectors.yaml` and `scripts/compare/compare_features/more_like_this.py`.
 
 mod request;
 

@@ -4,7 +4,7 @@
 //! - *Types to know*: [`Percolate`], [`MemoryIndex`], [`stored::StoredQueries`], [`condition::Condition`].
 //! - **Invariants**: selection never drops a query that matches. A stored query scores as its best document does.
 //! - *How it fails*: an invalid query is rejected when it is indexed. A document that does not fit the mapping fails the shard.
-//! - *How it is tested*: `scenarios/search/percolate.yaml` and `scripts/compare_features/percolate.py`.
+//! - *How it is tested*: `scenarios/search/percolate.yaml` and `scripts/compare/compare_features/percolate.py`.
 
 mod condition;
 mod documents;

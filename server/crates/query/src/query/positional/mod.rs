@@ -5,7 +5,7 @@
 //! - *Types to know*: [`PositionalQuery`], `Source`, `Span`.
 //! - **Invariants**: patterns are expanded when the query is built. Lists are ordered by start, and reused from document to document.
 //! - *How it fails*: like other queries; a tree that grows too large is refused.
-//! - *How it is tested*: by scenarios, and by `scripts/compare_features/positions.py`.
+//! - *How it is tested*: by scenarios, and by `scripts/compare/compare_features/positions.py`.
 
 mod graph_phrase;
 mod interval_rules;

@@ -4,7 +4,7 @@
 //! - *Types to know*: [`Region`], the geometry of a query; [`Relation`]; [`Related`], the tantivy query.
 //! - **Invariants**: edges are straight in longitude and latitude. A boundary belongs to its shape.
 //! - *How it fails*: an invalid geometry, or a relation that the field's type does not support.
-//! - *How it is tested*: `scenarios/search/shapes.yaml` and `scripts/compare_features/shapes.py`.
+//! - *How it is tested*: `scenarios/search/shapes.yaml` and `scripts/compare/compare_features/shapes.py`.
 
 mod box_tree;
 mod circle;

@@ -1,4 +1,4 @@
-//! Selects the subset of a long test's cases to run. `scripts/share.sh` chooses it from the commit hash.
+//! Selects the subset of a long test's cases to run. `scripts/check/share.sh` chooses it from the commit hash.
 
 use std::process::Command;
 
@@ -11,7 +11,7 @@ pub(crate) struct Share {
 
 impl Share {
     pub(super) fn draw(name: &str, parts: usize) -> Self {
-        let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../scripts/share.sh");
+        let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../scripts/check/share.sh");
         match String::from_utf8(Command::new(script).args([name, &parts.to_string()]).output().unwrap().stdout).unwrap().trim() {
             "all" => Self { first: 0, step: 1 },
             part => Self { first: part.parse().unwrap(), step: parts },

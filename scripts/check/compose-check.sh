@@ -1,0 +1,63 @@
+#!/usr/bin/env bash
+# Tests the containers as a user runs them: builds the image, starts both clusters, runs the demo and the failover runbook against them,
+# and removes everything. $STATIC_TANDEM names a binary to use instead of building one.
+# This is slow, so only one check in three runs it; see scripts/check/share.sh.
+# As root, starts an installed container engine if none is running. Without an engine it prints a notice and exits with 0.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+
+part=$(scripts/check/share.sh compose 3)
+if [[ $part != all && $part != 0 ]]; then
+  echo "compose: another check tries the containers"
+  exit 0
+fi
+engine=
+finish() {
+  [[ -z $compose ]] || $compose down --volumes --timeout 10 || true
+  [[ -z $engine ]] || kill "$engine" 2>/dev/null || true
+}
+compose=
+trap finish EXIT
+
+if ! docker info > /dev/null 2>&1 && [[ $(id -u) -eq 0 ]] && command -v dockerd > /dev/null; then
+  log=$(mktemp)
+  dockerd > "$log" 2>&1 &
+  engine=$!
+  for _ in $(seq 100); do
+    docker info > /dev/null 2>&1 && break
+    kill -0 "$engine" 2>/dev/null || break
+    sleep 0.2
+  done
+fi
+if ! docker info > /dev/null 2>&1; then
+  echo "compose: no container engine can be used here, so the containers were not tried"
+  exit 0
+fi
+skip() { echo "compose: $1, so the containers were not tried"; exit 0; }
+docker network create tandem-compose-check > /dev/null 2>&1 || skip "the container engine here has no networks"
+docker network rm tandem-compose-check > /dev/null
+# A static binary needs a build of its own, so only a full check pays for it. Others use the binary that the tests have built.
+if [[ $part == all || -n ${STATIC_TANDEM:-} ]]; then
+  scripts/release/image.sh
+else
+  cargo test --quiet --workspace --locked --no-run
+  STATIC_TANDEM=${CARGO_TARGET_DIR:-target}/debug/tandem scripts/release/image.sh
+fi
+# The binary itself must work. An engine that cannot run it is not a failure of this project.
+dist/tandem --version
+docker run --rm tandem:latest --version || skip "the container engine here cannot run containers"
+scripts/check/container-check.sh
+if docker compose version > /dev/null 2>&1; then compose="docker compose"; else compose=docker-compose; fi
+$compose up -d
+demo() { TANDEM=dist/tandem "scripts/demo/$1-demo.sh" --compose > "dist/compose-$1.log" 2>&1 || { cat "dist/compose-$1.log"; exit 1; }; }
+demo ccr
+demo failover
+mapfile -t nodes < <($compose ps -q leader-{1,2,3} follower-{1,2,3})
+states() { docker inspect --format '{{.State.Health.Status}} {{.Config.User}} {{.HostConfig.ReadonlyRootfs}} {{.HostConfig.CapDrop}}' "${nodes[@]}"; }
+end=$((SECONDS + 30))
+until [[ $(states | sort -u) == "healthy 1000:1000 true [ALL]" ]]; do
+  [[ $SECONDS -lt $end ]] || { echo "compose: not every node is healthy and confined: $(states)"; exit 1; }
+  sleep 0.5
+done
+docker exec "${nodes[0]}" /tandem req GET / --user admin:admin --expect 401 --quiet
+tail -qn 1 dist/compose-ccr.log dist/compose-failover.log

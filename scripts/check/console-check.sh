@@ -1,0 +1,83 @@
+#!/usr/bin/env bash
+# Checks the web console: that server/web/dist is what its sources build, the lints, the types, and the unit tests.
+#
+#   scripts/check/console-check.sh [--browser] [BINARY]
+#
+# With --browser or TANDEM_ROUNDS=full it also runs the browser tests, against `tandem demo`. It needs Node 20 with npm and its registry,
+# and Chromium, and says what it skips without them.
+#   CHROMIUM=FILE         the browser, if it is not on the PATH
+#   CONSOLE_SHOTS=FOLDER  keeps screenshots there
+#   CONSOLE_DIST=yes      tests server/web/dist, and not the bundle that BINARY embeds
+#   CONSOLE_PORT=PORT     the first port of the demos, which otherwise take free ones
+set -euo pipefail
+[[ ${TANDEM_ROUNDS:-} == full ]] && browser=yes || browser=
+if [[ ${1:-} == --browser ]]; then
+  browser=yes
+  shift
+fi
+[[ ${1:-} == -* ]] || tandem=${1:+$(realpath "$1")}
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+source scripts/lib/lib.sh
+[[ -v tandem ]] || usage scripts/check/console-check.sh
+
+skip() {
+  echo "console-check: SKIPPED $*"
+  exit 0
+}
+
+if ! command -v npm >/dev/null || ! node -e 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)' 2>/dev/null; then
+  skip "everything: Node 20 or newer with npm is not installed"
+fi
+cd server/web
+if [[ ! node_modules/.package-lock.json -nt package-lock.json ]]; then
+  if ! installed=$(npm ci --ignore-scripts --prefer-offline --fetch-retries=1 2>&1); then
+    if grep -Eq 'ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ENETUNREACH|ETIMEDOUT' <<<"$installed"; then skip "everything: npm's registry does not answer"; fi
+    die "npm ci failed: $installed"
+  fi
+fi
+node build.js --check
+npm run --silent lint
+npm run --silent types
+node --test --test-reporter=dot test/*.unit.js
+
+[[ -n $browser ]] || skip "the browser tests: they run with --browser or TANDEM_ROUNDS=full"
+CHROMIUM=${CHROMIUM:-$(command -v chromium || command -v chromium-browser || command -v google-chrome || true)}
+[[ -n $CHROMIUM ]] || skip "the browser tests: Chromium is not installed"
+[[ -n $tandem ]] || tandem=$(cargo_binary build)
+export CHROMIUM CONSOLE_BINARY=$tandem
+
+folder=$(mktemp -d)
+finish() {
+  for data in "$folder"/*/; do
+    [[ ! -d $data ]] || "$tandem" demo --stop --data "$data" >/dev/null || true
+  done
+  rm -rf "$folder"
+}
+trap finish EXIT
+
+# A killed node is detected by its closed connections. A node that is only slow on a busy machine must stay in its cluster.
+patient=(-E cluster.fault_detection.follower_check.timeout=20s -E cluster.fault_detection.leader_check.timeout=20s)
+
+# lane NUMBER FILE...: runs test files one after the other, against a demo of their own.
+lane() {
+  local state port=()
+  [[ -z ${CONSOLE_PORT:-} ]] || port=(--port $((CONSOLE_PORT + 10 * $1)))
+  state=$("$tandem" demo --background --json --no-browser --data "$folder/$1" "${port[@]}" "${patient[@]}") || return
+  CONSOLE_DEMO=$(node -p 'JSON.parse(process.argv[1]).control' "$state") \
+    CONSOLE_URL=$(node -p 'JSON.parse(process.argv[1]).clusters[0].nodes[0].url' "$state") \
+    node --test --test-concurrency=1 --test-reporter=spec "${@:2}"
+}
+
+# The tests that kill whole clusters mostly wait, so they run beside the others.
+others=()
+for file in test/*.browser.js; do
+  [[ $file == test/failover.* || $file == test/secured.* ]] || others+=("$file")
+done
+lane 1 test/failover.browser.js test/secured.browser.js >"$folder/log" 2>&1 &
+beside=$!
+failed=
+lane 0 "${others[@]}" || failed=yes
+wait "$beside" || failed=yes
+cat "$folder/log"
+[[ -z $failed ]] || die "browser tests have failed, see above"
+echo "console-check: all is well"

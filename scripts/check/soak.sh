@@ -1,0 +1,26 @@
+#!/usr/bin/env bash
+# Soak test of the release binary: injects one fault after another into a cluster of three processes under load, and checks
+# every acknowledged write after each fault. Prints statistics at the end.
+#
+#   scripts/check/soak.sh [--minutes N] [--seed N] [--faults KillAll,Wipe,...]
+#   scripts/check/soak.sh --replication [--minutes N] [--seed N]    two clusters of three, one of which follows the other
+#
+# Needs root, for the network namespaces of the nodes.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+
+minutes=30 seed=$RANDOM faults= program=chaos
+while [ $# -gt 0 ]; do
+    case $1 in
+        --replication) program=chaos-replication; shift; continue ;;
+        --minutes) minutes=$2 ;;
+        --seed) seed=$2 ;;
+        --faults) faults=$2 ;;
+        *) sed -n '2,9p' "$0"; exit 2 ;;
+    esac
+    shift 2
+done
+
+cargo build --profile dist --workspace --bin tandem --bin "$program"
+echo "seed $seed, $minutes minutes"
+exec "target/dist/$program" target/dist/tandem "$minutes" "$seed" ${faults:+"$faults"}
