@@ -23,16 +23,44 @@ pub fn check_regex_size(regex: &str) -> Result<()> {
 /// Whether `text` matches `pattern`, in which `*` matches zero or more characters.
 pub fn matches(pattern: &str, text: &str) -> bool {
     budget::spend(1 + pattern.len() / 256);
-    let mut parts = pattern.split('*');
-    let Some(mut rest) = parts.next().and_then(|first| text.strip_prefix(first)) else { return false };
+    matches_parts(pattern.split('*'), text.as_bytes())
+}
+
+/// Whether `text` consists of `parts`, in order, with any bytes between them.
+#[inline]
+pub fn matches_parts<'p>(mut parts: impl DoubleEndedIterator<Item = &'p str>, text: &[u8]) -> bool {
+    let Some(rest) = parts.next().and_then(|first| text.strip_prefix(first.as_bytes())) else { return false };
     let Some(last) = parts.next_back() else { return rest.is_empty() };
-    for part in parts {
-        match rest.find(part) {
-            Some(at) => rest = rest.get(at + part.len()..).unwrap_or_default(),
-            None => return false,
+    let Some(rest) = rest.strip_suffix(last.as_bytes()) else { return false };
+    parts.try_fold(rest, |rest, part| rest.get(memchr::memmem::find(rest, part.as_bytes())? + part.len()..)).is_some()
+}
+
+/// As [`matches()`], and `?` matches one character, as in roles. Only the last star is ever retried, so the time is at most the product of
+/// the lengths.
+pub fn matches_glob(glob: &str, text: &str) -> bool {
+    if !glob.contains('?') {
+        return matches_parts(glob.split('*'), text.as_bytes());
+    }
+    let (mut glob, mut text) = (glob.chars(), text.chars());
+    let mut retry = None;
+    loop {
+        let wanted = glob.next();
+        if wanted == Some('*') {
+            retry = Some((glob.clone(), text.clone()));
+            continue;
+        }
+        match (wanted, text.next()) {
+            (None, None) => return true,
+            (Some(wanted), Some(found)) if wanted == '?' || wanted == found => {}
+            _ => {
+                let Some((after_star, rest)) = &mut retry else { return false };
+                if rest.next().is_none() {
+                    return false;
+                }
+                (glob, text) = (after_star.clone(), rest.clone());
+            }
         }
     }
-    rest.ends_with(last)
 }
 
 /// Whether some name matches both patterns.

@@ -8,14 +8,14 @@ use bytes::Bytes;
 use std::sync::Arc;
 use tandem_common::json::{Node, NodeValue, parse_tree, to_bytes};
 use tandem_common::security::Restrictions;
-use tandem_common::{Result, pattern};
+use tandem_common::{Result, budget, pattern};
 use tandem_mapping::{FieldType, LeafField, Mapping};
 use tandem_script::java_regex::JavaRegex;
 
 /// Values below this depth are removed, which bounds recursion.
 const DEPTH_MAX: usize = 100;
 
-/// A field name with `*` and `?`, or a regular expression between slashes.
+/// A field name with `*` and `?`, or a Java regular expression between slashes.
 struct Pattern {
     /// The literal prefix of every matching path.
     beginning: String,
@@ -25,21 +25,17 @@ struct Pattern {
 
 impl Pattern {
     fn parse(text: &str) -> Result<Self> {
-        let (beginning, regex) = match between_slashes(text) {
-            Some(regex) => ("", Some(regex.to_owned())),
-            None => (
-                text.split(['*', '?']).next().unwrap_or_default(),
-                text.contains('?').then(|| format!("(?s){}", regex::escape(text).replace(r"\*", ".*").replace(r"\?", "."))),
-            ),
-        };
-        Ok(Pattern { beginning: beginning.to_owned(), text: text.to_owned(), regex: regex.as_deref().map(JavaRegex::whole).transpose()? })
+        let regex = between_slashes(text).map(JavaRegex::whole).transpose()?;
+        let beginning = text.split(['*', '?']).next().filter(|_| regex.is_none()).unwrap_or_default();
+        Ok(Pattern { beginning: beginning.to_owned(), text: text.to_owned(), regex })
     }
 
     /// Whether the pattern matches the path or one of its parent objects.
     fn covers(&self, path: &str) -> bool {
+        budget::spend(1 + self.text.len() / 256);
         let mut paths = path.match_indices('.').filter_map(|(end, _)| path.get(..end)).chain([path]);
         path.starts_with(&self.beginning)
-            && paths.any(|path| self.regex.as_ref().map_or_else(|| pattern::matches(&self.text, path), |regex| regex.is_in(path)))
+            && paths.any(|path| self.regex.as_ref().map_or_else(|| pattern::matches_glob(&self.text, path), |regex| regex.is_in(path)))
     }
 
     /// Whether it could match something below the path.

@@ -2,6 +2,7 @@
 
 use super::automaton::TermAutomaton;
 use std::sync::Arc;
+use tandem_common::pattern::matches_parts;
 
 /// If fewer characters than this can follow the prefix, walking the term dictionary with the automaton is faster than testing each term.
 const BRANCHES_MIN: usize = 16;
@@ -53,20 +54,10 @@ impl Glob {
 
     /// Whether a term matches.
     pub(crate) fn fits(&self, term: &[u8]) -> bool {
-        if let Some(automaton) = &self.automaton {
-            return automaton.matches(term);
+        match &self.automaton {
+            Some(automaton) => automaton.matches(term),
+            None => matches_parts(self.parts.iter().map(String::as_str), term),
         }
-        let [first, between @ .., last] = self.parts.as_slice() else {
-            return self.parts.first().is_some_and(|whole| whole.as_bytes() == term);
-        };
-        let Some(mut rest) = term.strip_prefix(first.as_bytes()).and_then(|rest| rest.strip_suffix(last.as_bytes())) else { return false };
-        for part in between {
-            match memchr::memmem::find(rest, part.as_bytes()) {
-                Some(at) => rest = rest.get(at + part.len()..).unwrap_or_default(),
-                None => return false,
-            }
-        }
-        true
     }
 }
 

@@ -2,6 +2,7 @@
 
 use regex::{Regex, RegexBuilder};
 use tandem_common::env::clock;
+use tandem_common::pattern::matches_glob;
 use tandem_common::{Error, Result};
 use tandem_mapping::field_types::date_math_names;
 
@@ -59,9 +60,9 @@ impl Pattern {
         match self {
             Pattern::Exact(exact) => exact == text,
             Pattern::Prefix(prefix) => text.starts_with(prefix.as_str()),
-            Pattern::Glob(glob) => glob_matches(glob, text),
+            Pattern::Glob(glob) => matches_glob(glob, text),
             Pattern::Regex(regex) => regex.is_match(text),
-            Pattern::Dated(dated) => date_math_names(dated.clone(), clock::wall_millis).is_ok_and(|glob| glob_matches(&glob, text)),
+            Pattern::Dated(dated) => date_math_names(dated.clone(), clock::wall_millis).is_ok_and(|glob| matches_glob(&glob, text)),
         }
     }
 
@@ -79,36 +80,12 @@ impl Pattern {
     fn overlaps(&self, wildcard: &str) -> bool {
         let Some((theirs, _)) = wildcard.split_once('*') else { return self.matches(wildcard) };
         match self {
-            Pattern::Exact(exact) => glob_matches(wildcard, exact),
+            Pattern::Exact(exact) => matches_glob(wildcard, exact),
             Pattern::Prefix(text) | Pattern::Glob(text) => {
                 let ours = text.split(['*', '?']).next().unwrap_or_default();
                 ours.starts_with(theirs) || theirs.starts_with(ours)
             }
             Pattern::Regex(_) | Pattern::Dated(_) => true,
-        }
-    }
-}
-
-/// Matches `*` and `?`. Only the last star is ever retried, so the time is at most the product of the lengths.
-fn glob_matches(glob: &str, text: &str) -> bool {
-    let (mut glob, mut text) = (glob.chars(), text.chars());
-    let mut retry = None;
-    loop {
-        let wanted = glob.next();
-        if wanted == Some('*') {
-            retry = Some((glob.clone(), text.clone()));
-            continue;
-        }
-        match (wanted, text.next()) {
-            (None, None) => return true,
-            (Some(wanted), Some(found)) if wanted == '?' || wanted == found => {}
-            _ => {
-                let Some((after_star, rest)) = &mut retry else { return false };
-                if rest.next().is_none() {
-                    return false;
-                }
-                (glob, text) = (after_star.clone(), rest.clone());
-            }
         }
     }
 }
