@@ -13,7 +13,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use tandem_common::budget::{self, Budget};
 use tandem_common::{Error, Result};
-use tandem_index::columns::{BLOCK, NumberColumn, places, seq_no_of};
+use tandem_index::columns::{BLOCK, NumberColumn, seq_no_of, set_bits};
 use tandem_index::searcher::ShardSearcher;
 use tantivy::query::{BooleanQuery, EnableScoring, Occur, PhraseQuery, Query as IndexQuery, TermQuery, Weight};
 use tantivy::schema::IndexRecordOption;
@@ -186,7 +186,7 @@ fn score_among(
             return Ok(());
         }
         let first = u32::try_from(block * BLOCK).unwrap_or(u32::MAX);
-        for doc in places(&matches.block(block)?).map(|at| first + at as u32).filter(|doc| docs.contains(doc)) {
+        for doc in set_bits(&matches.block(block)?).map(|at| first + at as u32).filter(|doc| docs.contains(doc)) {
             budget::tick();
             // The `danger` variants do not advance to the next match if `doc` does not match.
             let (reached, scorer) = match &mut scorer {

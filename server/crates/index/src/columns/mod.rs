@@ -25,7 +25,7 @@ pub use numbers::BlockBits;
 pub use numbers::GROUP;
 pub use numbers::NumberColumn;
 pub use numbers::first_bits;
-pub use numbers::places;
+pub use numbers::set_bits;
 pub use packed::BLOCK;
 pub use packed::Steps;
 pub use runs::Run;

@@ -331,8 +331,9 @@ pub fn first_bits(count: usize) -> BlockBits {
     bits
 }
 
-/// Returns the offsets within a block of the documents whose bits are set.
-pub fn places(bits: &BlockBits) -> impl Iterator<Item = usize> + '_ {
+/// Returns the positions of the set bits, in ascending order.
+#[inline]
+pub fn set_bits(bits: &[u64]) -> impl Iterator<Item = usize> + '_ {
     bits.iter().enumerate().flat_map(|(at, word)| {
         let mut word = *word;
         std::iter::from_fn(move || {

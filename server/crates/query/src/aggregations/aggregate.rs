@@ -9,7 +9,7 @@ use crate::sort::keys::index_error;
 use crate::source::SearchSource;
 use std::ops::{ControlFlow, Range};
 use tandem_common::Result;
-use tandem_index::columns::{BLOCK, places};
+use tandem_index::columns::{BLOCK, set_bits};
 use tantivy::DocId;
 use tantivy::query::{EnableScoring, Query as IndexQuery};
 
@@ -79,7 +79,7 @@ fn filtered(context: &QueryContext<'_>, filter: &Filter, aggregating: &mut Aggre
                 run.end = end;
             } else if found > 0 {
                 docs.clear();
-                docs.extend(places(&bits).map(|place| first + place as u32));
+                docs.extend(set_bits(&bits).map(|place| first + place as u32));
                 aggregating.collect(&Matches { docs: Docs::Run(std::mem::take(&mut run)), scores: &[] }, all)?;
                 aggregating.collect(&Matches { docs: Docs::List(&docs), scores: &[] }, all)?;
             }

@@ -3,7 +3,7 @@
 use super::matcher::{Matcher, NO_BLOCK, count};
 use std::sync::Arc;
 use tandem_common::Result;
-use tandem_index::columns::{BLOCK, BlockBits, GROUP, NumberColumn, Steps, places};
+use tandem_index::columns::{BLOCK, BlockBits, GROUP, NumberColumn, Steps, set_bits};
 use tantivy::columnar::Cardinality;
 
 /// Decoding a whole block costs as much as this many single-value lookups.
@@ -104,7 +104,7 @@ impl Matcher for InColumn {
         }
         if count(bits) < SINGLE_MAX {
             let asked = *bits;
-            for place in places(&asked) {
+            for place in set_bits(&asked) {
                 let row = u32::try_from(block * BLOCK + place).unwrap_or(u32::MAX);
                 if !self.has(self.column.get(row))
                     && let Some(word) = bits.get_mut(place / 64)

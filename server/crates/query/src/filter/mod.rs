@@ -20,7 +20,7 @@ use std::net::Ipv6Addr;
 use std::ops::Bound;
 use std::sync::Arc;
 use tandem_common::{Result, budget};
-use tandem_index::columns::{BLOCK, BlockBits, CacheLookup, CachedMatches, NumberColumn, SegmentView, first_bits, places};
+use tandem_index::columns::{BLOCK, BlockBits, CacheLookup, CachedMatches, NumberColumn, SegmentView, first_bits, set_bits};
 use tandem_index::searcher::ShardSearcher;
 use tantivy::columnar::Cardinality;
 use tantivy::fastfield::AliveBitSet;
@@ -510,7 +510,7 @@ impl Matches<'_> {
         self.matcher.keep(block, &mut bits)?;
         if let Some(alive) = self.alive {
             let found = bits;
-            for place in places(&found) {
+            for place in set_bits(&found) {
                 if !alive.is_alive(u32::try_from(block * BLOCK + place).unwrap_or(u32::MAX))
                     && let Some(word) = bits.get_mut(place / 64)
                 {

@@ -12,7 +12,7 @@ use super::{SortMode, SortValue};
 use std::cmp::Ordering;
 use std::net::Ipv6Addr;
 use std::sync::Arc;
-use tandem_index::columns::{BLOCK, NumberColumn, places};
+use tandem_index::columns::{BLOCK, NumberColumn, set_bits};
 use tandem_index::field_data::FieldData;
 use tandem_mapping::field_types::{round_to_float, split_flat_entry};
 use tantivy::columnar::{Cardinality, StrColumn};
@@ -359,7 +359,7 @@ impl<'r> BlockKeys<'r> {
             KeyOf::Number(_) => keys.iter_mut().for_each(|key| *key = !*key),
         }
         if present.iter().any(|word| *word != u64::MAX) {
-            for at in places(&present.map(|word| !word)) {
+            for at in set_bits(&present.map(|word| !word)) {
                 if let Some(key) = keys.get_mut(at) {
                     *key = missing;
                 }

@@ -10,7 +10,7 @@ use smallvec::SmallVec;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use tandem_common::Result;
-use tandem_index::columns::{BLOCK, GROUP, Run, places, seq_no_of};
+use tandem_index::columns::{BLOCK, GROUP, Run, seq_no_of, set_bits};
 use tantivy::DocId;
 
 /// Returns the `limit` matches with the lowest sequence numbers, unordered.
@@ -40,7 +40,7 @@ pub(crate) fn first_sequenced(segments: &mut [Segment<'_>], limit: usize, deadli
         let numbers = place.view.numbers(place.segment, "_seq_no")?;
         let mut block = matches.next(run.start as usize / BLOCK);
         'run: while block != NO_BLOCK && block * BLOCK < run.end as usize && !deadline.ends() {
-            for found in places(&matches.block(block)?) {
+            for found in set_bits(&matches.block(block)?) {
                 let doc = u32::try_from(block * BLOCK + found).unwrap_or(DocId::MAX);
                 if !(run.start..run.end).contains(&doc) {
                     continue;
@@ -89,7 +89,7 @@ pub(crate) fn sequenced_after(segments: &mut [Segment<'_>], after: i64, limit: u
             queue.extend((first..first + length).filter_map(|block| Some(Reverse((lowest(column.document_bounds(block))?, at, block, 1)))));
             continue;
         }
-        for doc in places(&segment.matches()?.block(first)?).map(|found| (first * BLOCK + found) as DocId) {
+        for doc in set_bits(&segment.matches()?.block(first)?).map(|found| (first * BLOCK + found) as DocId) {
             if let Some(key) = column.first(doc).filter(|key| *key > after && !best.refuses(*key)) {
                 best.offer(Candidate {
                     keys: smallvec::smallvec![key],

@@ -15,7 +15,7 @@ use crate::sort::key_reader::key_of_score;
 use crate::sort::keys::index_error;
 use std::sync::Arc;
 use tandem_common::Result;
-use tandem_index::columns::{BLOCK, BlockBits, NumberColumn, Run, places, seq_no_of};
+use tandem_index::columns::{BLOCK, BlockBits, NumberColumn, Run, seq_no_of, set_bits};
 use tandem_index::searcher::ShardSearcher;
 use tantivy::fastfield::AliveBitSet;
 use tantivy::query::{AllQuery, BooleanQuery, EnableScoring, Occur, Query as IndexQuery, TermQuery, Weight};
@@ -104,7 +104,7 @@ impl<'p> Scored<'p> {
         let matches = segment.matches()?;
         let mut block = matches.next(0);
         while block != NO_BLOCK && !self.deadline.ends() {
-            for at in places(&matches.block(block)?) {
+            for at in set_bits(&matches.block(block)?) {
                 let doc = u32::try_from(block * BLOCK + at).unwrap_or(TERMINATED);
                 let reached = if scorer.doc() < doc { scorer.seek(doc) } else { scorer.doc() };
                 let score = if reached == doc { scorer.score() } else { 0.0 };

@@ -16,7 +16,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::sync::Arc;
 use tandem_common::Result;
-use tandem_index::columns::{BLOCK, GROUP, NumberColumn, first_bits, places};
+use tandem_index::columns::{BLOCK, GROUP, NumberColumn, first_bits, set_bits};
 use tantivy::DocId;
 
 /// If fewer than one in this many documents match, nearly every block is competitive but has at most one match.
@@ -142,7 +142,7 @@ impl Sorting<'_, '_> {
         for segment in segments {
             let mut block = segment.found.matches()?.next(0);
             while block != NO_BLOCK && !deadline.ends() {
-                for at in places(&segment.found.matches()?.block(block)?) {
+                for at in set_bits(&segment.found.matches()?.block(block)?) {
                     let doc = u32::try_from(block * BLOCK + at).unwrap_or(DocId::MAX);
                     if let (Some(key), Some(reader)) = (self.keys.first(), segment.readers.first())
                         && !key.exceeds(reader, doc, best.worst_key())
@@ -257,7 +257,7 @@ impl Sorting<'_, '_> {
         if bits.iter().all(|word| *word == 0) {
             return Ok(());
         }
-        for at in places(&segment.found.matches()?.among(block, bits)?) {
+        for at in set_bits(&segment.found.matches()?.among(block, bits)?) {
             let key = keys.get(at).copied().unwrap_or(u64::MAX);
             self.offer(segment, u32::try_from(block * BLOCK + at).unwrap_or(DocId::MAX), key, best)?;
         }

@@ -1,12 +1,12 @@
 //! The term ordinals of one segment that each bucket has met. Only these are hashed, once and in the order of the dictionary.
 
 use crate::aggregations::collector::Batch;
-use crate::aggregations::hashes::murmur3;
+use tandem_common::hash::murmur3;
 use crate::aggregations::reading::Read;
 use crate::dictionary::each_term;
 use std::sync::Arc;
 use tandem_common::{Result, budget};
-use tandem_index::columns::NumberColumn;
+use tandem_index::columns::{NumberColumn, set_bits};
 use tantivy::columnar::StrColumn;
 
 /// The size of the bit sets of all buckets.
@@ -20,14 +20,6 @@ pub(super) struct SeenTerms {
     /// The bit sets, by owning bucket.
     bits: Vec<u64>,
     read: Read<u64>,
-}
-
-fn ones(words: &[u64]) -> impl Iterator<Item = u64> + '_ {
-    let of_word = |(number, word): (u64, &u64)| {
-        let rests = std::iter::successors(Some(*word), |rest| Some(rest & rest.wrapping_sub(1))).take_while(|rest| *rest != 0);
-        rests.map(move |rest| 64 * number + u64::from(rest.trailing_zeros()))
-    };
-    (0..).zip(words).flat_map(of_word)
 }
 
 impl SeenTerms {
@@ -57,14 +49,14 @@ impl SeenTerms {
     /// The dictionary cannot be read.
     pub(super) fn hash(self, take: &mut dyn FnMut(u32, u64)) -> Result<()> {
         if self.bits.len() <= self.words {
-            return each_term(&self.texts, ones(&self.bits), &mut |_, term| take(0, murmur3(term)));
+            return each_term(&self.texts, set_bits(&self.bits).map(|ord| ord as u64), &mut |_, term| take(0, murmur3(term)));
         }
         let (mut any, mut hashes) = (vec![0; self.words], vec![0; 64 * self.words]);
         self.bits.chunks(self.words).for_each(|bucket| any.iter_mut().zip(bucket).for_each(|(any, word)| *any |= word));
-        each_term(&self.texts, ones(&any), &mut |ord, term| hashes[ord as usize] = murmur3(term))?;
+        each_term(&self.texts, set_bits(&any).map(|ord| ord as u64), &mut |ord, term| hashes[ord as usize] = murmur3(term))?;
         for (owning, bucket) in (0..).zip(self.bits.chunks(self.words)) {
             budget::spend(bucket.len());
-            ones(bucket).for_each(|ord| take(owning, hashes[ord as usize]));
+            set_bits(bucket).for_each(|ord| take(owning, hashes[ord]));
         }
         Ok(())
     }

@@ -12,7 +12,7 @@ use crate::sort::keys::index_error;
 use std::ops::RangeInclusive;
 use std::sync::{Arc, OnceLock};
 use tandem_common::{Result, budget};
-use tandem_index::columns::{BLOCK, places};
+use tandem_index::columns::{BLOCK, set_bits};
 use tandem_index::searcher::ShardSearcher;
 use tantivy::query::{BooleanQuery, EmptyScorer, EnableScoring, Explanation, Query as IndexQuery, Scorer, Weight};
 use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED, TantivyError};
@@ -58,7 +58,7 @@ impl JoinQuery {
             let mut matches = filter.open(place, Order::Ascending)?;
             let mut block = matches.next(0);
             while block != NO_BLOCK {
-                for doc in places(&matches.block(block)?).map(|at| (block * BLOCK + at) as DocId) {
+                for doc in set_bits(&matches.block(block)?).map(|at| (block * BLOCK + at) as DocId) {
                     if let Some(sum) = ordinals.of(doc).and_then(|ordinal| sums.get_mut(ordinal)) {
                         sum.add(mode, || scorer.as_mut().and_then(|scorer| score_at(scorer, doc)).unwrap_or(0.0));
                     }
