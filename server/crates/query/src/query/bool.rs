@@ -3,7 +3,9 @@
 use super::excluded::excluded;
 use super::minimum_should_match::MinimumShouldMatch;
 use super::transparent::Constant;
-use super::{Built, Common, Kind, Query, QueryContext, everything, failed_clause, failed_field, flag, unknown_field, wrong_kind};
+use super::to_json::{list, object};
+use super::{Built, Common, Query, QueryBuilder, QueryContext, everything, failed_clause, failed_field, flag, unknown_field, wrong_kind};
+use serde_json::Value;
 use tandem_common::Result;
 use tandem_common::json::{Node, NodeValue};
 use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, Occur};
@@ -40,7 +42,7 @@ pub(super) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
             _ => return Err(unknown_field("bool", key, value, &FIELDS)),
         }
     }
-    common.query(Kind::Bool(query))
+    common.query("bool", query)
 }
 
 fn clauses(key: &str, value: &Node<'_>, depth: usize, into: &mut Vec<Query>) -> Result<()> {
@@ -74,8 +76,10 @@ impl BoolQuery {
         let wanted = self.minimum_should_match.as_ref().map_or(Ok(0), |minimum| minimum.of(self.should.len()))?;
         Ok(if self.must.is_empty() && self.filter.is_empty() && !self.should.is_empty() { wanted.max(1) } else { wanted })
     }
+}
 
-    pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+impl QueryBuilder for BoolQuery {
+    fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         context.check_clauses(self.clauses().count())?;
         let must: Vec<Result<Built>> = self.must.iter().map(|query| query.build(context)).collect();
         let filter: Vec<Result<Built>> = self.filter.iter().map(|query| query.build(context)).collect();
@@ -107,5 +111,22 @@ impl BoolQuery {
         }
         super::scoring::guard_formulas(&mut clauses, wanted);
         Ok(Box::new(BooleanQuery::with_minimum_required_clauses(clauses, wanted)))
+    }
+
+    fn children(&self) -> Vec<&Query> {
+        self.clauses().collect()
+    }
+
+    fn to_json(&self, boost: f32) -> Value {
+        let minimum = self.minimum_should_match.as_ref().map(|minimum| minimum.0.clone().into());
+        let fields = [
+            ("must", list(&self.must)),
+            ("filter", list(&self.filter)),
+            ("must_not", list(&self.must_not)),
+            ("should", list(&self.should)),
+            ("adjust_pure_negative", Some(true.into())),
+            ("minimum_should_match", minimum),
+        ];
+        object(fields, boost)
     }
 }

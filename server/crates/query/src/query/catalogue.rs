@@ -2,6 +2,7 @@
 
 use super::{Built, Query, QueryContext};
 use crate::Lookup;
+use serde_json::Value;
 use std::any::Any;
 use std::fmt::Debug;
 use tandem_common::Result;
@@ -9,9 +10,6 @@ use tandem_common::json::Node;
 
 /// A parsed query, without its `boost` and `_name`.
 pub(crate) trait QueryBuilder: Any + Debug + Send + Sync {
-    /// Returns its name in the query DSL.
-    fn name(&self) -> &'static str;
-
     /// Builds the tantivy query for one shard.
     fn build(&self, context: &QueryContext<'_>) -> Result<Built>;
 
@@ -28,6 +26,22 @@ pub(crate) trait QueryBuilder: Any + Debug + Send + Sync {
     /// Whether this is a joining query, whose inner queries match different documents than the query itself.
     fn is_join(&self) -> bool {
         false
+    }
+
+    /// Returns how many leaf clauses it counts as. Compound queries are counted through their children, and full-text queries count their
+    /// own terms.
+    fn leaves(&self, _: &QueryContext<'_>) -> usize {
+        0
+    }
+
+    /// Whether it has the same terms on every index. A query that expands fuzzy terms or patterns does not.
+    fn has_fixed_terms(&self) -> bool {
+        false
+    }
+
+    /// Returns its body as OpenSearch shows it in the error for a negative boost.
+    fn to_json(&self, boost: f32) -> Value {
+        super::to_json::object([], boost)
     }
 
     /// Returns the documents that it refers to.

@@ -40,7 +40,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
             _ => return Err(unknown_field(NAME, key, value, &["query", "fields", "operator", "minimum_should_match"])),
         }
     }
-    common.builder(CombinedFieldsQuery { text: found.ok_or_else(|| Error::illegal_argument("Required [query]"))?, fields, options })
+    common.query(NAME, CombinedFieldsQuery { text: found.ok_or_else(|| Error::illegal_argument("Required [query]"))?, fields, options })
 }
 
 impl CombinedFieldsQuery {
@@ -72,10 +72,6 @@ impl CombinedFieldsQuery {
 }
 
 impl QueryBuilder for CombinedFieldsQuery {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         let fields = self.resolve(context)?;
         let Some((first, ..)) = fields.first() else { return Ok(nothing()) };

@@ -49,14 +49,10 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
         Ok(true)
     })?;
     let text = found.ok_or_else(|| Error::illegal_argument("text cannot be null"))?;
-    common.builder(CommonTermsQuery { field: field.to_owned(), text, analyzer, cutoff })
+    common.query("common", CommonTermsQuery { field: field.to_owned(), text, analyzer, cutoff })
 }
 
 impl QueryBuilder for CommonTermsQuery {
-    fn name(&self) -> &'static str {
-        "common"
-    }
-
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         let FieldTarget::Leaf(number, leaf) = FieldTarget::find(context, &self.field) else { return Ok(nothing()) };
         let has_terms = leaf.options().index && (leaf.field_type.is_text() || leaf.field_type == FieldType::Keyword);

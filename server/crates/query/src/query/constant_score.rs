@@ -1,6 +1,8 @@
 //! `constant_score`: a filter whose every hit scores the boost.
 
-use super::{Built, Common, Kind, Query, QueryContext, constant, parsing_at, unsupported};
+use super::to_json::{inner, object};
+use super::{Built, Common, Query, QueryBuilder, QueryContext, constant, parsing_at, unsupported};
+use serde_json::Value;
 use tandem_common::Result;
 use tandem_common::json::{Node, NodeValue};
 
@@ -23,13 +25,21 @@ pub(super) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
         }
     }
     match filter {
-        Some(filter) => common.query(Kind::ConstantScore(ConstantScoreQuery { filter })),
+        Some(filter) => common.query("constant_score", ConstantScoreQuery { filter }),
         None => Err(parsing_at(body.close, "[constant_score] requires a 'filter' element")),
     }
 }
 
-impl ConstantScoreQuery {
-    pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+impl QueryBuilder for ConstantScoreQuery {
+    fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         Ok(constant(self.filter.build(context)?))
+    }
+
+    fn children(&self) -> Vec<&Query> {
+        vec![&self.filter]
+    }
+
+    fn to_json(&self, boost: f32) -> Value {
+        object([("filter", Some(inner(&self.filter)))], boost)
     }
 }

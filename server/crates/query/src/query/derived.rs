@@ -1,9 +1,10 @@
 //! Queries on derived fields. The values of a window of documents are indexed in memory, and the query runs on that index.
 
 use super::dis_max::DisMaxQuery;
+use super::match_all::MatchNoneQuery;
 use super::multi_match::best_of;
 use super::scoring::{Formula, FormulaQuery};
-use super::{Built, Kind, MemoryIndex, Query, QueryBuilder, QueryContext, constant, everything, nothing};
+use super::{Built, MemoryIndex, Query, QueryContext, constant, everything, nothing};
 use crate::explain::{Explainer, Explanation};
 use crate::failure::Failure;
 use crate::scripts::{Derived, Evaluate, SegmentScript, without_values};
@@ -22,22 +23,6 @@ const WINDOW_BYTES_MAX: usize = 8 << 20;
 type Build = Arc<dyn Fn(&QueryContext<'_>) -> Result<Built> + Send + Sync>;
 
 impl Query {
-    /// The field of a query that searches exactly one.
-    pub(crate) fn field(&self) -> Option<&str> {
-        Some(match &self.kind {
-            Kind::Term(query) => &query.field,
-            Kind::Terms(query) => &query.field,
-            Kind::Range(query) => &query.field,
-            Kind::Exists(query) => &query.field,
-            Kind::Match(query) => &query.field,
-            Kind::MatchPhrase(query) => &query.field,
-            Kind::MatchBoolPrefix(query) => &query.field,
-            Kind::Pattern(query) => &query.field,
-            Kind::Geo(query) => &query.field,
-            _ => return self.builder().and_then(QueryBuilder::field),
-        })
-    }
-
     /// Builds this query, without its boost, if it names a derived field.
     pub(super) fn build_derived(&self, context: &QueryContext<'_>) -> Result<Option<Built>> {
         let Some(derived) = self.field().map(|field| Derived::find(context, field)).transpose()?.flatten() else { return Ok(None) };
@@ -49,11 +34,13 @@ impl Query {
     pub(crate) fn parts_on(&self, field: &str) -> Query {
         let mut queries = Vec::new();
         self.visit(&mut |query| {
-            let has_several = matches!(query.kind, Kind::MultiMatch(_) | Kind::QueryString(_) | Kind::SimpleQueryString(_));
+            let has_several = matches!(query.type_name, "multi_match" | "query_string" | "simple_query_string");
             queries.extend((has_several || query.field() == Some(field)).then(|| query.clone()));
         });
-        let kind = if queries.is_empty() { Kind::MatchNone } else { Kind::DisMax(DisMaxQuery { queries, tie_breaker: 0.0 }) };
-        Query { kind, ..Query::match_all() }
+        match queries.is_empty() {
+            true => Query::new("match_none", MatchNoneQuery),
+            false => Query::new("dis_max", DisMaxQuery { queries, tie_breaker: 0.0 }),
+        }
     }
 }
 

@@ -1,7 +1,9 @@
 //! `dis_max`: the best of several scores, and a share of the others.
 
 use super::transparent::DisMax;
-use super::{Built, Common, Kind, Query, QueryContext, number, parsing_at, unsupported};
+use super::to_json::{float, object};
+use super::{Built, Common, Query, QueryBuilder, QueryContext, number, parsing_at, unsupported};
+use serde_json::{Value, json};
 use tandem_common::json::{Node, NodeValue};
 use tandem_common::{Error, Result};
 
@@ -34,14 +36,23 @@ pub(super) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
     if query.queries.is_empty() {
         return Err(parsing_at(body.close, "[dis_max] requires 'queries' field with at least one clause"));
     }
-    common.query(Kind::DisMax(query))
+    common.query("dis_max", query)
 }
 
-impl DisMaxQuery {
-    pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+impl QueryBuilder for DisMaxQuery {
+    fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         let built = self.queries.iter().map(|query| query.build(context)).collect::<Result<Vec<_>>>()?;
         check_tie_breaker(self.tie_breaker)?;
         Ok(DisMax::of(built, self.tie_breaker))
+    }
+
+    fn children(&self) -> Vec<&Query> {
+        self.queries.iter().collect()
+    }
+
+    fn to_json(&self, boost: f32) -> Value {
+        // OpenSearch adds the inner queries after it sets the boost, so the list is still empty.
+        object([("tie_breaker", Some(float(self.tie_breaker))), ("queries", Some(json!([])))], boost)
     }
 }
 

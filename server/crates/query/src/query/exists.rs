@@ -4,7 +4,9 @@ use super::field::unmapped;
 use super::flat_object::FlatPath;
 use super::text::{field_documents, fields_matching};
 use super::transparent::Constant;
-use super::{Built, Common, Kind, Query, QueryContext, any_of, constant, everything, nothing, parsing_at, text, unsupported};
+use super::to_json::object;
+use super::{Built, Common, Query, QueryBuilder, QueryContext, any_of, constant, everything, nothing, parsing_at, text, unsupported};
+use serde_json::Value;
 use std::ops::Bound;
 use tandem_analysis::{Model, WordStatistics};
 use tandem_common::json::Node;
@@ -34,7 +36,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
         }
     }
     match field {
-        Some(field) if !field.is_empty() => common.query(Kind::Exists(ExistsQuery { field })),
+        Some(field) if !field.is_empty() => common.query("exists", ExistsQuery { field }),
         Some(_) => Err(Error::illegal_argument("field name is null or empty")),
         None => Err(parsing_at(body.close, "[exists] must be provided with a [field]")),
     }
@@ -44,18 +46,20 @@ impl ExistsQuery {
     pub(super) fn of(field: &str) -> Self {
         ExistsQuery { field: field.to_owned() }
     }
+}
 
-    pub(super) fn build(&self, context: &QueryContext<'_>) -> Built {
+impl QueryBuilder for ExistsQuery {
+    fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         let schema = &context.shard.schema;
         match self.field.as_str() {
-            "_id" | "_index" | "_source" | "_seq_no" | "_version" | "_field_names" => return everything(),
+            "_id" | "_index" | "_source" | "_seq_no" | "_version" | "_field_names" => return Ok(everything()),
             // These fields have no doc values, so a document has a value if it has any term.
             "_routing" | "_ignored" => {
                 let field = if self.field == "_routing" { schema.routing() } else { schema.ignored() };
-                return match tantivy::query::RegexQuery::from_pattern("(.|\n)*", field) {
+                return Ok(match tantivy::query::RegexQuery::from_pattern("(.|\n)*", field) {
                     Ok(query) => constant(Box::new(query)),
                     Err(_) => constant(Box::new(ColumnExists::new(self.field.clone(), false))),
-                };
+                });
             }
             _ => {}
         }
@@ -64,12 +68,12 @@ impl ExistsQuery {
         if let Some((_, leaf)) = mapping.field(&self.field)
             && leaf.field_type == FieldType::ConstantKeyword
         {
-            return everything();
+            return Ok(everything());
         }
         if mapping.resolve(&self.field).is_none()
             && let Some(flat) = FlatPath::find(context, &self.field)
         {
-            return flat.between(Bound::Unbounded, Bound::Unbounded);
+            return Ok(flat.between(Bound::Unbounded, Bound::Unbounded));
         }
         if self.field.contains('*') {
             paths.extend(fields_matching(mapping, &self.field).map(|leaf| &*leaf.path));
@@ -86,9 +90,21 @@ impl ExistsQuery {
             paths.retain(|path| !mapping.field(path).is_some_and(|(_, leaf)| context.shard.masks(leaf)));
         }
         if paths.is_empty() {
-            return nothing();
+            return Ok(nothing());
         }
-        constant(any_value(schema, paths))
+        Ok(constant(any_value(schema, paths)))
+    }
+
+    fn field(&self) -> Option<&str> {
+        Some(&self.field)
+    }
+
+    fn leaves(&self, _: &QueryContext<'_>) -> usize {
+        1
+    }
+
+    fn to_json(&self, boost: f32) -> Value {
+        object([("field", Some(self.field.clone().into()))], boost)
     }
 }
 

@@ -5,7 +5,7 @@ use super::range::RangeQuery as BetweenQuery;
 use super::similarity::{by_similarity, is_constant};
 use super::text::scored;
 use super::transparent::Between;
-use super::{Built, QueryContext, boosted, constant, everything, flag_of, nothing, text_of};
+use super::{Built, QueryBuilder, QueryContext, boosted, constant, everything, flag_of, nothing, text_of};
 use serde_json::Value;
 use std::ops::Bound;
 use tandem_common::{Error, Result, pattern};

@@ -32,7 +32,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
     })?;
     let value = value.ok_or_else(|| Error::illegal_argument("query value cannot be null"))?;
     let has_negative_prefix = body.get("prefix_length").map_or(Ok(0), whole)? < 0;
-    common.builder(FuzzyQuery { has_negative_prefix, ..FuzzyQuery::new(field, value, options) })
+    common.query("fuzzy", FuzzyQuery { has_negative_prefix, ..FuzzyQuery::new(field, value, options) })
 }
 
 impl FuzzyQuery {
@@ -74,10 +74,6 @@ impl FuzzyQuery {
 impl QueryBuilder for FuzzyQuery {
     fn field(&self) -> Option<&str> {
         Some(&self.field)
-    }
-
-    fn name(&self) -> &'static str {
-        "fuzzy"
     }
 
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {

@@ -1,7 +1,8 @@
 //! `geo_distance`, `geo_bounding_box` and `geo_polygon`: points within a distance, a box or a polygon.
 
 use super::field::FieldTarget;
-use super::{Built, Common, Kind, Query, QueryContext, constant, flag, nothing, number, parsing_at, shapes, text, unsupported};
+use super::to_json::float;
+use super::{Built, Common, Query, QueryBuilder, QueryContext, constant, flag, nothing, number, parsing_at, shapes, text, unsupported};
 use serde_json::{Value, json};
 use tandem_common::json::{Node, NodeValue, java_double};
 use tandem_common::{Error, Result};
@@ -89,7 +90,7 @@ impl Options {
         let field = self.field.filter(|field| !field.is_empty());
         let field = field.ok_or_else(|| Error::illegal_argument("fieldName must not be null or empty"))?;
         let query = GeoQuery { name, field, shape, validation: self.validation, ignore_unmapped: self.ignore_unmapped };
-        self.common.query(Kind::Geo(query))
+        self.common.query(name, query)
     }
 }
 
@@ -289,40 +290,6 @@ fn parse_polygon(body: &Node<'_>) -> Result<Query> {
 }
 
 impl GeoQuery {
-    pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
-        let (field, name) = (&self.field, self.name);
-        let leaf = match FieldTarget::find(context, field) {
-            FieldTarget::Leaf(_, leaf) => leaf,
-            _ if self.ignore_unmapped => return Ok(nothing()),
-            _ => return Err(context.query_shard(format!("failed to find {} field [{field}]", self.wanted_type()), None)),
-        };
-        if leaf.field_type != FieldType::GeoPoint && name == "geo_polygon" {
-            return Err(context.query_shard(format!("field [{field}] is not a geo_point field"), None));
-        }
-        if !matches!(leaf.field_type, FieldType::GeoPoint | FieldType::GeoShape) {
-            let type_name = leaf.field_type.name();
-            let reason = format!(
-                "type [{type_name}] for field [{field}] is not supported for [{name}] queries. Must be one of [geo_point] or [geo_shape]"
-            );
-            return Err(context.query_shard(reason, None));
-        }
-        let shape = self.valid_shape(context)?;
-        if leaf.field_type == FieldType::GeoShape
-            && let Some(geometry) = shape.geometry()
-        {
-            return shapes::intersecting(context, leaf, &geometry).map(constant);
-        }
-        let path = leaf.path.to_string();
-        let predicate = move |segment: &SegmentReader| {
-            let column: Option<Column<u64>> = segment.fast_fields().column_opt(&path)?;
-            let shape = shape.clone();
-            Ok(move |doc: u32| {
-                column.as_ref().is_some_and(|column| column.values_for_doc(doc).any(|bits| shape.holds(GeoPoint::decode(bits))))
-            })
-        };
-        Ok(constant(Box::new(DocPredicateQuery::from(FunctionPredicate::from(predicate)))))
-    }
-
     /// The field type that the error for a missing field names.
     fn wanted_type(&self) -> &'static str {
         if self.name == "geo_polygon" { "geo_point" } else { "geo" }
@@ -380,11 +347,54 @@ impl GeoQuery {
             }
         }
     }
+}
 
-    /// Returns JSON that [`parse`] reads back as this query.
-    pub(super) fn to_json(&self) -> Value {
+impl QueryBuilder for GeoQuery {
+    fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+        let (field, name) = (&self.field, self.name);
+        let leaf = match FieldTarget::find(context, field) {
+            FieldTarget::Leaf(_, leaf) => leaf,
+            _ if self.ignore_unmapped => return Ok(nothing()),
+            _ => return Err(context.query_shard(format!("failed to find {} field [{field}]", self.wanted_type()), None)),
+        };
+        if leaf.field_type != FieldType::GeoPoint && name == "geo_polygon" {
+            return Err(context.query_shard(format!("field [{field}] is not a geo_point field"), None));
+        }
+        if !matches!(leaf.field_type, FieldType::GeoPoint | FieldType::GeoShape) {
+            let type_name = leaf.field_type.name();
+            let reason = format!(
+                "type [{type_name}] for field [{field}] is not supported for [{name}] queries. Must be one of [geo_point] or [geo_shape]"
+            );
+            return Err(context.query_shard(reason, None));
+        }
+        let shape = self.valid_shape(context)?;
+        if leaf.field_type == FieldType::GeoShape
+            && let Some(geometry) = shape.geometry()
+        {
+            return shapes::intersecting(context, leaf, &geometry).map(constant);
+        }
+        let path = leaf.path.to_string();
+        let predicate = move |segment: &SegmentReader| {
+            let column: Option<Column<u64>> = segment.fast_fields().column_opt(&path)?;
+            let shape = shape.clone();
+            Ok(move |doc: u32| {
+                column.as_ref().is_some_and(|column| column.values_for_doc(doc).any(|bits| shape.holds(GeoPoint::decode(bits))))
+            })
+        };
+        Ok(constant(Box::new(DocPredicateQuery::from(FunctionPredicate::from(predicate)))))
+    }
+
+    fn field(&self) -> Option<&str> {
+        Some(&self.field)
+    }
+
+    fn leaves(&self, context: &QueryContext<'_>) -> usize {
+        context.leaves_of(&self.field)
+    }
+
+    fn to_json(&self, boost: f32) -> Value {
         let pair = |point: &GeoPoint| json!([point.longitude, point.latitude]);
-        match &self.shape {
+        let mut body = match &self.shape {
             Shape::Circle { center, meters } => json!({
                 self.field.as_str(): pair(center), "distance": meters, "distance_type": "arc",
                 "validation_method": "STRICT", "ignore_unmapped": self.ignore_unmapped,
@@ -397,7 +407,9 @@ impl GeoQuery {
                 self.field.as_str(): {"points": points.iter().map(pair).collect::<Vec<_>>()},
                 "validation_method": "STRICT", "ignore_unmapped": self.ignore_unmapped,
             }),
-        }
+        };
+        body["boost"] = float(boost);
+        body
     }
 }
 

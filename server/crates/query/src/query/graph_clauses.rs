@@ -11,7 +11,7 @@ use super::positional::{graph_phrase, has_positions};
 use super::synonym::synonym_query;
 use super::text::scored;
 use super::token_graph::{Clauses, Part, TokenGraph};
-use super::{Built, QueryContext};
+use super::{Built, QueryBuilder, QueryContext};
 use tandem_common::Result;
 use tandem_mapping::{FieldType, LeafField};
 use tantivy::Term;

@@ -1,8 +1,9 @@
 //! Reduces a query to the leaves that a highlighter marks: terms, patterns, phrases and spans.
 
 use super::automaton::AutomatonQuery;
+use super::bool::BoolQuery;
 use super::positional::PositionalQuery;
-use super::{Between, Boosted, Constant, DisMax, FieldScored, Fitting, Kind, Query, QueryContext, Rescored, WITHOUT_K1_PLUS_1};
+use super::{Between, Boosted, Constant, DisMax, FieldScored, Fitting, Query, QueryContext, Rescored, WITHOUT_K1_PLUS_1};
 use std::collections::HashMap;
 use std::ops::{Bound, RangeBounds as _};
 use std::rc::Rc;
@@ -60,12 +61,12 @@ struct Leaves(Vec<HighlightLeaf>);
 
 impl Leaves {
     fn of_parsed(&mut self, query: &Query, context: &QueryContext<'_>, boost: f32) -> Result<()> {
-        let children = match (&query.kind, query.builder().map(|builder| builder.name())) {
-            (Kind::Bool(query), _) => query.must.iter().chain(&query.should).chain(&query.filter).collect(),
+        let children = match (query.downcast::<BoolQuery>(), query.type_name) {
+            (Some(query), _) => query.must.iter().chain(&query.should).chain(&query.filter).collect(),
             // The other children only change scores.
-            (_, Some("function_score" | "script_score" | "boosting")) => query.children().into_iter().take(1).collect(),
-            (_, Some("has_child" | "has_parent" | "knn" | "percolate")) => return Ok(()),
-            (_, Some(name)) if name.contains("span") => Vec::new(),
+            (_, "function_score" | "script_score" | "boosting") => query.children().into_iter().take(1).collect(),
+            (_, "has_child" | "has_parent" | "knn" | "percolate") => return Ok(()),
+            (_, name) if name.contains("span") => Vec::new(),
             _ => query.children(),
         };
         if children.is_empty() {

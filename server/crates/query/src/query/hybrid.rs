@@ -43,7 +43,7 @@ pub(super) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
         return Err(Error::illegal_argument("pagination_depth should be greater than 0"));
     }
     let subqueries = subqueries.into_iter().map(|subquery| Query::parse(&filter.iter().fold(subquery, restricted)));
-    common.builder(HybridQuery { subqueries: subqueries.collect::<Result<_>>()?, pagination_depth })
+    common.query("hybrid", HybridQuery { subqueries: subqueries.collect::<Result<_>>()?, pagination_depth })
 }
 
 /// Adds a filter to a subquery. For `knn` it is pushed into the query, so that the search still finds `k` documents.
@@ -81,10 +81,6 @@ impl HybridQuery {
 }
 
 impl QueryBuilder for HybridQuery {
-    fn name(&self) -> &'static str {
-        "hybrid"
-    }
-
     fn children(&self) -> Vec<&Query> {
         self.subqueries.iter().collect()
     }

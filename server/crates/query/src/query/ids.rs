@@ -1,6 +1,8 @@
 //! `ids`: documents by their ids.
 
-use super::{Built, Common, Kind, Query, QueryContext, any_of, constant, nothing, parsing_of, text, unknown_field, wrong_kind};
+use super::to_json::object;
+use super::{Built, Common, Query, QueryBuilder, QueryContext, any_of, constant, nothing, parsing_of, text, unknown_field, wrong_kind};
+use serde_json::Value;
 use tandem_common::Result;
 use tandem_common::json::{Node, NodeValue};
 use tantivy::Term;
@@ -27,15 +29,23 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
             _ => return Err(parsing_of(value, unknown_field("ids", key, value, &["values", "boost", "_name"]))),
         }
     }
-    common.query(Kind::Ids(IdsQuery { values }))
+    common.query("ids", IdsQuery { values })
 }
 
-impl IdsQuery {
-    pub(super) fn build(&self, context: &QueryContext<'_>) -> Built {
+impl QueryBuilder for IdsQuery {
+    fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         if self.values.is_empty() {
-            return nothing();
+            return Ok(nothing());
         }
         let field = super::field::id_field(context);
-        constant(any_of(self.values.iter().map(|id| Term::from_field_text(field, id))))
+        Ok(constant(any_of(self.values.iter().map(|id| Term::from_field_text(field, id)))))
+    }
+
+    fn leaves(&self, _: &QueryContext<'_>) -> usize {
+        1
+    }
+
+    fn to_json(&self, boost: f32) -> Value {
+        object([("values", Some(self.values.clone().into()))], boost)
     }
 }

@@ -8,8 +8,9 @@ use super::graph_clauses::FieldClauses;
 use super::minimum_should_match::MinimumShouldMatch;
 use super::text::{Word, scored, words};
 use super::token_graph::TokenGraph;
+use super::to_json::{object, of_field, zero_terms};
 use super::{
-    Built, Common, Kind, Query, QueryBuilder, QueryContext, boosted, everything, flag, nothing, parsing_at, single_field, text, text_of,
+    Built, Common, Query, QueryBuilder, QueryContext, boosted, everything, flag, nothing, parsing_at, single_field, text, text_of,
     unsupported,
 };
 use serde_json::Value;
@@ -110,7 +111,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
     let mut common = Common::new();
     let mut options = MatchOptions::default();
     let (field, text) = parse_text_query("match", body, &mut common, &mut options)?;
-    common.query(Kind::Match(MatchQuery { field, text, options }))
+    common.query("match", MatchQuery { field, text, options })
 }
 
 /// Parses `{field: text}` or `{field: {"query": text, …}}`.
@@ -218,9 +219,35 @@ fn split_at_blanks(context: &QueryContext<'_>, leaf: &LeafField, text: &str) -> 
     parts.map(|(position, part)| Word { text: normalized(context, leaf, part), position, length: 1 }).collect()
 }
 
-impl MatchQuery {
-    pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+impl QueryBuilder for MatchQuery {
+    fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         Ok(build_match(context, &self.field, &self.text, &self.options)?.unwrap_or_else(|| self.options.zero_terms_query()))
+    }
+
+    fn field(&self) -> Option<&str> {
+        Some(&self.field)
+    }
+
+    fn has_fixed_terms(&self) -> bool {
+        self.options.fuzzy.fuzziness.is_none()
+    }
+
+    fn to_json(&self, boost: f32) -> Value {
+        let options = &self.options;
+        let fields = [
+            ("query", Some(self.text.clone())),
+            ("operator", Some(if options.all_words { "AND" } else { "OR" }.into())),
+            ("analyzer", options.analyzer.clone().map(Value::from)),
+            ("fuzziness", options.fuzzy.fuzziness.map(|fuzziness| fuzziness.shown().into())),
+            ("prefix_length", Some(options.fuzzy.prefix_length.into())),
+            ("max_expansions", Some(options.fuzzy.expansions_max.into())),
+            ("minimum_should_match", options.minimum_should_match.as_ref().map(|minimum| minimum.0.clone().into())),
+            ("fuzzy_transpositions", Some(options.fuzzy.transpositions.into())),
+            ("lenient", Some(options.lenient.into())),
+            ("zero_terms_query", zero_terms(options)),
+            ("auto_generate_synonyms_phrase_query", Some((!options.splits_synonym_phrases).into())),
+        ];
+        of_field(&self.field, object(fields, boost))
     }
 }
 

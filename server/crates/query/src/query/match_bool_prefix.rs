@@ -6,7 +6,8 @@ use super::graph_clauses::FieldClauses;
 use super::match_::{Analyzed, MatchOptions, analyzed, leaf_of, parse_text_query};
 use super::pattern::{PatternKind, PatternQuery};
 use super::text::scored;
-use super::{Built, Common, Kind, Query, QueryContext, constant, nothing, text_of, unsupported};
+use super::to_json::{object, of_field};
+use super::{Built, Common, Query, QueryBuilder, QueryContext, constant, nothing, text_of, unsupported};
 use serde_json::Value;
 use tandem_common::Result;
 use tandem_common::json::Node;
@@ -51,13 +52,32 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
         }
     }
     let (field, text) = parse_text_query(name, body, &mut common, &mut options)?;
-    common.query(Kind::MatchBoolPrefix(MatchBoolPrefixQuery { field, text, options }))
+    common.query("match_bool_prefix", MatchBoolPrefixQuery { field, text, options })
 }
 
-impl MatchBoolPrefixQuery {
-    pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+impl QueryBuilder for MatchBoolPrefixQuery {
+    fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         self.options.check_analyzer(context, "match_bool_prefix")?;
         Ok(build_bool_prefix(context, &self.field, &self.text, &self.options)?.unwrap_or_else(|| self.options.zero_terms_query()))
+    }
+
+    fn field(&self) -> Option<&str> {
+        Some(&self.field)
+    }
+
+    fn to_json(&self, boost: f32) -> Value {
+        let options = &self.options;
+        let fields = [
+            ("query", Some(self.text.clone())),
+            ("analyzer", options.analyzer.clone().map(Value::from)),
+            ("operator", Some(if options.all_words { "AND" } else { "OR" }.into())),
+            ("minimum_should_match", options.minimum_should_match.as_ref().map(|minimum| minimum.0.clone().into())),
+            ("fuzziness", options.fuzzy.fuzziness.map(|fuzziness| fuzziness.shown().into())),
+            ("prefix_length", Some(options.fuzzy.prefix_length.into())),
+            ("max_expansions", Some(options.fuzzy.expansions_max.into())),
+            ("fuzzy_transpositions", Some(options.fuzzy.transpositions.into())),
+        ];
+        of_field(&self.field, object(fields, boost))
     }
 }
 

@@ -8,7 +8,8 @@ use super::positional::PositionalQuery;
 use super::similarity::by_similarity;
 use super::synonym::synonym_query;
 use super::text::scored;
-use super::{Built, Common, Kind, Query, QueryContext, nothing, unsupported};
+use super::to_json::{object, of_field, zero_terms};
+use super::{Built, Common, Query, QueryBuilder, QueryContext, nothing, unsupported};
 use serde_json::Value;
 use tandem_common::json::Node;
 use tandem_common::{Error, Result};
@@ -36,12 +37,30 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
         }
     }
     let (field, text) = parse_text_query("match_phrase", body, &mut common, &mut options)?;
-    common.query(Kind::MatchPhrase(MatchPhraseQuery { field, text, options }))
+    common.query("match_phrase", MatchPhraseQuery { field, text, options })
 }
 
-impl MatchPhraseQuery {
-    pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+impl QueryBuilder for MatchPhraseQuery {
+    fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         Ok(build_phrase(context, &self.field, &self.text, &self.options)?.unwrap_or_else(|| self.options.zero_terms_query()))
+    }
+
+    fn field(&self) -> Option<&str> {
+        Some(&self.field)
+    }
+
+    fn has_fixed_terms(&self) -> bool {
+        true
+    }
+
+    fn to_json(&self, boost: f32) -> Value {
+        let fields = [
+            ("query", Some(self.text.clone())),
+            ("analyzer", self.options.analyzer.clone().map(Value::from)),
+            ("slop", Some(self.options.slop.into())),
+            ("zero_terms_query", zero_terms(&self.options)),
+        ];
+        of_field(&self.field, object(fields, boost))
     }
 }
 

@@ -83,6 +83,7 @@ pub use percolate::StoredQueryCheck;
 pub(crate) use shapes::touching;
 pub(crate) use similarity::{Rescored, TermScoring, WITHOUT_K1_PLUS_1};
 pub(crate) use synonym::SynonymQuery;
+pub(crate) use tandem_common::json::{failed_at, unknown_field, wrong_kind};
 pub(crate) use text::FieldScored;
 pub(crate) use transparent::{Between, Boosted, Constant, DisMax, Fitting, matching};
 
@@ -117,36 +118,13 @@ const DEPTH_MAX: usize = 100;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(into = "Value", try_from = "Value")]
 pub struct Query {
-    kind: Kind,
+    /// Its name in the query DSL.
+    type_name: &'static str,
+    builder: Arc<dyn QueryBuilder>,
     boost: f32,
     name: Option<String>,
     /// The original JSON. Only the outermost query keeps it.
     json: Option<Arc<Value>>,
-}
-
-#[derive(Clone, Debug)]
-enum Kind {
-    MatchAll,
-    MatchNone,
-    Bool(bool::BoolQuery),
-    Term(term::TermQuery),
-    Terms(terms::TermsQuery),
-    Range(range::RangeQuery),
-    Exists(exists::ExistsQuery),
-    Ids(ids::IdsQuery),
-    Match(match_::MatchQuery),
-    MatchPhrase(match_phrase::MatchPhraseQuery),
-    MatchBoolPrefix(match_bool_prefix::MatchBoolPrefixQuery),
-    MultiMatch(multi_match::MultiMatchQuery),
-    ConstantScore(constant_score::ConstantScoreQuery),
-    DisMax(dis_max::DisMaxQuery),
-    Pattern(pattern::PatternQuery),
-    QueryString(query_string::QueryStringQuery),
-    SimpleQueryString(simple_query_string::SimpleQueryStringQuery),
-    TermsSet(terms_set::TermsSetQuery),
-    Nested(nested::NestedQuery),
-    Geo(geo::GeoQuery),
-    Builder(Arc<dyn QueryBuilder>),
 }
 
 /// The context for building a query on one shard.
@@ -275,7 +253,11 @@ impl TryFrom<Value> for Query {
 impl Query {
     /// Matches every document with a score of 1.
     pub fn match_all() -> Query {
-        Query { kind: Kind::MatchAll, boost: 1.0, name: None, json: None }
+        Query::new("match_all", match_all::MatchAllQuery)
+    }
+
+    fn new(type_name: &'static str, builder: impl QueryBuilder) -> Query {
+        Query { type_name, builder: Arc::new(builder), boost: 1.0, name: None, json: None }
     }
 
     /// Parses a query from a JSON value.
@@ -340,7 +322,7 @@ impl Query {
     }
 
     pub(crate) fn is_match_all(&self) -> bool {
-        matches!(self.kind, Kind::MatchAll)
+        self.downcast::<match_all::MatchAllQuery>().is_some()
     }
 
     /// Returns the query's `_name`, if any.
@@ -350,28 +332,22 @@ impl Query {
 
     /// Returns the queries directly inside this one.
     pub(crate) fn children(&self) -> Vec<&Query> {
-        match &self.kind {
-            Kind::Bool(query) => query.clauses().collect(),
-            Kind::DisMax(query) => query.queries.iter().collect(),
-            Kind::ConstantScore(query) => vec![&query.filter],
-            Kind::Nested(query) => vec![&query.query],
-            Kind::Builder(query) => query.children(),
-            _ => Vec::new(),
-        }
+        self.builder.children()
     }
 
     /// Whether this is a joining query, whose inner queries match different documents than the query itself.
     pub(crate) fn is_join(&self) -> bool {
-        matches!(self.kind, Kind::Nested(_)) || self.builder().is_some_and(QueryBuilder::is_join)
+        self.builder.is_join()
     }
 
-    pub(crate) fn builder(&self) -> Option<&dyn QueryBuilder> {
-        if let Kind::Builder(builder) = &self.kind { Some(&**builder) } else { None }
+    /// Returns the field of a query that searches exactly one.
+    pub(crate) fn field(&self) -> Option<&str> {
+        self.builder.field()
     }
 
     /// Returns its builder, if that is a `T`.
     pub(crate) fn downcast<T: QueryBuilder>(&self) -> Option<&T> {
-        (self.builder()? as &dyn Any).downcast_ref()
+        (&*self.builder as &dyn Any).downcast_ref()
     }
 
     /// Calls `visitor` with this query and all queries inside it.
@@ -383,7 +359,7 @@ impl Query {
     /// Returns the documents that this tree refers to.
     pub fn lookups(&self) -> Vec<Lookup> {
         let mut lookups = Vec::new();
-        self.visit(&mut |query| lookups.extend(query.builder().into_iter().flat_map(QueryBuilder::lookups)));
+        self.visit(&mut |query| lookups.extend(query.builder.lookups()));
         lookups
     }
 
@@ -396,41 +372,8 @@ impl Query {
         if let Some(built) = self.build_derived(context)? {
             return Ok(boosted(built, self.boost));
         }
-        let built: Built = match &self.kind {
-            Kind::MatchAll => Box::new(AllQuery),
-            Kind::MatchNone => Box::new(EmptyQuery),
-            Kind::Bool(query) => query.build(context)?,
-            Kind::Term(query) => query.build(context)?,
-            Kind::Terms(query) => query.build(context)?,
-            Kind::Range(query) => query.build(context)?,
-            Kind::Exists(query) => query.build(context),
-            Kind::Ids(query) => query.build(context),
-            Kind::Match(query) => query.build(context)?,
-            Kind::MatchPhrase(query) => query.build(context)?,
-            Kind::MatchBoolPrefix(query) => query.build(context)?,
-            Kind::MultiMatch(query) => query.build(context)?,
-            Kind::ConstantScore(query) => query.build(context)?,
-            Kind::DisMax(query) => query.build(context)?,
-            Kind::Pattern(query) => query.build(context)?,
-            Kind::QueryString(query) => query.build(context)?,
-            Kind::SimpleQueryString(query) => query.build(context)?,
-            Kind::TermsSet(query) => query.build(context)?,
-            Kind::Nested(query) => query.build(context)?,
-            Kind::Geo(query) => query.build(context)?,
-            Kind::Builder(query) => query.build(context)?,
-        };
-        let leaves = match &self.kind {
-            _ if built.is::<EmptyQuery>() => 0,
-            Kind::Term(query) => context.leaves_of(&query.field),
-            Kind::Terms(query) => context.leaves_of(&query.field),
-            Kind::Range(query) => context.leaves_of(&query.field),
-            Kind::Pattern(query) => context.leaves_of(&query.field),
-            Kind::Geo(query) => context.leaves_of(&query.field),
-            Kind::MatchAll | Kind::Exists(_) | Kind::Ids(_) => 1,
-            // Compound queries are counted through their children, and full-text queries count their own terms.
-            _ => 0,
-        };
-        context.count_leaves(leaves)?;
+        let built = self.builder.build(context)?;
+        context.count_leaves(if built.is::<EmptyQuery>() { 0 } else { self.builder.leaves(context) })?;
         Ok(boosted(built, self.boost))
     }
 
@@ -524,20 +467,16 @@ impl Common {
         self.take(key, value).map_err(|cause| failed_field(query, key, value, cause))
     }
 
-    /// As [`Common::query`].
-    fn builder(self, builder: impl QueryBuilder) -> Result<Query> {
-        self.query(Kind::Builder(Arc::new(builder)))
-    }
-
     /// Creates the query after all its fields have been parsed.
     ///
     /// # Errors
     /// A negative boost.
-    fn query(self, kind: Kind) -> Result<Query> {
+    fn query(self, type_name: &'static str, builder: impl QueryBuilder) -> Result<Query> {
+        let query = Query::new(type_name, builder);
         if self.boost >= 0.0 {
-            return Ok(Query { kind, boost: self.boost, name: self.name, json: None });
+            return Ok(Query { boost: self.boost, name: self.name, ..query });
         }
-        let shown = to_json::to_json(&kind);
+        let shown = to_json::to_json(&query);
         let cause =
             Error::illegal_argument(format!("negative [boost] are not allowed in [{shown}], use a value between 0 and 1 to deboost"));
         Err(match self.strict {
@@ -572,18 +511,6 @@ fn unknown_query(name: &str, place: Location) -> Error {
     Error::Parsing { reason: format!("unknown query [{name}]{hint}"), position: Some(place), cause: Some(Box::new(cause)) }
 }
 
-pub(crate) fn unknown_field(query: &str, key: &str, value: &Node<'_>, known: &[&str]) -> Error {
-    let hint = nearest(known.iter().copied(), key).map(|near| format!(" did you mean [{near}]?")).unwrap_or_default();
-    let (line, column) = value.key_place;
-    Error::XContentParse { reason: format!("[{line}:{column}] [{query}] unknown field [{key}]{hint}"), cause: None }
-}
-
-/// `[1:26] [bool] must doesn't support values of type: VALUE_NUMBER`
-pub(crate) fn wrong_kind(query: &str, key: &str, value: &Node<'_>) -> Error {
-    let ((line, column), kind) = (value.place, value.kind_name());
-    Error::XContentParse { reason: format!("[{line}:{column}] [{query}] {key} doesn't support values of type: {kind}"), cause: None }
-}
-
 /// Returns `[1:35] [bool] failed to parse field [must]`, with the location of the cause if it has one.
 fn failed_field(query: &str, key: &str, value: &Node<'_>, cause: Error) -> Error {
     failed_at(query, key, value.place, cause)
@@ -596,13 +523,6 @@ fn failed_clause(query: &str, key: &str, clause: &Node<'_>, cause: Error) -> Err
         _ => clause.close,
     };
     failed_at(query, key, place, cause)
-}
-
-pub(crate) fn failed_at(query: &str, key: &str, place: Location, cause: Error) -> Error {
-    let mut chain = std::iter::successors(Some(&cause), |error| error.cause());
-    let named = chain.find_map(|error| if let Error::Parsing { position, .. } = error { *position } else { None });
-    let (line, column) = named.unwrap_or(place);
-    Error::XContentParse { reason: format!("[{line}:{column}] [{query}] failed to parse field [{key}]"), cause: Some(Box::new(cause)) }
 }
 
 fn unsupported(query: &str, key: &str, value: &Node<'_>) -> Error {

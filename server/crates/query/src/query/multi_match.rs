@@ -9,7 +9,8 @@ use super::match_phrase::build_phrase;
 use super::match_phrase_prefix::build_phrase_prefix;
 use super::text::fields_matching;
 use super::transparent::DisMax;
-use super::{Built, Common, Kind, Query, QueryContext, boosted, derived, nothing, number, parsing_at, text, texts, unsupported};
+use super::to_json::{float, object, weighted, zero_terms};
+use super::{Built, Common, Query, QueryBuilder, QueryContext, boosted, derived, nothing, number, parsing_at, text, texts, unsupported};
 use serde_json::Value;
 use tandem_common::json::{Node, java_double};
 use tandem_common::settings::catalogue::QUERY_DEFAULT_FIELD;
@@ -108,7 +109,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
     {
         return Err(parsing_at(body.close, format!("Fuzziness not allowed for type [{}]", query.kind.name())));
     }
-    common.query(Kind::MultiMatch(query))
+    common.query("multi_match", query)
 }
 
 pub(super) fn field_and_boost(text: &str) -> Result<(String, f32)> {
@@ -170,8 +171,8 @@ pub(super) fn expanded(context: &QueryContext<'_>, fields: &[(String, f32)]) -> 
     Ok((found, has_patterns))
 }
 
-impl MultiMatchQuery {
-    pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+impl QueryBuilder for MultiMatchQuery {
+    fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         self.options.check_analyzer(context, "multi_match")?;
         let (fields, has_patterns) = expanded(context, &or_default_fields(context, &self.fields)?)?;
         let mut options = self.options.clone();
@@ -197,6 +198,32 @@ impl MultiMatchQuery {
             built.push(boosted(query.unwrap_or_else(|| options.zero_terms_query()), *boost));
         }
         Ok(best_of(built, tie_breaker).unwrap_or_else(nothing))
+    }
+
+    fn has_fixed_terms(&self) -> bool {
+        self.options.fuzzy.fuzziness.is_none() && !self.kind.name().ends_with("prefix")
+    }
+
+    fn to_json(&self, boost: f32) -> Value {
+        let options = &self.options;
+        let fields = [
+            ("query", Some(self.text.clone())),
+            ("fields", Some(weighted(&self.fields))),
+            ("type", Some(self.kind.name().into())),
+            ("operator", Some(if options.all_words { "AND" } else { "OR" }.into())),
+            ("analyzer", options.analyzer.clone().map(Value::from)),
+            ("slop", Some(options.slop.into())),
+            ("fuzziness", options.fuzzy.fuzziness.map(|fuzziness| fuzziness.shown().into())),
+            ("prefix_length", Some(options.fuzzy.prefix_length.into())),
+            ("max_expansions", Some(options.fuzzy.expansions_max.into())),
+            ("minimum_should_match", options.minimum_should_match.as_ref().map(|minimum| minimum.0.clone().into())),
+            ("tie_breaker", self.tie_breaker.map(float)),
+            ("lenient", options.lenient.then(|| true.into())),
+            ("zero_terms_query", zero_terms(options)),
+            ("auto_generate_synonyms_phrase_query", Some((!options.splits_synonym_phrases).into())),
+            ("fuzzy_transpositions", Some(options.fuzzy.transpositions.into())),
+        ];
+        object(fields, boost)
     }
 }
 

@@ -4,11 +4,13 @@
 
 pub(crate) use super::join::{Bits, around, bits_of};
 use super::join::{ScoreMode, Scores, TOO_EXPENSIVE, is_below, level};
-use super::{Built, Common, Kind, Query, QueryContext, any_of, excluded, matching, nothing, text, unsupported};
+use super::to_json::{inner, object};
+use super::{Built, Common, Query, QueryBuilder, QueryContext, any_of, excluded, matching, nothing, text, unsupported};
 use crate::explain::{self, Explain, Explainer};
 use crate::fetch::score_at;
 use crate::sort::keys::index_error;
 use crate::source::InnerHitsRequest;
+use serde_json::Value;
 use std::collections::HashMap;
 use std::sync::Arc;
 use tandem_common::json::Node;
@@ -45,11 +47,11 @@ pub(super) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
     let required = |field: &str| Error::illegal_argument(format!("[nested] requires '{field}' field"));
     let path = path.ok_or_else(|| required("path"))?;
     let query = Box::new(query.ok_or_else(|| required("query"))?);
-    common.query(Kind::Nested(NestedQuery { path, query, score_mode, ignore_unmapped, inner_hits }))
+    common.query("nested", NestedQuery { path, query, score_mode, ignore_unmapped, inner_hits })
 }
 
-impl NestedQuery {
-    pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+impl QueryBuilder for NestedQuery {
+    fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         context.check_expensive(TOO_EXPENSIVE)?;
         let schema = &context.shard.schema;
         let path = &self.path;
@@ -75,6 +77,24 @@ impl NestedQuery {
             levels.insert(segment.segment_id(), Levels { objects, around });
         }
         Ok(Box::new(BlockJoinQuery { inner: Arc::from(inner), levels: Arc::new(levels), score_mode: self.score_mode }))
+    }
+
+    fn children(&self) -> Vec<&Query> {
+        vec![&self.query]
+    }
+
+    fn is_join(&self) -> bool {
+        true
+    }
+
+    fn to_json(&self, boost: f32) -> Value {
+        let fields = [
+            ("query", Some(inner(&self.query))),
+            ("path", Some(self.path.clone().into())),
+            ("ignore_unmapped", Some(self.ignore_unmapped.into())),
+            ("score_mode", Some(self.score_mode.name().into())),
+        ];
+        object(fields, boost)
     }
 }
 

@@ -8,8 +8,10 @@ use super::glob::Glob;
 use super::match_bool_prefix::typed_prefix;
 use super::rewrite::Rewrite;
 use super::transparent::{Between, Fitting};
-use super::{Built, Common, Kind, Query, QueryContext, constant, everything, flag, nothing, single_field, text, unsupported};
+use super::to_json::{object, of_field};
+use super::{Built, Common, Query, QueryBuilder, QueryContext, constant, everything, flag, nothing, single_field, text, unsupported};
 use crate::index_error;
+use serde_json::Value;
 use std::collections::BTreeSet;
 use std::ops::Bound;
 use std::sync::Arc;
@@ -48,7 +50,7 @@ impl PatternKind {
     }
 }
 
-pub(super) fn parse(name: &str, body: &Node<'_>) -> Result<Query> {
+pub(super) fn parse(name: &'static str, body: &Node<'_>) -> Result<Query> {
     let kind = if name == "prefix" { PatternKind::Prefix } else { PatternKind::Wildcard };
     let mut common = Common::new();
     let (field, body) = single_field(name, body, &mut common)?.ok_or_else(|| Error::illegal_argument("field name is null or empty"))?;
@@ -62,7 +64,7 @@ pub(super) fn parse(name: &str, body: &Node<'_>) -> Result<Query> {
         Ok(true)
     })?;
     let value = value.ok_or_else(|| Error::illegal_argument("value cannot be null"))?;
-    common.query(Kind::Pattern(PatternQuery { field: field.to_owned(), value, kind, case_insensitive, rewrite }))
+    common.query(name, PatternQuery { field: field.to_owned(), value, kind, case_insensitive, rewrite })
 }
 
 /// Reads a scalar, or an object that has it under one of `keys`. `option` parses the other entries, and returns false for unknown ones.
@@ -88,36 +90,6 @@ impl PatternQuery {
     /// Creates a case-sensitive pattern query that scores 1.
     pub(super) fn new(field: &str, value: String, kind: PatternKind) -> Self {
         PatternQuery { field: field.to_owned(), value, kind, case_insensitive: false, rewrite: None }
-    }
-
-    pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
-        let of_constant = |value: &str| -> Result<Built> {
-            Ok(if self.automaton(context, "", &self.value)?.matches(value.as_bytes()) { everything() } else { nothing() })
-        };
-        let of_terms = |field, start: &str| -> Result<Built> {
-            self.check_expensive(context)?;
-            Ok(constant(Box::new(AutomatonQuery { field, automaton: self.automaton(context, start, &self.value)? })))
-        };
-        match FieldTarget::find(context, &self.field) {
-            FieldTarget::Unmapped => Ok(nothing()),
-            _ if matches!((self.kind, self.field.as_str()), (PatternKind::Regexp(_), "_id" | "_index")) => {
-                Err(self.wrong_type(context, &self.field))
-            }
-            FieldTarget::IndexName => {
-                let automaton = self.automaton(context, "", &self.value)?;
-                Ok(if context.shard.index_names().any(|name| automaton.matches(name.as_bytes())) { everything() } else { nothing() })
-            }
-            FieldTarget::Raw(field) => of_terms(field, ""),
-            FieldTarget::Flat(flat) => of_terms(flat.entries, &flat_entry(flat.path, "")),
-            FieldTarget::Leaf(_, leaf) if leaf.field_type == FieldType::ConstantKeyword => {
-                of_constant(leaf.options().constant.as_deref().unwrap_or_default())
-            }
-            target @ FieldTarget::Leaf(number, leaf) if takes_patterns(&target) => {
-                self.build_on_leaf(context, leaf, context.shard.schema.leaf_field(number).ok_or_else(|| not_searchable(leaf))?)
-            }
-            FieldTarget::Leaf(_, leaf) => Err(self.wrong_type(context, leaf.field_type.name())),
-            FieldTarget::Column(_) => Err(self.wrong_type(context, &self.field)),
-        }
     }
 
     fn build_on_leaf(&self, context: &QueryContext<'_>, leaf: &LeafField, field: Field) -> Result<Built> {
@@ -206,6 +178,51 @@ impl PatternQuery {
         let (kind, field) = (self.kind.name(), &self.field);
         let reason = format!("Can only use {kind} queries on keyword and text fields - not on [{field}] which is of type [{type_name}]");
         context.query_shard(reason, None)
+    }
+}
+
+impl QueryBuilder for PatternQuery {
+    fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+        let of_constant = |value: &str| -> Result<Built> {
+            Ok(if self.automaton(context, "", &self.value)?.matches(value.as_bytes()) { everything() } else { nothing() })
+        };
+        let of_terms = |field, start: &str| -> Result<Built> {
+            self.check_expensive(context)?;
+            Ok(constant(Box::new(AutomatonQuery { field, automaton: self.automaton(context, start, &self.value)? })))
+        };
+        match FieldTarget::find(context, &self.field) {
+            FieldTarget::Unmapped => Ok(nothing()),
+            _ if matches!((self.kind, self.field.as_str()), (PatternKind::Regexp(_), "_id" | "_index")) => {
+                Err(self.wrong_type(context, &self.field))
+            }
+            FieldTarget::IndexName => {
+                let automaton = self.automaton(context, "", &self.value)?;
+                Ok(if context.shard.index_names().any(|name| automaton.matches(name.as_bytes())) { everything() } else { nothing() })
+            }
+            FieldTarget::Raw(field) => of_terms(field, ""),
+            FieldTarget::Flat(flat) => of_terms(flat.entries, &flat_entry(flat.path, "")),
+            FieldTarget::Leaf(_, leaf) if leaf.field_type == FieldType::ConstantKeyword => {
+                of_constant(leaf.options().constant.as_deref().unwrap_or_default())
+            }
+            target @ FieldTarget::Leaf(number, leaf) if takes_patterns(&target) => {
+                self.build_on_leaf(context, leaf, context.shard.schema.leaf_field(number).ok_or_else(|| not_searchable(leaf))?)
+            }
+            FieldTarget::Leaf(_, leaf) => Err(self.wrong_type(context, leaf.field_type.name())),
+            FieldTarget::Column(_) => Err(self.wrong_type(context, &self.field)),
+        }
+    }
+
+    fn field(&self) -> Option<&str> {
+        Some(&self.field)
+    }
+
+    fn leaves(&self, context: &QueryContext<'_>) -> usize {
+        context.leaves_of(&self.field)
+    }
+
+    fn to_json(&self, boost: f32) -> Value {
+        let key = if matches!(self.kind, PatternKind::Exact | PatternKind::Prefix) { "value" } else { "wildcard" };
+        of_field(&self.field, object([(key, Some(self.value.clone().into()))], boost))
     }
 }
 

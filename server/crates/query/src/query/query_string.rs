@@ -19,8 +19,9 @@ use super::regexp::check_regexp_length;
 use super::rewrite::Rewrite;
 use super::text::{boolean_clauses, normalized_for};
 use super::transparent::{Boosted, Constant};
+use super::to_json::{float, object, weighted};
 use super::{
-    Built, Common, Kind, Query, QueryBuilder, QueryContext, boosted, everything, exists, flag, nothing, number, parsing_at, text as shown,
+    Built, Common, Query, QueryBuilder, QueryContext, boosted, everything, exists, flag, nothing, number, parsing_at, text as shown,
     texts, unsupported,
 };
 use serde_json::Value;
@@ -29,6 +30,9 @@ use tandem_common::{Error, Result, json};
 use tandem_mapping::FieldType;
 use tandem_mapping::field_types::parse_zone;
 use tantivy::query::{BooleanQuery, Occur};
+
+/// The characters of fuzzy terms and patterns, whose expansion depends on the index.
+pub(super) const EXPANDING: [char; 4] = ['~', '*', '?', '/'];
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct QueryStringQuery {
@@ -103,11 +107,11 @@ pub(super) fn parse(body: &json::Node<'_>) -> Result<Query> {
     }
     query.text = text.ok_or_else(|| parsing_at(body.close, "[query_string] must be provided with a [query]"))?;
     query.tie_breaker = tie_breaker.unwrap_or(query.kind.default_tie_breaker());
-    common.query(Kind::QueryString(query))
+    common.query("query_string", query)
 }
 
-impl QueryStringQuery {
-    pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+impl QueryBuilder for QueryStringQuery {
+    fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         for (option, analyzer) in [("analyzer", &self.analyzer), ("quote_analyzer", &self.quote_analyzer)] {
             if let Some(name) = analyzer.as_ref().filter(|name| context.shard.analysis.analyzer(name).is_none()) {
                 return Err(context.query_shard(format!("[query_string] {option} [{name}] not found"), None));
@@ -140,6 +144,33 @@ impl QueryStringQuery {
             (Some(built), None) => Ok(built),
             (Some(built), Some(minimum)) => with_minimum(built, minimum),
         }
+    }
+
+    fn has_fixed_terms(&self) -> bool {
+        !self.text.contains(EXPANDING)
+    }
+
+    fn to_json(&self, boost: f32) -> Value {
+        let fields = [
+            ("query", Some(self.text.clone().into())),
+            ("fields", Some(weighted(&self.fields))),
+            ("type", Some("best_fields".into())),
+            ("tie_breaker", (self.tie_breaker != 0.0).then(|| float(self.tie_breaker))),
+            ("default_operator", Some(if self.all_words { "and" } else { "or" }.into())),
+            ("analyzer", self.analyzer.clone().map(Value::from)),
+            ("max_determinized_states", Some(10_000.into())),
+            ("enable_position_increments", Some(self.enable_position_increments.into())),
+            ("fuzziness", Some("AUTO".into())),
+            ("fuzzy_prefix_length", Some(self.fuzzy.prefix_length.into())),
+            ("fuzzy_max_expansions", Some(self.fuzzy.expansions_max.into())),
+            ("phrase_slop", Some(self.phrase_slop.into())),
+            ("minimum_should_match", self.minimum_should_match.as_ref().map(|minimum| minimum.0.clone().into())),
+            ("lenient", self.lenient.map(Value::from)),
+            ("escape", Some(self.escape.into())),
+            ("auto_generate_synonyms_phrase_query", Some((!self.splits_synonym_phrases).into())),
+            ("fuzzy_transpositions", Some(self.fuzzy.transpositions.into())),
+        ];
+        object(fields, boost)
     }
 }
 
@@ -214,7 +245,7 @@ impl Builder<'_> {
             Node::Group(clauses) => self.clauses(clauses, fields),
             Node::In(field, inner) => self.node(inner, &[(field.clone(), 1.0)]),
             Node::Boosted(inner, boost) => Ok(self.node(inner, fields)?.map(|query| boosted(query, *boost))),
-            Node::Exists(field) => Ok(Some(exists::ExistsQuery::of(field).build(self.context))),
+            Node::Exists(field) => exists::ExistsQuery::of(field).build(self.context).map(Some),
             Node::Words(text) if self.query.kind == MultiMatchKind::CrossFields => {
                 build_cross_fields(self.context, &self.resolve(fields)?, &text.as_str().into(), &self.options(), self.query.tie_breaker)
             }
@@ -263,7 +294,7 @@ impl Builder<'_> {
 
     fn pattern(&self, pattern: &str, fields: &[(String, f32)]) -> Result<Option<Built>> {
         if pattern == "*" {
-            let exists = |field: &str| Ok(Some(exists::ExistsQuery::of(field).build(self.context)));
+            let exists = |field: &str| exists::ExistsQuery::of(field).build(self.context).map(Some);
             return if fields.is_empty() { Ok(Some(super::constant(everything()))) } else { self.over_fields(fields, exists) };
         }
         if !self.query.allow_leading_wildcard

@@ -5,8 +5,9 @@ use super::field::{FieldTarget, bool_of, normalized, not_searchable};
 use super::range_field::{Relation, range_field_query};
 use super::text::scored;
 use super::transparent::Between;
+use super::to_json::{object, of_field};
 use super::{
-    Built, Common, Kind, Query, QueryContext, any_of, constant, everything, flag, nothing, single_field, text, text_of, unsupported,
+    Built, Common, Query, QueryBuilder, QueryContext, any_of, constant, everything, flag, nothing, single_field, text, text_of, unsupported,
 };
 use serde_json::Value;
 use std::net::Ipv6Addr;
@@ -89,7 +90,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
     if let Some(format) = &query.format {
         DateFormat::new(format)?;
     }
-    common.query(Kind::Range(query))
+    common.query("range", query)
 }
 
 impl RangeQuery {
@@ -100,49 +101,6 @@ impl RangeQuery {
         (upper, include_upper): (Option<Value>, bool),
     ) -> Self {
         RangeQuery { field: field.to_owned(), lower, include_lower, upper, include_upper, format: None, time_zone: None, relation: None }
-    }
-
-    pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
-        let (number, leaf) = match FieldTarget::find(context, &self.field) {
-            FieldTarget::Unmapped => return Ok(nothing()),
-            FieldTarget::Column(field) => return Ok(column_range(field, self.whole_bounds(FieldType::Long)?)),
-            FieldTarget::Raw(_) | FieldTarget::IndexName => {
-                let field = &self.field;
-                return Err(Error::illegal_argument(format!("Field [{field}] of type [{field}] does not support range queries")));
-            }
-            FieldTarget::Flat(flat) => {
-                context.check_expensive(EXPENSIVE)?;
-                let (lower, upper) = (self.lower.as_ref().map(text_of), self.upper.as_ref().map(text_of));
-                let bound = |text: &'_ Option<String>, included: bool| match text.clone() {
-                    None => Bound::Unbounded,
-                    Some(text) if included => Bound::Included(text),
-                    Some(text) => Bound::Excluded(text),
-                };
-                let (lower, upper) = (bound(&lower, self.include_lower), bound(&upper, self.include_upper));
-                return Ok(flat.between(lower.as_ref().map(String::as_str), upper.as_ref().map(String::as_str)));
-            }
-            FieldTarget::Leaf(number, leaf) => (number, leaf),
-        };
-        self.check_type(leaf)?;
-        if leaf.field_type == FieldType::ConstantKeyword {
-            return Ok(if self.holds_text(leaf.options().constant.as_deref().unwrap_or_default()) { everything() } else { nothing() });
-        }
-        if self.lower.is_none() && self.upper.is_none() {
-            // Without bounds it matches any value.
-            return Ok(constant(any_value(&context.shard.schema, [&*leaf.path])));
-        }
-        let field = context.shard.schema.leaf_field(number).ok_or_else(|| not_searchable(leaf))?;
-        match leaf.field_type {
-            FieldType::Double | FieldType::Float | FieldType::HalfFloat => self.float_range(field, leaf.field_type),
-            FieldType::ScaledFloat => Ok(column_range(field, self.scaled_bounds(leaf.options().scaling_factor)?)),
-            FieldType::UnsignedLong => self.unsigned_range(field),
-            FieldType::Boolean => self.bool_range(context, field, leaf),
-            FieldType::Date | FieldType::DateNanos => Ok(column_range(field, self.instant_bounds(self.date_ends(context, leaf)?))),
-            FieldType::Ip => self.ip_range(field),
-            field_type if field_type.is_whole_number() => Ok(column_range(field, self.whole_bounds(field_type)?)),
-            field_type if field_type.is_range() => self.range_field(context, leaf),
-            _ => context.check_expensive(EXPENSIVE).map(|()| self.text_range(context, field, leaf)),
-        }
     }
 
     /// Checks that the field supports range queries.
@@ -376,6 +334,75 @@ impl RangeQuery {
         let low = lower.map_or(Some(i64::MIN), |end| end.checked_add(i64::from(!self.include_lower)))?;
         let high = upper.map_or(Some(i64::MAX), |end| end.checked_sub(i64::from(!self.include_upper)))?;
         (low <= high).then_some((low, high))
+    }
+}
+
+impl QueryBuilder for RangeQuery {
+    fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+        let (number, leaf) = match FieldTarget::find(context, &self.field) {
+            FieldTarget::Unmapped => return Ok(nothing()),
+            FieldTarget::Column(field) => return Ok(column_range(field, self.whole_bounds(FieldType::Long)?)),
+            FieldTarget::Raw(_) | FieldTarget::IndexName => {
+                let field = &self.field;
+                return Err(Error::illegal_argument(format!("Field [{field}] of type [{field}] does not support range queries")));
+            }
+            FieldTarget::Flat(flat) => {
+                context.check_expensive(EXPENSIVE)?;
+                let (lower, upper) = (self.lower.as_ref().map(text_of), self.upper.as_ref().map(text_of));
+                let bound = |text: &'_ Option<String>, included: bool| match text.clone() {
+                    None => Bound::Unbounded,
+                    Some(text) if included => Bound::Included(text),
+                    Some(text) => Bound::Excluded(text),
+                };
+                let (lower, upper) = (bound(&lower, self.include_lower), bound(&upper, self.include_upper));
+                return Ok(flat.between(lower.as_ref().map(String::as_str), upper.as_ref().map(String::as_str)));
+            }
+            FieldTarget::Leaf(number, leaf) => (number, leaf),
+        };
+        self.check_type(leaf)?;
+        if leaf.field_type == FieldType::ConstantKeyword {
+            return Ok(if self.holds_text(leaf.options().constant.as_deref().unwrap_or_default()) { everything() } else { nothing() });
+        }
+        if self.lower.is_none() && self.upper.is_none() {
+            // Without bounds it matches any value.
+            return Ok(constant(any_value(&context.shard.schema, [&*leaf.path])));
+        }
+        let field = context.shard.schema.leaf_field(number).ok_or_else(|| not_searchable(leaf))?;
+        match leaf.field_type {
+            FieldType::Double | FieldType::Float | FieldType::HalfFloat => self.float_range(field, leaf.field_type),
+            FieldType::ScaledFloat => Ok(column_range(field, self.scaled_bounds(leaf.options().scaling_factor)?)),
+            FieldType::UnsignedLong => self.unsigned_range(field),
+            FieldType::Boolean => self.bool_range(context, field, leaf),
+            FieldType::Date | FieldType::DateNanos => Ok(column_range(field, self.instant_bounds(self.date_ends(context, leaf)?))),
+            FieldType::Ip => self.ip_range(field),
+            field_type if field_type.is_whole_number() => Ok(column_range(field, self.whole_bounds(field_type)?)),
+            field_type if field_type.is_range() => self.range_field(context, leaf),
+            _ => context.check_expensive(EXPENSIVE).map(|()| self.text_range(context, field, leaf)),
+        }
+    }
+
+    fn field(&self) -> Option<&str> {
+        Some(&self.field)
+    }
+
+    fn leaves(&self, context: &QueryContext<'_>) -> usize {
+        context.leaves_of(&self.field)
+    }
+
+    fn has_fixed_terms(&self) -> bool {
+        true
+    }
+
+    fn to_json(&self, boost: f32) -> Value {
+        let fields = [
+            ("from", Some(self.lower.clone().unwrap_or_default())),
+            ("to", Some(self.upper.clone().unwrap_or_default())),
+            ("include_lower", Some(self.include_lower.into())),
+            ("include_upper", Some(self.include_upper.into())),
+            ("time_zone", self.time_zone.clone().map(Value::from)),
+            ("relation", self.relation.map(|relation| relation.name().into())),
+        ];
+        of_field(&self.field, object(fields, boost))
     }
 }
 

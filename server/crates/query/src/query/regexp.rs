@@ -27,16 +27,12 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
         Ok(true)
     })?;
     let value = value.ok_or_else(|| Error::illegal_argument("value cannot be null"))?;
-    common.builder(RegexpQuery(PatternQuery { rewrite, ..PatternQuery::new(field, value, PatternKind::Regexp(options)) }))
+    common.query("regexp", RegexpQuery(PatternQuery { rewrite, ..PatternQuery::new(field, value, PatternKind::Regexp(options)) }))
 }
 
 impl QueryBuilder for RegexpQuery {
     fn field(&self) -> Option<&str> {
         Some(&self.0.field)
-    }
-
-    fn name(&self) -> &'static str {
-        "regexp"
     }
 
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {

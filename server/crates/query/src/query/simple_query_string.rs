@@ -12,10 +12,12 @@ use super::multi_match::{expanded, field_and_boost, or_default_fields, over_fiel
 use super::pattern::{PatternKind, PatternQuery};
 use super::simple_syntax::{Flags, Join, Part, Token, parse_simple};
 use super::text::{normalized_for, words};
+use super::to_json::{object, weighted};
 use super::{
-    Built, Common, Kind, Query, QueryBuilder, QueryContext, constant, everything, flag, nothing, parsing_at, text as shown, texts,
+    Built, Common, Query, QueryBuilder, QueryContext, constant, everything, flag, nothing, parsing_at, text as shown, texts,
     unsupported,
 };
+use serde_json::Value;
 use tandem_common::json::{Node, NodeValue};
 use tandem_common::{Error, Result};
 use tantivy::query::{BooleanQuery, Occur};
@@ -78,7 +80,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
         }
     }
     query.text = text.ok_or_else(|| parsing_at(body.close, format!("[{name}] query text missing")))?;
-    common.query(Kind::SimpleQueryString(query))
+    common.query("simple_query_string", query)
 }
 
 fn read_flags(value: &Node<'_>) -> Result<Flags> {
@@ -88,8 +90,8 @@ fn read_flags(value: &Node<'_>) -> Result<Flags> {
     Flags::parse(&shown(value)?).map_err(|name| Error::illegal_argument(format!("Unknown simple_query_string flag [{name}]")))
 }
 
-impl SimpleQueryStringQuery {
-    pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+impl QueryBuilder for SimpleQueryStringQuery {
+    fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         if let Some(analyzer) = &self.analyzer {
             words(context, "simple_query_string", analyzer, "")?;
         }
@@ -108,6 +110,29 @@ impl SimpleQueryStringQuery {
             Some(minimum) => minimum.apply(built),
             None => Ok(built),
         }
+    }
+
+    fn has_fixed_terms(&self) -> bool {
+        !self.text.contains(super::query_string::EXPANDING)
+    }
+
+    fn to_json(&self, boost: f32) -> Value {
+        let fields = [
+            ("query", Some(self.text.clone().into())),
+            ("fields", (!self.fields.is_empty()).then(|| weighted(&self.fields))),
+            ("analyzer", self.analyzer.clone().map(Value::from)),
+            ("flags", Some(self.flags.0.into())),
+            ("default_operator", Some(if self.all_words { "and" } else { "or" }.into())),
+            ("lenient", self.lenient.map(Value::from)),
+            ("analyze_wildcard", Some(false.into())),
+            ("quote_field_suffix", self.quote_field_suffix.clone().map(Value::from)),
+            ("minimum_should_match", self.minimum_should_match.as_ref().map(|minimum| minimum.0.clone().into())),
+            ("auto_generate_synonyms_phrase_query", Some((!self.splits_synonym_phrases).into())),
+            ("fuzzy_prefix_length", Some(self.fuzzy.prefix_length.into())),
+            ("fuzzy_max_expansions", Some(self.fuzzy.expansions_max.into())),
+            ("fuzzy_transpositions", Some(self.fuzzy.transpositions.into())),
+        ];
+        object(fields, boost)
     }
 }
 

@@ -3,7 +3,8 @@
 use super::field::{FieldTarget, term_query};
 use super::flat_object::takes_patterns;
 use super::pattern::{PatternKind, PatternQuery};
-use super::{Built, Common, Kind, Query, QueryContext, constant, flag, parsing_at, single_field, text_of, unsupported};
+use super::to_json::{object, of_field};
+use super::{Built, Common, Query, QueryBuilder, QueryContext, constant, flag, parsing_at, single_field, text_of, unsupported};
 use serde_json::Value;
 use tandem_common::json::{Node, NodeValue};
 use tandem_common::{Error, Result};
@@ -46,12 +47,12 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
     };
     match value {
         Value::Null => Err(Error::illegal_argument("value cannot be null")),
-        value => common.query(Kind::Term(TermQuery { field: field.to_owned(), value, case_insensitive })),
+        value => common.query("term", TermQuery { field: field.to_owned(), value, case_insensitive }),
     }
 }
 
-impl TermQuery {
-    pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+impl QueryBuilder for TermQuery {
+    fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         if !self.case_insensitive {
             return term_query(context, &self.field, &self.value);
         }
@@ -69,5 +70,21 @@ impl TermQuery {
             _ => PatternQuery { case_insensitive: true, ..PatternQuery::new(&self.field, text_of(&self.value), PatternKind::Exact) }
                 .build(context),
         }
+    }
+
+    fn field(&self) -> Option<&str> {
+        Some(&self.field)
+    }
+
+    fn leaves(&self, context: &QueryContext<'_>) -> usize {
+        context.leaves_of(&self.field)
+    }
+
+    fn has_fixed_terms(&self) -> bool {
+        true
+    }
+
+    fn to_json(&self, boost: f32) -> Value {
+        of_field(&self.field, object([("value", Some(self.value.clone()))], boost))
     }
 }

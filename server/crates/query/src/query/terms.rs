@@ -3,7 +3,8 @@
 use super::field::{FieldTarget, exact_term, raw_text_term, term_query};
 use super::terms_bitmap::BitmapQuery;
 use super::terms_lookup::TermsLookupQuery;
-use super::{Built, Common, Kind, Query, QueryContext, any_of, constant, nothing, parsing_at, text, text_of, unsupported};
+use super::to_json::object;
+use super::{Built, Common, Query, QueryBuilder, QueryContext, any_of, constant, nothing, parsing_at, text, text_of, unsupported};
 use serde_json::Value;
 use tandem_common::json::Node;
 use tandem_common::settings::catalogue::MAX_TERMS_COUNT;
@@ -47,19 +48,19 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
     let missing = "[terms] query requires a field name, followed by array of terms or a document lookup specification";
     let (field, list) = found.ok_or_else(|| parsing_at(body.close, missing))?;
     if list.is_object() {
-        return common.builder(TermsLookupQuery::parse(field, list, value_type)?);
+        return common.query("terms", TermsLookupQuery::parse(field, list, value_type)?);
     }
     let read =
         |item: &Node<'_>| if item.is_null() { Err(parsing_at(item.place, "No value specified for terms query")) } else { item.to_value() };
     let values = list.items().map(|item| read(item?)).collect::<Result<Vec<_>>>()?;
     match value_type {
-        ValueType::Default => common.query(Kind::Terms(TermsQuery { field: field.to_owned(), values })),
-        ValueType::Bitmap => common.builder(BitmapQuery::new(field, &values)?),
+        ValueType::Default => common.query("terms", TermsQuery { field: field.to_owned(), values }),
+        ValueType::Bitmap => common.query("terms", BitmapQuery::new(field, &values)?),
     }
 }
 
-impl TermsQuery {
-    pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+impl QueryBuilder for TermsQuery {
+    fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         let target = FieldTarget::find(context, &self.field);
         let limit = MAX_TERMS_COUNT.get(context.settings);
         if self.values.len() > limit && !matches!(target, FieldTarget::Unmapped) {
@@ -96,5 +97,21 @@ impl TermsQuery {
             others.push(any_of(terms));
         }
         Ok(constant(Box::new(BooleanQuery::union(others))))
+    }
+
+    fn field(&self) -> Option<&str> {
+        Some(&self.field)
+    }
+
+    fn leaves(&self, context: &QueryContext<'_>) -> usize {
+        context.leaves_of(&self.field)
+    }
+
+    fn has_fixed_terms(&self) -> bool {
+        true
+    }
+
+    fn to_json(&self, boost: f32) -> Value {
+        object([(&self.field, Some(self.values.clone().into()))], boost)
     }
 }

@@ -34,10 +34,6 @@ impl BitmapQuery {
 }
 
 impl QueryBuilder for BitmapQuery {
-    fn name(&self) -> &'static str {
-        "terms"
-    }
-
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         let (number, leaf) = match FieldTarget::find(context, &self.field) {
             FieldTarget::Leaf(number, leaf) if leaf.field_type == FieldType::Integer => (number, leaf),

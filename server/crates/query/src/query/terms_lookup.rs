@@ -38,10 +38,6 @@ impl TermsLookupQuery {
 }
 
 impl QueryBuilder for TermsLookupQuery {
-    fn name(&self) -> &'static str {
-        "terms"
-    }
-
     fn lookups(&self) -> Vec<Lookup> {
         vec![self.document.clone()]
     }

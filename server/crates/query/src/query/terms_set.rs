@@ -2,7 +2,8 @@
 
 use super::field::{FieldTarget, term_query};
 use super::scoring::{Formula, FormulaQuery, Numeric};
-use super::{Built, Common, Kind, Query, QueryContext, nothing, parsing_at, text, unsupported};
+use super::to_json::{object, of_field};
+use super::{Built, Common, Query, QueryBuilder, QueryContext, nothing, parsing_at, text, unsupported};
 use crate::explain::{Explainer, Explanation, describe, reaches};
 use crate::scripts::{Evaluate, ShardScript};
 use serde_json::Value;
@@ -59,21 +60,10 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
     if query.minimum.is_some() && query.script.is_some() {
         return Err(Error::illegal_argument("A field has already been specified. Cannot specify both a field and script"));
     }
-    common.query(Kind::TermsSet(query))
+    common.query("terms_set", query)
 }
 
 impl TermsSetQuery {
-    pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
-        if self.values.is_empty() {
-            return Ok(nothing());
-        }
-        context.check_clauses(self.values.len())?;
-        let minimum = Arc::new(self.minimum(context)?);
-        let clauses = self.values.iter().map(|value| term_query(context, &self.field, value)).collect::<Result<Vec<_>>>()?;
-        let any = BooleanQuery::union(clauses.iter().map(|clause| clause.box_clone()).collect());
-        Ok(FormulaQuery::of(context, Box::new(any), clauses, minimum, Some(0.0)))
-    }
-
     fn minimum(&self, context: &QueryContext<'_>) -> Result<Minimum> {
         match (&self.minimum, &self.script) {
             (Some(field), _) => match FieldTarget::find(context, field) {
@@ -89,6 +79,25 @@ impl TermsSetQuery {
             }
             (None, None) => Err(Error::IllegalState { reason: "No minimum should match has been specified".into() }),
         }
+    }
+}
+
+impl QueryBuilder for TermsSetQuery {
+    fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+        if self.values.is_empty() {
+            return Ok(nothing());
+        }
+        context.check_clauses(self.values.len())?;
+        let minimum = Arc::new(self.minimum(context)?);
+        let clauses = self.values.iter().map(|value| term_query(context, &self.field, value)).collect::<Result<Vec<_>>>()?;
+        let any = BooleanQuery::union(clauses.iter().map(|clause| clause.box_clone()).collect());
+        Ok(FormulaQuery::of(context, Box::new(any), clauses, minimum, Some(0.0)))
+    }
+
+    fn to_json(&self, boost: f32) -> Value {
+        let fields =
+            [("terms", Some(self.values.clone().into())), ("minimum_should_match_field", self.minimum.clone().map(Value::from))];
+        of_field(&self.field, object(fields, boost))
     }
 }
 

@@ -1,7 +1,9 @@
 //! Finds the requests for inner hits in a query.
 
 use super::parent_child::ParentChildQuery;
-use crate::query::{Kind, Query};
+use crate::query::Query;
+use crate::query::bool::BoolQuery;
+use crate::query::nested::NestedQuery;
 use crate::source::InnerHitsRequest;
 use tandem_common::{Error, Result};
 
@@ -34,16 +36,16 @@ impl<'q> InnerHitsQuery<'q> {
 
 impl Query {
     pub(crate) fn inner_hits(&self) -> Option<InnerHitsQuery<'_>> {
-        let (relation, query, request) = match &self.kind {
-            Kind::Nested(nested) => (Relation::Nested(&nested.path), &*nested.query, &nested.inner_hits),
-            _ => self.downcast::<ParentChildQuery>().map(|join| (join.relation(), &join.query, &join.inner_hits))?,
+        let (relation, query, request) = match self.downcast::<NestedQuery>() {
+            Some(nested) => (Relation::Nested(&nested.path), &*nested.query, &nested.inner_hits),
+            None => self.downcast::<ParentChildQuery>().map(|join| (join.relation(), &join.query, &join.inner_hits))?,
         };
         Some(InnerHitsQuery { relation, query, request: request.as_deref()? })
     }
 
     /// Returns the scope of the queries inside this one, which itself runs in `scope`.
     pub(crate) fn inner_scope<'q>(&'q self, scope: Option<&'q str>) -> Option<&'q str> {
-        if let Kind::Nested(nested) = &self.kind { Some(&nested.path) } else { scope.filter(|_| !self.is_join()) }
+        if let Some(nested) = self.downcast::<NestedQuery>() { Some(&nested.path) } else { scope.filter(|_| !self.is_join()) }
     }
 }
 
@@ -54,12 +56,12 @@ impl Query {
 pub(crate) fn inner_hits_of<'q>(queries: impl IntoIterator<Item = &'q Query>) -> Result<Vec<InnerHitsQuery<'q>>> {
     let (mut pending, mut found) = (Vec::from_iter(queries), Vec::<InnerHitsQuery<'q>>::new());
     while let Some(query) = pending.pop() {
-        match (query.inner_hits(), &query.kind) {
+        match (query.inner_hits(), query.downcast::<BoolQuery>()) {
             (Some(join), _) if found.iter().any(|other| other.name() == join.name()) => {
                 return Err(Error::illegal_argument(format!("[inner_hits] already contains an entry for key [{}]", join.name())));
             }
             (Some(join), _) => found.push(join),
-            (None, Kind::Bool(clauses)) => pending.extend(clauses.must.iter().chain(&clauses.filter).chain(&clauses.should)),
+            (None, Some(clauses)) => pending.extend(clauses.must.iter().chain(&clauses.filter).chain(&clauses.should)),
             (None, _) if query.is_join() => {}
             (None, _) => pending.extend(query.children()),
         }

@@ -72,7 +72,7 @@ fn parse(side: Side, body: &Node<'_>, depth: usize) -> Result<Query> {
     if max < min {
         return Err(refused("'max_children' is less than 'min_children'"));
     }
-    common.builder(ParentChildQuery { side, relation, query, score_mode, counts: min.max(1)..=max, ignore_unmapped, inner_hits })
+    common.query(side.names().0, ParentChildQuery { side, relation, query, score_mode, counts: min.max(1)..=max, ignore_unmapped, inner_hits })
 }
 
 impl ParentChildQuery {
@@ -85,13 +85,9 @@ impl ParentChildQuery {
 }
 
 impl QueryBuilder for ParentChildQuery {
-    fn name(&self) -> &'static str {
-        self.side.names().0
-    }
-
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         context.check_expensive(TOO_EXPENSIVE)?;
-        let (name, relation) = (self.name(), &self.relation);
+        let (name, relation) = (self.side.names().0, &self.relation);
         let (join, role) = match self.side {
             Side::Child => (Join::to_children(context.shard, relation), "child"),
             Side::Parent => (Join::to_parent(context.shard, relation), "parent"),

@@ -29,14 +29,10 @@ pub(crate) fn parse(body: &Node<'_>) -> Result<Query> {
         }
     }
     let required = |key: &str| Error::illegal_argument(format!("[parent_id] requires '{key}' field"));
-    common.builder(ParentIdQuery { child: child.ok_or_else(|| required("type"))?, id: id.ok_or_else(|| required("id"))?, ignore_unmapped })
+    common.query("parent_id", ParentIdQuery { child: child.ok_or_else(|| required("type"))?, id: id.ok_or_else(|| required("id"))?, ignore_unmapped })
 }
 
 impl QueryBuilder for ParentIdQuery {
-    fn name(&self) -> &'static str {
-        "parent_id"
-    }
-
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         context.check_expensive(TOO_EXPENSIVE)?;
         let shard = context.shard;

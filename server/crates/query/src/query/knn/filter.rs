@@ -1,7 +1,8 @@
 //! The filter of a search among nested vectors, whose clauses may be about the nested documents or about their roots.
 
 use crate::filter::{Filter, Order, SegmentContext};
-use crate::query::{Bits, Kind, Query, QueryContext};
+use crate::query::bool::BoolQuery;
+use crate::query::{Bits, Query, QueryContext};
 use serde_json::Value;
 use tandem_common::Result;
 use tandem_index::columns::{BLOCK, BlockBits};
@@ -24,7 +25,7 @@ impl VectorFilter {
     /// The query does not fit the index.
     pub(super) fn of(context: &QueryContext<'_>, query: &Query, json: &Value) -> Result<Self> {
         let scope = context.scope.filter(|path| names_field_below(json, &format!("{path}.")));
-        if let (Kind::Bool(boolean), Some(_)) = (&query.kind, scope) {
+        if let (Some(boolean), Some(_)) = (query.downcast::<BoolQuery>(), scope) {
             let clauses = |key: &str, queries: &[Query]| {
                 // A `bool` may spell a key in two ways, and then has the clauses of both, in order.
                 let is_key = |given: &str| given == key || (given == "mustNot" && key == "must_not");

@@ -35,10 +35,6 @@ struct KnnQuery {
 }
 
 impl QueryBuilder for KnnQuery {
-    fn name(&self) -> &'static str {
-        "knn"
-    }
-
     fn children(&self) -> Vec<&Query> {
         self.filter.iter().map(|(filter, _)| filter).collect()
     }

@@ -34,7 +34,7 @@ pub(in crate::query) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
         }
     }
     validate(&query)?;
-    common.builder(query)
+    common.query("knn", query)
 }
 
 fn requires(what: &str) -> Error {

@@ -44,10 +44,6 @@ struct MoreLikeThis {
 }
 
 impl QueryBuilder for MoreLikeThis {
-    fn name(&self) -> &'static str {
-        "more_like_this"
-    }
-
     fn lookups(&self) -> Vec<Lookup> {
         self.like.items.iter().chain(&self.unlike.items).filter_map(|item| item.lookup.clone()).collect()
     }

@@ -71,7 +71,7 @@ pub(in crate::query) fn parse(body: &Node<'_>) -> Result<Query> {
         }
     }
     validate(&query, body)?;
-    common.builder(query)
+    common.query("more_like_this", query)
 }
 
 fn validate(query: &MoreLikeThis, body: &Node<'_>) -> Result<()> {

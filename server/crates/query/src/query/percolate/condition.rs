@@ -1,9 +1,10 @@
 //! A cheap necessary condition for a stored query to match. It may give false positives, but never false negatives.
 
 use crate::index_error;
+use crate::query::bool::BoolQuery;
 use crate::query::positional::PositionalQuery;
 use crate::query::transparent::DisMax;
-use crate::query::{Between, Kind, Query, QueryContext, SynonymQuery, matching};
+use crate::query::{Between, Query, QueryContext, SynonymQuery, matching};
 use std::collections::{HashMap, HashSet};
 use std::hash::BuildHasher as _;
 use std::ops::Bound;
@@ -68,22 +69,26 @@ pub(super) enum Condition {
 impl Condition {
     pub(super) fn of(query: &Query, context: &QueryContext<'_>) -> Condition {
         let each = |queries: &[Query]| queries.iter().map(|query| Condition::of(query, context)).collect::<Vec<_>>();
-        match &query.kind {
-            Kind::Bool(bool) if bool.must.is_empty() && bool.filter.is_empty() && !bool.should.is_empty() => {
+        match query.downcast::<BoolQuery>() {
+            Some(bool) if bool.must.is_empty() && bool.filter.is_empty() && !bool.should.is_empty() => {
                 Condition::Any(each(&bool.should))
             }
-            Kind::Bool(bool) => {
+            Some(bool) => {
                 let needs_should =
                     bool.minimum_should_match.as_ref().is_some_and(|minimum| minimum.of(bool.should.len()).is_ok_and(|count| count > 0));
                 let should = (needs_should && !bool.should.is_empty()).then(|| Condition::Any(each(&bool.should)));
                 Condition::All(each(&bool.must).into_iter().chain(each(&bool.filter)).chain(should).collect())
             }
-            Kind::DisMax(dis_max) => Condition::Any(each(&dis_max.queries)),
-            Kind::ConstantScore(constant) => Condition::of(&constant.filter, context),
-            kind if has_fixed_terms(kind) => {
+            None if query.type_name == "dis_max" => {
+                Condition::Any(query.children().into_iter().map(|child| Condition::of(child, context)).collect())
+            }
+            None if query.type_name == "constant_score" => {
+                query.children().first().map_or(Condition::Always, |filter| Condition::of(filter, context))
+            }
+            None if query.builder.has_fixed_terms() => {
                 query.build(context).map_or(Condition::Always, |built| Condition::of_built(&*built, context.shard))
             }
-            _ => Condition::Always,
+            None => Condition::Always,
         }
     }
 
@@ -145,18 +150,5 @@ impl Condition {
             }
             Condition::Any(any) => any.iter().map(Condition::needed_terms).collect::<Option<Vec<_>>>().map(|terms| terms.concat()),
         }
-    }
-}
-
-/// Whether a query has the same terms on every index. One that expands fuzzy terms or patterns does not.
-fn has_fixed_terms(kind: &Kind) -> bool {
-    const EXPANDING: [char; 4] = ['~', '*', '?', '/'];
-    match kind {
-        Kind::Term(_) | Kind::Terms(_) | Kind::Range(_) | Kind::MatchPhrase(_) => true,
-        Kind::MultiMatch(query) => query.options.fuzzy.fuzziness.is_none() && !query.kind.name().ends_with("prefix"),
-        Kind::QueryString(query) => !query.text.contains(EXPANDING),
-        Kind::SimpleQueryString(query) => !query.text.contains(EXPANDING),
-        Kind::Match(query) => query.options.fuzzy.fuzziness.is_none(),
-        _ => false,
     }
 }

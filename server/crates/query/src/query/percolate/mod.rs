@@ -65,7 +65,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
         return Err(Error::ActionRequestValidation { reasons: vec!["index is missing".to_owned(), "id is missing".to_owned()] });
     }
     // OpenSearch does not apply the boost of this query.
-    Ok(Query { boost: 1.0, ..common.builder(query)? })
+    Ok(Query { boost: 1.0, ..common.query(NAME, query)? })
 }
 
 fn check_required(body: &Node<'_>) -> Result<()> {
@@ -83,10 +83,6 @@ fn check_required(body: &Node<'_>) -> Result<()> {
 }
 
 impl QueryBuilder for Percolate {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn lookups(&self) -> Vec<Lookup> {
         self.lookup.iter().cloned().collect()
     }

@@ -2,7 +2,7 @@
 
 use super::stored::parse_stored;
 use crate::Resolved;
-use crate::query::{QueryBuilder, QueryContext};
+use crate::query::QueryContext;
 use std::sync::Arc;
 use tandem_common::env::clock;
 use tandem_common::script::StoredScripts;
@@ -57,7 +57,7 @@ fn check_query(words: &[u64], context: &QueryContext<'_>) -> Result<()> {
     let query = parse_stored(words.iter().copied())?;
     let mut unsupported = None;
     query.visit(&mut |inner| {
-        unsupported = unsupported.or(inner.builder().map(QueryBuilder::name).filter(|name| UNSUPPORTED.contains(name)))
+        unsupported = unsupported.or(Some(inner.type_name).filter(|name| UNSUPPORTED.contains(name)))
     });
     if let Some(name) = unsupported {
         return Err(Error::illegal_argument(format!("the [{name}] query is unsupported inside a percolator query")));

@@ -73,7 +73,7 @@ pub(in crate::query) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
         found = Some((key, Rule::parse((key, value), depth)?));
     }
     let (_, rule) = found.ok_or_else(|| parsing_at(body.close, "Missing intervals from interval query definition"))?;
-    common.builder(IntervalsQuery { field: field.to_owned(), rule })
+    common.query("intervals", IntervalsQuery { field: field.to_owned(), rule })
 }
 
 fn expected(node: &Node<'_>, wanted: &str, found: &str) -> Error {

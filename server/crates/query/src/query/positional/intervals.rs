@@ -30,10 +30,6 @@ pub(super) struct IntervalsQuery {
 }
 
 impl QueryBuilder for IntervalsQuery {
-    fn name(&self) -> &'static str {
-        "intervals"
-    }
-
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         let Some((leaf, field)) = searchable(context, &self.field)?.filter(|_| self.rule.is_mapped(context)) else { return Ok(nothing()) };
         let source = self.rule.source(context, &self.field)?;

@@ -13,7 +13,7 @@ use crate::query::match_bool_prefix::typed_prefix_term;
 use crate::query::pattern::{PatternKind, PatternQuery, terms_between, terms_with_prefix};
 use crate::query::regexp::{RegexpQuery, check_regexp_length};
 use crate::query::rewrite::Rewrite;
-use crate::query::{Between, Kind, Query, QueryContext, any_of, matching};
+use crate::query::{Between, Query, QueryBuilder, QueryContext, any_of, matching};
 use tandem_common::{Error, Result};
 use tandem_mapping::{FieldType, LeafField};
 use tantivy::Term;
@@ -24,16 +24,12 @@ use tantivy::schema::Field;
 const PREFIX_TERMS_MAX: usize = 65_536;
 
 fn pattern_of(query: &Query) -> Option<&PatternQuery> {
-    if let Kind::Pattern(pattern) = &query.kind { Some(pattern) } else { query.downcast().map(|RegexpQuery(pattern)| pattern) }
+    query.downcast::<PatternQuery>().or_else(|| query.downcast().map(|RegexpQuery(pattern)| pattern))
 }
 
 /// Returns the field of a query that `span_multi` accepts.
 pub(super) fn field_of_multi_term(query: &Query) -> Option<&str> {
-    match (&query.kind, query.downcast::<FuzzyQuery>()) {
-        (Kind::Range(range), _) => Some(&range.field),
-        (_, Some(fuzzy)) => Some(&fuzzy.field),
-        _ => Some(&pattern_of(query)?.field),
-    }
+    query.field().filter(|_| matches!(query.type_name, "range" | "fuzzy" | "prefix" | "wildcard" | "regexp"))
 }
 
 pub(super) fn expand(context: &QueryContext<'_>, name: &str, query: &Query) -> Result<Spans> {

@@ -22,7 +22,7 @@ pub(in crate::query) fn parse(name: &'static str, body: &Node<'_>, depth: usize)
         "span_within" => parser.containment(Relation::ContainedBy)?,
         _ => parser.mask()?,
     };
-    parser.common.builder(SpanQuery { name, kind, clauses: parser.clauses })
+    parser.common.query(name, SpanQuery { kind, clauses: parser.clauses })
 }
 
 struct Parser<'b> {

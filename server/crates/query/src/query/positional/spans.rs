@@ -18,7 +18,6 @@ use tantivy::schema::Field;
 
 #[derive(Debug)]
 pub(super) struct SpanQuery {
-    pub(super) name: &'static str,
     pub(super) kind: SpanKind,
     /// Span queries.
     pub(super) clauses: Vec<Query>,
@@ -67,10 +66,6 @@ pub(super) struct Spans {
 }
 
 impl QueryBuilder for SpanQuery {
-    fn name(&self) -> &'static str {
-        self.name
-    }
-
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         Ok(self.spans(context)?.into_query(context)?.map_or_else(nothing, |query| Box::new(query)))
     }

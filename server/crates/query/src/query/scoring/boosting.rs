@@ -31,7 +31,7 @@ pub(in crate::query) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
         }
     }
     let requires = |what: &str| parsing_at(body.close, format!("[boosting] query requires {what}'"));
-    common.builder(BoostingQuery {
+    common.query("boosting", BoostingQuery {
         positive: positive.ok_or_else(|| requires("'positive' query to be set"))?,
         negative: negative.ok_or_else(|| requires("'negative' query to be set"))?,
         negative_boost: negative_boost.ok_or_else(|| requires("'negative_boost' to be set to be a positive value"))?,
@@ -39,10 +39,6 @@ pub(in crate::query) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
 }
 
 impl QueryBuilder for BoostingQuery {
-    fn name(&self) -> &'static str {
-        "boosting"
-    }
-
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         let (positive, negative) = (self.positive.build(context)?, self.negative.build(context)?);
         Ok(FormulaQuery::of(context, positive, vec![negative], Arc::new(Demotion(self.negative_boost)), None))

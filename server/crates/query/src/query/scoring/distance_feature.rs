@@ -39,14 +39,10 @@ pub(in crate::query) fn parse(body: &Node<'_>, _depth: usize) -> Result<Query> {
         }
     }
     let (Some(field), Some(origin), Some(pivot)) = (name, origin, pivot) else { return Err(required(body, &["field", "origin", "pivot"])) };
-    common.builder(DistanceFeatureQuery { field, origin, pivot })
+    common.query(NAME, DistanceFeatureQuery { field, origin, pivot })
 }
 
 impl QueryBuilder for DistanceFeatureQuery {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         let Some((number, leaf)) = context.shard.schema.mapping().field(&self.field) else { return Ok(nothing()) };
         let origin = match leaf.field_type {

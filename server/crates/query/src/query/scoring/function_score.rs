@@ -4,7 +4,7 @@ use super::combination::{BOOST_MODES, Combination, Modes, SCORE_MODES, Weighted}
 use super::function::{self, FunctionBuilder};
 use super::{FormulaQuery, constant_of, label};
 use crate::query::bool::BoolQuery;
-use crate::query::{Built, Common, Kind, Query, QueryBuilder, QueryContext, number, parsing_at, text};
+use crate::query::{Built, Common, Query, QueryBuilder, QueryContext, number, parsing_at, text};
 use std::sync::Arc;
 use tandem_common::json::{Location, Node, NodeValue};
 use tandem_common::{Error, Result};
@@ -61,7 +61,7 @@ pub(in crate::query) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
             _ => return Err(failed(value.place, &format!("field [{key}] is not supported"))),
         }
     }
-    common.builder(query)
+    common.query("function_score", query)
 }
 
 fn second_function(first: &str, second: &str) -> String {
@@ -87,7 +87,7 @@ fn parse_entry(node: &Node<'_>, depth: usize) -> Result<Entry> {
             ("filter", true) => entry.filter = Some(Query::parse_at(value, depth + 1)?),
             ("filter", false) if matches!(value.value, NodeValue::Array(_)) => {
                 let filter = value.items().map(|item| Query::parse_at(item?, depth + 2)).collect::<Result<_>>()?;
-                entry.filter = Some(Common::new().query(Kind::Bool(BoolQuery { filter, ..BoolQuery::default() }))?);
+                entry.filter = Some(Query::new("bool", BoolQuery { filter, ..BoolQuery::default() }));
             }
             (_, true) => {
                 if let Some(first) = function_key.replace(key) {
@@ -105,7 +105,7 @@ fn parse_entry(node: &Node<'_>, depth: usize) -> Result<Entry> {
     if entry.function.is_none() && entry.weight.is_none() {
         return Err(failed(node.close, "an entry in functions list is missing a function."));
     }
-    entry.filter.take_if(|filter| matches!(filter.kind, Kind::MatchAll));
+    entry.filter.take_if(|filter| filter.is_match_all());
     Ok(entry)
 }
 
@@ -117,10 +117,6 @@ fn parse_weight(value: &Node<'_>) -> Result<f32> {
 }
 
 impl QueryBuilder for FunctionScoreQuery {
-    fn name(&self) -> &'static str {
-        "function_score"
-    }
-
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         let (mut functions, mut filters) = (Vec::new(), Vec::new());
         for entry in &self.entries {

@@ -54,7 +54,7 @@ pub(in crate::query) fn parse(body: &Node<'_>, _depth: usize) -> Result<Query> {
             cause: Some(Box::new(Error::illegal_argument("Can only specify one of [log], [saturation], [sigmoid] and [linear]"))),
         });
     }
-    common.builder(RankFeatureQuery { field, function: functions.pop().flatten() })
+    common.query("rank_feature", RankFeatureQuery { field, function: functions.pop().flatten() })
 }
 
 impl Function {
@@ -103,10 +103,6 @@ impl Function {
 }
 
 impl QueryBuilder for RankFeatureQuery {
-    fn name(&self) -> &'static str {
-        "rank_feature"
-    }
-
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         let schema = &context.shard.schema;
         let (leaf, feature, field, name) = match (schema.mapping().field(&self.field), schema.mapping().feature_field(&self.field)) {

@@ -28,14 +28,10 @@ pub(in crate::query) fn parse(body: &Node<'_>, _depth: usize) -> Result<Query> {
             (key, value) => return Err(unsupported("script", key, value)),
         }
     }
-    common.builder(ScriptQuery(script.ok_or_else(|| parsing_at(body.close, "script must be provided with a [script] filter"))?))
+    common.query("script", ScriptQuery(script.ok_or_else(|| parsing_at(body.close, "script must be provided with a [script] filter"))?))
 }
 
 impl QueryBuilder for ScriptQuery {
-    fn name(&self) -> &'static str {
-        "script"
-    }
-
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         context.check_expensive("[script] queries cannot be executed when 'search.allow_expensive_queries' is set to false.")?;
         context.count_leaves(1)?;

@@ -38,14 +38,10 @@ pub(in crate::query) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
         }
     }
     let (query, script) = query.zip(script).ok_or_else(|| required(body, &["query", "script"]))?;
-    common.builder(ScriptScoreQuery { query, script, min_score })
+    common.query(NAME, ScriptScoreQuery { query, script, min_score })
 }
 
 impl QueryBuilder for ScriptScoreQuery {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         context.check_expensive("[script score] queries cannot be executed when 'search.allow_expensive_queries' is set to false.")?;
         let formula = Scripted { script: ScoreScript::compile(context, &self.script)?, label: label(self.query.name()) };

@@ -85,10 +85,6 @@ fn check_points(geometry: &Geometry) -> Result<()> {
 }
 
 impl QueryBuilder for ShapeQuery {
-    fn name(&self) -> &'static str {
-        if self.surface == Surface::Earth { "geo_shape" } else { "xy_shape" }
-    }
-
     fn lookups(&self) -> Vec<Lookup> {
         if let Source::Indexed(lookup, _) = &self.source { vec![lookup.clone()] } else { Vec::new() }
     }
@@ -123,7 +119,8 @@ impl ShapeQuery {
         let (field, members) = (&self.field, geometry.members());
         let refuse = |reason: String| Err(context.query_shard(reason, None));
         if Surface::of(leaf.field_type) != Some(self.surface) {
-            return refuse(format!("Field [{field}] is of unsupported type [{}] for [{}] query", leaf.field_type.name(), self.name()));
+            let name = if self.surface == Surface::Earth { "geo_shape" } else { "xy_shape" };
+            return refuse(format!("Field [{field}] is of unsupported type [{}] for [{name}] query", leaf.field_type.name()));
         }
         // Circles have no index, so each costs as much as a query of its own.
         context.check_clauses(members.iter().filter(|member| matches!(member, Geometry::Circle(..))).count())?;

@@ -12,7 +12,7 @@ fn unsupported(key: &str, value: &Node<'_>) -> Error {
     parsing_at(value.place, format!("query does not support [{key}]"))
 }
 
-pub(in crate::query) fn parse(name: &str, body: &Node<'_>) -> Result<Query> {
+pub(in crate::query) fn parse(name: &'static str, body: &Node<'_>) -> Result<Query> {
     let surface = if name == "geo_shape" { Surface::Earth } else { Surface::Plane };
     let (mut common, mut target, mut ignore_unmapped) = (Common::new(), None, false);
     for entry in body.fields() {
@@ -27,7 +27,7 @@ pub(in crate::query) fn parse(name: &str, body: &Node<'_>) -> Result<Query> {
     }
     let (field, (source, relation)) = target.ok_or_else(|| Error::illegal_argument("fieldName is required"))?;
     let is_boosted = common.boost != 1.0;
-    common.builder(ShapeQuery { surface, field, source, relation, ignore_unmapped, is_boosted })
+    common.query(name, ShapeQuery { surface, field, source, relation, ignore_unmapped, is_boosted })
 }
 
 fn read_target(object: &Node<'_>) -> Result<(Source, Relation)> {
