@@ -1,14 +1,14 @@
 //! `cluster:admin/knn_*`: opens and closes the vectors of indices, and reports on their use.
 
-use super::copies::{StreamQuestion, tell_copies};
+use super::copies::{PrepareVectors, tell_copies};
 use super::{Services, ShardsHeader};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use std::collections::BTreeMap;
 use tandem_common::settings::catalogue::INDEX_KNN;
 use tandem_common::{Context, Error, Result, blocking};
 use tandem_index::vectors::usage::VectorCounts;
-use tandem_query::SearchSource;
+use tandem_query::query::KnnLimit;
+use tandem_query::{Query, SearchSource};
 use tandem_security::access;
 use tandem_shard::IndexShard;
 use tandem_state::resolve::{self, IndexNames, Purpose};
@@ -48,7 +48,7 @@ pub async fn execute(services: &Services, context: &Context, names: IndexNames, 
         let reason = format!("{request} request rejected. One or more indices have 'index.knn' set to false: [{}]", without.join(", "));
         return Err(Error::illegal_argument(reason));
     }
-    Ok(tell_copies(services, context, &state, &found, &|uuid, shard| StreamQuestion::Vectors { uuid, shard, order }).await)
+    Ok(tell_copies(services, context, &state, &found, &|uuid, shard| PrepareVectors { uuid, shard, order }).await)
 }
 
 /// The vectors of one node.
@@ -92,27 +92,20 @@ impl VectorQueries {
     pub(crate) fn count(services: &Services, searched: &[&str], source: &SearchSource) {
         let state = services.cluster.state();
         if searched.iter().filter_map(|name| state.indices.get(*name)).any(|index| INDEX_KNN.get(&index.settings)) {
-            source.visit_queries(&mut |query| {
-                let query = query.to_json();
-                services.requests.count_vector_queries(&|counts| counts.add(&query));
-            });
+            source.visit_queries(&mut |query| services.requests.count_vector_queries(&|counts| counts.add(query)));
         }
     }
 
-    fn add(&mut self, query: &Value) {
-        let mut pending = vec![query];
-        while let Some(value) = pending.pop() {
-            self.scripts += u64::from(value["script"]["source"] == "knn_score");
-            for knn in value["knn"].as_object().into_iter().flat_map(|fields| fields.values()).filter(|knn| knn["vector"].is_array()) {
-                let counts = match (knn.get("min_score"), knn.get("max_distance")) {
-                    (Some(_), _) => &mut self.min_score,
-                    (_, Some(_)) => &mut self.max_distance,
-                    _ => &mut self.nearest,
-                };
-                *counts = (counts.0 + 1, counts.1 + u64::from(knn["filter"].is_object()));
-            }
-            let inner = value.as_array().into_iter().flatten().chain(value.as_object().into_iter().flat_map(|fields| fields.values()));
-            pending.extend(inner.filter(|inner| inner.is_object() || inner.is_array()));
-        }
+    fn add(&mut self, query: &Query) {
+        self.scripts += query.scripts().iter().filter(|script| script.source.as_deref() == Some("knn_score")).count() as u64;
+        query.visit(&mut |inner| {
+            let Some((limit, has_filter)) = inner.knn() else { return };
+            let counts = match limit {
+                KnnLimit::K => &mut self.nearest,
+                KnnLimit::MinScore => &mut self.min_score,
+                KnnLimit::MaxDistance => &mut self.max_distance,
+            };
+            *counts = (counts.0 + 1, counts.1 + u64::from(has_filter));
+        });
     }
 }

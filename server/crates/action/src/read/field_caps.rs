@@ -1,8 +1,8 @@
 //! `indices:data/read/field_caps`: merges the capabilities of fields across indices.
 
 use super::contexts::remote;
+use super::msearch;
 use super::shard_read::{self, ShardRead};
-use super::{can_match, msearch};
 use crate::Services;
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
@@ -15,7 +15,7 @@ use tandem_common::security::Restrictions;
 use tandem_common::{Context, Error, Result, Settings};
 use tandem_index::searcher::{FieldRules, ShardSearcher};
 use tandem_mapping::{FieldCapability, Mapping};
-use tandem_query::{Restriction, SearchSource};
+use tandem_query::{Query, Restriction, SearchSource};
 use tandem_security::access;
 use tandem_state::resolve::{self, IndexNames, Purpose};
 use tandem_state::{IndexMetadata, IndexState};
@@ -139,10 +139,10 @@ impl IndexFilter {
 impl ShardRead for IndexFilter {
     const NAME: &'static str = "index_filter";
     const ACTION: &'static str = "indices:data/read/field_caps";
-    type Answer = bool;
+    type Response = bool;
 
     fn run(self, searcher: &ShardSearcher, settings: &Settings) -> Result<bool> {
-        Ok(!can_match::Shard { searcher, settings, now_millis: self.now_millis }.rules_out(&self.query))
+        Ok(Query::parse(&self.query).ok().is_none_or(|query| query.can_match(searcher, settings, self.now_millis)))
     }
 }
 

@@ -36,13 +36,14 @@ const UNBOUNDED: &[&str] = &[
 /// Whether a search has no part that could keep a network thread for long, such as a script.
 pub(super) fn is_bounded(source: &SearchSource) -> bool {
     let mut is_bounded = source.has_light_fetch() && source.resolved.documents.is_empty();
-    source.visit_queries(&mut |query| is_bounded &= !has_unbounded(&query.to_json()));
+    source.visit_queries(&mut |query| is_bounded &= !query.contains_any(UNBOUNDED) && query.scripts().is_empty());
     is_bounded
         && source.sort.iter().all(|sort| sort.field != "_script")
         && source.suggest.iter().all(|suggest| suggest.type_name() == "completion")
         && !source.aggregations.as_ref().is_some_and(|aggregations| has_unbounded(&aggregations.to_json()))
 }
 
+/// Looks through aggregations, which keep their filters and scripts as JSON.
 fn has_unbounded(json: &Value) -> bool {
     match json {
         Value::Object(fields) => {

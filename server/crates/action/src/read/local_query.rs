@@ -1,14 +1,14 @@
 //! The query phase on a copy of this node.
 
 use super::light::{self, LightSearches};
-use super::{can_match, shards};
+use super::shards;
 use crate::Services;
 use crate::monitor::slow_log;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::{clock, simulation};
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::settings::Definition;
 use tandem_common::settings::catalogue::{
     MAX_DOCVALUE_FIELDS, MAX_INNER_RESULT_WINDOW, MAX_TERMS_COUNT, QUERY_DEFAULT_FIELD, QUERY_STRING_LENIENT, REQUEST_CACHE_ENABLE,
@@ -160,8 +160,7 @@ impl LocalQuery {
         let checkpoint = source.reports_checkpoint.then(|| checkpoint_of(shard, &searcher));
         let hits = if self.with_hits { self.fetch_all(&searcher, &mut result)? } else { Vec::new() };
         let may_skip = self.pre_filter && result.top_docs.is_empty() && result.total.unwrap_or(0) == 0;
-        let tested = can_match::Shard { searcher: &searcher, settings, now_millis: *now_millis };
-        let skipped = may_skip && source.query.as_ref().is_some_and(|query| tested.rules_out(&query.to_json()));
+        let skipped = may_skip && source.query.as_ref().is_some_and(|query| !query.can_match(&searcher, settings, *now_millis));
         let took = clock::now().saturating_duration_since(began);
         Ok(QueriedHere { shard: Arc::clone(shard), searcher, hits, answer: (result, suggested, checkpoint, awaited), skipped, took })
     }
@@ -230,6 +229,7 @@ pub(super) async fn show(shard: &IndexShard, awaited: &Awaited) -> Result<usize>
 /// that the searcher sees.
 fn checkpoint_of(shard: &IndexShard, searcher: &ShardSearcher) -> Checkpoint {
     let history = shard.history();
-    let seq_no = if planted::is(Bug::CheckpointAhead) { history.global_checkpoint } else { searcher.checkpoint };
+    let mut seq_no = searcher.checkpoint;
+    planted!(CheckpointAhead, seq_no = history.global_checkpoint);
     Checkpoint { history: history.history, seq_no }
 }

@@ -7,6 +7,7 @@ use std::any::Any;
 use std::fmt::Debug;
 use tandem_common::Result;
 use tandem_common::json::Node;
+use tandem_script::Script;
 
 /// A parsed query, without its `boost` and `_name`.
 pub(crate) trait QueryBuilder: Any + Debug + Send + Sync {
@@ -42,6 +43,11 @@ pub(crate) trait QueryBuilder: Any + Debug + Send + Sync {
     /// Returns its body as OpenSearch shows it in the error for a negative boost.
     fn to_json(&self, boost: f32) -> Value {
         super::to_json::object([], boost)
+    }
+
+    /// Returns the scripts that filter or score its matches.
+    fn scripts(&self) -> Vec<&Script> {
+        Vec::new()
     }
 
     /// Returns the documents that it refers to.

@@ -9,6 +9,7 @@
 
 pub(crate) mod automaton;
 mod bool;
+mod can_match;
 mod catalogue;
 pub(crate) mod combined_fields;
 mod common_terms;
@@ -76,6 +77,7 @@ pub(crate) use fuzzy::Fuzziness;
 pub(crate) use glob::Glob;
 pub(crate) use highlight_leaves::{HighlightLeaf, SoughtKind};
 pub(crate) use hybrid::HybridQuery;
+pub use knn::KnnLimit;
 pub(crate) use memory_index::MemoryIndex;
 pub(crate) use nested::{Bits, around, bits_of, without_nested};
 pub(crate) use percolate::Percolations;
@@ -104,6 +106,7 @@ use tandem_common::settings::nearest;
 use tandem_common::{Error, Result, Settings, budget};
 use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::{DerivedFields, FieldType};
+use tandem_script::Script;
 use tantivy::Term;
 use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, Query as IndexQuery, TermQuery, TermSetQuery};
 use tantivy::schema::IndexRecordOption;
@@ -279,7 +282,11 @@ impl Query {
     }
 
     /// Returns the JSON that was given to [`Query::parse`].
+    ///
+    /// # Panics
+    /// It is a query inside another, which keeps no JSON.
     pub fn to_json(&self) -> Value {
+        assert!(self.json.is_some() || self.is_match_all(), "an inner [{}] query keeps no JSON", self.type_name);
         self.json.as_ref().map_or_else(|| serde_json::json!({"match_all": {}}), |json| Value::clone(json))
     }
 
@@ -361,6 +368,19 @@ impl Query {
         let mut lookups = Vec::new();
         self.visit(&mut |query| lookups.extend(query.builder.lookups()));
         lookups
+    }
+
+    /// Returns the scripts of the queries in this tree.
+    pub fn scripts(&self) -> Vec<&Script> {
+        let mut scripts = Vec::new();
+        self.visit(&mut |query| scripts.extend(query.builder.scripts()));
+        scripts
+    }
+
+    /// Whether this tree, with the clauses of its span queries, has a query of one of these types.
+    pub fn contains_any(&self, type_names: &[&str]) -> bool {
+        let spans = self.downcast::<positional::SpanQuery>().into_iter().flat_map(|span| &span.clauses);
+        type_names.contains(&self.type_name) || self.children().into_iter().chain(spans).any(|inner| inner.contains_any(type_names))
     }
 
     /// Builds the tantivy query for one shard.

@@ -18,7 +18,7 @@ const DOCUMENTS_PER_TERM: u64 = 256;
 
 #[derive(Debug)]
 pub(super) struct BitmapQuery {
-    field: String,
+    pub(super) field: String,
     serialized: Vec<u8>,
 }
 

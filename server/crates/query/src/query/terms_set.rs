@@ -99,6 +99,10 @@ impl QueryBuilder for TermsSetQuery {
             [("terms", Some(self.values.clone().into())), ("minimum_should_match_field", self.minimum.clone().map(Value::from))];
         of_field(&self.field, object(fields, boost))
     }
+
+    fn scripts(&self) -> Vec<&Script> {
+        self.script.as_deref().into_iter().collect()
+    }
 }
 
 /// Where the required number of matching terms comes from. As a formula, it gives documents with too few a negative score.

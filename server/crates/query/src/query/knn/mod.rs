@@ -34,6 +34,30 @@ struct KnnQuery {
     expand_nested_docs: bool,
 }
 
+/// The option that limits the hits of a `knn` query.
+#[derive(Clone, Copy, Debug)]
+pub enum KnnLimit {
+    /// `k`
+    K,
+    /// `min_score`
+    MinScore,
+    /// `max_distance`
+    MaxDistance,
+}
+
+impl Query {
+    /// Returns the limit of a `knn` query, and whether it has a filter.
+    pub fn knn(&self) -> Option<(KnnLimit, bool)> {
+        let knn = self.downcast::<KnnQuery>()?;
+        let limit = match (knn.min_score, knn.max_distance) {
+            (Some(_), _) => KnnLimit::MinScore,
+            (_, Some(_)) => KnnLimit::MaxDistance,
+            _ => KnnLimit::K,
+        };
+        Some((limit, knn.filter.is_some()))
+    }
+}
+
 impl QueryBuilder for KnnQuery {
     fn children(&self) -> Vec<&Query> {
         self.filter.iter().map(|(filter, _)| filter).collect()

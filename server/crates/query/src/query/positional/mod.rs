@@ -28,4 +28,4 @@ pub(super) use interval_rules::parse as parse_intervals;
 pub(crate) use query::PositionalQuery;
 pub(super) use span_multi::{all_prefix_terms, indexed_prefix_phrase};
 pub(super) use span_parser::parse as parse_span;
-pub(super) use spans::has_positions;
+pub(super) use spans::{SpanQuery, has_positions};

@@ -17,10 +17,10 @@ use tantivy::Term;
 use tantivy::schema::Field;
 
 #[derive(Debug)]
-pub(super) struct SpanQuery {
+pub(in crate::query) struct SpanQuery {
     pub(super) kind: SpanKind,
     /// Span queries.
-    pub(super) clauses: Vec<Query>,
+    pub(in crate::query) clauses: Vec<Query>,
 }
 
 #[derive(Debug)]

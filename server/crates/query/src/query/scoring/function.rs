@@ -4,6 +4,7 @@ use super::decay::{self, Shape};
 use crate::explain::{Explainer, Explanation};
 use crate::query::QueryContext;
 use crate::scripts::Evaluate;
+use std::any::Any;
 use std::fmt::Debug;
 use tandem_common::json::Node;
 use tandem_common::{Error, Result};
@@ -11,7 +12,7 @@ use tandem_index::searcher::ShardSearcher;
 use tantivy::{Score, SegmentReader};
 
 /// A parsed function.
-pub(super) trait FunctionBuilder: Debug + Send + Sync {
+pub(super) trait FunctionBuilder: Any + Debug + Send + Sync {
     fn build(&self, context: &QueryContext<'_>) -> Result<Box<dyn Function>>;
 }
 

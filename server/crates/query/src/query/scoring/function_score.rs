@@ -5,9 +5,11 @@ use super::function::{self, FunctionBuilder};
 use super::{FormulaQuery, constant_of, label};
 use crate::query::bool::BoolQuery;
 use crate::query::{Built, Common, Query, QueryBuilder, QueryContext, number, parsing_at, text};
+use std::any::Any;
 use std::sync::Arc;
 use tandem_common::json::{Location, Node, NodeValue};
 use tandem_common::{Error, Result};
+use tandem_script::Script;
 use tantivy::Score;
 
 #[derive(Debug)]
@@ -135,5 +137,9 @@ impl QueryBuilder for FunctionScoreQuery {
 
     fn children(&self) -> Vec<&Query> {
         std::iter::once(&self.query).chain(self.entries.iter().filter_map(|entry| entry.filter.as_ref())).collect()
+    }
+
+    fn scripts(&self) -> Vec<&Script> {
+        self.entries.iter().filter_map(|entry| (entry.function.as_deref()? as &dyn Any).downcast_ref::<Script>()).collect()
     }
 }

@@ -38,6 +38,10 @@ impl QueryBuilder for ScriptQuery {
         let test = Test { compiled: ShardScript::compile(context, &self.0, &contexts::FILTER)?, script: self.0.clone() };
         Ok(constant(FormulaQuery::of(context, everything(), Vec::new(), Arc::new(test), Some(1.0))))
     }
+
+    fn scripts(&self) -> Vec<&Script> {
+        vec![&self.0]
+    }
 }
 
 /// A formula that yields 1 if the script returns true, and 0 otherwise.

@@ -51,6 +51,10 @@ impl QueryBuilder for ScriptScoreQuery {
     fn children(&self) -> Vec<&Query> {
         vec![&self.query]
     }
+
+    fn scripts(&self) -> Vec<&Script> {
+        vec![&self.script]
+    }
 }
 
 #[derive(Debug)]
