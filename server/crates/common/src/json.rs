@@ -3,6 +3,7 @@
 mod comments;
 mod output;
 mod reader;
+mod request;
 mod tree;
 mod verbatim;
 
@@ -10,7 +11,8 @@ pub use comments::without_comments;
 pub use output::Output;
 pub use reader::parse_with_breaks;
 pub use reader::{parse as parse_tree, parse_partial};
-pub use tree::{Fields, Location, Node, NodeValue, is_whole, java_double, line_column, location, location_text};
+pub use request::*;
+pub use tree::{Fields, Location, Node, NodeValue, is_whole, java_double, java_parse_double, line_column, location, location_text};
 
 use crate::error::{Error, Result};
 use bytes::Bytes;

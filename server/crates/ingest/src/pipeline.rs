@@ -6,6 +6,7 @@ use super::processors::{self, Change, Field, IngestScript};
 use super::template::Template;
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;
+use tandem_common::json::Options;
 use tandem_common::script::StoredScripts;
 use tandem_common::{Error, Result};
 use tandem_script::{Script, contexts};
@@ -128,7 +129,7 @@ fn compile_processor(kind: &str, options: &Value, scripts: Option<&StoredScripts
 }
 
 fn condition(config: &mut Config<'_>) -> Result<Option<IngestScript>> {
-    let script = match config.optional("if") {
+    let script = match config.get("if") {
         None => return Ok(None),
         Some(script @ (Value::String(_) | Value::Object(_))) => Script::from_json(script)?,
         Some(other) => {

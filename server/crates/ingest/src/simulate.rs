@@ -1,15 +1,15 @@
 //! Runs a pipeline on the documents of a request, without indexing them.
 
+use serde_json::{Map, Value, json};
+use std::sync::Arc;
+use tandem_common::json::{self, Options, Node};
 use super::config::{Config, plain_text};
 use super::document::METADATA;
 use super::execution::compiled;
 use super::pipeline::{Pipeline, Processor};
 use super::{Document, Execution, IngestService, Metadata, Verdict};
-use serde_json::{Map, Value, json};
-use std::sync::Arc;
 use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::env::clock;
-use tandem_common::json::{self, Node};
 use tandem_common::{Error, Result};
 use tandem_state::ClusterState;
 
@@ -117,7 +117,7 @@ pub fn run(service: &IngestService, state: &ClusterState, request: &SimulateRequ
     let deadline = clock::now() + DEFAULT_TIMEOUT;
     let mut execution = Execution::new(service, state);
     execution.is_simulated = true;
-    let mut config = Config::new(request.body.as_object().ok_or_else(|| Error::parse("the request body must be an object"))?, None);
+    let config = Config::new(request.body.as_object().ok_or_else(|| Error::parse("the request body must be an object"))?, None);
     let pipeline = match &request.id {
         Some(id) => {
             let entry = execution.entry(id).ok_or_else(|| Error::illegal_argument(format!("pipeline [{id}] does not exist")))?;
@@ -164,7 +164,7 @@ pub fn run(service: &IngestService, state: &ClusterState, request: &SimulateRequ
 
 fn read_document(doc: &Value, state: &ClusterState) -> Result<Document> {
     let options = doc.as_object().ok_or_else(|| Error::illegal_argument("malformed [docs] section, should include an inner object"))?;
-    let mut config = Config::new(options, None);
+    let config = Config::new(options, None);
     config.map("_source")?;
     let source = json::to_bytes(config.required("_source")?)?;
     let text = |key: &str| match &doc[key] {

@@ -21,7 +21,6 @@ mod filter;
 mod fusion;
 mod highlight;
 mod matches;
-mod object_field;
 pub mod query;
 pub mod query_phase;
 pub mod reduce;

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::fmt;
-use tandem_common::json::{self, Location, Node};
+use tandem_common::json::{self, Node};
 use tandem_common::script::StoredScripts;
 use tandem_common::{Error, Result};
 
@@ -48,9 +48,7 @@ impl Script {
         if let Some(source) = node.as_str() {
             return Ok(Script::inline(source));
         }
-        if !node.is_object() {
-            return Err(malformed(node.place, &format!("Expected START_OBJECT but was: {}", node.kind_name()), None));
-        }
+        json::expect_object("script", node)?;
         let mut script = Script::default();
         for field in node.fields() {
             let (key, value) = field?;
@@ -72,7 +70,7 @@ impl Script {
         match (key, value.to_value()?) {
             ("source" | "inline" | "id" | "stored", _) if self.source.is_some() || self.id.is_some() => {
                 let cause = Error::illegal_argument("must only use one of [source, id] when specifying a script");
-                return Err(malformed(value.place, &format!("failed to parse field [{key}]"), Some(cause)));
+                return Err(json::failed_at("script", key, value.place, cause));
             }
             ("source" | "inline", Value::String(source)) => self.source = Some(source),
             ("source" | "inline", template @ Value::Object(_)) => {
@@ -83,10 +81,8 @@ impl Script {
             ("lang", Value::String(lang)) => self.lang = Some(lang),
             ("params", Value::Object(params)) => self.params = params,
             ("options", Value::Object(options)) => self.options.extend(options.into_iter().map(|(key, value)| (key, java_text(&value)))),
-            ("source" | "inline" | "id" | "stored" | "lang" | "params" | "options", _) => {
-                return Err(malformed(value.place, &format!("{key} doesn't support values of type: {}", value.kind_name()), None));
-            }
-            _ => return Err(malformed(value.key_place, &format!("unknown field [{key}]"), None)),
+            ("source" | "inline" | "id" | "stored" | "lang" | "params" | "options", _) => return Err(json::wrong_kind("script", key, value)),
+            _ => return Err(json::unknown_field("script", key, value, &[])),
         }
         Ok(())
     }
@@ -168,8 +164,4 @@ impl fmt::Display for Script {
 
 fn java_text(value: &Value) -> String {
     super::Value::from_json_unordered(value).to_text().unwrap_or_default()
-}
-
-fn malformed((line, column): Location, what: &str, cause: Option<Error>) -> Error {
-    Error::XContentParse { reason: format!("[{line}:{column}] [script] {what}"), cause: cause.map(Box::new) }
 }

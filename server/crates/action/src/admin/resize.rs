@@ -3,7 +3,7 @@
 use super::block;
 use crate::Services;
 use crate::admin::create_index::{self, CreateIndexResponse, NewIndex};
-use crate::streams::rollover_body::{object_fields, unknown_field, wrong_type};
+use crate::streams::rollover_body::{object_fields, wrong_type};
 use crate::streams::stats;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -62,7 +62,7 @@ pub fn read_body(body: &[u8]) -> Result<Value> {
             ("settings" | "aliases", node) if node.is_object() => {}
             ("max_shard_size", node) if node.as_str().is_some() => {}
             ("settings" | "aliases" | "max_shard_size", _) => return Err(wrong_type(parser, field)),
-            _ => return Err(unknown_field(parser, field)),
+            (name, node) => return Err(json::unknown_field(parser, name, node, &[])),
         }
     }
     root.to_value()

@@ -26,7 +26,7 @@ pub fn component(body: &[u8]) -> Result<ComponentTemplate> {
             "template" => template = Some(within(parser, name, node, parts(node))?),
             "version" => version = Some(within(parser, name, node, whole(node))?),
             "_meta" => meta = object(node)?,
-            unknown => return Err(unknown_field(parser, unknown, node)),
+            unknown => return Err(json::unknown_field(parser, unknown, node, &[])),
         }
         Ok(())
     })?;
@@ -51,7 +51,7 @@ pub fn composable(body: &[u8]) -> Result<IndexTemplate> {
             "_meta" => read.meta = object(node)?,
             "context" => return Err(Error::named("invalid_index_template_exception", 400, NO_CONTEXTS)),
             "data_stream" => read.data_stream = Some(data_stream(node)?),
-            unknown => return Err(unknown_field(parser, unknown, node)),
+            unknown => return Err(json::unknown_field(parser, unknown, node, &[])),
         }
         Ok(())
     })?;
@@ -68,24 +68,17 @@ pub fn composable(body: &[u8]) -> Result<IndexTemplate> {
 
 /// Parses the `data_stream` section. As in OpenSearch, unknown keys are ignored.
 fn data_stream(node: &Node<'_>) -> Result<DataStreamTemplate> {
-    let failed = |(line, column): Location, what: &str, cause: Option<Error>| Error::XContentParse {
-        reason: format!("[{line}:{column}] {what}"),
-        cause: cause.map(Box::new),
-    };
     if !node.is_object() {
-        return Err(failed(
-            node.place,
-            &format!("[index_template] data_stream doesn't support values of type: {}", node.token_name()),
-            None,
-        ));
+        let what = format!("data_stream doesn't support values of type: {}", node.token_name());
+        return Err(json::located("index_template", node.place, &what, None));
     }
     let Some(field) = node.get("timestamp_field") else { return Ok(DataStreamTemplate { timestamp_field: TIMESTAMP_FIELD.to_owned() }) };
     if let Some(name) = field.get("name").and_then(Node::as_str).filter(|name| !name.is_empty()) {
         return Ok(DataStreamTemplate { timestamp_field: name.to_owned() });
     }
     let missing = Error::illegal_argument("Required [name]");
-    let cause = failed(field.close, "[data_stream_template] failed to parse field [timestamp_field]", Some(missing));
-    Err(failed(field.close, "[index_template] failed to parse field [data_stream]", Some(cause)))
+    let cause = json::failed_at("data_stream_template", "timestamp_field", field.close, missing);
+    Err(json::failed_at("index_template", "data_stream", field.close, cause))
 }
 
 /// Parses the body of a legacy template. `order` is the default if the body has none.
@@ -150,7 +143,7 @@ fn parts(node: &Node<'_>) -> Result<TemplateParts> {
                 parts.mappings = Some(inner.unwrap_or(mappings)).filter(Value::is_object);
             }
             "aliases" => parts.aliases = Some(named_aliases(&node.to_value()?)?),
-            unknown => return Err(unknown_field("template", unknown, node)),
+            unknown => return Err(json::unknown_field("template", unknown, node, &[])),
         }
         Ok(())
     })?;
@@ -176,24 +169,16 @@ fn for_each_field(node: &Node<'_>, mut read: impl FnMut(&str, &Node<'_>) -> Resu
     Ok(())
 }
 
-fn unknown_field(parser: Parser, name: &str, node: &Node<'_>) -> Error {
-    let (line, column) = node.key_place;
-    Error::XContentParse { reason: format!("[{line}:{column}] [{parser}] unknown field [{name}]"), cause: None }
-}
-
 /// Wraps a parse error in a "failed to parse field" error. Validation errors pass through unchanged.
 fn within<T>(parser: Parser, name: &str, node: &Node<'_>, read: Result<T>) -> Result<T> {
     read.map_err(|error| match error {
         error @ (Error::XContentParse { .. } | Error::NumberFormat { .. }) => {
-            let (line, column): Location = match &error {
+            let place = match &error {
                 Error::XContentParse { .. } => unknown_field_location(node),
                 _ => node.place,
             };
             let cause = if let Error::NumberFormat { .. } = error { Error::illegal_argument(error.to_string()) } else { error };
-            Error::XContentParse {
-                reason: format!("[{line}:{column}] [{parser}] failed to parse field [{name}]"),
-                cause: Some(Box::new(cause)),
-            }
+            json::failed_exactly_at(parser, name, place, cause)
         }
         other => other,
     })

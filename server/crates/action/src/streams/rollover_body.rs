@@ -3,7 +3,7 @@
 use super::stats::Contents;
 use serde_json::{Map, Value};
 use std::time::Duration;
-use tandem_common::json::{self, Node};
+use tandem_common::json::{self, Node, failed_exactly_at, located, unknown_field};
 use tandem_common::{Error, Result, units};
 
 /// A limit at which an index is rolled over.
@@ -73,10 +73,10 @@ pub fn read_rollover(body: &[u8]) -> Result<Value> {
             ("conditions", node) => check_conditions(node)?,
             ("mappings", node) if node.get("_doc").is_some() => {
                 let cause = Error::illegal_argument("The mapping definition cannot be nested under a type");
-                return Err(failed_field("rollover", "mappings", node.close, cause));
+                return Err(failed_exactly_at("rollover", "mappings", node.close, cause));
             }
             ("settings" | "mappings" | "aliases", _) => {}
-            _ => return Err(unknown_field("rollover", field)),
+            (name, node) => return Err(unknown_field("rollover", name, node, &[])),
         }
     }
     root.to_value()
@@ -86,10 +86,10 @@ fn check_conditions(conditions: &Node<'_>) -> Result<()> {
     for (name, node) in object_fields("conditions", conditions)? {
         let cause = match Condition::parse(name, &node.to_value()?) {
             Some(Ok(_)) => continue,
-            Some(Err(error)) => failed_field("conditions", name, node.place, error),
-            None => unknown_field("conditions", (name, node)),
+            Some(Err(error)) => failed_exactly_at("conditions", name, node.place, error),
+            None => unknown_field("conditions", name, node, &[]),
         };
-        return Err(failed_field("rollover", "conditions", node.place, cause));
+        return Err(failed_exactly_at("rollover", "conditions", node.place, cause));
     }
     Ok(())
 }
@@ -97,27 +97,15 @@ fn check_conditions(conditions: &Node<'_>) -> Result<()> {
 /// A key and its value.
 type Field<'a> = (&'a str, &'a Node<'a>);
 
-fn located(place: json::Location, parser: &str, text: &str, cause: Option<Error>) -> Error {
-    Error::XContentParse { reason: format!("[{}:{}] [{parser}] {text}", place.0, place.1), cause: cause.map(Box::new) }
-}
-
 pub(crate) fn object_fields<'a>(parser: &str, node: &'a Node<'a>) -> Result<Vec<Field<'a>>> {
     if !node.is_object() {
-        return Err(located(node.place, parser, &format!("Expected START_OBJECT but was: {}", node.token_name()), None));
+        return Err(located(parser, node.place, &format!("Expected START_OBJECT but was: {}", node.token_name()), None));
     }
     node.fields().collect()
 }
 
-pub(crate) fn unknown_field(parser: &str, (name, node): Field<'_>) -> Error {
-    located(node.key_place, parser, &format!("unknown field [{name}]"), None)
-}
-
 pub(crate) fn wrong_type(parser: &str, (name, node): Field<'_>) -> Error {
-    located(node.place, parser, &format!("{name} doesn't support values of type: {}", node.token_name()), None)
-}
-
-fn failed_field(parser: &str, name: &str, place: json::Location, cause: Error) -> Error {
-    located(place, parser, &format!("failed to parse field [{name}]"), Some(cause))
+    located(parser, node.place, &format!("{name} doesn't support values of type: {}", node.token_name()), None)
 }
 
 #[cfg(test)]

@@ -297,6 +297,37 @@ pub fn java_double(value: f64) -> String {
     }
 }
 
+/// Parses a text as `Double.parseDouble` does, which accepts surrounding whitespace, `5f`, `1d`, `0x1p3`, `NaN` and `Infinity`.
+pub fn java_parse_double(text: &str) -> Option<f64> {
+    let text = text.trim_matches(|letter: char| letter <= ' ');
+    let (sign, digits) = match text.as_bytes().first() {
+        Some(b'-') => (-1.0, text.get(1..)?),
+        Some(b'+') => (1.0, text.get(1..)?),
+        _ => (1.0, text),
+    };
+    match digits {
+        "NaN" => return Some(f64::NAN),
+        "Infinity" => return Some(sign * f64::INFINITY),
+        _ => {}
+    }
+    if let Some(hex) = digits.strip_prefix("0x").or_else(|| digits.strip_prefix("0X")) {
+        let (mantissa, exponent) = hex.split_once(['p', 'P'])?;
+        let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
+        let mut value = 0.0;
+        for digit in whole.chars().chain(fraction.chars()) {
+            value = value * 16.0 + f64::from(digit.to_digit(16)?);
+        }
+        let shift = exponent.parse::<i32>().ok()?.checked_sub(4 * i32::try_from(fraction.len()).ok()?)?;
+        return (!mantissa.is_empty()).then_some(sign * value * f64::from(shift).exp2());
+    }
+    let digits = digits.strip_suffix(['f', 'F', 'd', 'D']).unwrap_or(digits);
+    // Rust accepts spellings that Java rejects, such as `inf`.
+    if !digits.bytes().next().is_some_and(|byte| byte.is_ascii_digit() || byte == b'.') {
+        return None;
+    }
+    digits.parse::<f64>().ok().map(|value| sign * value)
+}
+
 /// Formats the location of a byte offset as Jackson does.
 pub fn location(source: &[u8], at: usize) -> String {
     let (line, column) = line_column(source, at);

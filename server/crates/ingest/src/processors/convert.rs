@@ -3,6 +3,7 @@
 use super::{Change, Field, because, change, fail};
 use crate::config::Config;
 use std::net::IpAddr;
+use tandem_common::json::Options;
 use tandem_common::{Error, Result, json};
 use tandem_script::Value;
 

@@ -2,6 +2,7 @@
 
 use super::{Change, Field, change, fail};
 use crate::config::Config;
+use tandem_common::json::Options;
 use tandem_common::Result;
 use tandem_script::Value;
 
@@ -16,7 +17,7 @@ pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
     let quote = character(config, "quote", "\"", "quote has to be single character like \" or '")?;
     let separator = character(config, "separator", ",", "separator has to be single character like , or ;")?;
     let dialect = Dialect { separator, quote, trims: config.flag("trim")? };
-    let (empty, targets) = (config.optional("empty_value").cloned(), config.texts("target_fields")?);
+    let (empty, targets) = (config.get("empty_value").cloned(), config.texts("target_fields")?);
     if targets.is_empty() {
         return Err(config.refuse("target_fields", "target fields list can't be empty"));
     }

@@ -7,6 +7,7 @@ use crate::template::Template;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use std::borrow::Cow;
+use tandem_common::json::Options;
 use tandem_common::env::clock;
 use tandem_common::locale::Locale;
 use tandem_common::{Error, Result};

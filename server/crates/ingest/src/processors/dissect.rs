@@ -3,6 +3,7 @@
 use super::{Change, Field, change};
 use crate::config::Config;
 use indexmap::IndexMap;
+use tandem_common::json::Options;
 use tandem_common::{Error, Result};
 
 /// The maximum number of keys in a pattern.

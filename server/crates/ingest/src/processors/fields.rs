@@ -5,6 +5,7 @@ use crate::Document;
 use crate::config::Config;
 use crate::document::{Duplicates, METADATA, cannot_cast};
 use crate::template::{Template, ValueTemplate};
+use tandem_common::json::Options;
 use tandem_common::{Error, Result, pattern};
 
 const NO_PATH: &str = "field path cannot be null nor empty";

@@ -6,6 +6,7 @@ use crate::document::METADATA;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use md5::{Digest as _, Md5};
 use std::collections::{BTreeMap, BTreeSet};
+use tandem_common::json::Options;
 use tandem_common::Result;
 
 pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {

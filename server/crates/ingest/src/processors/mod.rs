@@ -24,6 +24,7 @@ use super::Document;
 use super::config::Config;
 use super::document::{STRING, cannot_cast};
 use serde_json::json;
+use tandem_common::json::Options;
 use tandem_common::{Error, Result};
 use tandem_script::Value;
 

@@ -4,6 +4,7 @@ use super::{Change, Field, change, fail};
 use crate::config::Config;
 use crate::document::{STRING, cannot_cast, class_of};
 use tandem_analysis::strip_html;
+use tandem_common::json::Options;
 use tandem_common::{Error, Result, units};
 use tandem_script::Value;
 

@@ -9,6 +9,7 @@ use super::metric::Metric;
 use super::service::Entry;
 use serde_json::{Map, Value, json};
 use std::sync::Arc;
+use tandem_common::json::Options;
 use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::env::clock;
 use tandem_common::script::StoredScripts;

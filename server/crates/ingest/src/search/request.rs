@@ -4,6 +4,7 @@ use super::{Catalogue, Shared, Step, original_size};
 use crate::config::{Config, plain_text};
 use crate::processors::IngestScript;
 use serde_json::{Map, Value as Json, json};
+use tandem_common::json::Options;
 use tandem_common::{Error, Result};
 use tandem_query::{Query, SearchSource, TrackTotalHits};
 use tandem_script::{NoDocument, Script, Value, contexts};
@@ -11,7 +12,7 @@ use tandem_script::{NoDocument, Script, Value, contexts};
 pub(super) const CATALOGUE: &Catalogue<SearchSource> = &[("filter_query", filter_query), ("oversample", oversample), ("script", script)];
 
 fn filter_query(config: &mut Config<'_>) -> Result<Step<SearchSource>> {
-    let filter = config.optional("query").cloned();
+    let filter = config.get("query").cloned();
     let filter = filter.ok_or_else(|| Error::illegal_argument("Did not specify the query property in processor of type filter_query"))?;
     Query::parse(&filter)?;
     Ok(Box::new(move |source: &mut SearchSource, _: &mut Shared| {

@@ -4,6 +4,7 @@ use super::{Catalogue, Hits, Shared, Step, original_size};
 use crate::config::Config;
 use serde_json::value::RawValue;
 use std::collections::BTreeSet;
+use tandem_common::json::Options;
 use tandem_common::{Error, Result, json};
 use tandem_query::Hit;
 use tandem_script::Value;
@@ -78,10 +79,10 @@ fn rename_field(config: &mut Config<'_>) -> Result<Step<Hits>> {
 
 /// `rerank` with `by_field`: a number in the source becomes the score.
 fn rerank(config: &mut Config<'_>) -> Result<Step<Hits>> {
-    if config.optional("ml_opensearch").is_some() {
+    if config.get("ml_opensearch").is_some() {
         return Err(config.refuse("ml_opensearch", "is not supported: there are no machine learning models"));
     }
-    config.optional("context");
+    config.get("context");
     let options = config.map("by_field")?;
     let mut config = Config::new(config.present("by_field", options)?, None);
     let (field, removes_field) = (config.text("target_field")?, config.flag("remove_target_field")?);

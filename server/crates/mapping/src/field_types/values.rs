@@ -4,6 +4,7 @@ use super::super::FieldValue;
 use super::{DateFormat, FieldType, Rounding};
 use std::borrow::Cow;
 use tandem_common::error::{Error, Result};
+pub(crate) use tandem_common::json::java_parse_double;
 use tandem_common::json::{Node, NodeValue, is_whole, java_double, line_column, location};
 
 /// A parsed number, as its column stores it.
@@ -150,37 +151,6 @@ fn whole_of(value: f64) -> Option<i64> {
 fn plain_decimal(text: &str) -> Option<f64> {
     let plain = text.bytes().all(|byte| byte.is_ascii_digit() || matches!(byte, b'.' | b'e' | b'E' | b'+' | b'-'));
     if plain { text.parse().ok() } else { None }
-}
-
-/// Parses a text as `Double.parseDouble` does, which accepts surrounding whitespace, `5f`, `1d`, `0x1p3`, `NaN` and `Infinity`.
-pub(crate) fn java_parse_double(text: &str) -> Option<f64> {
-    let text = text.trim_matches(|letter: char| letter <= ' ');
-    let (sign, digits) = match text.as_bytes().first() {
-        Some(b'-') => (-1.0, text.get(1..)?),
-        Some(b'+') => (1.0, text.get(1..)?),
-        _ => (1.0, text),
-    };
-    match digits {
-        "NaN" => return Some(f64::NAN),
-        "Infinity" => return Some(sign * f64::INFINITY),
-        _ => {}
-    }
-    if let Some(hex) = digits.strip_prefix("0x").or_else(|| digits.strip_prefix("0X")) {
-        let (mantissa, exponent) = hex.split_once(['p', 'P'])?;
-        let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
-        let mut value = 0.0;
-        for digit in whole.chars().chain(fraction.chars()) {
-            value = value * 16.0 + f64::from(digit.to_digit(16)?);
-        }
-        let shift = exponent.parse::<i32>().ok()?.checked_sub(4 * i32::try_from(fraction.len()).ok()?)?;
-        return (!mantissa.is_empty()).then_some(sign * value * f64::from(shift).exp2());
-    }
-    let digits = digits.strip_suffix(['f', 'F', 'd', 'D']).unwrap_or(digits);
-    // Rust accepts spellings that Java rejects, such as `inf`.
-    if !digits.bytes().next().is_some_and(|byte| byte.is_ascii_digit() || byte == b'.') {
-        return None;
-    }
-    digits.parse::<f64>().ok().map(|value| sign * value)
 }
 
 fn finite(value: f64, field_type: FieldType) -> Result<Number> {

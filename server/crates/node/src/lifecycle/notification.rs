@@ -3,6 +3,7 @@
 use super::policy::Fields;
 use serde_json::{Value, json};
 use tandem_action::notifications::{Message, Recipient, Webhook};
+use tandem_common::json::Options;
 use tandem_common::{Error, Result};
 use tandem_script::mustache::{self, Template};
 use tandem_state::IndexMetadata;
@@ -52,8 +53,8 @@ pub(super) fn template(fields: Fields<'_>, key: &str) -> Result<Option<Template>
         return Template::compile(source).map(Some);
     }
     let script = Fields::of(script, key, &["source", "lang", "options", "params"])?;
-    if script.text("lang")?.is_some_and(|lang| lang != mustache::LANG) {
+    if script.optional_text("lang")?.is_some_and(|lang| lang != mustache::LANG) {
         return Err(Error::illegal_argument(format!("[{key}] must be a mustache script")));
     }
-    Template::compile(&script.required("source", Fields::text)?).map(Some)
+    Template::compile(&script.text("source")?).map(Some)
 }

@@ -1,7 +1,7 @@
 //! Geohash cells and map tiles: the grids that `geo_point` values are counted in.
 
 use std::f64::consts::PI;
-use tandem_common::json::{Node, NodeValue};
+use tandem_common::json::{long_of, Node, NodeValue};
 use tandem_common::{Error, Result};
 use tandem_mapping::distance::meters;
 use tandem_mapping::field_types::GeoPoint;
@@ -142,7 +142,7 @@ impl Cells {
 /// Parses an integer, which may be a string. Fractions of numbers are truncated.
 fn whole(node: &Node<'_>) -> Result<Option<i64>> {
     match &node.value {
-        NodeValue::Number(_) => super::params::long_of(node).map(Some),
+        NodeValue::Number(_) => long_of(node).map(Some),
         NodeValue::Text(text) => Ok(text.parse::<i32>().ok().map(i64::from)),
         _ => Err(Error::illegal_argument("[precision] must be a number")),
     }

@@ -17,12 +17,10 @@ mod combinations;
 mod duplicate_text;
 mod filter;
 mod format;
-pub(crate) mod hashes;
 mod keys;
 mod memory;
 mod metrics;
 mod order;
-mod params;
 mod partial;
 mod pipeline;
 mod presence;
@@ -45,7 +43,6 @@ pub use tree::Aggregations;
 pub use wire::{from_wire, to_wire};
 
 pub(crate) use collector::Aggregating;
-pub(crate) use hashes::{mix64, murmur3_32};
 
 #[cfg(test)]
 mod merge_tests;

@@ -21,8 +21,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::cmp::Ordering;
 use std::net::Ipv6Addr;
-use tandem_common::json::{Location, Node, NodeValue, java_double};
-use tandem_common::settings::nearest;
+use tandem_common::json::{failed_exactly_at, located, unknown_field, wrong_kind, Location, Node, NodeValue, java_double};
 use tandem_common::{Error, Result};
 use tandem_mapping::field_types::print_ip;
 use tandem_mapping::{FieldType, Mapping};
@@ -172,22 +171,18 @@ impl SortSpec {
             "_script" if options.is_object() => return ScriptSort::read(options),
             _ => {}
         }
-        let refused = |(line, column): Location, what: String, cause: Option<Error>| Error::XContentParse {
-            reason: format!("[{line}:{column}] [{parser}] {what}"),
-            cause: cause.map(Box::new),
-        };
         if let Some(order) = options.as_str() {
             spec.order = parse_order(order)?;
             return Ok(spec);
         }
         if !options.is_object() {
             // OpenSearch's parser has already advanced to the closing token of the sort.
-            return Err(refused(options.after(), "Expected START_OBJECT but was: END_OBJECT".to_owned(), None));
+            return Err(located(parser, options.after(), "Expected START_OBJECT but was: END_OBJECT", None));
         }
         for field in options.fields() {
             let (key, node) = field?;
             let value = node.to_value()?;
-            let failed = |cause: Error| refused(node.place, format!("failed to parse field [{key}]"), Some(cause));
+            let failed = |cause: Error| failed_exactly_at(parser, key, node.place, cause);
             match key {
                 "missing" => {
                     spec.missing = match value.as_str() {
@@ -198,21 +193,16 @@ impl SortSpec {
                 }
                 "unmapped_type" => spec.unmapped_type = Some(text_of(&value)),
                 "numeric_type" => spec.numeric_type = Some(NumericType::parse(&text_of(&value)).map_err(failed)?),
-                "nested" if !node.is_object() => {
-                    return Err(refused(node.place, format!("nested doesn't support values of type: {}", node.kind_name()), None));
-                }
+                "nested" if !node.is_object() => return Err(wrong_kind(parser, key, node)),
                 "nested" => {
                     let mut failed_at = node.place;
                     spec.nested = NestedSort::read(node, &mut failed_at).map_err(|cause| {
                         let place = if let Error::Parsing { position: Some(place), .. } = &cause { *place } else { failed_at };
-                        refused(place, format!("failed to parse field [{key}]"), Some(cause))
+                        failed_exactly_at(parser, key, place, cause)
                     })?;
                 }
                 _ if spec.take_shared(key, node).map_err(failed)? => {}
-                _ => {
-                    let hint = nearest(OPTIONS, key).map(|near| format!(" did you mean [{near}]?")).unwrap_or_default();
-                    return Err(refused(node.key_place, format!("unknown field [{key}]{hint}"), None));
-                }
+                _ => return Err(unknown_field(parser, key, node, &OPTIONS)),
             }
         }
         Ok(spec)

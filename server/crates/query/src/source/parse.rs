@@ -185,11 +185,7 @@ fn parse_fields(key: &str, node: &Node<'_>) -> Result<Vec<(String, Option<String
             match key {
                 "field" => name = Some(text_of(&value.to_value()?)),
                 "format" => format = Some(string(value)?).filter(|_| !value.is_null()),
-                _ => {
-                    let (line, column) = value.key_place;
-                    let reason = format!("[{line}:{column}] [docvalues_field] unknown field [{key}]");
-                    return Err(Error::XContentParse { reason, cause: None });
-                }
+                _ => return Err(unknown_field("docvalues_field", key, value, &[])),
             }
         }
         name.map(|name| (name, format)).ok_or_else(|| Error::illegal_argument("Required [field]"))
@@ -220,13 +216,7 @@ fn parse_indices_boost(node: &Node<'_>) -> Result<Vec<(String, f32)>> {
 
 /// Calls `take` with each field of the object `name`, which may have only the `known` keys. Errors name the field.
 pub(super) fn read_object(name: &str, node: &Node<'_>, known: &[&str], take: &mut dyn FnMut(&str, &Node<'_>) -> Result<()>) -> Result<()> {
-    if !node.is_object() {
-        let ((line, column), kind) = (node.place, node.kind_name());
-        return Err(Error::XContentParse {
-            reason: format!("[{line}:{column}] [{name}] Expected START_OBJECT but was: {kind}"),
-            cause: None,
-        });
-    }
+    json::expect_object(name, node)?;
     for field in node.fields() {
         let (key, value) = field?;
         if !known.contains(&key) {

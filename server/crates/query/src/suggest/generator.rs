@@ -1,12 +1,11 @@
 //! `direct_generator`: proposes the terms that may replace one term of a phrase.
 
+use std::sync::Arc;
 use super::analyzer;
 use super::request::{SIZE_DEFAULT, SIZE_MAX, at_least};
 use super::spelling::{Dictionary, Mode, SpellingOptions};
-use crate::object_field::ObjectField;
-use std::sync::Arc;
+use tandem_common::json::{ObjectField, Node};
 use tandem_analysis::Analyzer;
-use tandem_common::json::Node;
 use tandem_common::{Error, Result};
 use tandem_index::searcher::ShardSearcher;
 

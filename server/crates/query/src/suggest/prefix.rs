@@ -1,14 +1,13 @@
 //! Matches the start of a completion key against an exact prefix, a fuzzy prefix or a regular expression.
 
-use super::weights::prefix_end;
-use crate::object_field::ObjectField;
-use crate::query::Fuzziness;
-use crate::query::automaton::TermAutomaton;
 use std::ops::Range;
-use tandem_common::Result;
-use tandem_common::json::Node;
 use tantivy::termdict::TermDictionary;
 use tantivy_fst::Automaton as _;
+use super::weights::prefix_end;
+use tandem_common::json::{ObjectField, Node};
+use crate::query::Fuzziness;
+use crate::query::automaton::TermAutomaton;
+use tandem_common::Result;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct FuzzyOptions {

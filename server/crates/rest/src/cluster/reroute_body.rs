@@ -1,6 +1,6 @@
 //! Parses the request bodies of `_cluster/reroute` and `_cluster/allocation/explain`, with OpenSearch's error messages.
 
-use tandem_common::json::{Node, NodeValue, parse_tree};
+use tandem_common::json::{Node, NodeValue, ObjectField, failed_exactly_at, parse_tree};
 use tandem_common::{Error, Result};
 use tandem_state::allocation::explain::CopySelector;
 use tandem_state::command::RerouteCommand;
@@ -8,29 +8,18 @@ use tandem_state::command::RerouteCommand;
 const REROUTE: &str = "cluster_reroute";
 const EXPLAIN: &str = "cluster/allocation/explain";
 
-fn parse_error((line, column): (u32, u32), parser: &str, what: &str, cause: Option<Error>) -> Error {
-    Error::XContentParse { reason: format!("[{line}:{column}] [{parser}] {what}"), cause: cause.map(Box::new) }
-}
-
-fn fields<'a, 'b>(node: &'b Node<'a>, parser: &str) -> Result<impl Iterator<Item = (&'b str, &'b Node<'a>)>> {
-    match &node.value {
-        NodeValue::Object(fields) => Ok(fields.iter().map(|(name, value)| (&**name, value))),
-        _ => Err(parse_error(node.place, parser, &format!("Expected START_OBJECT but was: {}", node.kind_name()), None)),
-    }
-}
-
 /// Parses an allocation explain body, which selects the shard copy to explain. `{}` selects none.
 pub(crate) fn meant(body: &[u8]) -> Result<Option<CopySelector>> {
     let (mut index, mut shard, mut primary, mut current_node) = (None, None, None, None);
     let tree = parse_tree(body)?;
-    for (name, node) in fields(&tree, EXPLAIN)? {
-        let wrong = || parse_error(node.place, EXPLAIN, &format!("{name} doesn't support values of type: {}", node.kind_name()), None);
-        match name {
+    for field in ObjectField::all(EXPLAIN, &tree)? {
+        let (node, wrong) = (field.node, || field.wrong_kind());
+        match field.key {
             "index" => index = Some(text(node).ok_or_else(wrong)?),
             "shard" => shard = Some(number(node).ok_or_else(wrong)?),
             "primary" => primary = Some(flag(node).ok_or_else(wrong)?),
             "current_node" => current_node = Some(text(node).ok_or_else(wrong)?),
-            unknown => return Err(parse_error(node.key_place, EXPLAIN, &format!("unknown field [{unknown}]"), None)),
+            _ => return Err(field.unknown()),
         }
     }
     match (index, shard, primary) {
@@ -48,10 +37,11 @@ pub(crate) fn meant(body: &[u8]) -> Result<Option<CopySelector>> {
 pub(crate) fn commands(body: &[u8]) -> Result<Vec<RerouteCommand>> {
     let mut commands = Vec::new();
     let tree = parse_tree(body)?;
-    for (name, node) in fields(&tree, REROUTE)? {
-        if name != "commands" {
-            return Err(parse_error(node.key_place, REROUTE, &format!("unknown field [{name}]"), None));
+    for field in ObjectField::all(REROUTE, &tree)? {
+        if field.key != "commands" {
+            return Err(field.unknown());
         }
+        let node = field.node;
         match &node.value {
             NodeValue::Array(items) => {
                 for item in items {
@@ -62,17 +52,14 @@ pub(crate) fn commands(body: &[u8]) -> Result<Vec<RerouteCommand>> {
                 let reason = "expected either field name [commands], or start array, got [START_OBJECT] instead".to_owned();
                 return Err(in_commands(node.place, Error::parse(reason)));
             }
-            _ => {
-                let what = format!("commands doesn't support values of type: {}", node.kind_name());
-                return Err(parse_error(node.place, REROUTE, &what, None));
-            }
+            _ => return Err(field.wrong_kind()),
         }
     }
     Ok(commands)
 }
 
 fn in_commands(place: (u32, u32), cause: Error) -> Error {
-    parse_error(place, REROUTE, "failed to parse field [commands]", Some(cause))
+    failed_exactly_at(REROUTE, "commands", place, cause)
 }
 
 fn command(item: &Node<'_>) -> Result<RerouteCommand> {

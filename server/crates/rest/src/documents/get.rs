@@ -152,11 +152,11 @@ fn shown(one: &Result<GetResponse>, index: &str, id: &str) -> Result<Box<RawValu
     written.map_err(|error| Error::internal(format!("an answer cannot be written as JSON: {error}")))
 }
 
-fn multi_get_requests(call: &Call, body: &[Field]) -> Result<Vec<GetRequest>> {
+fn multi_get_requests(call: &Call, body: &[Field<'_>]) -> Result<Vec<GetRequest>> {
     let mut requests = Vec::new();
     let mut reasons = Vec::new();
     for field in body {
-        let misplaced = |reason: String| Error::Parsing { reason, position: Some(field.value_at), cause: None };
+        let misplaced = |reason: String| Error::Parsing { reason, position: Some(field.node.place), cause: None };
         let token = token_name(&field.value);
         let items = match (field.name.as_str(), &field.value) {
             ("docs" | "ids", Value::Array(items)) => items,

@@ -7,8 +7,7 @@ use tandem_action::read::search::SearchRequest;
 use tandem_action::reindex::{ByScrollRequest, Destination, Operation, Remote, Routing};
 use tandem_action::write::versioning::VersionType;
 use tandem_common::env::clock;
-use tandem_common::json::{self, Location, Node};
-use tandem_common::settings::nearest;
+use tandem_common::json::{self, Node, ObjectField};
 use tandem_common::{Error, Result, units};
 use tandem_mapping::field_types::date_math_names;
 use tandem_query::SearchSource;
@@ -42,23 +41,15 @@ pub(super) fn reindex(body: &[u8]) -> Result<ByScrollRequest> {
 
 /// Reads an object with the errors of OpenSearch's object parser.
 fn read_object(name: &str, node: &Node<'_>, keys: &Keys, take: &mut dyn FnMut(&str, &Node<'_>) -> Result<()>) -> Result<()> {
-    let at = |(line, column): Location, what: String, cause: Option<Error>| Error::XContentParse {
-        reason: format!("[{line}:{column}] [{name}] {what}"),
-        cause: cause.map(Box::new),
-    };
-    if !node.is_object() {
-        return Err(at(node.place, format!("Expected START_OBJECT but was: {}", node.kind_name()), None));
-    }
-    for field in node.fields() {
-        let (key, value) = field?;
-        let Some((_, kinds)) = keys.iter().find(|(known, _)| *known == key) else {
-            let hint = nearest(keys.iter().map(|(known, _)| *known), key).map(|near| format!(" did you mean [{near}]?"));
-            return Err(at(value.key_place, format!("unknown field [{key}]{}", hint.unwrap_or_default()), None));
+    for field in ObjectField::all(name, node)? {
+        let Some((_, kinds)) = keys.iter().find(|(known, _)| *known == field.key) else {
+            let known: Vec<&str> = keys.iter().map(|(known, _)| *known).collect();
+            return Err(json::unknown_field(name, field.key, field.node, &known));
         };
-        if !kinds.contains(&value.kind_name()) {
-            return Err(at(value.place, format!("{key} doesn't support values of type: {}", value.kind_name()), None));
+        if !kinds.contains(&field.node.kind_name()) {
+            return Err(field.wrong_kind());
         }
-        take(key, value).map_err(|cause| at(value.close, format!("failed to parse field [{key}]"), Some(cause)))?;
+        take(field.key, field.node).map_err(|cause| json::failed_exactly_at(name, field.key, field.node.close, cause))?;
     }
     Ok(())
 }

@@ -70,7 +70,7 @@ async fn list(app: App, _call: Call) -> Result<Answer> {
 fn read(call: &Call) -> Result<RuleRequest> {
     let mut request = RuleRequest::default();
     for field in required_fields_for(call, PARSER, "request body is required")? {
-        read_field(call, &field, PARSER, &mut request)?;
+        read_field(&field, &mut request)?;
     }
     Ok(request)
 }
@@ -79,22 +79,22 @@ fn read(call: &Call) -> Result<RuleRequest> {
 ///
 /// # Errors
 /// The field is unknown, or its value is of the wrong kind.
-pub(super) fn read_field(call: &Call, field: &Field, parser: &str, request: &mut RuleRequest) -> Result<()> {
+pub(super) fn read_field(field: &Field<'_>, request: &mut RuleRequest) -> Result<()> {
     match (field.name.as_str(), &field.value) {
-        ("leader_alias", _) => request.leader_alias = Some(field.text(parser)?),
-        ("name", _) => request.name = Some(field.text(parser)?),
-        ("pattern", _) => request.pattern = Some(field.text(parser)?),
-        ("follower_index_pattern", _) => request.follower_pattern = Some(field.text(parser)?),
+        ("leader_alias", _) => request.leader_alias = Some(field.text()?),
+        ("name", _) => request.name = Some(field.text()?),
+        ("pattern", _) => request.pattern = Some(field.text()?),
+        ("follower_index_pattern", _) => request.follower_pattern = Some(field.text()?),
         ("settings", Value::Object(_)) => request.settings = Settings::from_json(&field.value)?,
-        ("use_roles", Value::Object(_)) => (request.roles, request.half_roles) = use_roles(call, field, parser)?,
+        ("use_roles", Value::Object(_)) => (request.roles, request.half_roles) = use_roles(field)?,
         ("filters", Value::Object(filters)) => request.excludes = excludes(filters)?,
         ("templates", names) => request.templates = texts("templates", Some(names))?,
         ("pipelines", names) => request.kept.pipelines = texts("pipelines", Some(names))?,
         ("scripts", names) => request.kept.scripts = texts("scripts", Some(names))?,
         ("policies", names) => request.kept.policies = texts("policies", Some(names))?,
-        ("synchronous", _) => request.synchronous = field.bool(parser)?,
-        ("settings" | "use_roles" | "filters", _) => return Err(field.wrong_kind(parser)),
-        _ => return Err(field.unknown(parser)),
+        ("synchronous", _) => request.synchronous = field.bool()?,
+        ("settings" | "use_roles" | "filters", _) => return Err(field.wrong_kind()),
+        _ => return Err(field.unknown()),
     }
     Ok(())
 }

@@ -84,12 +84,12 @@ fn read(call: &Call) -> Result<BulkRequest> {
     let mut request = BulkRequest::default();
     for field in required_fields_for(call, PARSER, "request body or source parameter is required")? {
         match (field.name.as_str(), &field.value) {
-            ("pattern", _) => request.pattern = Some(field.text(PARSER)?),
-            ("leader_alias", _) => request.leader_alias = Some(field.text(PARSER)?),
-            ("use_roles", Value::Object(_)) => (request.roles, request.half_roles) = use_roles(call, &field, PARSER)?,
+            ("pattern", _) => request.pattern = Some(field.text()?),
+            ("leader_alias", _) => request.leader_alias = Some(field.text()?),
+            ("use_roles", Value::Object(_)) => (request.roles, request.half_roles) = use_roles(&field)?,
             ("filters", Value::Object(filters)) => request.excludes = excludes(filters)?,
-            ("use_roles" | "filters", _) => return Err(field.wrong_kind(PARSER)),
-            _ => return Err(field.unknown(PARSER)),
+            ("use_roles" | "filters", _) => return Err(field.wrong_kind()),
+            _ => return Err(field.unknown()),
         }
     }
     Ok(request)

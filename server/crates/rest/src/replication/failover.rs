@@ -51,13 +51,13 @@ fn read(call: &Call) -> Result<PromoteRequest> {
     let mut request = PromoteRequest { drain_timeout, ..PromoteRequest::default() };
     for field in required_fields_for(call, PARSER, "request body or source parameter is required")? {
         match (field.name.as_str(), &field.value) {
-            ("pattern", _) => request.pattern = Some(field.text(PARSER)?),
+            ("pattern", _) => request.pattern = Some(field.text()?),
             ("indices", Value::Array(names)) => {
-                let name = |name: &Value| name.as_str().map(str::to_owned).ok_or_else(|| field.wrong_kind(PARSER));
+                let name = |name: &Value| name.as_str().map(str::to_owned).ok_or_else(|| field.wrong_kind());
                 request.indices = names.iter().map(name).collect::<Result<_>>()?;
             }
-            ("indices", _) => return Err(field.wrong_kind(PARSER)),
-            _ => return Err(field.unknown(PARSER)),
+            ("indices", _) => return Err(field.wrong_kind()),
+            _ => return Err(field.unknown()),
         }
     }
     Ok(request)

@@ -45,9 +45,9 @@ async fn forget(app: App, call: Call) -> Result<Answer> {
     let (mut cluster, mut index) = (None, None);
     for field in fields {
         match field.name.as_str() {
-            "follower_cluster" => cluster = Some(field.text(PARSER)?),
-            "follower_index" => index = Some(field.text(PARSER)?),
-            _ => return Err(field.unknown(PARSER)),
+            "follower_cluster" => cluster = Some(field.text()?),
+            "follower_index" => index = Some(field.text()?),
+            _ => return Err(field.unknown()),
         }
     }
     let (Some(cluster), Some(index)) = (cluster, index) else {

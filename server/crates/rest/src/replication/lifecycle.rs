@@ -98,7 +98,7 @@ async fn start(app: App, call: Call) -> Result<Answer> {
 async fn stop(app: App, call: Call) -> Result<Answer> {
     const PARSER: &str = "StopReplicationRequestParser";
     match required_fields(&call, PARSER) {
-        Ok(fields) => fields.first().map_or(Ok(()), |field| Err(field.unknown(PARSER)))?,
+        Ok(fields) => fields.first().map_or(Ok(()), |field| Err(field.unknown()))?,
         Err(error) => return unread(error),
     }
     let index = call.value("index");
@@ -120,8 +120,8 @@ async fn pause(app: App, call: Call) -> Result<Answer> {
     };
     for field in given {
         match field.name.as_str() {
-            "reason" => reason = Some(field.text(PARSER)?),
-            _ => return Err(field.unknown(PARSER)),
+            "reason" => reason = Some(field.text()?),
+            _ => return Err(field.unknown()),
         }
     }
     api::pause(&app.services, &call.context, call.value("index"), reason).await?;
@@ -137,8 +137,8 @@ async fn resume(app: App, call: Call) -> Result<Answer> {
     };
     for field in given {
         match field.name.as_str() {
-            "force_resume" => force = field.bool(PARSER)?,
-            _ => return Err(field.unknown(PARSER)),
+            "force_resume" => force = field.bool()?,
+            _ => return Err(field.unknown()),
         }
     }
     api::resume(&app.services, &call.context, call.value("index"), force).await?;
@@ -189,12 +189,12 @@ pub(super) fn unread(error: Error) -> Result<Answer> {
     }
 }
 
-fn required_fields(call: &Call, parser: &str) -> Result<Vec<Field>> {
+fn required_fields<'c>(call: &'c Call, parser: &'static str) -> Result<Vec<Field<'c>>> {
     required_fields_for(call, parser, "request body or source parameter is required")
 }
 
 /// Parses the fields of the body. `missing` is the error message for a missing body.
-pub(super) fn required_fields_for(call: &Call, parser: &str, missing: &str) -> Result<Vec<Field>> {
+pub(super) fn required_fields_for<'c>(call: &'c Call, parser: &'static str, missing: &str) -> Result<Vec<Field<'c>>> {
     if call.body.is_empty() {
         return Err(Error::parse(missing));
     }
@@ -210,31 +210,31 @@ fn start_request(call: &Call) -> Result<StartRequest> {
     };
     for field in required_fields(call, PARSER)? {
         match (field.name.as_str(), &field.value) {
-            ("leader_alias", _) => request.leader_alias = Some(field.text(PARSER)?),
-            ("leader_index", _) => request.leader_index = Some(field.text(PARSER)?),
+            ("leader_alias", _) => request.leader_alias = Some(field.text()?),
+            ("leader_index", _) => request.leader_index = Some(field.text()?),
             ("settings", Value::Object(_)) => request.settings = Settings::from_json(&field.value)?,
-            ("use_roles", Value::Object(_)) => (request.roles, request.half_roles) = use_roles(call, &field, PARSER)?,
-            ("settings" | "use_roles", _) => return Err(field.wrong_kind(PARSER)),
-            _ => return Err(field.unknown(PARSER)),
+            ("use_roles", Value::Object(_)) => (request.roles, request.half_roles) = use_roles(&field)?,
+            ("settings" | "use_roles", _) => return Err(field.wrong_kind()),
+            _ => return Err(field.unknown()),
         }
     }
     Ok(request)
 }
 
 /// Returns the roles of `use_roles`, and whether it lacks one of the two. An empty object is the same as none.
-pub(super) fn use_roles(call: &Call, field: &Field, parser: &str) -> Result<(Option<UseRoles>, bool)> {
+pub(super) fn use_roles(field: &Field<'_>) -> Result<(Option<UseRoles>, bool)> {
     const PARSER: &str = "UseRolesParser";
     const ROLES: [&str; 2] = ["leader_cluster_role", "follower_cluster_role"];
-    let given = field.inside(&call.body)?;
+    let given = text::ObjectField::all(PARSER, &field.node)?;
     for role in &given {
-        let cause = match &role.value {
-            _ if !ROLES.contains(&role.name.as_str()) => role.unknown(PARSER),
-            Value::String(_) | Value::Null => continue,
-            _ => role.wrong_kind(PARSER),
+        let cause = match role.text() {
+            _ if !ROLES.contains(&role.key) => role.unknown(),
+            Err(cause) if !role.node.is_null() => cause,
+            _ => continue,
         };
-        return Err(field.failed(parser, role.value_at, cause));
+        return Err(field.failed(role.node.place, cause));
     }
-    let [leader, follower] = ROLES.map(|name| given.iter().filter(|role| role.name == name).find_map(|role| role.value.as_str()));
+    let [leader, follower] = ROLES.map(|name| given.iter().filter(|role| role.key == name).find_map(|role| role.node.as_str()));
     let roles = leader.zip(follower).map(|(leader, follower)| UseRoles { leader: leader.to_owned(), follower: follower.to_owned() });
     let is_half = !given.is_empty() && roles.is_none();
     Ok((roles, is_half))

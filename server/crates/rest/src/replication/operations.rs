@@ -103,9 +103,9 @@ async fn allow(app: App, call: Call) -> Result<Answer> {
     let (mut cluster_uuid, mut patterns) = (String::new(), Vec::new());
     for field in fields::of_object(&call.required_body()?, PARSER)? {
         match field.name.as_str() {
-            "cluster_uuid" => cluster_uuid = field.text(PARSER)?,
+            "cluster_uuid" => cluster_uuid = field.text()?,
             "indices" => patterns = texts("indices", Some(&field.value))?,
-            _ => return Err(field.unknown(PARSER)),
+            _ => return Err(field.unknown()),
         }
     }
     operations::allow(&app.services, &call.context, cluster_uuid, patterns).await?;
@@ -130,21 +130,21 @@ fn read(call: &Call, kind: Kind) -> Result<OperationRequest> {
     };
     for field in if call.body.is_empty() { Vec::new() } else { fields::of_object(&call.body, PARSER)? } {
         match (field.name.as_str(), &mut request.selection) {
-            ("leader_alias", _) => request.leader_alias = Some(field.text(PARSER)?),
-            ("follower_alias", _) => request.follower_alias = Some(field.text(PARSER)?),
+            ("leader_alias", _) => request.leader_alias = Some(field.text()?),
+            ("follower_alias", _) => request.follower_alias = Some(field.text()?),
             ("drain_timeout", _) => request.drain_timeout = time(&field)?,
             ("catch_up_timeout", _) => request.catch_up_timeout = time(&field)?,
-            ("use_roles", _) if !field.value.is_object() => return Err(field.wrong_kind(PARSER)),
-            ("use_roles", _) => match use_roles(call, &field, PARSER)? {
+            ("use_roles", _) if !field.value.is_object() => return Err(field.wrong_kind()),
+            ("use_roles", _) => match use_roles(&field)? {
                 (_, true) => return Err(Error::invalid_request("Need roles for leader_cluster_role and follower_cluster_role")),
                 (roles, false) => request.roles = roles,
             },
             ("indices", Selection::Indices { patterns, .. }) => *patterns = texts("indices", Some(&field.value))?,
             ("leader_indices", Selection::Indices { leader_indices, .. }) => {
-                *leader_indices = serde_json::from_value(field.value.clone()).map_err(|_| field.wrong_kind(PARSER))?;
+                *leader_indices = serde_json::from_value(field.value.clone()).map_err(|_| field.wrong_kind())?;
             }
-            ("rules", Selection::Indices { with_rules, .. }) => *with_rules = field.bool(PARSER)?,
-            _ => return Err(field.unknown(PARSER)),
+            ("rules", Selection::Indices { with_rules, .. }) => *with_rules = field.bool()?,
+            _ => return Err(field.unknown()),
         }
     }
     if matches!(&request.selection, Selection::Indices { patterns, .. } if patterns.is_empty()) {
@@ -153,8 +153,8 @@ fn read(call: &Call, kind: Kind) -> Result<OperationRequest> {
     Ok(request)
 }
 
-fn time(field: &Field) -> Result<Duration> {
-    let time = parse_time(&field.text(PARSER)?, &field.name)?.filter(|time| !time.is_zero());
+fn time(field: &Field<'_>) -> Result<Duration> {
+    let time = parse_time(&field.text()?, &field.name)?.filter(|time| !time.is_zero());
     time.ok_or_else(|| Error::invalid_request(format!("{} must be positive", field.name)))
 }
 

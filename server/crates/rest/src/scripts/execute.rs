@@ -30,11 +30,11 @@ fn parse(body: &[u8]) -> Result<(Script, ExecuteContext)> {
     let (mut script, mut name, mut setup) = (None, None, Vec::new());
     for field in fields::of_object(body, PARSER)? {
         match field.name.as_str() {
-            "script" => script = Some(Script::from_json(&field.value).map_err(|cause| field.failed(PARSER, field.value_at, cause))?),
-            "context" => name = Some(field.text(PARSER)?),
-            "context_setup" if field.value.is_object() => setup = field.inside(body)?,
-            "context_setup" => return Err(field.wrong_kind(PARSER)),
-            _ => return Err(field.unknown(PARSER)),
+            "script" => script = Some(Script::from_json(&field.value).map_err(|cause| field.failed(field.node.place, cause))?),
+            "context" => name = Some(field.text()?),
+            "context_setup" if field.value.is_object() => setup = field.inside(SETUP_PARSER)?,
+            "context_setup" => return Err(field.wrong_kind()),
+            _ => return Err(field.unknown()),
         }
     }
     let script = script.ok_or_else(|| Error::illegal_argument("Required [script]"))?;
@@ -49,14 +49,14 @@ fn parse(body: &[u8]) -> Result<(Script, ExecuteContext)> {
     }
 }
 
-fn context_setup(fields: Vec<Field>) -> Result<ContextSetup> {
+fn context_setup(fields: Vec<Field<'_>>) -> Result<ContextSetup> {
     let (mut index, mut document, mut search) = (None, None, SearchSource::default());
     for field in fields {
         match field.name.as_str() {
-            "index" => index = Some(field.text(SETUP_PARSER)?),
+            "index" => index = Some(field.text()?),
             "document" => document = Some(field.value.to_string()),
             "query" => search = SearchSource::parse(&json!({"query": field.value}))?,
-            _ => return Err(field.unknown(SETUP_PARSER)),
+            _ => return Err(field.unknown()),
         }
     }
     let missing = [index.is_none().then_some("index"), document.is_none().then_some("document")].into_iter().flatten();

@@ -51,25 +51,25 @@ async fn delete(app: App, call: Call) -> Result<Answer> {
 
 fn parse(body: &[u8]) -> Result<StoredScript> {
     let unexpected = |reason, place| Err(Error::Parsing { reason, position: Some(place), cause: None });
-    match fields::of_object(body, PARSER)?.first() {
+    match fields::of_object(body, PARSER)?.into_iter().next() {
         None => Err(Error::illegal_argument("must specify [script] for stored script")),
-        Some(field) if field.name != "script" => unexpected(format!("unexpected field [{}], expected [script]", field.name), field.name_at),
-        Some(field) if field.value.is_object() => script(field.inside(body)?),
-        Some(field) => unexpected(format!("unexpected token [{}], expected [{{, <source>]", token_name(&field.value)), field.value_at),
+        Some(field) if field.name != "script" => unexpected(format!("unexpected field [{}], expected [script]", field.name), field.node.key_place),
+        Some(field) if field.value.is_object() => script(field.inside(PARSER)?),
+        Some(field) => unexpected(format!("unexpected token [{}], expected [{{, <source>]", token_name(&field.value)), field.node.place),
     }
 }
 
-fn script(fields: Vec<Field>) -> Result<StoredScript> {
+fn script(fields: Vec<Field<'_>>) -> Result<StoredScript> {
     let (mut lang, mut source, mut options) = (None, None, BTreeMap::new());
     for field in fields {
         match field.name.as_str() {
-            "lang" => lang = Some(field.text(PARSER)?),
+            "lang" => lang = Some(field.text()?),
             "source" | "code" if field.value.is_object() => {
                 source = Some(field.value.to_string());
                 options.insert(CONTENT_TYPE_OPTION.to_owned(), "application/json; charset=UTF-8".to_owned());
             }
-            "source" | "code" => source = Some(field.text(PARSER)?),
-            "options" => options.append(&mut serde_json::from_value(field.value.clone()).map_err(|_| field.wrong_kind(PARSER))?),
+            "source" | "code" => source = Some(field.text()?),
+            "options" => options.append(&mut serde_json::from_value(field.value.clone()).map_err(|_| field.wrong_kind())?),
             // OpenSearch skips other fields, and clients send `params` here.
             _ => {}
         }

@@ -67,17 +67,17 @@ impl TemplateRequest {
         Ok(request)
     }
 
-    fn read(&mut self, field: &Field) -> Result<()> {
+    fn read(&mut self, field: &Field<'_>) -> Result<()> {
         let script = &mut self.script;
         match field.name.as_str() {
-            "id" => (script.id, script.source) = (Some(field.text(PARSER)?), None),
+            "id" => (script.id, script.source) = (Some(field.text()?), None),
             "source" | "inline" | "template" => {
-                let source = if field.value.is_object() { field.value.to_string() } else { field.text(PARSER)? };
+                let source = if field.value.is_object() { field.value.to_string() } else { field.text()? };
                 (script.id, script.source) = (None, Some(source));
             }
-            "params" => script.params = field.value.as_object().cloned().ok_or_else(|| field.wrong_kind(PARSER))?,
-            "explain" | "profile" => drop(self.flags.insert(field.name.clone(), field.bool(PARSER)?.into())),
-            _ => return Err(field.unknown(PARSER)),
+            "params" => script.params = field.value.as_object().cloned().ok_or_else(|| field.wrong_kind())?,
+            "explain" | "profile" => drop(self.flags.insert(field.name.clone(), field.bool()?.into())),
+            _ => return Err(field.unknown()),
         }
         Ok(())
     }

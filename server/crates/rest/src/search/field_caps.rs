@@ -36,7 +36,7 @@ async fn describe(app: App, call: Call) -> Result<Answer> {
 fn index_filter(body: &[u8]) -> Result<Option<Value>> {
     let mut fields = if body.is_empty() { Vec::new() } else { fields::of_object(body, PARSER)? };
     match fields.iter().find(|field| field.name != "index_filter") {
-        Some(other) => Err(other.unknown(PARSER)),
+        Some(other) => Err(other.unknown()),
         None => Ok(fields.pop().map(|field| field.value)),
     }
 }

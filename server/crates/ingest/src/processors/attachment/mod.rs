@@ -22,6 +22,7 @@ use base64::alphabet::STANDARD;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
 use extracted::Extracted;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use tandem_common::json::Options;
 use tandem_common::{Error, Result, budget};
 use tandem_script::Value;
 

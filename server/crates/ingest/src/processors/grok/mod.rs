@@ -11,6 +11,7 @@ use expand::{Expanded, Kind};
 use fancy_regex::Regex;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
+use tandem_common::json::Options;
 use tandem_common::{Error, Result};
 use tandem_script::watchdog::{SEARCH_TIME_MAX, watched_search};
 use tandem_script::{Value, backtracking};

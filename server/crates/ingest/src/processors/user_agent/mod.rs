@@ -11,6 +11,7 @@ use serde_json::{Value as Json, json};
 use std::io::Read as _;
 use std::num::NonZeroUsize;
 use std::sync::LazyLock;
+use tandem_common::json::Options;
 use tandem_common::{Error, Result};
 use tandem_script::Value;
 use ua_parser::{Extractor, Regexes};

@@ -7,6 +7,7 @@ use crate::lifecycle::notification::Notification;
 use serde_json::{Value, json};
 use std::time::Duration;
 use tandem_action::admin::aliases::{self, AliasAction};
+use tandem_common::json::Options;
 use tandem_common::settings::SettingValue;
 use tandem_common::settings::catalogue::{BLOCKS_WRITE, NUMBER_OF_REPLICAS};
 use tandem_common::{Error, Result, Settings};
@@ -144,9 +145,9 @@ impl ActionKind {
             },
             "snapshot" => {
                 let fields = fields(&["repository", "snapshot"])?;
-                let name = fields.required("snapshot", Fields::text)?;
+                let name = fields.text("snapshot")?;
                 Template::compile(&name)?;
-                Self::Snapshot { repository: fields.required("repository", Fields::text)?, name }
+                Self::Snapshot { repository: fields.text("repository")?, name }
             }
             "alias" => match fields(&["actions"])?.list("actions")?.unwrap_or_default() {
                 [] => return Err(Error::illegal_argument("At least one alias action needs to be specified.")),
@@ -187,7 +188,7 @@ fn alias_action(value: &Value) -> Result<AliasAction> {
         return Err(Error::illegal_argument("Alias action can only work on its applied index so don't accept index/indices parameter."));
     }
     let fields = Fields::of(body, "alias", &KNOWN)?;
-    let aliases: Vec<String> = fields.texts("aliases")?.into_iter().flatten().chain(fields.text("alias")?).collect();
+    let aliases: Vec<String> = fields.texts("aliases")?.into_iter().flatten().chain(fields.optional_text("alias")?.map(str::to_owned)).collect();
     aliases::read(aliases.first().ok_or_else(|| Error::illegal_argument("At least one alias needs to be specified."))?, body)?;
     Ok(match kind.as_str() {
         "add" => AliasAction::Add { indices: Vec::new(), aliases, body: body.clone() },
@@ -208,7 +209,7 @@ impl Rollover {
                 group => any_of.push(group),
             }
         }
-        let flag = |key| fields.flag(key).map(Option::unwrap_or_default);
+        let flag = |key| fields.flag(key);
         Ok(Self { any_of, copy_alias: flag("copy_alias")?, prevent_empty: flag("prevent_empty_rollover")? })
     }
 }
@@ -216,7 +217,7 @@ impl Rollover {
 impl Retry {
     fn parse(value: &Value) -> Result<Self> {
         let fields = Fields::of(value, "ActionRetry", &["count", "backoff", "delay"])?;
-        let backoff = fields.text("backoff")?.map_or_else(|| "exponential".to_owned(), |name| name.to_lowercase());
+        let backoff = fields.text_or("backoff", "exponential")?.to_lowercase();
         if !["exponential", "constant", "linear"].contains(&backoff.as_str()) {
             return Err(Error::illegal_argument(format!("Unknown backoff [{backoff}]: use exponential, constant or linear")));
         }

@@ -2,6 +2,7 @@
 
 use serde_json::{Map, Value};
 use std::time::Duration;
+use tandem_common::json::Options;
 use tandem_common::{Error, Result, units};
 
 /// An object of a policy. Null counts as absent.
@@ -10,6 +11,23 @@ pub(in crate::lifecycle) struct Fields<'a> {
     /// OpenSearch's name for the object.
     owner: &'a str,
     pub(in crate::lifecycle) all: &'a Map<String, Value>,
+}
+
+impl<'a> Options<'a> for Fields<'a> {
+    const LIST: &'static str = "an array";
+    const QUOTED_FLAGS: bool = true;
+
+    fn get(&self, key: &str) -> Option<&'a Value> {
+        self.all.get(key).filter(|value| !value.is_null())
+    }
+
+    fn mistyped(&self, key: &str, expected: &str, _found: &Value) -> Error {
+        Error::illegal_argument(format!("[{key}] of {} must be {expected}", self.owner))
+    }
+
+    fn missing(&self, key: &str) -> Error {
+        Error::illegal_argument(format!("{} {key} is null", self.owner))
+    }
 }
 
 impl<'a> Fields<'a> {
@@ -22,33 +40,12 @@ impl<'a> Fields<'a> {
         }
     }
 
-    pub(in crate::lifecycle) fn get(self, key: &str) -> Option<&'a Value> {
-        self.all.get(key).filter(|value| !value.is_null())
-    }
-
     pub(in crate::lifecycle) fn required<T>(self, key: &str, read: impl FnOnce(Self, &str) -> Result<Option<T>>) -> Result<T> {
-        read(self, key)?.ok_or_else(|| Error::illegal_argument(format!("{} {key} is null", self.owner)))
-    }
-
-    fn typed<T>(self, key: &str, expected: &str, read: impl FnOnce(&'a Value) -> Option<T>) -> Result<Option<T>> {
-        let wrong = || Error::illegal_argument(format!("[{key}] of {} must be {expected}", self.owner));
-        self.get(key).map(|value| read(value).ok_or_else(wrong)).transpose()
-    }
-
-    pub(in crate::lifecycle) fn text(self, key: &str) -> Result<Option<String>> {
-        self.typed(key, "a string", |value| value.as_str().map(str::to_owned))
-    }
-
-    pub(in crate::lifecycle) fn flag(self, key: &str) -> Result<Option<bool>> {
-        self.typed(key, "a boolean", |value| value.as_bool().or_else(|| value.as_str()?.parse().ok()))
+        self.present(key, read(self, key)?)
     }
 
     pub(in crate::lifecycle) fn number(self, key: &str) -> Result<Option<u64>> {
         self.typed(key, "a non-negative number", |value| value.as_u64().or_else(|| value.as_str()?.parse().ok()))
-    }
-
-    pub(in crate::lifecycle) fn list(self, key: &str) -> Result<Option<&'a [Value]>> {
-        self.typed(key, "an array", |value| value.as_array().map(Vec::as_slice))
     }
 
     pub(in crate::lifecycle) fn texts(self, key: &str) -> Result<Option<Vec<String>>> {
@@ -57,10 +54,10 @@ impl<'a> Fields<'a> {
 
     pub(in crate::lifecycle) fn time(self, key: &str) -> Result<Option<Duration>> {
         let unlimited = || Error::illegal_argument(format!("[{key}] of {} must not be negative", self.owner));
-        self.text(key)?.map(|text| units::parse_time(&text, key)?.ok_or_else(unlimited)).transpose()
+        self.optional_text(key)?.map(|text| units::parse_time(text, key)?.ok_or_else(unlimited)).transpose()
     }
 
     pub(in crate::lifecycle) fn bytes(self, key: &str) -> Result<Option<u64>> {
-        self.text(key)?.map(|text| Ok(u64::try_from(units::parse_bytes(&text, key)?).unwrap_or(0))).transpose()
+        self.optional_text(key)?.map(|text| Ok(u64::try_from(units::parse_bytes(text, key)?).unwrap_or(0))).transpose()
     }
 }

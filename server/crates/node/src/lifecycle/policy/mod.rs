@@ -14,6 +14,7 @@ use super::conditions::{Condition, Measure};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use tandem_action::snapshots::policies::Schedule;
+use tandem_common::json::Options;
 use tandem_common::{Error, Result};
 
 /// The `schema_version` of OpenSearch 3.1.
@@ -69,9 +70,9 @@ impl Policy {
             "user",
         ];
         let fields = Fields::of(definition, "Policy", &KNOWN)?;
-        fields.required("description", Fields::text)?;
+        fields.text("description")?;
         let policy = Self {
-            default_state: fields.required("default_state", Fields::text)?,
+            default_state: fields.text("default_state")?,
             states: fields.list("states")?.unwrap_or_default().iter().map(State::parse).collect::<Result<_>>()?,
             templates: templates_of(definition).iter().map(Template::parse).collect::<Result<_>>()?,
         };
@@ -146,7 +147,7 @@ fn templates_of(definition: &Value) -> &[Value] {
 impl State {
     fn parse(value: &Value) -> Result<Self> {
         let fields = Fields::of(value, "State", &["name", "actions", "transitions"])?;
-        let name = fields.required("name", Fields::text)?;
+        let name = fields.text("name")?;
         let actions: Vec<Action> = fields.list("actions")?.unwrap_or_default().iter().map(Action::parse).collect::<Result<_>>()?;
         let transitions: Vec<Transition> =
             fields.list("transitions")?.unwrap_or_default().iter().map(Transition::parse).collect::<Result<_>>()?;
@@ -163,7 +164,7 @@ impl State {
 impl Transition {
     fn parse(value: &Value) -> Result<Self> {
         let fields = Fields::of(value, "Transition", &["state_name", "conditions"])?;
-        let to = fields.required("state_name", Fields::text)?;
+        let to = fields.text("state_name")?;
         let Some(given) = fields.get("conditions") else { return Ok(Self { to, condition: None }) };
         let mut conditions = conditions(Fields::of(given, "Conditions", &TRANSITION_MEASURES.map(Measure::key))?, &TRANSITION_MEASURES)?;
         if conditions.len() > 1 {
@@ -183,7 +184,7 @@ fn conditions(fields: Fields<'_>, measures: &[Measure]) -> Result<Vec<Condition>
             Measure::IndexAge | Measure::RolloverAge | Measure::StateAge => {
                 u64::try_from(fields.required(key, Fields::time)?.as_millis()).unwrap_or(u64::MAX)
             }
-            Measure::NoAlias => fields.required(key, Fields::flag)?.into(),
+            Measure::NoAlias => fields.flag(key)?.into(),
             Measure::Cron => 0,
             Measure::Documents => fields.required(key, Fields::number)?,
             Measure::Size | Measure::PrimaryShardSize => fields.required(key, Fields::bytes)?,

@@ -4,6 +4,7 @@ use super::Fields;
 use crate::lifecycle::notification::template;
 use serde_json::{Map, Value};
 use tandem_action::admin::aliases;
+use tandem_common::json::Options;
 use tandem_common::{Error, Result};
 use tandem_script::mustache::Template;
 use tandem_state::index_names;
@@ -63,7 +64,7 @@ impl Shrink {
                 named.insert(name.clone(), body.clone());
             }
         }
-        let flag = |key| fields.flag(key).map(Option::unwrap_or_default);
+        let flag = |key| fields.flag(key);
         Ok(Self {
             to: to.map_err(Error::illegal_argument)?,
             name: template(fields, "target_index_name_template")?,

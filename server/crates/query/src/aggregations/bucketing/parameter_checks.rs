@@ -1,6 +1,6 @@
 //! Checks of parameters that several aggregations have in common.
 
-use crate::aggregations::params::Params;
+use tandem_common::json::Params;
 use tandem_common::{Error, Result};
 
 /// Reads an integer. `misfit` returns the error for an unacceptable value.

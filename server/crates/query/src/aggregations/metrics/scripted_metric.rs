@@ -1,15 +1,15 @@
 //! `scripted_metric`: scripts that build a state per bucket and shard, and reduce the states to one value.
 
+use serde_json::Map;
+use std::sync::Arc;
 use crate::aggregations::answer::{Body, Metric};
 use crate::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::aggregations::memory::Memory;
-use crate::aggregations::params::Params;
+use tandem_common::json::Params;
 use crate::aggregations::partial::Partial;
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::filter::SegmentContext;
 use crate::scripts::{SegmentScript, ShardScript};
-use serde_json::Map;
-use std::sync::Arc;
 use tandem_common::{Error, Result};
 use tandem_script::{NoDocument, Runner, Script, Value, WireValue, contexts};
 
@@ -32,8 +32,8 @@ impl ScriptedMetricAggregation {
     /// # Errors
     /// Invalid parameters.
     pub(in crate::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
-        let (init, map) = (params.script("init_script")?, params.script("map_script")?);
-        let (combine, reduce) = (params.script("combine_script")?, params.script("reduce_script")?);
+        let (init, map) = (params.parsed("init_script", Script::parse)?, params.parsed("map_script", Script::parse)?);
+        let (combine, reduce) = (params.parsed("combine_script", Script::parse)?, params.parsed("reduce_script", Script::parse)?);
         let shared = params.object("params")?.map(|node| node.to_value()).transpose()?;
         params.finish()?;
         let map = map.ok_or_else(|| Error::illegal_argument("Required [map_script]"))?;

@@ -1,13 +1,12 @@
 //! `bucket_script` and `bucket_selector`: run a script on the metrics of each bucket.
 
+use serde_json::Value;
 use super::parents::add;
 use super::{GapPolicy, Pipeline, format, lacking, simple};
 use crate::aggregations::answer::{BucketList, Row};
-use crate::aggregations::params::{Params, text_of};
+use tandem_common::json::{Params, text_of, Node};
 use crate::aggregations::tree::{Entry, Reducing, Tree};
 use crate::query::parsing_at;
-use serde_json::Value;
-use tandem_common::json::Node;
 use tandem_common::{Error, Result};
 use tandem_script::{DecimalFormat, NoDocument, Runner, Script, contexts};
 
@@ -28,7 +27,7 @@ impl BucketScript {
     /// # Errors
     /// Invalid parameters.
     pub(in crate::aggregations) fn read(name: &str, kind: &str, params: Params<'_>) -> Result<Self> {
-        let (paths, script, gaps) = (params.get("buckets_path")?, params.script("script")?, GapPolicy::read(&params)?);
+        let (paths, script, gaps) = (params.get("buckets_path")?, params.parsed("script", Script::parse)?, GapPolicy::read(&params)?);
         let format = if kind == SELECTOR { None } else { format(&params)? };
         if let (SELECTOR, Some((key, value))) = (kind, params.first_unknown()?) {
             let reason = match value.kind_name() {

@@ -3,7 +3,7 @@
 use super::parents::add;
 use super::{GapPolicy, Pipeline, format, lacking, not_in_histogram, simple};
 use crate::aggregations::answer::BucketList;
-use crate::aggregations::params::Params;
+use tandem_common::json::Params;
 use crate::aggregations::tree::{Entry, Reducing, Tree};
 use tandem_common::Result;
 use tandem_script::{DecimalFormat, NoDocument, Script, Value, contexts};
@@ -23,7 +23,7 @@ impl MovingFunction {
     /// # Errors
     /// Invalid parameters.
     pub(in crate::aggregations) fn read(params: Params<'_>) -> Result<Self> {
-        let required = (params.text("buckets_path")?, params.script("script")?, params.int("window")?);
+        let required = (params.text("buckets_path")?, params.parsed("script", Script::parse)?, params.int("window")?);
         let (shift, gaps, format) = (params.int("shift")?.unwrap_or(0).into(), GapPolicy::read(&params)?, format(&params)?);
         params.check_known()?;
         let (Some(path), Some(script), Some(window)) = required else { return Err(params.required(&["buckets_path", "script", "window"])) };

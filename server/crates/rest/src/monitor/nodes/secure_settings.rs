@@ -5,7 +5,7 @@ use crate::framework::respond::Answer;
 use crate::{App, Call};
 use serde_json::json;
 use tandem_action::monitor::node_stats;
-use tandem_common::{Error, Result, json};
+use tandem_common::{Result, json};
 
 pub(super) async fn reload(app: App, call: Call) -> Result<Answer> {
     let has_password = !call.body.is_empty() && has_password(&call.body)?;
@@ -24,9 +24,7 @@ fn has_password(body: &[u8]) -> Result<bool> {
     for field in body.fields() {
         let (key, value) = field?;
         if key != "secure_settings_password" {
-            let (line, column) = value.key_place;
-            let reason = format!("[{line}:{column}] [reload_secure_settings] unknown field [{key}]");
-            return Err(Error::XContentParse { reason, cause: None });
+            return Err(json::unknown_field("reload_secure_settings", key, value, &[]));
         }
         found = value.as_str().is_some_and(|password| !password.is_empty());
     }

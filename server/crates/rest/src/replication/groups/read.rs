@@ -23,18 +23,18 @@ pub(super) fn group(call: &Call) -> Result<GroupRequest> {
         let options = &mut request.options;
         match field.name.as_str() {
             "apply_delay" => {
-                let delay = parse_time(&field.text(PARSER)?, "apply_delay")?;
+                let delay = parse_time(&field.text()?, "apply_delay")?;
                 options.apply_delay = delay.ok_or_else(|| Error::invalid_request("apply_delay must not be negative"))?;
             }
-            "synchronous" => options.synchronous = field.bool(PARSER)?,
-            "forward_writes" => options.forward_writes = field.bool(PARSER)?,
-            "standby" => options.standby = field.bool(PARSER)?,
+            "synchronous" => options.synchronous = field.bool()?,
+            "forward_writes" => options.forward_writes = field.bool()?,
+            "standby" => options.standby = field.bool()?,
             "failover" => options.failover = parse_failover(&field.value)?,
-            "name" => return Err(field.unknown(PARSER)),
+            "name" => return Err(field.unknown()),
             "filters" if field.value.as_object().is_some_and(|filters| filters.keys().any(|key| key != "exclude_index")) => {
                 return Err(Error::invalid_request("filters takes only [exclude_index]"));
             }
-            _ => read_field(call, &field, PARSER, &mut request.rule)?,
+            _ => read_field(&field, &mut request.rule)?,
         }
     }
     Ok(request)
@@ -43,13 +43,13 @@ pub(super) fn group(call: &Call) -> Result<GroupRequest> {
 /// Reads the reason of a pause.
 pub(super) fn reason(call: &Call) -> Result<Option<String>> {
     const PARSER: &str = "PauseReplicationRequestParser";
-    only_field(call, PARSER, "reason")?.map(|field| field.text(PARSER)).transpose()
+    only_field(call, PARSER, "reason")?.map(|field| field.text()).transpose()
 }
 
 /// Reads whether a resume is forced.
 pub(super) fn force_resume(call: &Call) -> Result<bool> {
     const PARSER: &str = "ResumeReplicationRequestParser";
-    only_field(call, PARSER, "force_resume")?.map_or(Ok(false), |field| field.bool(PARSER))
+    only_field(call, PARSER, "force_resume")?.map_or(Ok(false), |field| field.bool())
 }
 
 /// Reads a promotion.
@@ -63,11 +63,11 @@ pub(super) fn promotion(call: &Call) -> Result<GroupPromotion> {
     let mut targets = Vec::new();
     for field in optional_fields(call, PARSER)? {
         match field.name.as_str() {
-            "at" => targets.push(Target::At(time(&field, PARSER)?)),
-            "moment" => targets.push(Target::Moment(field.value.as_u64().ok_or_else(|| field.wrong_kind(PARSER))?)),
-            "before_deletion_of" => targets.push(Target::BeforeDeletionOf(field.text(PARSER)?)),
-            "seq_no" => targets.push(Target::SeqNo(seq_nos(&field, PARSER)?)),
-            "accept_two_leaders" => request.accept_two_leaders = field.bool(PARSER)?,
+            "at" => targets.push(Target::At(time(&field)?)),
+            "moment" => targets.push(Target::Moment(field.value.as_u64().ok_or_else(|| field.wrong_kind())?)),
+            "before_deletion_of" => targets.push(Target::BeforeDeletionOf(field.text()?)),
+            "seq_no" => targets.push(Target::SeqNo(seq_nos(&field)?)),
+            "accept_two_leaders" => request.accept_two_leaders = field.bool()?,
             "indices" => {
                 request.indices = texts("indices", Some(&field.value))?;
                 // An empty list must not promote everything.
@@ -75,7 +75,7 @@ pub(super) fn promotion(call: &Call) -> Result<GroupPromotion> {
                     return Err(Error::invalid_request("indices must not be empty; leave it out to promote the whole group"));
                 }
             }
-            _ => return Err(field.unknown(PARSER)),
+            _ => return Err(field.unknown()),
         }
     }
     if targets.len() > 1 {
@@ -86,32 +86,32 @@ pub(super) fn promotion(call: &Call) -> Result<GroupPromotion> {
 }
 
 /// Reads a date, or epoch milliseconds.
-fn time(field: &Field, parser: &str) -> Result<i64> {
+fn time(field: &Field<'_>) -> Result<i64> {
     match &field.value {
         Value::String(text) => {
-            DateFormat::default().parse(text, Rounding::Down, None).map_err(|cause| field.failed(parser, field.value_at, cause))
+            DateFormat::default().parse(text, Rounding::Down, None).map_err(|cause| field.failed(field.node.place, cause))
         }
-        other => other.as_i64().ok_or_else(|| field.wrong_kind(parser)),
+        other => other.as_i64().ok_or_else(|| field.wrong_kind()),
     }
 }
 
 /// Reads sequence numbers by shard number.
-fn seq_nos(field: &Field, parser: &str) -> Result<BTreeMap<u32, i64>> {
-    let shards = field.value.as_object().ok_or_else(|| field.wrong_kind(parser))?;
+fn seq_nos(field: &Field<'_>) -> Result<BTreeMap<u32, i64>> {
+    let shards = field.value.as_object().ok_or_else(|| field.wrong_kind())?;
     let read = shards.iter().map(|(shard, seq_no)| Some((shard.parse::<u32>().ok()?, seq_no.as_i64().filter(|seq_no| *seq_no >= -1)?)));
     let wrong = || Error::invalid_request("seq_no must map shard numbers to sequence numbers, as in {\"0\": 812}");
     read.collect::<Option<BTreeMap<_, _>>>().filter(|places| !places.is_empty()).ok_or_else(wrong)
 }
 
-fn optional_fields(call: &Call, parser: &str) -> Result<Vec<Field>> {
+fn optional_fields<'c>(call: &'c Call, parser: &'static str) -> Result<Vec<Field<'c>>> {
     if call.body.is_empty() { Ok(Vec::new()) } else { fields::of_object(&call.body, parser) }
 }
 
 /// Returns the field `name` of an optional body. Any other field is an error.
-fn only_field(call: &Call, parser: &str, name: &str) -> Result<Option<Field>> {
+fn only_field<'c>(call: &'c Call, parser: &'static str, name: &str) -> Result<Option<Field<'c>>> {
     let mut fields = optional_fields(call, parser)?;
     if let Some(other) = fields.iter().find(|field| field.name != name) {
-        return Err(other.unknown(parser));
+        return Err(other.unknown());
     }
     Ok(fields.pop())
 }
