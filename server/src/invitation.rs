@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 use tandem_cluster::transport::{enrolment, with_port};
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Error, Result, blocking};
+use tandem_common::{Backoff, Error, Result, blocking, retry};
 use tandem_config::Config;
 use tandem_proto::cluster as wire;
 use tandem_state::ClusterState;
@@ -93,14 +93,11 @@ pub(crate) async fn ask(config: &Config, password: &str) -> Result<JoinToken> {
 
 /// The outer error is that of a node that does not invite.
 async fn ask_one(address: String, password: &str, identity: &Identity, deadline: Instant) -> Result<Result<JoinToken>> {
-    loop {
+    let ask = || async {
         let (exchange, spake2) = Spake2::<Ed25519Group>::start_a(&Password::new(password), identity, identity);
-        match enrolment::invite(&address, wire::InviteRequest { spake2: spake2.into() }).await {
-            Ok(answer) => return Ok(open(exchange, &answer, &address)),
-            Err(error) if clock::now() >= deadline => return Err(error),
-            Err(_) => clock::sleep(ENROLMENT_PAUSE).await,
-        }
-    }
+        enrolment::invite(&address, wire::InviteRequest { spake2: spake2.into() }).await.map(|answer| open(exchange, &answer, &address))
+    };
+    retry(Backoff::constant(ENROLMENT_PAUSE), ask, |_| clock::now() < deadline).await
 }
 
 fn open(exchange: Spake2<Ed25519Group>, answer: &wire::InviteResponse, address: &str) -> Result<JoinToken> {

@@ -5,6 +5,7 @@
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_common::wait_until;
 use tandem_common::env::clock::{self, Instant};
 
 /// After this long without a request, the clients have turned to other nodes.
@@ -57,9 +58,7 @@ impl Drain {
     /// Waits until the requests from before [`Self::turn_not_ready`] have ended, and for up to `delay` until no new ones are expected.
     #[tandem_common::boxed]
     pub async fn finished(&self, delay: Duration) {
-        while !self.is_finished(delay) {
-            clock::sleep(LOOK_INTERVAL).await;
-        }
+        wait_until(LOOK_INTERVAL, Duration::MAX, || self.is_finished(delay)).await;
     }
 
     fn is_finished(&self, delay: Duration) -> bool {

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::escape::escaped;
-use tandem_common::{Error, Result};
+use tandem_common::{Backoff, Error, Result, retry};
 
 /// The default response timeout. [`Api::within`] overrides it.
 const ANSWER_WAIT_MAX: Duration = Duration::from_secs(120);
@@ -91,12 +91,8 @@ impl Api {
     /// `GET` for polling loops. Retries during a short outage.
     pub(crate) async fn poll(&self, path: &str) -> Result<Value> {
         let deadline = clock::now() + OUTAGE_MAX;
-        loop {
-            match self.get(path).await {
-                Err(error) if matches!(error.status(), 429 | 500..) && clock::now() < deadline => clock::sleep(POLL_INTERVAL).await,
-                outcome => return outcome,
-            }
-        }
+        let is_outage = |error: &Error| matches!(error.status(), 429 | 500..) && clock::now() < deadline;
+        retry(Backoff::constant(POLL_INTERVAL), || self.get(path), is_outage).await
     }
 }
 

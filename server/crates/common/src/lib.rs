@@ -7,6 +7,7 @@
 pub mod backoff;
 pub mod blocking;
 pub mod budget;
+pub mod build;
 pub mod charset;
 pub mod checked_file;
 pub mod civil;
@@ -14,24 +15,28 @@ pub mod context;
 pub mod env;
 pub mod error;
 pub mod escape;
+pub mod hash;
 pub mod ids;
 pub mod json;
 pub mod locale;
 pub mod log;
 pub mod pattern;
 pub mod planted;
+pub mod reconciler;
 pub mod script;
 pub mod script_failure;
 pub mod security;
 pub mod settings;
 pub mod sync_queue;
 pub mod tasks;
+pub mod throttle;
 pub mod units;
 
-pub use backoff::Backoff;
+pub use backoff::{Backoff, poll_until, retry, wait_until};
 pub use context::{Action, Context, Subject};
 pub use error::{Error, Result};
 pub use ids::{AllocationId, Checkpoint, HistoryId, IndexUuid, NodeId, PrimaryTerm, SeqNo, SessionId, ShardId};
+pub use reconciler::Reconciler;
 pub use settings::{Setting, SettingScope, Settings};
 /// Boxes the future of an `async fn`. An unboxed body is compiled by every crate that awaits it, so each `pub async fn` of the higher
 /// crates has this attribute. It cuts the build time by a third, and costs one allocation per call.

@@ -8,8 +8,7 @@ use super::reconcile::{fail_copy, open_shard};
 use super::{IndicesService, Role, ShardKey};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::env::clock;
-use tandem_common::{Action, Backoff, Context, Error, PrimaryTerm, Result, SessionId, log};
+use tandem_common::{Action, Backoff, Context, Error, PrimaryTerm, Result, SessionId, log, retry};
 use tandem_shard::IndexShard;
 use tandem_shard::delta::PreparedGeneration;
 use tandem_state::command::{Command, FinishDelta, PrimaryClaim};
@@ -147,7 +146,6 @@ impl IndicesService {
 
     /// Records in the cluster state that only this copy has the new state.
     async fn report_delta(&self, delta: &Delta, shard: &IndexShard, made: &PreparedGeneration, by: PrimaryClaim) -> Result<()> {
-        let mut backoff = Backoff::new(REPORT_FIRST, REPORT_MAX, Duration::ZERO);
         let finish = FinishDelta {
             follower_index: delta.index.name.clone(),
             uuid: delta.key.0.clone(),
@@ -156,21 +154,20 @@ impl IndicesService {
             by,
             outcome: self.outcome(shard, made),
         };
-        let mut attempts = 0;
-        loop {
+        let submit = || async { self.cluster.submit(&Context::background(ACTION), Command::FinishDelta(finish.clone())).await };
+        let (shard, mut attempts) = (shard.shard_id().to_string(), 0);
+        let should_retry = |error: &Error| {
             attempts += 1;
-            match self.cluster.submit(&Context::background(ACTION), Command::FinishDelta(finish.clone())).await {
-                Ok(_) => {
-                    let DeltaOutcome { shared, checkpoint, dropped, bytes_moved, .. } = finish.outcome;
-                    let shard = shard.shard_id().to_string();
-                    log::info!(shard, shared, checkpoint, dropped, bytes_moved, "delta resync from the leader completed");
-                    return Ok(());
-                }
-                Err(error) if !error.is_retryable() || attempts >= REPORTS_MAX => return Err(error),
-                Err(error) => log::warn!(shard = %shard.shard_id(), %error, "a delta resync could not be reported yet"),
+            let retries = error.is_retryable() && attempts < REPORTS_MAX;
+            if retries {
+                log::warn!(%shard, %error, "a delta resync could not be reported yet");
             }
-            clock::sleep(backoff.step()).await;
-        }
+            retries
+        };
+        retry(Backoff::new(REPORT_FIRST, REPORT_MAX, Duration::ZERO), submit, should_retry).await?;
+        let DeltaOutcome { shared, checkpoint, dropped, bytes_moved, .. } = finish.outcome;
+        log::info!(shard, shared, checkpoint, dropped, bytes_moved, "delta resync from the leader completed");
+        Ok(())
     }
 
     fn outcome(&self, shard: &IndexShard, made: &PreparedGeneration) -> DeltaOutcome {

@@ -9,10 +9,10 @@ use super::status::{ShardStatus, SharedHistory, StatusDetails, ask_leader, descr
 use super::{CcrServices, api, names, roles, synchronous};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
-use tandem_action::questions::{ForkStats, figures};
+use tandem_action::requests::{ForkStats, copy_stats};
 use tandem_common::env::clock;
-use tandem_common::planted::{self, Bug};
-use tandem_common::{Context, Error, Result};
+use tandem_common::planted;
+use tandem_common::{Context, Error, Result, poll_until};
 use tandem_security::access;
 use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry, ReplicationState, resolve};
 
@@ -132,12 +132,8 @@ async fn promote_one(services: &CcrServices, context: &Context, index: &str, dra
     if let Err(refusal) = refuse_member(&before, context, index, "_promote").and_then(|()| synchronous::check_promote(&before, index)) {
         return Promoted { index: index.to_owned(), failure: Some(refusal), ..Promoted::default() };
     }
-    let deadline = clock::now() + drain;
-    let mut promoted = observe(services, context, index).await;
-    while is_draining(&services.cluster.state(), &promoted) && clock::now() < deadline {
-        clock::sleep(LOOK_INTERVAL).await;
-        promoted = observe(services, context, index).await;
-    }
+    let is_drained = |seen: &Promoted| !is_draining(&services.cluster.state(), seen);
+    let mut promoted = poll_until(LOOK_INTERVAL, drain, || observe(services, context, index), is_drained).await;
     let opening = Context::with_timeout(context.subject.clone(), context.action, OPEN_LIMIT);
     promoted.failure = api::open(services, &opening, index).await.err();
     complete(services, context, &before, &mut promoted).await;
@@ -158,7 +154,9 @@ pub(crate) fn is_draining(state: &ClusterState, seen: &Promoted) -> bool {
 
 /// Completes the report of an index after its promotion. `before` is a cluster state in which it still followed.
 pub(crate) async fn complete(services: &CcrServices, context: &Context, before: &ClusterState, promoted: &mut Promoted) {
-    if promoted.failure.is_none() && !planted::is(Bug::LossUnderstated) {
+    let mut is_promoted = promoted.failure.is_none();
+    planted!(LossUnderstated, is_promoted = false);
+    if is_promoted {
         update_checkpoints(services, context, before, promoted).await;
     }
     describe(services, before, promoted).await;
@@ -183,17 +181,14 @@ async fn leader_policy(services: &CcrServices, state: &ClusterState, entry: &Rep
 /// was replicated. Values that cannot be fetched in time keep their last polled value.
 async fn update_checkpoints(services: &CcrServices, context: &Context, before: &ClusterState, promoted: &mut Promoted) {
     let Some(entry) = before.replications.get(&promoted.index) else { return };
-    let deadline = clock::now() + FORK_LIMIT;
-    // Retry, because a primary that has just failed will soon be replaced.
-    let (forks, shards) = loop {
+    let fetch = || async {
         let state = services.cluster.state();
-        let Some(index) = state.index_by_uuid(&entry.follower_uuid) else { return };
-        let forks = forks(services, context, &state, index).await;
-        if forks.len() == index.shards.len() || clock::now() >= deadline {
-            break (forks, index.shards.len());
-        }
-        clock::sleep(LOOK_INTERVAL).await;
+        let index = state.index_by_uuid(&entry.follower_uuid)?;
+        Some((forks(services, context, &state, index).await, index.shards.len()))
     };
+    // Retry, because a primary that has just failed will soon be replaced.
+    let polled = poll_until(LOOK_INTERVAL, FORK_LIMIT, fetch, |seen| seen.as_ref().is_none_or(|(forks, shards)| forks.len() == *shards));
+    let Some((forks, shards)) = polled.await else { return };
     let asked = forks.into_iter().map(async |(number, fork)| {
         let place = SharedHistory { history: &fork.parent, last: fork.last, op_term: fork.op_term };
         let leader = ask_leader(services, before, entry, number, place).await;
@@ -215,7 +210,7 @@ async fn update_checkpoints(services: &CcrServices, context: &Context, before: &
 /// Returns where each shard of a promoted index forked from the leader's history. Omits shards without an active primary.
 async fn forks(services: &CcrServices, context: &Context, state: &ClusterState, index: &IndexMetadata) -> Vec<(u32, ForkStats)> {
     let uuid = &index.uuid;
-    let stats = figures(services, context, vec![uuid.clone()]).await;
+    let stats = copy_stats(services, context, vec![uuid.clone()]).await;
     let fork = |number| {
         let node = state.primary(uuid, number)?.node.clone()?;
         Some((number, stats.get(&(node, (uuid.clone(), number)))?.fork.clone()?))

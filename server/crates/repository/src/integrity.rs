@@ -95,7 +95,7 @@ impl Repository {
                     };
                 }
             }
-            self.restore_throttle.admit(length, &|_: u64| {}).await;
+            self.restore_throttle.admit_in_steps(length, &|_: u64| {}).await;
         }
         Ok((hasher.finalize() != file.crc32).then(|| format!("it does not have the checksum of [{}]", file.name)))
     }

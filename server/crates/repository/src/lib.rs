@@ -16,9 +16,9 @@ mod store;
 mod sweep;
 #[cfg(test)]
 mod tests;
-mod throttle;
 mod transfer;
 
+pub use store::AwsSigner;
 pub use transfer::Progress;
 
 use layout::Manifest;
@@ -28,12 +28,13 @@ use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
+use std::time::Duration;
 use store::Store;
+use tokio::sync::Semaphore;
+use tandem_common::throttle::{Pacing, Throttle};
 use tandem_common::{Error, Result, Settings, blocking};
 use tandem_state::ClusterState;
 use tandem_state::snapshots::RepositoryMetadata;
-use throttle::Throttle;
-use tokio::sync::Semaphore;
 
 /// How many shards a node copies into repositories at once.
 const SHARD_COPIES_MAX: usize = 2;
@@ -100,11 +101,16 @@ impl Repositories {
             metadata: metadata.clone(),
             readonly: options.readonly,
             store,
-            snapshot_throttle: Throttle::new(options.snapshot_rate),
-            restore_throttle: Throttle::new(options.restore_rate),
+            snapshot_throttle: throttle(options.snapshot_rate),
+            restore_throttle: throttle(options.restore_rate),
             manifests: Mutex::new(LruCache::new(CACHED_MANIFESTS)),
         }))
     }
+}
+
+/// The rate limit of one direction of one repository on this node.
+fn throttle(rate: u64) -> Throttle {
+    Throttle::new(Pacing::Burst(Duration::from_millis(500)), move || rate)
 }
 
 impl Repository {

@@ -39,7 +39,7 @@ impl Source for Upload<'_> {
     fn read(&self, offset: u64, length: u64) -> BoxFuture<'_, Result<Bytes>> {
         Box::pin(async move {
             let count = |bytes: u64| self.progress.lock().processed.bytes += bytes;
-            self.repository.snapshot_throttle.admit(length, &count).await;
+            self.repository.snapshot_throttle.admit_in_steps(length, &count).await;
             let (commit, name) = (Arc::clone(self.commit), self.name.to_owned());
             blocking::run(move || commit.read(&name, offset, length as usize)).await
         })
@@ -130,7 +130,7 @@ impl Repository {
             if bytes.len() as u64 != length {
                 return Err(Error::Corrupt { reason: format!("[{}] is cut short after [{offset}] bytes", file.key) });
             }
-            self.restore_throttle.admit(length, &count).await;
+            self.restore_throttle.admit_in_steps(length, &count).await;
             let target = Arc::clone(&target);
             blocking::run(move || Ok(target.write_all_at(&bytes, offset)?)).await?;
             offset += length;

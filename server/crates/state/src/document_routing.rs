@@ -1,5 +1,6 @@
 //! Which shard a document belongs to.
 
+use tandem_common::hash::murmur3_32;
 use crate::IndexMetadata;
 
 /// Returns the shard of a document. As in OpenSearch, the murmur3 hash of the routing value, or else of the id, selects a routing slot.
@@ -10,29 +11,10 @@ pub fn shard_of(index: &IndexMetadata, id: &str, routing: Option<&str>) -> u32 {
 
 /// Each shard owns an equal range of slots.
 fn shard_among(shards: u32, slots: u32, routing: &str) -> u32 {
-    let slot = murmur3_of_utf16(routing).rem_euclid(i32::try_from(slots).unwrap_or(i32::MAX));
+    // OpenSearch's `Murmur3HashFunction` hashes the UTF-16 code units, low byte first.
+    let bytes: Vec<u8> = routing.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let slot = murmur3_32(&bytes, 0).cast_signed().rem_euclid(i32::try_from(slots).unwrap_or(i32::MAX));
     u32::try_from(slot).unwrap_or(0) / (slots / shards)
-}
-
-/// MurmurHash3 x86 32-bit, seed 0, over the UTF-16 code units of `text`, low byte first, as OpenSearch's
-/// `Murmur3HashFunction` does. The algorithm is Austin Appleby's, in the public domain.
-fn murmur3_of_utf16(text: &str) -> i32 {
-    let bytes: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
-    let mut hash = 0u32;
-    let scramble = |block: u32| block.wrapping_mul(0xcc9e_2d51).rotate_left(15).wrapping_mul(0x1b87_3593);
-    let mut blocks = bytes.chunks_exact(4);
-    for block in &mut blocks {
-        let word = block.iter().rev().fold(0u32, |word, byte| word << 8 | u32::from(*byte));
-        hash = (hash ^ scramble(word)).rotate_left(13).wrapping_mul(5).wrapping_add(0xe654_6b64);
-    }
-    let rest = blocks.remainder();
-    if !rest.is_empty() {
-        hash ^= scramble(rest.iter().rev().fold(0u32, |word, byte| word << 8 | u32::from(*byte)));
-    }
-    hash ^= u32::try_from(bytes.len()).unwrap_or(u32::MAX);
-    hash = (hash ^ (hash >> 16)).wrapping_mul(0x85eb_ca6b);
-    hash = (hash ^ (hash >> 13)).wrapping_mul(0xc2b2_ae35);
-    (hash ^ (hash >> 16)).cast_signed()
 }
 
 #[cfg(test)]

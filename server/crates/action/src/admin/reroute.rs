@@ -1,12 +1,12 @@
 //! `cluster:admin/reroute`: manual allocation of shard copies.
 
-use crate::Services;
-use crate::ask::{STATS_TIMEOUT, ask};
-use crate::questions::{NodeAnswer, NodeQuestion};
 use std::sync::Arc;
 use std::time::Duration;
+use crate::requests::HasStore;
+use crate::Services;
+use crate::ask::{STATS_TIMEOUT, ask};
 use tandem_common::env::{clock, rng};
-use tandem_common::{Backoff, Context, Error, NodeId, Result, log};
+use tandem_common::{Backoff, Context, Error, NodeId, Result, log, retry};
 use tandem_state::ClusterState;
 use tandem_state::command::{Command, Facts, Reroute, RerouteCommand, RerouteExplanation};
 
@@ -85,25 +85,17 @@ async fn check_data(services: &Services, context: &Context, state: &ClusterState
     let Some(found) = state.nodes.values().find(|known| known.id.as_str() == node || known.name == *node).filter(|_| !assigned) else {
         return Ok(());
     };
-    let question = NodeQuestion::HasStore(metadata.uuid.clone(), *shard);
-    match ask_joining(services, context, &found.id, question).await? {
-        NodeAnswer::Flag(true) => Ok(()),
-        _ => Err(Error::illegal_argument(format!("No data for shard [{shard}] of index [{index}] found on node [{node}]"))),
+    if ask_joining(services, context, &found.id, HasStore(metadata.uuid.clone(), *shard)).await? {
+        return Ok(());
     }
+    Err(Error::illegal_argument(format!("No data for shard [{shard}] of index [{index}] found on node [{node}]")))
 }
 
 /// Sends a request, with retries, to a node that may have just rejoined. The cluster state lists a node before the node knows that it has
 /// joined, and until then the node rejects requests.
-async fn ask_joining(services: &Services, context: &Context, node: &NodeId, question: NodeQuestion) -> Result<NodeAnswer> {
-    let mut backoff = Backoff::new(JOINING_FIRST, JOINING_MAX, JOINING_SPREAD);
-    let asked = async {
-        loop {
-            match ask(services, context, node, question.clone(), STATS_TIMEOUT).await {
-                Err(Error::ShardNotReady { .. }) => clock::sleep(backoff.step()).await,
-                answer => return answer,
-            }
-        }
-    };
+async fn ask_joining(services: &Services, context: &Context, node: &NodeId, request: HasStore) -> Result<bool> {
+    let attempt = || ask(services, context, node, request.clone(), STATS_TIMEOUT);
+    let asked = retry(Backoff::new(JOINING_FIRST, JOINING_MAX, JOINING_SPREAD), attempt, |error| matches!(error, Error::ShardNotReady { .. }));
     let limit = STATS_TIMEOUT.min(context.remaining());
     let not_yet = || Err(Error::ShardNotReady { reason: format!("the node [{node}] has not joined the cluster yet") });
     clock::timeout(limit, asked).await.unwrap_or_else(not_yet)

@@ -4,11 +4,10 @@
 
 use super::{copy_shard, finish, policies, submit};
 use crate::Services;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::tasks::CancellationToken;
-use tandem_common::{Action, AllocationId, Context, Result, log};
+use tandem_common::{Action, AllocationId, Context, Reconciler, Result, log};
 use tandem_state::ClusterState;
 use tandem_state::command::snapshots::{SnapshotCommand, restore_failures};
 use tandem_state::snapshot_policies::Workflow;
@@ -50,10 +49,10 @@ pub fn start(services: &Services) {
     let services = services.clone();
     services.tasks.clone().spawn("snapshot-jobs", async move {
         let mut states = services.cluster.watch();
-        let mut running: BTreeMap<Job, CancellationToken> = BTreeMap::new();
+        let mut running = Reconciler::restarting(&services.tasks, "snapshot-job");
         loop {
             let state = states.borrow_and_update().clone();
-            reconcile(&services, wanted(&services, &state), &mut running);
+            running.reconcile(wanted(&services, &state).into_iter().map(|job| (job, ())), |job, ()| run(services.clone(), job.clone()));
             drop(state);
             if let Some(Err(_)) = clock::timeout(LOOK_INTERVAL, states.changed()).await {
                 return;
@@ -87,30 +86,8 @@ fn wanted(services: &Services, state: &ClusterState) -> BTreeSet<Job> {
     jobs
 }
 
-fn reconcile(services: &Services, wanted: BTreeSet<Job>, running: &mut BTreeMap<Job, CancellationToken>) {
-    running.retain(|job, token| {
-        if !wanted.contains(job) {
-            token.cancel();
-        }
-        !token.is_cancelled()
-    });
-    for job in wanted {
-        if running.contains_key(&job) {
-            continue;
-        }
-        let (services, token) = (services.clone(), CancellationToken::new());
-        running.insert(job.clone(), token.clone());
-        services.tasks.clone().spawn("snapshot-job", async move {
-            tokio::select! {
-                () = token.cancelled() => {}
-                () = Box::pin(run(&services, &job)) => token.cancel(),
-            }
-        });
-    }
-}
-
-async fn run(services: &Services, job: &Job) {
-    if let Err(error) = attempt(services, job).await {
+async fn run(services: Services, job: Job) {
+    if let Err(error) = attempt(&services, &job).await {
         log::info!(?job, %error, "snapshot work was interrupted");
     }
     clock::sleep(RESTART_PAUSE).await;

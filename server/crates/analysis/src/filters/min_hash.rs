@@ -1,8 +1,9 @@
 //! `min_hash`: the smallest hashes of all tokens, bucket by bucket.
 
+use std::collections::BTreeSet;
+use tandem_common::hash::murmur3_128;
 use crate::chain::{End, Expander, ExpanderFactory, Queue};
 use crate::token::{TokenKind, Word};
-use std::collections::BTreeSet;
 
 /// The settings of the filter.
 #[derive(Clone, Copy, Debug)]
@@ -95,42 +96,4 @@ fn text_of((high, low): Hash, number: Option<usize>) -> String {
     long(high, 4);
     long(low, if number.is_some() { 2 } else { 4 });
     String::from_utf16_lossy(&units)
-}
-
-/// MurmurHash3 x64 128-bit with seed 0, high half first. The algorithm is Austin Appleby's, in the public domain.
-fn murmur3_128(bytes: &[u8]) -> Hash {
-    const C1: u64 = 0x87c3_7b91_1142_53d5;
-    const C2: u64 = 0x4cf5_ad43_2745_937f;
-    let (mut first, mut second) = (0_u64, 0_u64);
-    let half = |bytes: &[u8]| bytes.iter().take(8).rev().fold(0_u64, |value, byte| value << 8 | u64::from(*byte));
-    let scramble_first = |value: u64| value.wrapping_mul(C1).rotate_left(31).wrapping_mul(C2);
-    let scramble_second = |value: u64| value.wrapping_mul(C2).rotate_left(33).wrapping_mul(C1);
-    let mut blocks = bytes.chunks_exact(16);
-    for block in &mut blocks {
-        let (low, high) = block.split_at(8);
-        first ^= scramble_first(half(low));
-        first = first.rotate_left(27).wrapping_add(second).wrapping_mul(5).wrapping_add(0x52dc_e729);
-        second ^= scramble_second(half(high));
-        second = second.rotate_left(31).wrapping_add(first).wrapping_mul(5).wrapping_add(0x3849_5ab5);
-    }
-    let (low, high) = blocks.remainder().split_at(blocks.remainder().len().min(8));
-    second ^= scramble_second(half(high));
-    first ^= scramble_first(half(low));
-    let length = bytes.len() as u64;
-    first ^= length;
-    second ^= length;
-    first = first.wrapping_add(second);
-    second = second.wrapping_add(first);
-    let finish = |mut value: u64| {
-        value ^= value >> 33;
-        value = value.wrapping_mul(0xff51_afd7_ed55_8ccd);
-        value ^= value >> 33;
-        value = value.wrapping_mul(0xc4ce_b9fe_1a85_ec53);
-        value ^ value >> 33
-    };
-    first = finish(first);
-    second = finish(second);
-    first = first.wrapping_add(second);
-    second = second.wrapping_add(first);
-    (second, first)
 }

@@ -11,8 +11,8 @@ use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
-use tandem_common::env::{clock, fs};
-use tandem_common::{Error, Result};
+use tandem_common::env::fs;
+use tandem_common::{Error, Result, wait_until};
 use tandem_config::{Config, ConfigSources};
 
 /// How long nodes get to flush and stop before they are killed. They lose nothing either way.
@@ -149,11 +149,11 @@ impl<'a> Nodes<'a> {
     pub(super) async fn stop(&self) {
         let running = || (0..NODES.len()).filter_map(|node| i32::try_from(self.pid(node)?).ok());
         running().for_each(|pid| _ = kill(Pid::from_raw(pid), Signal::SIGTERM));
-        let deadline = clock::now() + ORDERLY_STOP_MAX;
-        while running().next().is_some() && clock::now() < deadline {
-            clock::sleep(LOOK_INTERVAL).await;
+        let have_ended = || {
             self.reap();
-        }
+            running().next().is_none()
+        };
+        wait_until(LOOK_INTERVAL, ORDERLY_STOP_MAX, have_ended).await;
         self.kill(0..NODES.len());
     }
 }

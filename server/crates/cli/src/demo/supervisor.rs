@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use std::cell::Cell;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, poll_until};
 
 /// The number of sample orders per bulk request.
 const BULK_ORDERS: u64 = 5_000;
@@ -131,9 +131,7 @@ impl Demo<'_> {
     async fn wait_for_nodes(&self, cluster: usize) {
         for node in nodes_of(cluster) {
             let api = Api::new(self.ports.url(node), Access::default());
-            while api.get("/_health/ready").await.is_err() {
-                clock::sleep(LOOK_INTERVAL).await;
-            }
+            _ = poll_until(LOOK_INTERVAL, Duration::MAX, || api.get("/_health/ready"), |ready| ready.is_ok()).await;
         }
     }
 }

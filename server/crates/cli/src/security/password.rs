@@ -8,8 +8,8 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 use tandem_common::env::user::{set_mode, write_secret};
-use tandem_common::env::{clock, fs};
-use tandem_common::{Error, Result};
+use tandem_common::env::fs;
+use tandem_common::{Error, Result, wait_until};
 use tandem_config::Config;
 use tandem_security::authentication::passwords;
 use tandem_tls::PASSWORD_FILE;
@@ -79,12 +79,7 @@ impl Reset {
         }
         write_secret(&data.join(PASSWORD_FILE), format!("{password}\n").as_bytes())?;
         output.print_line(&json!({"password": password}), &password);
-        let taken = async {
-            while fs::exists(&request) {
-                clock::sleep(POLL_INTERVAL).await;
-            }
-        };
-        if clock::timeout(RESET_WAIT, taken).await.is_none() {
+        if !wait_until(POLL_INTERVAL, RESET_WAIT, || !fs::exists(&request)).await {
             return Err(Error::Timeout { reason: "this password applies only once the node runs and has a cluster manager".into() });
         }
         complain("this is now the password of admin");

@@ -5,14 +5,13 @@
 
 use crate::raft::Leader;
 use crate::service::ClusterService;
-use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_common::env::{clock, rng};
 use tandem_common::settings::catalogue::{
     FOLLOWER_CHECK_INTERVAL, FOLLOWER_CHECK_RETRIES, FOLLOWER_CHECK_TIMEOUT, LEADER_CHECK_INTERVAL, LEADER_CHECK_RETRIES,
     LEADER_CHECK_TIMEOUT,
 };
-use tandem_common::{Action, Context, NodeId, SessionId, Tasks, log};
+use tandem_common::{Action, Context, Reconciler, Tasks, log};
 use tandem_proto::cluster as wire;
 use tandem_state::DiscoveryNode;
 use tandem_state::command::{Command, NodeLeft};
@@ -117,26 +116,16 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
 
 /// Runs one follower check per other member while this node is the cluster manager.
 async fn watch_members(service: ClusterService, tasks: Tasks) {
-    let mut watched: BTreeMap<(NodeId, SessionId), tandem_common::tasks::CancellationToken> = BTreeMap::new();
+    let mut watched = Reconciler::new(&tasks, "watch-member");
     let (mut states, mut changes) = (service.watch(), service.raft.changes());
     loop {
         let state = states.borrow_and_update().clone();
         changes.borrow_and_update();
         let manager = service.is_manager();
-        watched.retain(|(id, session), ends| {
-            let stays = manager && state.nodes.get(id).is_some_and(|node| node.session == *session);
-            if !stays {
-                ends.cancel();
-            }
-            stays
-        });
-        for node in state.nodes.values().filter(|node| manager && node.id != service.node.id) {
-            watched.entry((node.id.clone(), node.session)).or_insert_with(|| {
-                let ends = tandem_common::tasks::CancellationToken::new();
-                tasks.spawn("watch-member", watch_member(service.clone(), node.clone(), ends.clone()));
-                ends
-            });
-        }
+        watched.reconcile(
+            state.nodes.values().filter(|node| manager && node.id != service.node.id).map(|node| ((node.id.clone(), node.session), node)),
+            |_, node| watch_member(service.clone(), node.clone()),
+        );
         tokio::select! {
             changed = states.changed() => if changed.is_err() { return },
             changed = changes.changed() => if changed.is_err() { return },
@@ -144,25 +133,13 @@ async fn watch_members(service: ClusterService, tasks: Tasks) {
     }
 }
 
-async fn watch_member(service: ClusterService, node: DiscoveryNode, ends: tandem_common::tasks::CancellationToken) {
-    let session = node.session;
-    let reason = tokio::select! {
-        biased;
-        () = ends.cancelled() => return,
-        reason = await_failure(&service, &node.transport_address, Check::Follower, |found| {
-            found.id == node.id && found.session == session
-        }) => reason,
-    };
+async fn watch_member(service: ClusterService, node: DiscoveryNode) {
+    let is_it = |found: &DiscoveryNode| found.id == node.id && found.session == node.session;
+    let reason = await_failure(&service, &node.transport_address, Check::Follower, is_it).await;
     log::warn!(node = node.name, reason, "a node has left the cluster");
-    let left = NodeLeft { node: node.id, session, reason: reason.to_owned() };
-    let context = Context::background(ACTION);
-    let submit = service.submit(&context, Command::NodeLeft(left));
-    tokio::select! {
-        biased;
-        () = ends.cancelled() => {}
-        outcome = submit => if let Err(error) = outcome {
-            log::warn!(node = node.name, %error, "the loss of a node could not be recorded");
-        }
+    let left = NodeLeft { node: node.id, session: node.session, reason: reason.to_owned() };
+    if let Err(error) = service.submit(&Context::background(ACTION), Command::NodeLeft(left)).await {
+        log::warn!(node = node.name, %error, "the loss of a node could not be recorded");
     }
 }
 

@@ -131,7 +131,9 @@ impl Copying<'_> {
         let (mut at, end) = (offset, offset + length);
         while at < end {
             let wanted = piece.load(Ordering::Relaxed).min(end - at);
-            self.pace.admit(wanted).await;
+            let began = clock::now();
+            self.pace.bytes.admit(wanted).await;
+            self.progress.add_throttle(clock::now().saturating_duration_since(began));
             let name = file.name.clone();
             let request = wire::ReadFileRequest { commit_id, name, offset: at, length: wanted as u32, shard: Some(self.shard.clone()) };
             let data = match self.calls.read_file(request, CALL_LIMIT).await {

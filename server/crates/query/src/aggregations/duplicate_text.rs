@@ -2,7 +2,7 @@
 //!
 //! As in OpenSearch, each token is hashed to one byte, and a sequence consists of six tokens.
 
-use super::hashes::murmur3;
+use tandem_common::hash::murmur3;
 use foldhash::fast::RandomState;
 use std::collections::HashSet;
 

@@ -2,7 +2,7 @@
 
 use super::collector::{Batch, each_list};
 use super::format::{Format, Printer};
-use super::hashes::{mix64, murmur3};
+use tandem_common::hash::{mix64, murmur3};
 use super::memory::Memory;
 use super::partial::{ALLOCATION_BYTES, Key};
 use super::reading::{Doubles, Longs, Read};

@@ -3,9 +3,11 @@
 //! OpenSearch sorts significant terms by score alone. The order of ties, and so which of them are cut off, results from the iteration order
 //! of a Java `HashMap` and from Lucene's `PriorityQueue`. Both are reproduced here.
 
+use tandem_common::hash::java_hash;
+
 /// The slot of a string in a Java `HashMap` of this capacity.
 fn slot(name: &str, slots: usize) -> usize {
-    let hash = name.encode_utf16().fold(0_u32, |hash, unit| hash.wrapping_mul(31).wrapping_add(u32::from(unit)));
+    let hash = java_hash(name).cast_unsigned();
     (hash ^ hash >> 16) as usize & (slots - 1)
 }
 

@@ -1,5 +1,6 @@
 //! `matched_queries`: the named queries that match each hit, and their scores.
 
+use tandem_common::hash::java_hash;
 use super::{DocScorer, Hit};
 use crate::query::{Query, QueryContext};
 use crate::query_phase::TopDoc;
@@ -53,7 +54,7 @@ fn order(names: &mut [(String, f32)]) {
         buckets *= 2;
     }
     names.sort_by_key(|(name, _)| {
-        let hash = name.encode_utf16().fold(0_u32, |hash, unit| hash.wrapping_mul(31).wrapping_add(u32::from(unit)));
+        let hash = java_hash(name).cast_unsigned();
         (hash ^ (hash >> 16)) & (buckets - 1)
     });
 }

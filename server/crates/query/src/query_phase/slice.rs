@@ -1,6 +1,6 @@
 //! The documents of a slice on one shard. They are hashed as in OpenSearch, so a slice has the same documents in both.
 
-use crate::aggregations::{mix64, murmur3_32};
+use tandem_common::hash::{mix64, murmur3_32};
 use crate::filter::Filter;
 use crate::query::{Bits, Built, Constant, QueryContext};
 use crate::sort::keys::index_error;

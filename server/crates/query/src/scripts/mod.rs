@@ -19,7 +19,7 @@ pub(crate) mod trial;
 pub(crate) use derived::{Derived, without_values};
 pub(crate) use fields::FieldScripts;
 pub use fields::ScriptFields;
-pub(crate) use random::{RandomScores, java_hash};
+pub(crate) use random::RandomScores;
 pub(crate) use score::{Evaluate, ScoreScript};
 
 use super::query::QueryContext;

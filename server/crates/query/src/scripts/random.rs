@@ -1,7 +1,7 @@
 //! Reproducible random scores. With a seed and a field they are the numbers that OpenSearch gives.
 
 use super::doc_values::{DocValues, is_mapped};
-use crate::aggregations::hashes::murmur3_32;
+use tandem_common::hash::{java_hash, murmur3_32};
 use std::fmt::Write as _;
 use tandem_common::{Error, Result};
 use tandem_index::searcher::ShardSearcher;
@@ -57,9 +57,4 @@ impl RandomScores {
         };
         Ok(f64::from(hash % SCORES) / f64::from(SCORES))
     }
-}
-
-/// Java's `String.hashCode`.
-pub(crate) fn java_hash(text: &str) -> i32 {
-    text.encode_utf16().fold(0, |hash: i32, unit| hash.wrapping_mul(31).wrapping_add(unit.into()))
 }

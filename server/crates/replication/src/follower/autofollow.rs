@@ -14,7 +14,7 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{AUTOFOLLOW_RETRY, AUTOFOLLOW_STARTS};
 use tandem_common::tasks::CancellationToken;
-use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Result, Subject, Tasks, log};
+use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Result, Subject, Tasks, log, retry};
 use tandem_proto::history as wire;
 use tandem_state::command::groups::{GroupCommand, PauseGroup};
 use tandem_state::command::{Command, PauseFollowRule};
@@ -115,16 +115,12 @@ impl RuleTask {
 
     /// Pauses the rule after a user cancelled its task. The rule stays paused until resumed; the state change ends this task.
     async fn pause_after_cancel(&self) {
-        let mut backoff = Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD);
-        loop {
+        let pause = || async {
             let context = Context::with_timeout(Subject::Node, ACTION, START_LIMIT);
-            let outcome = self.services.cluster.submit(&context, pause_command(&self.services.cluster.state(), &self.rule)).await;
-            if !outcome.is_err_and(|error| error.is_retryable()) {
-                log::info!(rule = self.key, "the task of a rule was cancelled");
-                return;
-            }
-            clock::sleep(backoff.step()).await;
-        }
+            self.services.cluster.submit(&context, pause_command(&self.services.cluster.state(), &self.rule)).await
+        };
+        _ = retry(Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD), pause, Error::is_retryable).await;
+        log::info!(rule = self.key, "the task of a rule was cancelled");
     }
 
     async fn carry_out(&self) {

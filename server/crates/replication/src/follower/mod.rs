@@ -20,8 +20,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::tasks::CancellationToken;
-use tandem_common::{IndexUuid, Tasks};
+use tandem_common::{IndexUuid, Reconciler, Tasks};
 use tandem_indices::Role;
 use tandem_state::{ClusterState, ReplicationEntry, ReplicationState};
 
@@ -37,13 +36,11 @@ struct TaskKey {
     epoch: u64,
 }
 
-type Running = BTreeMap<TaskKey, CancellationToken>;
-
 /// Starts the reconcile loop.
 pub fn start(services: &CcrServices, tasks: &Tasks) {
     let services = services.clone();
     tasks.spawn("follow", async move {
-        let mut running = Running::new();
+        let mut running = Reconciler::new(&services.tasks, "follower-task");
         let mut states = services.cluster.watch();
         let mut changes = services.indices.changes();
         loop {
@@ -63,35 +60,13 @@ pub fn start(services: &CcrServices, tasks: &Tasks) {
     });
 }
 
-fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut Running) {
+fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut Reconciler<TaskKey>) {
     let wanted = wanted(services, state);
     services.following.store(wanted.keys().filter(|task| task.shard.is_some()).count(), Ordering::Relaxed);
-    running.retain(|task, cancelled| {
-        let keep = wanted.contains_key(task);
-        if !keep {
-            cancelled.cancel();
-        }
-        keep
+    running.reconcile(wanted, |task, (name, entry)| match task.shard {
+        Some(shard) => shard_task::ShardTask::new(services.clone(), name.to_owned(), shard, task.epoch).run().boxed(),
+        None => index_task::begin(services.clone(), name.to_owned(), entry).boxed(),
     });
-    for (task, (name, entry)) in wanted {
-        if running.contains_key(&task) {
-            continue;
-        }
-        let cancelled = services.tasks.cancellation().child_token();
-        let job = match task.shard {
-            Some(shard) => shard_task::ShardTask::new(services.clone(), name.to_owned(), shard, task.epoch).run().boxed(),
-            None => index_task::begin(services.clone(), name.to_owned(), entry).boxed(),
-        };
-        let token = cancelled.clone();
-        running.insert(task, cancelled);
-        services.tasks.spawn("follower-task", async move {
-            tokio::select! {
-                biased;
-                () = token.cancelled() => {}
-                () = job => {}
-            }
-        });
-    }
 }
 
 /// The tasks that should run here, each with the name of its follower index and its replication.

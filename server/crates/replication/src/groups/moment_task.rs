@@ -11,8 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::tasks::CancellationToken;
-use tandem_common::{Action, Context, Error, IndexUuid, Result, Subject, log};
+use tandem_common::{Action, Context, Error, IndexUuid, Reconciler, Result, Subject, log};
 use tandem_state::ClusterState;
 use tandem_state::command::groups::{GroupCommand, NewMoment, NoteMoment};
 use tandem_state::groups::{Group, Moment};
@@ -58,7 +57,7 @@ struct Quiet {
 pub(super) fn start(services: &CcrServices) {
     let services = services.clone();
     services.tasks.clone().spawn("groups", async move {
-        let mut running: BTreeMap<(String, u64), CancellationToken> = BTreeMap::new();
+        let mut running = Reconciler::new(&services.tasks, "group-moments");
         let mut states = services.cluster.watch();
         loop {
             let state = states.borrow_and_update().clone();
@@ -71,32 +70,21 @@ pub(super) fn start(services: &CcrServices) {
     });
 }
 
-fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut BTreeMap<(String, u64), CancellationToken>) {
+fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut Reconciler<(String, u64)>) {
     let is_manager = services.cluster.is_manager();
     let followed = |name: &String| state.groups.get(name).filter(|group| is_manager && group.is_followed());
     services.groups.watched.lock().retain(|name, _| followed(name).is_some());
-    running.retain(|(name, epoch), cancelled| {
-        let keep = followed(name).is_some_and(|group| group.epoch == *epoch);
-        if !keep {
-            cancelled.cancel();
+    let wanted = state.groups.keys().filter_map(followed).filter(|group| !group.is_paused());
+    running.reconcile(wanted.map(|group| ((group.name.clone(), group.epoch), group.name.clone())), |_, name| {
+        let services = services.clone();
+        async move {
+            tokio::select! {
+                biased;
+                () = run(services.clone(), name.clone()) => {}
+                () = super::metadata::run(&services, &name) => {}
+            }
         }
-        keep
     });
-    for group in state.groups.keys().filter_map(followed).filter(|group| !group.is_paused()) {
-        running.entry((group.name.clone(), group.epoch)).or_insert_with(|| {
-            let cancelled = services.tasks.cancellation().child_token();
-            let (token, owned, name) = (cancelled.clone(), services.clone(), group.name.clone());
-            services.tasks.spawn("group-moments", async move {
-                tokio::select! {
-                    biased;
-                    () = token.cancelled() => {}
-                    () = run(owned.clone(), name.clone()) => {}
-                    () = super::metadata::run(&owned, &name) => {}
-                }
-            });
-            cancelled
-        });
-    }
 }
 
 async fn run(services: CcrServices, name: String) {

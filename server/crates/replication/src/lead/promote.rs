@@ -7,8 +7,7 @@ use crate::{CcrServices, operations};
 use futures::future::BoxFuture;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
-use tandem_common::env::clock;
-use tandem_common::{Context, Error, Result, log};
+use tandem_common::{Context, Error, Result, log, wait_until};
 use tandem_state::ClusterState;
 use tandem_state::lead::{Change, Phase, Record};
 
@@ -114,12 +113,10 @@ async fn finish(claim: Claim, name: &str) -> Result<()> {
         // Failover was only observing, so the old leader was not stopped. The lead is meaningless now, so switch failover off.
         return commit(services, &context, &claim.id, Change::ForceOff).await.map(drop);
     }
-    while services.cluster.state().seat(name).is_some_and(|seat| services.cluster.lead_left(seat).is_err()) {
-        if context.remaining().is_zero() {
-            let reason = format!("replication group [{name}] was promoted, but the voters have not confirmed its lead in time");
-            return Err(Error::Timeout { reason });
-        }
-        clock::sleep(LOOK_INTERVAL).await;
+    let is_confirmed = || services.cluster.state().seat(name).is_none_or(|seat| services.cluster.lead_left(seat).is_ok());
+    if !wait_until(LOOK_INTERVAL, context.remaining(), is_confirmed).await {
+        let reason = format!("replication group [{name}] was promoted, but the voters have not confirmed its lead in time");
+        return Err(Error::Timeout { reason });
     }
     Ok(())
 }

@@ -1,9 +1,10 @@
 //! `equals`, `hashCode` and `compareTo`.
 
+use std::sync::Arc;
+use tandem_common::hash::java_hash;
 use super::{Object, Value, family};
 use crate::budget;
 use crate::fault::Flow;
-use std::sync::Arc;
 
 impl Value {
     /// Java's `equals`: numbers of different types differ.
@@ -95,7 +96,7 @@ impl Value {
             Value::Long(number) => fold(*number as u64),
             Value::Float(number) => number.to_bits() as i32,
             Value::Double(number) | Value::Point(number, _) => fold(number.to_bits()),
-            Value::Text(text) => budget::steps(text.len() / 2).map(|()| hash_text(text))?,
+            Value::Text(text) => budget::steps(text.len() / 2).map(|()| java_hash(text))?,
             Value::Time(time) => fold(time.seconds as u64).wrapping_add(time.nanos.wrapping_mul(51)),
             Value::Constant(_, ordinal) => *ordinal as i32,
             Value::Map(map) => {
@@ -133,10 +134,6 @@ impl Value {
 /// `Double.compare`: NaN is the greatest, whatever its sign.
 fn compare_doubles(a: f64, b: f64) -> i32 {
     if a.is_nan() || b.is_nan() { a.is_nan().cmp(&b.is_nan()) as i32 } else { a.total_cmp(&b) as i32 }
-}
-
-pub(super) fn hash_text(text: &str) -> i32 {
-    text.encode_utf16().fold(0, |hash: i32, unit| hash.wrapping_mul(31).wrapping_add(unit.into()))
 }
 
 /// The difference of the first differing UTF-16 units, or else of the lengths.

@@ -1,6 +1,7 @@
 //! The section `kibana` of the sign-in configuration, and the names of the indices in which tenants keep their saved objects.
 
 use serde_json::Value;
+use tandem_common::hash::java_hash;
 
 /// The name of the tenant that all users share, in roles.
 pub const GLOBAL_TENANT: &str = "global_tenant";
@@ -79,7 +80,7 @@ pub fn switch_off(config: &mut Value) {
 /// Returns the alias of a tenant's indices. It is OpenSearch's, because existing data has these names: Java's `String.hashCode` of the
 /// tenant, and its letters and digits.
 pub fn alias_of(index: &str, tenant: &str) -> String {
-    let hash = tenant.encode_utf16().fold(0i32, |hash, unit| hash.wrapping_mul(31).wrapping_add(unit.into()));
+    let hash = java_hash(tenant);
     let plain: String = tenant.to_lowercase().chars().filter(char::is_ascii_alphanumeric).collect();
     format!("{index}_{hash}_{plain}")
 }

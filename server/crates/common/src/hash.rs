@@ -1,7 +1,8 @@
-//! Hashes as OpenSearch computes them, where responses depend on them.
+//! Hashes as OpenSearch computes them, where responses or stored data depend on them.
 
 /// Mixes the bits of an integer with David Stafford's variant 9, as the HPPC library does.
-pub(crate) fn mix64(value: u64) -> u64 {
+#[inline]
+pub fn mix64(value: u64) -> u64 {
     let value = (value ^ (value >> 32)).wrapping_mul(0x4cd6_944c_5cc2_0b6d);
     let value = (value ^ (value >> 29)).wrapping_mul(0xfc12_c5b1_9d32_59e9);
     value ^ (value >> 32)
@@ -24,8 +25,13 @@ fn finish(value: u64) -> u64 {
     value ^ (value >> 33)
 }
 
-/// The first half of MurmurHash3 x64 128 with the seed 0. The algorithm is Austin Appleby's, in the public domain.
-pub(super) fn murmur3(bytes: &[u8]) -> u64 {
+/// The low half of [`murmur3_128`].
+pub fn murmur3(bytes: &[u8]) -> u64 {
+    murmur3_128(bytes).1
+}
+
+/// MurmurHash3 x64 128 with the seed 0, high half first. The algorithm is Austin Appleby's, in the public domain.
+pub fn murmur3_128(bytes: &[u8]) -> (u64, u64) {
     let word = |bytes: &[u8]| {
         let mut word = [0; 8];
         word.iter_mut().zip(bytes).for_each(|(to, from)| *to = *from);
@@ -50,11 +56,13 @@ pub(super) fn murmur3(bytes: &[u8]) -> u64 {
     second ^= bytes.len() as u64;
     first = first.wrapping_add(second);
     second = second.wrapping_add(first);
-    finish(first).wrapping_add(finish(second))
+    second = finish(second);
+    first = finish(first).wrapping_add(second);
+    (second.wrapping_add(first), first)
 }
 
-/// MurmurHash3 x86 32, which assigns strings to partitions.
-pub(crate) fn murmur3_32(bytes: &[u8], seed: u32) -> u32 {
+/// MurmurHash3 x86 32.
+pub fn murmur3_32(bytes: &[u8], seed: u32) -> u32 {
     let mixed = |word: u32| word.wrapping_mul(0xcc9e_2d51).rotate_left(15).wrapping_mul(0x1b87_3593);
     let (blocks, rest) = bytes.as_chunks::<4>();
     let mut hash = seed;
@@ -72,6 +80,11 @@ pub(crate) fn murmur3_32(bytes: &[u8], seed: u32) -> u32 {
     hash ^ (hash >> 16)
 }
 
+/// Java's `String.hashCode`.
+pub fn java_hash(text: &str) -> i32 {
+    text.encode_utf16().fold(0, |hash: i32, unit| hash.wrapping_mul(31).wrapping_add(unit.into()))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -82,5 +95,6 @@ mod tests {
             assert_eq!(murmur3(text.as_bytes()), hash, "{text}");
         }
         assert_eq!((murmur3_32(b"", 0), murmur3_32(b"hello", 0)), (0, 0x248b_fa47));
+        assert_eq!((murmur3_128(b"hello").0, java_hash("hello")), (0x5b1e_906a_48ae_1d19, 99_162_322));
     }
 }
