@@ -1,16 +1,24 @@
-//! A minimal HTTP/1.1 client: one request per connection.
+//! The HTTP/1.1 client: one request per connection.
 
+use http::HeaderMap;
+use http_body_util::{BodyExt as _, Full};
+use hyper::body::Bytes;
+use hyper::client::conn::http1;
+use hyper_util::rt::TokioIo;
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
+use std::error::Error as _;
 use std::time::Duration;
 use tandem_common::env::{clock, net};
 use tandem_common::{Error, Result};
 use tandem_tls::{Issued, Stream};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::io::{self, AsyncRead, AsyncReadExt as _, AsyncWrite};
 
 /// The maximum size of a response, which is held in memory.
 const ANSWER_BYTES_MAX: u64 = 1 << 30;
-/// The characters that would end a request target.
-const ESCAPED: &AsciiSet = &CONTROLS.add(b' ');
+/// The size of the queue between hyper and the socket.
+const QUEUE_BYTES: usize = 64 << 10;
+/// The characters that a request target must not contain.
+const ESCAPED: &AsciiSet = &CONTROLS.add(b' ').add(b'"').add(b'<').add(b'>').add(b'`');
 
 /// An HTTP request.
 #[derive(Debug, Default)]
@@ -45,8 +53,7 @@ pub(crate) struct Access {
 pub(crate) struct Response {
     /// The HTTP status.
     pub(crate) status: u16,
-    /// The status line and the headers.
-    head: String,
+    headers: HeaderMap,
     /// The body.
     pub(crate) body: Vec<u8>,
 }
@@ -54,11 +61,7 @@ pub(crate) struct Response {
 impl Response {
     /// The value of a header.
     pub(crate) fn header(&self, name: &str) -> Option<&str> {
-        self.head
-            .lines()
-            .filter_map(|line| line.split_once(':'))
-            .find(|(key, _)| key.eq_ignore_ascii_case(name))
-            .map(|(_, value)| value.trim())
+        str::from_utf8(self.headers.get(name)?.as_bytes()).ok()
     }
 }
 
@@ -69,46 +72,64 @@ impl Response {
 pub(crate) async fn send(request: &Request, access: &Access, limit: Duration) -> Result<Response> {
     let exchange = async {
         let (authority, prefix) = split_url(&request.url)?;
-        let unreachable = |error: std::io::Error| Error::unreachable(error.to_string());
-        let mut stream = if request.url.starts_with("https://") {
+        let stream = if request.url.starts_with("https://") {
             tandem_tls::connect_https(&authority, access.trusted.as_deref(), access.certificate.as_ref()).await.map_err(untrusted)?
         } else {
-            Stream::plain(net::connect(&authority).await.map_err(unreachable)?)
+            Stream::plain(net::connect(&authority).await.map_err(|error| Error::unreachable(error.to_string()))?)
         };
         let path = if request.path.starts_with('/') { request.path.clone() } else { format!("/{}", request.path) };
         if [&request.method, &request.content_type].iter().any(|text| text.contains(char::is_control)) {
             return Err(Error::illegal_argument("a method or content type must not contain control characters"));
         }
         let target = utf8_percent_encode(&(prefix + &path), ESCAPED).to_string();
-        let mut head = format!("{} {target} HTTP/1.1\r\nhost: {authority}\r\nconnection: close\r\n", request.method);
+        let mut head = http::Request::builder().method(request.method.as_str()).uri(target);
+        head = head.header("host", authority).header("connection", "close");
         if let Some(authorization) = &access.authorization {
-            head.push_str(&format!("authorization: {authorization}\r\n"));
+            head = head.header("authorization", authorization.as_str());
         }
         if request.accepts_json {
-            head.push_str("accept: application/json\r\n");
+            head = head.header("accept", "application/json");
         }
         if !request.body.is_empty() {
-            head.push_str(&format!("content-type: {}\r\n", request.content_type));
+            head = head.header("content-type", request.content_type.as_str());
         }
         if !request.body.is_empty() || matches!(request.method.as_str(), "POST" | "PUT") {
-            head.push_str(&format!("content-length: {}\r\n", request.body.len()));
+            head = head.header("content-length", request.body.len());
         }
-        head.push_str("\r\n");
-        stream.write_all(head.as_bytes()).await.map_err(unreachable)?;
-        // A server may reject a body before reading it. Its response then takes precedence over the broken pipe error.
-        let sent = stream.write_all(&request.body).await.and(stream.flush().await);
-        let mut bytes = Vec::new();
-        let received = stream.take(ANSWER_BYTES_MAX).read_to_end(&mut bytes).await;
-        if bytes.is_empty() {
-            sent.map_err(unreachable)?;
-            received.map_err(unreachable)?;
-        }
-        parse(&bytes, request.method == "HEAD")
+        let message = head.body(Full::new(Bytes::copy_from_slice(&request.body)));
+        let message = message.map_err(|error| Error::illegal_argument(format!("the request is not HTTP: {error}")))?;
+        Box::pin(round_trip(stream, message)).await
     };
     clock::timeout(limit, exchange).await.unwrap_or_else(|| Err(Error::Timeout { reason: format!("no answer within {limit:?}") }))
 }
 
-fn untrusted(error: std::io::Error) -> Error {
+async fn round_trip(stream: impl AsyncRead + AsyncWrite, request: http::Request<Full<Bytes>>) -> Result<Response> {
+    let broken = || Error::illegal_argument("the answer is not HTTP");
+    let failed = |error: hyper::Error| match error.source().and_then(|source| source.downcast_ref::<io::Error>()) {
+        Some(source) => Error::unreachable(source.to_string()),
+        None => broken(),
+    };
+    // A server may reject a body before reading it. hyper would give up at the broken pipe and lose the response, so it writes to a queue.
+    let ((reader, mut writer), (queue, mut queued)) = (io::split(stream), io::duplex(QUEUE_BYTES));
+    let (mut sender, connection) = http1::handshake(TokioIo::new(io::join(reader.take(ANSWER_BYTES_MAX), queue))).await.map_err(failed)?;
+    let response = sender.send_request(request);
+    let receive = async {
+        let (head, body) = response.await.map_err(failed)?.into_parts();
+        let cut_off = |_| if head.headers.contains_key("content-length") { Error::unreachable("the answer breaks off") } else { broken() };
+        let body = Vec::from(body.collect().await.map_err(cut_off)?.to_bytes());
+        Ok(Response { status: head.status.as_u16(), headers: head.headers, body })
+    };
+    let drive = async {
+        _ = tokio::join!(connection, io::copy(&mut queued, &mut writer));
+        std::future::pending::<Result<Response>>().await
+    };
+    tokio::select! {
+        received = receive => received,
+        never = drive => never,
+    }
+}
+
+fn untrusted(error: io::Error) -> Error {
     let advice = match error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
         Some(rustls::Error::InvalidCertificate(_)) => "; --cacert names the authority, which a node keeps in tls/ca.pem of its data",
         Some(rustls::Error::InvalidMessage(_)) => "; the server may speak plain http://",
@@ -130,49 +151,10 @@ pub(crate) fn split_url(url: &str) -> Result<(String, String)> {
     Ok((authority, prefix.trim_end_matches('/').to_owned()))
 }
 
-/// Parses a response that was read until the connection closed.
-fn parse(bytes: &[u8], is_head: bool) -> Result<Response> {
-    let broken = || Error::illegal_argument("the answer is not HTTP");
-    let end = bytes.windows(4).position(|window| window == b"\r\n\r\n").ok_or_else(broken)?;
-    let head = std::str::from_utf8(&bytes[..end]).map_err(|_| broken())?;
-    let rest = &bytes[end + 4..];
-    let status = head.split_whitespace().nth(1).and_then(|status| status.parse().ok()).ok_or_else(broken)?;
-    let empty = Response { status, head: head.to_owned(), body: Vec::new() };
-    if status == 100 {
-        return parse(rest, is_head);
-    }
-    if is_head {
-        return Ok(empty);
-    }
-    if empty.header("transfer-encoding").is_some_and(|coding| coding.eq_ignore_ascii_case("chunked")) {
-        return Ok(Response { body: unchunk(rest).ok_or_else(broken)?, ..empty });
-    }
-    let cut_off = || Error::unreachable("the answer breaks off");
-    let body = match empty.header("content-length") {
-        Some(length) => rest.get(..length.parse().map_err(|_| broken())?).ok_or_else(cut_off)?,
-        None => rest,
-    };
-    Ok(Response { body: body.to_vec(), ..empty })
-}
-
-fn unchunk(mut rest: &[u8]) -> Option<Vec<u8>> {
-    let mut body = Vec::new();
-    loop {
-        let line_end = rest.windows(2).position(|window| window == b"\r\n")?;
-        let size = std::str::from_utf8(&rest[..line_end]).ok()?.split(';').next()?.trim();
-        let size = usize::from_str_radix(size, 16).ok()?;
-        rest = &rest[line_end + 2..];
-        if size == 0 {
-            return Some(body);
-        }
-        body.extend_from_slice(rest.get(..size)?);
-        rest = rest.get(size.checked_add(2)?..)?;
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use tokio::io::AsyncWriteExt as _;
 
     #[test]
     fn urls_may_leave_out_scheme_port_and_path() {
@@ -187,17 +169,27 @@ mod tests {
         assert!(split_url("ftp://a").is_err());
     }
 
-    #[test]
-    fn responses_are_framed_by_length_chunks_or_connection_close() {
-        assert_eq!(parse(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nokxx", false).unwrap().body, b"ok");
-        assert_eq!(
-            parse(b"HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n2\r\nok\r\n1\r\n!\r\n0\r\n\r\n", false).unwrap().body,
-            b"ok!"
-        );
-        assert_eq!(parse(b"HTTP/1.1 200 OK\r\n\r\nall", false).unwrap().body, b"all");
-        assert_eq!(parse(b"HTTP/1.1 404 No\r\ncontent-length: 9\r\n\r\n", true).unwrap().status, 404);
-        for broken in [&b"nonsense"[..], b"HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\nshort"] {
-            assert!(parse(broken, false).is_err());
+    /// Calls a server that reads the start of the request, sends `response` and closes the connection.
+    async fn call(body_bytes: usize, response: &str) -> Result<Response> {
+        let (client, mut server) = io::duplex(1 << 10);
+        let serve = async move {
+            server.read_u8().await.unwrap();
+            server.write_all(response.as_bytes()).await.unwrap();
+        };
+        let request = http::Request::post("/").body(Full::new(Bytes::from(vec![0_u8; body_bytes]))).unwrap();
+        tokio::join!(Box::pin(round_trip(client, request)), serve).0
+    }
+
+    #[tokio::test]
+    async fn a_response_counts_although_the_body_was_not_read() {
+        let response = call(1 << 20, "HTTP/1.1 413 No\r\nContent-Length: 2\r\n\r\nno").await.unwrap();
+        assert_eq!((response.status, response.header("content-length"), response.body.as_slice()), (413, Some("2"), &b"no"[..]));
+    }
+
+    #[tokio::test]
+    async fn a_broken_response_is_an_error() {
+        for (response, reason) in [("nonsense", "is not HTTP"), ("HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\nshort", "breaks off")] {
+            assert!(call(0, response).await.unwrap_err().to_string().contains(reason), "{response}");
         }
     }
 }

@@ -9,6 +9,11 @@ use super::ports::{CLUSTERS, NODES, Ports, nodes_of};
 use super::supervisor::Demo;
 use crate::error_json;
 use futures::stream::{self, StreamExt as _};
+use http::{HeaderMap, Request, Response};
+use hyper::body::Incoming;
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper_util::rt::{TokioIo, TokioTimer};
 use serde_json::{Value, json};
 use std::io;
 use std::time::Duration;
@@ -26,15 +31,14 @@ const HEADERS_MAX: usize = 64;
 const CLIENT_WAIT_MAX: Duration = Duration::from_secs(10);
 /// The number of documents that `POST /documents` adds.
 const DOCUMENTS: u64 = 1_000;
-
-/// The relevant parts of a request. Requests have no body.
-#[derive(Debug, Default)]
-struct Request {
-    method: String,
-    path: String,
-    host: String,
-    origin: Option<String>,
-}
+/// The headers of every response.
+const HEADERS: [(&str, &str); 5] = [
+    ("content-type", "application/json"),
+    ("x-content-type-options", "nosniff"),
+    ("cache-control", "no-store"),
+    ("vary", "origin"),
+    ("connection", "close"),
+];
 
 /// Serves for as long as it is polled.
 pub(super) async fn serve(listener: &TcpListener, demo: &Demo<'_>) {
@@ -44,33 +48,21 @@ pub(super) async fn serve(listener: &TcpListener, demo: &Demo<'_>) {
 }
 
 async fn exchange(mut socket: TcpStream, demo: &Demo<'_>) -> io::Result<()> {
-    let Some(request) = clock::timeout(CLIENT_WAIT_MAX, read(&mut socket)).await.transpose()? else { return Ok(()) };
-    let mut headers = String::new();
-    let outcome = match request.and_then(|request| admit(request, demo.ports)) {
-        Ok(request) => {
-            headers.extend(request.origin.iter().map(|origin| format!("access-control-allow-origin: {origin}\r\n")));
-            headers.push_str("access-control-allow-methods: GET, POST\r\naccess-control-allow-headers: content-type\r\n");
-            Box::pin(act(&request, demo)).await
-        }
-        Err(error) => Err(error),
-    };
-    let (status, body) = match outcome {
-        Ok(body) => (200, body),
-        Err(error) => {
-            let mut body = error_json(&error);
-            body["status"] = error.status().into();
-            (error.status(), body)
-        }
-    };
-    let (body, phrase) = (body.to_string(), http::StatusCode::from_u16(status).ok().and_then(|status| status.canonical_reason()));
-    let response = format!(
-        "HTTP/1.1 {status} {}\r\ncontent-type: application/json\r\ncontent-length: {}\r\nx-content-type-options: nosniff\r\n\
-         cache-control: no-store\r\nvary: origin\r\nconnection: close\r\n{headers}\r\n{body}",
-        phrase.unwrap_or_default(),
-        body.len()
-    );
+    let mut server = http1::Builder::new();
+    server.timer(TokioTimer::new()).header_read_timeout(CLIENT_WAIT_MAX).max_buf_size(HEAD_BYTES_MAX).max_headers(HEADERS_MAX);
+    // With `half_close`, an action is completed even if its client has left.
+    server.keep_alive(false).half_close(true);
+    // The response is buffered, because hyper's own response to a malformed request does not say what is wrong.
+    let mut response = Vec::<u8>::new();
+    let service = service_fn(|request: Request<Incoming>| respond(request, demo));
+    let served = server.serve_connection(TokioIo::new(tokio::io::join(&mut socket, &mut response)), service).await;
+    match served {
+        Err(error) if error.is_parse_too_large() => response = malformed("the request is too large"),
+        Err(error) if error.is_parse() => response = malformed(&format!("the request is not HTTP: {error}")),
+        served => served.map_err(io::Error::other)?,
+    }
     let sent = async {
-        socket.write_all(response.as_bytes()).await?;
+        socket.write_all(&response).await?;
         socket.shutdown().await?;
         // Closing with unread bytes would reset the connection, and the response might be lost.
         (&mut socket).take(HEAD_BYTES_MAX as u64).read_to_end(&mut Vec::new()).await.map(drop)
@@ -78,64 +70,58 @@ async fn exchange(mut socket: TcpStream, demo: &Demo<'_>) -> io::Result<()> {
     clock::timeout(CLIENT_WAIT_MAX, sent).await.unwrap_or(Ok(()))
 }
 
-/// Reads a request head. The inner error is for the client.
-async fn read(socket: &mut TcpStream) -> io::Result<Result<Request>> {
-    let mut bytes = Vec::with_capacity(1 << 10);
-    while bytes.len() < HEAD_BYTES_MAX {
-        if socket.read_buf(&mut bytes).await? == 0 {
-            return Err(io::ErrorKind::UnexpectedEof.into());
-        }
-        if let Some(request) = parse(&bytes).transpose() {
-            return Ok(request);
-        }
-    }
-    Ok(Err(Error::illegal_argument("the request is too large")))
+fn malformed(reason: &str) -> Vec<u8> {
+    let (body, headers) = (failure(&Error::illegal_argument(reason)), HEADERS.map(|(name, value)| format!("{name}: {value}\r\n")));
+    format!("HTTP/1.1 400 Bad Request\r\ncontent-length: {}\r\n{}\r\n{body}", body.len(), headers.concat()).into_bytes()
 }
 
-/// `None` while the head is incomplete.
-fn parse(bytes: &[u8]) -> Result<Option<Request>> {
-    let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
-    let mut head = httparse::Request::new(&mut headers);
-    if head.parse(bytes).map_err(|error| Error::illegal_argument(format!("the request is not HTTP: {error}")))?.is_partial() {
-        return Ok(None);
-    }
-    let header = |name: &str| {
-        head.headers
-            .iter()
-            .find(|header| header.name.eq_ignore_ascii_case(name))
-            .map(|header| String::from_utf8_lossy(header.value).into_owned())
+fn failure(error: &Error) -> String {
+    let mut body = error_json(error);
+    body["status"] = error.status().into();
+    body.to_string()
+}
+
+async fn respond(request: Request<Incoming>, demo: &Demo<'_>) -> http::Result<Response<String>> {
+    let mut response = HEADERS.into_iter().fold(Response::builder(), |response, (name, value)| response.header(name, value));
+    let outcome = match admit(request.headers(), demo.ports) {
+        Ok(()) => {
+            if let Some(origin) = request.headers().get("origin") {
+                response = response.header("access-control-allow-origin", origin);
+            }
+            response = response.header("access-control-allow-methods", "GET, POST").header("access-control-allow-headers", "content-type");
+            Box::pin(act(request.method().as_str(), request.uri().path(), demo)).await
+        }
+        Err(error) => Err(error),
     };
-    let path = head.path.unwrap_or_default().split('?').next().unwrap_or_default().to_owned();
-    Ok(Some(Request {
-        method: head.method.unwrap_or_default().to_owned(),
-        path,
-        host: header("host").unwrap_or_default(),
-        origin: header("origin"),
-    }))
+    match outcome {
+        Ok(body) => response.body(body.to_string()),
+        Err(error) => response.status(error.status()).body(failure(&error)),
+    }
 }
 
-fn admit(request: Request, ports: Ports) -> Result<Request> {
+fn admit(headers: &HeaderMap, ports: Ports) -> Result<()> {
+    let [host, origin] = ["host", "origin"].map(|name| headers.get(name).map(|value| value.to_str().unwrap_or_default()));
     let is_at = |authority: &str, port: u16| ["127.0.0.1", "localhost"].iter().any(|host| authority == format!("{host}:{port}"));
     let is_node =
         |origin: &str| origin.strip_prefix("http://").is_some_and(|rest| (0..NODES.len()).any(|node| is_at(rest, ports.http(node))));
-    if is_at(&request.host, ports.control()) && request.origin.as_deref().is_none_or(is_node) {
-        return Ok(request);
+    if is_at(host.unwrap_or_default(), ports.control()) && origin.is_none_or(is_node) {
+        return Ok(());
     }
     Err(Error::named("security_exception", 403, "only the console of the demo's own nodes may call this endpoint"))
 }
 
-async fn act(request: &Request, demo: &Demo<'_>) -> Result<Value> {
+async fn act(method: &str, path: &str, demo: &Demo<'_>) -> Result<Value> {
     let place = |names: &[&str], name: &str| names.iter().position(|known| *known == name);
-    let unknown = || Error::named("resource_not_found_exception", 404, format!("there is no [{}]", request.path));
+    let unknown = || Error::named("resource_not_found_exception", 404, format!("there is no [{path}]"));
     let unavailable = |reason: String| Error::named("unavailable_exception", 503, reason);
-    let parts: Vec<&str> = request.path.trim_matches('/').split('/').collect();
+    let parts: Vec<&str> = path.trim_matches('/').split('/').collect();
     let (mut nodes, verb) = match parts.as_slice() {
         [verb @ ("state" | "documents")] => (0..0, *verb),
         ["clusters", name, verb @ ("start" | "stop")] => (nodes_of(place(&CLUSTERS, name).ok_or_else(unknown)?), *verb),
         ["nodes", name, verb @ ("start" | "stop")] => (place(&NODES, name).map(|node| node..node + 1).ok_or_else(unknown)?, *verb),
         _ => return Err(unknown()),
     };
-    match (request.method.as_str(), verb) {
+    match (method, verb) {
         ("OPTIONS", _) => return Ok(json!({})),
         ("GET", "state") => {}
         ("POST", "start" | "stop" | "documents") if !demo.is_ready.get() => return Err(unavailable("the demo is starting".to_owned())),
@@ -145,7 +131,7 @@ async fn act(request: &Request, demo: &Demo<'_>) -> Result<Value> {
             let cluster = demo.writer.write(demo, DOCUMENTS).await.map_err(|error| unavailable(error.to_string()))?;
             return Ok(json!({"added": DOCUMENTS, "cluster": cluster, "index": INDEX}));
         }
-        (method, _) => return Err(Error::named("method_not_allowed_exception", 405, format!("[{}] does not take {method}", request.path))),
+        _ => return Err(Error::named("method_not_allowed_exception", 405, format!("[{path}] does not take {method}"))),
     }
     Ok(demo.state())
 }
@@ -157,8 +143,9 @@ mod tests {
     #[test]
     fn only_the_pages_of_the_demo_may_call() {
         let is_admitted = |headers: &str| {
-            let request = parse(format!("POST /documents HTTP/1.1\r\n{headers}\r\n\r\n").as_bytes()).unwrap().unwrap();
-            admit(request, Ports(9_200)).is_ok()
+            let pairs = headers.lines().map(|line| line.split_once(": ").unwrap());
+            let request = pairs.fold(Request::builder(), |request, (name, value)| request.header(name, value));
+            admit(request.headers_ref().unwrap(), Ports(9_200)).is_ok()
         };
         assert!(is_admitted("Host: 127.0.0.1:9206"));
         assert!(is_admitted("host: localhost:9206\r\nOrigin: http://localhost:9205"));
