@@ -21,7 +21,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::settings::catalogue::NO_CLUSTER_MANAGER_BLOCK;
 use tandem_common::{Action, Context, Error, NodeId, Result, Settings, Tasks};
 use tandem_proto::cluster as wire;
@@ -269,7 +269,8 @@ impl ClusterService {
     /// # Errors
     /// The no-cluster-manager block.
     pub fn check_lease(&self) -> Result<()> {
-        if self.lease.runs() || planted::is(Bug::LeaseIgnored) { Ok(()) } else { Err(no_manager_block()) }
+        planted!(LeaseIgnored, return Ok(()));
+        if self.lease.runs() { Ok(()) } else { Err(no_manager_block()) }
     }
 
     /// Like `check_lease`, but waits briefly: a node that has just started or found a new cluster manager gets its lease soon.

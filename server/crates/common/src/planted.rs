@@ -1,8 +1,17 @@
-//! Bugs that can be switched on for a whole node, to prove that the cluster tests would find them.
+//! Bugs that a test switches on, to prove that the tests would find them.
 //!
-//! Each is one line at a place where the mistake could really be made. The environment variable [`VARIABLE`] selects the bug of a process.
-//! Without debug assertions, and so in every release, the check is a constant `false` and is compiled out. The tests document which of them
-//! finds which bug.
+//! Each is one `planted!` statement where the mistake could really be made. Without debug assertions, and so in every release, it is
+//! compiled out. The tests document which of them finds which bug. A bug is planted in one of three scopes:
+//!
+//! - a process, by the environment variable [`VARIABLE`];
+//! - a thread, by [`with`];
+//! - a folder, by [`cover`], for code that runs on threads which parallel tests share.
+
+use parking_lot::Mutex;
+use std::cell::Cell;
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The environment variable that names the active bug.
 pub const VARIABLE: &str = "PLANTED_BUG";
@@ -30,6 +39,63 @@ macro_rules! bugs {
 }
 
 bugs! {
+    // The unit tests of the shard crate plant these, by folder.
+    /// A group commit is not synced.
+    SyncSkipped,
+    /// The sync of a group commit is delayed until the next.
+    AcknowledgedBeforeSync,
+    /// A failed sync is retried and trusted.
+    SyncRetried,
+    /// Data cached after a failed sync is treated as durable.
+    TailNotWrittenAgain,
+    /// The translog is truncated one byte too far.
+    CutTooFar,
+    /// Records are not checked.
+    LogChecksumSkipped,
+    /// Segment files are not checked.
+    IndexChecksumSkipped,
+    /// The next log file reuses the current name.
+    NameReused,
+    /// A checkpoint names a log file whose name is not durable.
+    LogNameNotSynced,
+    /// Operations go into a file that no checkpoint names.
+    CheckpointAfterRoll,
+    /// Operations above the global checkpoint are applied to the index.
+    AppliedAboveGlobal,
+    /// A refresh skips applying.
+    RefreshedBeforeApplied,
+    /// A deletion does not reach the index.
+    DeletionLost,
+    /// A deletion is not read back into the version map.
+    TombstoneLost,
+    /// A durable commit claims one operation more than it holds.
+    CommitAhead,
+    /// A durable commit references unsynced files.
+    SegmentNotSynced,
+    /// A durable commit references unsynced directory entries.
+    SegmentNameNotSynced,
+    /// The translog is trimmed regardless of retention leases.
+    TrimmedAboveLease,
+    /// A lease is granted before it is stored.
+    LeaseNotStored,
+    /// Operations are sequenced under a term that is not stored.
+    TermNotStored,
+    /// Tantivy panics while it writes a segment.
+    LibraryPanics,
+    /// A write that hit a full disk is not retried.
+    FullDiskForgets,
+    /// A new primary does not count the in-sync copies.
+    CopyNotCounted,
+    /// A replica takes operations of a deposed primary.
+    LowerTermAccepted,
+    /// A replica takes a global checkpoint above what it has on disk.
+    GlobalAboveLocal,
+    /// A replica keeps operations that its primary lacks.
+    CutSkipped,
+    /// A replica acknowledges before it has synced.
+    CopyAcknowledgedBeforeSync,
+
+    // These are planted in a process, or in the thread of a simulation.
     /// A write is acknowledged once the primary has it.
     AcknowledgedBeforeCopies,
     /// The primary stops waiting for an unresponsive replica before the cluster manager has failed it.
@@ -40,12 +106,6 @@ bugs! {
     StaleCopyPromoted,
     /// The copies on a node that has left are removed from the in-sync set.
     GoneCopyForgotten,
-    /// Operations above the global checkpoint are applied to the index.
-    AppliedAboveGlobal,
-    /// A replica keeps operations that its primary lacks.
-    CutSkipped,
-    /// A deletion does not reach the index.
-    DeletionLost,
     /// A request that arrives twice is applied twice.
     OperationIdsIgnored,
     /// A realtime read returns an in-flight operation without waiting for it.
@@ -70,8 +130,6 @@ bugs! {
     UncommittedShipped,
     /// Retention leases are not sent to replicas.
     LeasesKeptToOneself,
-    /// The translog is trimmed regardless of retention leases.
-    TrimmedAboveLease,
     /// A follower index has no write block.
     FollowerNotBlocked,
     /// A promotion reports the leader and follower checkpoints from before the follower was stopped.
@@ -116,23 +174,77 @@ bugs! {
     AliasesOneByOne,
     /// A cluster that starts to follow a group keeps the indices that its leader lacks.
     StrayIndexKept,
+    /// A token of `_changes` is taken by its sequence numbers alone.
+    TokenTermIgnored,
+    /// A push advances its retention lease before its target has answered.
+    LeaseAheadOfAcknowledgement,
+    /// A push sends the version of a document, which falls when it is deleted and written again.
+    PushUsesDocumentVersion,
+    /// A push takes a bulk request with status 200 as done, whatever its items say.
+    BulkItemErrorIgnored,
+    /// `push_back` takes its retention leases after the index has opened for writes.
+    PushLeaseAfterOpen,
 }
 
-/// Returns whether the bug is active in this process.
-#[cfg(debug_assertions)]
-pub fn is(bug: Bug) -> bool {
-    static PLANTED: std::sync::OnceLock<Option<Bug>> = std::sync::OnceLock::new();
-    let planted = || std::env::var(VARIABLE).ok().and_then(|name| Bug::ALL.iter().copied().find(|bug| bug.name() == name));
-    *PLANTED.get_or_init(planted) == Some(bug) || ON_THREAD.get() == Some(bug)
+/// Runs a statement if a bug is planted: `planted!(LeaseIgnored, return Ok(()))`. A bug that is planted by folder also takes the path that
+/// the code works on: `planted!(SyncSkipped, &self.folder, return Ok(()))`.
+#[macro_export]
+macro_rules! planted {
+    ($bug:ident, $effect:expr $(,)?) => {
+        if $crate::planted::is($crate::planted::Bug::$bug) {
+            $effect;
+        }
+    };
+    ($bug:ident, $path:expr, $effect:expr $(,)?) => {
+        if $crate::planted::is_in($crate::planted::Bug::$bug, $path) {
+            $effect;
+        }
+    };
 }
 
 thread_local! {
-    /// The bug that a simulation has planted for its own thread.
-    pub static ON_THREAD: std::cell::Cell<Option<Bug>> = const { std::cell::Cell::new(None) };
+    static ON_THREAD: Cell<Option<Bug>> = const { Cell::new(None) };
 }
 
-/// Returns `false`: no bug is active without debug assertions.
-#[cfg(not(debug_assertions))]
-pub const fn is(_: Bug) -> bool {
-    false
+static IN_FOLDERS: Mutex<Vec<(Bug, PathBuf)>> = Mutex::new(Vec::new());
+/// Spares the lock in processes that never plant by folder.
+static HAS_FOLDERS: AtomicBool = AtomicBool::new(false);
+
+/// Runs `work` with the bug planted in this thread, and in every folder that `work` passes to [`cover`].
+pub fn with<T>(bug: Bug, work: impl FnOnce() -> T) -> T {
+    ON_THREAD.set(Some(bug));
+    let outcome = work();
+    ON_THREAD.set(None);
+    IN_FOLDERS.lock().retain(|(planted, _)| *planted != bug);
+    outcome
+}
+
+/// Plants this thread's bug, if any, in `folder`.
+pub fn cover(folder: &Path) {
+    if let Some(bug) = ON_THREAD.get() {
+        IN_FOLDERS.lock().push((bug, folder.to_owned()));
+        HAS_FOLDERS.store(true, Ordering::SeqCst);
+    }
+}
+
+/// Returns whether the bug is planted in this process or this thread.
+#[inline]
+pub fn is(bug: Bug) -> bool {
+    cfg!(debug_assertions) && (is_in_process(bug) || ON_THREAD.get() == Some(bug))
+}
+
+/// Returns whether the bug is planted in this process or in a folder that contains `path`.
+#[inline]
+pub fn is_in(bug: Bug, path: &Path) -> bool {
+    cfg!(debug_assertions) && (is_in_process(bug) || is_in_folder(bug, path))
+}
+
+fn is_in_process(bug: Bug) -> bool {
+    static PLANTED: OnceLock<Option<Bug>> = OnceLock::new();
+    let planted = || std::env::var(VARIABLE).ok().and_then(|name| Bug::ALL.iter().copied().find(|bug| bug.name() == name));
+    *PLANTED.get_or_init(planted) == Some(bug)
+}
+
+fn is_in_folder(bug: Bug, path: &Path) -> bool {
+    HAS_FOLDERS.load(Ordering::Relaxed) && IN_FOLDERS.lock().iter().any(|(planted, folder)| *planted == bug && path.starts_with(folder))
 }

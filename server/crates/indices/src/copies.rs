@@ -19,7 +19,7 @@ use std::time::Duration;
 use tandem_cluster::transport::ShardCalls;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::json::to_bytes;
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Action, AllocationId, Backoff, Context, Error, HistoryId, PrimaryTerm, Result, SeqNo, SessionId, log};
 use tandem_proto::shard as wire;
@@ -199,9 +199,11 @@ impl Stream {
                 return;
             }
             let is_lost = self.is_lost(&error, since, was_heard);
-            if planted::is(Bug::CopyLetGoUnasked) && is_lost {
-                self.shard.remove_copy(&self.id);
-            }
+            planted!(CopyLetGoUnasked, {
+                if is_lost {
+                    self.shard.remove_copy(&self.id);
+                }
+            });
             if is_lost && self.fail(&error).await {
                 return;
             }
@@ -334,7 +336,9 @@ impl Stream {
             }
             let operations = if end > sent { self.shard.operations_for_copy(sent.next(), MESSAGE_BYTES).await? } else { Vec::new() };
             let last = operations.last().map_or(sent, |operation| operation.seq_no);
-            let leases = match known_leases == Some(leases_version) || planted::is(Bug::LeasesKeptToOneself) {
+            let mut has_leases = known_leases == Some(leases_version);
+            planted!(LeasesKeptToOneself, has_leases = true);
+            let leases = match has_leases {
                 true => None,
                 false => Some(to_bytes(&self.shard.leases())?),
             };
@@ -378,8 +382,9 @@ impl Stream {
         }
         // Do the slow first refresh before the replica is in sync and can block writes.
         let shown = self.refresh_replica(SeqNo::NONE).await?;
-        let counted = self.shard.copies_in_sync().contains(&self.id);
-        if !counted && !planted::is(Bug::InSyncUnasked) && !self.shard.bring_in_sync(&self.id, IN_SYNC_WAIT).await {
+        let mut counted = self.shard.copies_in_sync().contains(&self.id);
+        planted!(InSyncUnasked, counted = true);
+        if !counted && !self.shard.bring_in_sync(&self.id, IN_SYNC_WAIT).await {
             return Ok(false);
         }
         // The replica is now in sync, so all later refreshes include it.

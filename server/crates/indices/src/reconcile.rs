@@ -17,7 +17,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::{clock, fs};
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Action, AllocationId, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SessionId, Tasks, log};
 use tandem_shard::{IndexShard, OpenShard};
@@ -392,9 +392,7 @@ impl Job {
         match role {
             Role::Replica => shard.activate_replica(primary_term).await?,
             Role::Follower => {
-                if planted::is(Bug::CeilingForgotten) {
-                    shard.set_ceiling(None);
-                }
+                planted!(CeilingForgotten, shard.set_ceiling(None));
                 if !self.follow_fork(shard, desired).await? {
                     return Ok(());
                 }

@@ -1,29 +1,23 @@
 //! The replication API for one index: start, stop, pause, resume, update, status.
 
+use tandem_action::requests::AwaitActive;
 use super::follower::metadata;
 use super::groups::refuse_member;
 pub use super::status::{BootstrapDetails, Lag, LeaderContact, ReplicationStatus, ShardStatus, StatusDetails, SyncingDetails, status};
-use super::status::{describe_request, lease_of, shard_ref};
-use super::synchronous;
-use super::{CcrServices, leader, names, overrides, resync, roles};
 use std::time::Duration;
+use super::status::{describe_request, lease_of, shard_ref};
+use super::{synchronous, CcrServices, leader, names, overrides, resync, roles};
 use tandem_action::admin::create_index;
 use tandem_action::ask::ask;
-use tandem_action::questions::{NodeQuestion, figures};
+use tandem_action::requests::copy_stats;
 use tandem_analysis::AnalyzerRegistry;
 use tandem_common::env::{clock, rng};
-use tandem_common::log;
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
+use tandem_common::{log, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SeqNo, Settings};
 use tandem_common::settings::catalogue::{BLOCK_START, LEADER_INDEX, warnings};
-use tandem_common::{Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SeqNo, Settings};
 use tandem_proto::history as wire;
-use tandem_state::command::{
-    ChangeOverrides, Command, CreateIndex, PauseReplication, ResumeReplication, StartReplication, StopReplication,
-};
-use tandem_state::{
-    ClusterState, IndexMetadata, IndexOrigin, IndexState, ReplicationEntry, ReplicationState, UseRoles, index_names, resolve,
-    settings as index_settings,
-};
+use tandem_state::command::{ChangeOverrides, Command, CreateIndex, PauseReplication, ResumeReplication, StartReplication, StopReplication};
+use tandem_state::{ClusterState, IndexMetadata, IndexOrigin, IndexState, ReplicationEntry, ReplicationState, UseRoles, index_names, resolve, settings as index_settings};
 
 /// The timeout for one request to the leader.
 const ASK_LIMIT: Duration = Duration::from_secs(10);
@@ -278,7 +272,8 @@ pub(crate) async fn finish_stop(
     entry: &ReplicationEntry,
     follower: &IndexMetadata,
 ) -> Result<()> {
-    let is_reachable = !planted::is(Bug::LeaseLeftBehind) && release_leases(services, before, entry, follower).await;
+    planted!(LeaseLeftBehind, return wait_open(services, context, after, follower).await);
+    let is_reachable = release_leases(services, before, entry, follower).await;
     let opened = wait_open(services, context, after, follower).await;
     if is_reachable {
         // A primary that had not yet seen the stop may have reacquired its lease.
@@ -305,8 +300,8 @@ async fn is_open(services: &CcrServices, context: &Context, uuid: &IndexUuid, nu
     while !context.remaining().is_zero() {
         let state = services.cluster.state();
         let Some(node) = primary(&state) else { return true };
-        let question = NodeQuestion::ActiveSince(uuid.clone(), number, primary_term);
-        let asked = ask::<NodeQuestion>(services, context, &node, question, context.remaining());
+        let request = AwaitActive(uuid.clone(), number, primary_term);
+        let asked = ask(services, context, &node, request, context.remaining());
         let moved = || Error::ShardNotReady { reason: format!("[{uuid}][{number}] primary shard has moved") };
         if services.cluster.while_holds(asked, |now| primary(now).as_ref() == Some(&node), moved).await.is_ok() {
             return true;
@@ -319,7 +314,7 @@ async fn is_open(services: &CcrServices, context: &Context, uuid: &IndexUuid, nu
 
 /// Returns the highest op term in the follower's translogs. With chained replication, they hold op terms from several clusters.
 async fn highest_op_term(services: &CcrServices, context: &Context, follower: &IndexMetadata) -> PrimaryTerm {
-    let stats = figures(services, context, vec![follower.uuid.clone()]).await;
+    let stats = copy_stats(services, context, vec![follower.uuid.clone()]).await;
     stats.values().filter_map(|copy| copy.last_op_term).max().unwrap_or(PrimaryTerm(0))
 }
 
@@ -454,7 +449,7 @@ async fn take_leases(
 ) -> Result<Vec<u32>> {
     let remote = services.remotes.get(state, &entry.leader_alias)?;
     let follower = state.index(index)?;
-    let stats = figures(services, context, vec![follower.uuid.clone()]).await;
+    let stats = copy_stats(services, context, vec![follower.uuid.clone()]).await;
     let mut gone = Vec::new();
     // Skip shards with a pending delta resync: they will not resume from their current checkpoint.
     for number in (0..follower.number_of_shards()).filter(|number| !resync::waits(entry, *number)) {

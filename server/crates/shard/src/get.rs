@@ -6,7 +6,7 @@ use super::{IndexShard, Inner};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::{Result, blocking};
 use tandem_index::stored_document::GetResult;
 
@@ -58,7 +58,9 @@ impl Inner {
                 self.catch_up(self.global()).await?;
                 return self.get_refreshed(id).await;
             }
-            if version.seq_no > self.global() && !planted::is(Bug::InFlightShown) {
+            let mut is_in_flight = version.seq_no > self.global();
+            planted!(InFlightShown, is_in_flight = false);
+            if is_in_flight {
                 if self.settings.load().asynchronous {
                     // Only durable operations are visible, and under `async` durability no writer requests the sync.
                     self.work.sync_wanted.store(true, Ordering::Release);

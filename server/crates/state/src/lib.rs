@@ -20,10 +20,12 @@ mod index;
 pub mod index_names;
 pub mod lead;
 pub mod lifecycle;
+pub mod migration;
 pub mod nesting;
 pub mod notifications;
 pub mod operations;
 mod persistent_task;
+pub mod push;
 mod replication;
 pub mod resolve;
 pub mod retired;
@@ -52,7 +54,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 use tandem_common::error::BlockReason;
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::script::StoredScripts;
 use tandem_common::settings::catalogue::{
     BLOCKS_METADATA, BLOCKS_READ, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, BLOCKS_WRITE, CLUSTER_READ_ONLY,
@@ -111,6 +113,12 @@ pub struct ClusterState {
     /// Switchovers, failbacks and rejoins.
     #[serde(default, skip_serializing_if = "operations::Operations::is_empty")]
     pub operations: Arc<operations::Operations>,
+    /// The pushes to other clusters, by index.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub pushes: BTreeMap<IndexUuid, Arc<push::Push>>,
+    /// The migrations, by the connection to the old cluster.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub migrations: BTreeMap<String, Arc<migration::Migration>>,
     /// Index, component and legacy templates.
     #[serde(default)]
     pub templates: Arc<Templates>,
@@ -422,8 +430,9 @@ impl ClusterState {
         if BLOCKS_METADATA.get(&index.settings) {
             blocks.push(block(METADATA_BLOCK, "index metadata (api)", "FORBIDDEN"));
         }
-        let follows = self.replications.get(&index.name).is_some_and(|entry| entry.follows(index));
-        if follows && !planted::is(Bug::FollowerNotBlocked) {
+        let mut follows = self.replications.get(&index.name).is_some_and(|entry| entry.follows(index));
+        planted!(FollowerNotBlocked, follows = false);
+        if follows {
             blocks.push(block(REPLICATION_BLOCK, "index read-only(cross-cluster-replication)", "FORBIDDEN"));
         }
         if BLOCKS_READ_ONLY_ALLOW_DELETE.get(&index.settings) {

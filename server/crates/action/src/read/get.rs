@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::{Context, Error, IndexUuid, PrimaryTerm, Result, SeqNo, blocking, budget};
 use tandem_index::stored_document::GetResult;
 use tandem_indices::ShardKey;
@@ -104,7 +104,7 @@ pub(super) async fn read(services: &Services, context: &Context, action: &str, r
     let restriction = permission::admit(services, context, action, &index).await?;
     resolve::refuse_blocked(&index.name, state.read_blocks(&index))?;
     let mut request = request;
-    request.realtime &= !planted::is(Bug::RealtimeIgnored);
+    planted!(RealtimeIgnored, request.realtime = false);
     if let Some(alias) = index.aliases.get(&request.index) {
         request.routing = alias.routing_for(&request.index, request.routing)?;
     }

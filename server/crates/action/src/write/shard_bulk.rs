@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_common::budget::{self, Budget, Limits};
 use tandem_common::env::clock;
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::settings::catalogue::{MIN_IN_SYNC_COPIES, WAIT_FOR_ACTIVE_SHARDS};
 use tandem_common::{Context, Error, Result, SeqNo, blocking, log, units};
 use tandem_mapping::FieldType;
@@ -323,7 +323,8 @@ impl Writer<'_> {
             return Vec::new();
         }
         // Check the node lease and the in-sync copies again after the write, before acknowledging it.
-        let forgotten = if planted::is(Bug::ReplayAnsweredAlone) { self.shard.max_seq_no() } else { SeqNo::NONE };
+        let mut forgotten = SeqNo::NONE;
+        planted!(ReplayAnsweredAlone, forgotten = self.shard.max_seq_no());
         let written = self.shard.write(sequenced, self.context.deadline).await;
         if let Some(slow) = slow {
             slow.end();
@@ -341,7 +342,9 @@ impl Writer<'_> {
             match (outcome, retry) {
                 (Err(Error::VersionConflict { .. }), Some((item, tried))) => again.push((position, item, tried)),
                 (Err(error), _) => {
-                    if reveals_documents(&error) && !planted::is(Bug::ConflictNotConfirmed) {
+                    let mut must_be_confirmed = reveals_documents(&error);
+                    planted!(ConflictNotConfirmed, must_be_confirmed = false);
+                    if must_be_confirmed {
                         self.rests_on = self.rests_on.max(self.shard.max_seq_no());
                     }
                     self.done.push((position, Err(error)));

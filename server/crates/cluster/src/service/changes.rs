@@ -13,7 +13,7 @@ use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::{clock, rng};
 use tandem_common::json::to_bytes;
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::{Context, Error, Result, Tasks, budget};
 use tandem_proto::cluster as wire;
 use tandem_state::ClusterState;
@@ -223,14 +223,13 @@ async fn commit_batch(service: &ClusterService, submissions: &[Submission]) -> R
             }
             Err(error) => Err(error),
         };
-        match attempt {
-            Ok(outcomes) => return Ok(outcomes),
-            Err(_)
-                if planted::is(Bug::UnknownTakenForAgreed)
-                    && submissions.iter().all(|one| matches!(one.command, Command::UpdateAliases(_))) =>
-            {
+        planted!(UnknownTakenForAgreed, {
+            if attempt.is_err() && submissions.iter().all(|one| matches!(one.command, Command::UpdateAliases(_))) {
                 return Ok(submissions.iter().map(|_| Ok(0)).collect());
             }
+        });
+        match attempt {
+            Ok(outcomes) => return Ok(outcomes),
             Err(error) if !error.is_retryable() || clock::now() >= give_up => return Err(error),
             Err(_) => clock::sleep(RETRY_PAUSE + Duration::from_millis(rng::below(20))).await,
         }

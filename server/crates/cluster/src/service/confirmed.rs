@@ -5,7 +5,7 @@ use super::ClusterService;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::settings::catalogue::{ALONE_AFTER, SYNCHRONOUS_FOLLOWERS};
 use tandem_common::{Context, Error, Result, units};
 use tandem_state::command::groups::GroupCommand;
@@ -35,8 +35,9 @@ pub(super) struct Change {
 impl Change {
     /// Returns `None` if no follower has to confirm the command.
     pub(super) fn of(before: Arc<ClusterState>, context: &Context, command: &Command) -> Option<Change> {
+        planted!(AliasesOneByOne, return None);
         // A write that creates an index or adds a field is itself confirmed, and brings both along.
-        if !before.tracks_metadata() || context.action.0.starts_with("indices:data/write/") || planted::is(Bug::AliasesOneByOne) {
+        if !before.tracks_metadata() || context.action.0.starts_with("indices:data/write/") {
             return None;
         }
         // These are how an operator goes on without the follower.

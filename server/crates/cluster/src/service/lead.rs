@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::{Context, Error, Result};
 use tandem_proto::cluster as wire;
 use tandem_state::ClusterState;
@@ -54,9 +54,7 @@ impl ClusterService {
     /// # Errors
     /// The block [`tandem_state::lead::LEAD_BLOCK`].
     pub fn check_still_holds_lead(&self, index: &str) -> Result<()> {
-        if planted::is(Bug::LeadCheckedBeforeWait) {
-            return Ok(());
-        }
+        planted!(LeadCheckedBeforeWait, return Ok(()));
         self.check(index, Self::serves).map(drop).map_err(|(_, error)| error)
     }
 

@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_state::groups::Group;
 
 /// The maximum time that one moment adds to the clock. Moments are a second apart while operations are held back.
@@ -34,9 +34,9 @@ impl DelayMemory {
 
 /// Returns the milliseconds that the next moment of `group` adds to its clock. Call it once for each moment, after the leader has answered.
 pub fn contact_millis_since(services: &CcrServices, group: &Group) -> u64 {
-    if planted::is(Bug::DelayByWallClock) {
+    planted!(DelayByWallClock, {
         return group.moments.newest().map_or(0, |newest| u64::try_from(clock::wall_millis() - newest.at_millis).unwrap_or(0));
-    }
+    });
     let state = services.cluster.state();
     services.delay.taken.lock().retain(|name, _| state.groups.contains_key(name));
     u64::try_from(services.delay.step(&group.name, group.moments.last_id, clock::now()).as_millis()).unwrap_or(0)

@@ -5,7 +5,8 @@
 //! the index with a reason.
 
 mod feed;
-mod promoted;
+#[cfg(debug_assertions)]
+mod planted_bug;
 
 use super::super::status::{describe_request, lease_of, shard_ref};
 use super::super::{leader, resync, roles, synchronous};
@@ -19,7 +20,7 @@ use std::sync::atomic::AtomicU32;
 use std::time::Duration;
 use tandem_action::task_manager::TaskGuard;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::settings::catalogue::{BLOCKS_READ_ONLY, BLOCKS_WRITE};
 use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Result, SeqNo, log};
 use tandem_proto::history as wire;
@@ -168,11 +169,11 @@ impl ShardTask {
         let Some((shard, ..)) = self.services.indices.active(&key) else { return Ok(()) };
         let progress = self.services.follow_progress(&key).unwrap_or_default();
         let renewed = self.renew_lease(&entry, &shard).await.inspect_err(|error| progress.count_failed_read(error))?;
-        if planted::is(Bug::ConfirmedAfterPromotion) {
-            self.services
-                .tasks
-                .spawn("promoted", promoted::go_on_confirming(self.services.clone(), Arc::clone(&entry), Arc::clone(&shard)));
-        }
+        #[cfg(debug_assertions)]
+        planted!(ConfirmedAfterPromotion, {
+            let confirming = planted_bug::go_on_confirming(self.services.clone(), Arc::clone(&entry), Arc::clone(&shard));
+            self.services.tasks.spawn("promoted", confirming);
+        });
         // A new primary can confirm the end of its translog only when its replicas have it.
         shard.wait_confirmed(shard.max_seq_no(), CALL_LIMIT).await;
         let (feed, applied) = (Feed::new(self, &entry, &shard, &progress), Notify::new());
@@ -201,12 +202,12 @@ impl ShardTask {
             let Some((entry, uuid)) = self.entry() else { return Ok(()) };
             roles::require_changes(&self.services, entry.roles.as_ref(), &self.index)?;
             self.catch_up_metadata(&uuid, shard, &batch).await?;
-            if let [one, other, ..] = batch.operations.as_mut_slice()
-                && planted::is(Bug::NumberedByArrival)
-            {
-                std::mem::swap(one, other);
-                std::mem::swap(&mut one.seq_no, &mut other.seq_no);
-            }
+            planted!(NumberedByArrival, {
+                if let [one, other, ..] = batch.operations.as_mut_slice() {
+                    std::mem::swap(one, other);
+                    std::mem::swap(&mut one.seq_no, &mut other.seq_no);
+                }
+            });
             if !batch.operations.is_empty() {
                 self.refuse_blocked()?;
                 apply(shard, batch.operations, batch.leader_checkpoint, progress).await.inspect_err(|_| progress.count_failed_write())?;
@@ -261,13 +262,14 @@ impl ShardTask {
     async fn catch_up_metadata(&self, uuid: &IndexUuid, shard: &IndexShard, batch: &Batch) -> Result<()> {
         let Some((entry, _)) = self.entry() else { return Ok(()) };
         if self.waits_for_group(&entry) {
-            return match batch.operations.is_empty() || planted::is(Bug::MappingNotFetched) {
+            planted!(MappingNotFetched, return Ok(()));
+            return match batch.operations.is_empty() {
                 true => Ok(()),
                 false => self.wait_for_group(shard, batch.mapping_version, batch.leader.settings).await,
             };
         }
-        let (have, taken_over) = self.services.cluster.state().received_versions(&entry);
-        let have = if planted::is(Bug::MappingNotFetched) { u64::MAX } else { have };
+        let (mut have, taken_over) = self.services.cluster.state().received_versions(&entry);
+        planted!(MappingNotFetched, have = u64::MAX);
         let settings = self.keeps_metadata() && metadata::is_behind(taken_over, batch.leader);
         if have >= batch.mapping_version && !settings {
             return Ok(());

@@ -9,8 +9,8 @@ use crate::{CcrServices, api, lead, promote as single, synchronous};
 use serde_json::Value;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_action::questions::figures;
-use tandem_common::planted::{self, Bug};
+use tandem_action::requests::copy_stats;
+use tandem_common::planted;
 use tandem_common::{Context, Error, PrimaryTerm, Result, log};
 use tandem_state::command::groups::{GroupCommand, OpenedIndex, PromoteGroup};
 use tandem_state::retired::RetiredReason;
@@ -129,11 +129,13 @@ async fn commit(services: &CcrServices, context: &Context, name: &str, request: 
     loop {
         let planned = plan(services, context, name, request).await?;
         let mut command = planned.command.clone();
-        while planted::is(Bug::GroupOneByOne) && command.indices.len() > 1 {
-            let one = PromoteGroup { indices: vec![command.indices.remove(0)], whole: false, ..command.clone() };
-            submit(services, context, GroupCommand::Promote(one)).await?;
-            command.epoch += 1;
-        }
+        planted!(GroupOneByOne, {
+            while command.indices.len() > 1 {
+                let one = PromoteGroup { indices: vec![command.indices.remove(0)], whole: false, ..command.clone() };
+                submit(services, context, GroupCommand::Promote(one)).await?;
+                command.epoch += 1;
+            }
+        });
         match submit(services, context, GroupCommand::Promote(command)).await {
             Err(Error::IllegalState { .. }) if attempts < ATTEMPTS => attempts += 1,
             outcome => {
@@ -163,7 +165,7 @@ async fn plan(services: &CcrServices, context: &Context, name: &str, request: &G
     opened.retain(|index| is_opened(index));
     let deleted = deleted.iter().map(|index| (index.uuid.clone(), Some(RetiredReason::Deleted))).collect();
     opened.iter().try_for_each(|index| synchronous::check_promote(&before, &index.name))?;
-    let copies = figures(services, context, opened.iter().map(|index| index.uuid.clone()).collect()).await;
+    let copies = copy_stats(services, context, opened.iter().map(|index| index.uuid.clone()).collect()).await;
     let with_term = |index: &Arc<IndexMetadata>| {
         let op_terms = copies.values().filter(|copy| copy.uuid == index.uuid).filter_map(|copy| copy.last_op_term);
         OpenedIndex { uuid: index.uuid.clone(), highest_op_term: op_terms.max().unwrap_or(PrimaryTerm(0)) }

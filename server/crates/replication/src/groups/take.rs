@@ -4,14 +4,15 @@
 //! valid if that state names the same primaries, and either the read finished before any hold could expire or no checkpoint has moved. Then
 //! there was an instant at which the state was current, and no operation above these checkpoints was acknowledged or visible.
 
-use super::questions::{GroupAnswer, GroupQuestion, ask_node, other_answer};
-use crate::CcrServices;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+use super::requests::{GetCheckpoints, ReleaseHold};
+use tandem_action::ask::ask;
+use crate::CcrServices;
 use tandem_common::env::{clock, rng};
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::{Action, Context, Error, NodeId, PrimaryTerm, Result, SeqNo, Subject};
 use tandem_indices::ShardKey;
 use tandem_shard::{CheckpointHold, HOLD_MAX};
@@ -63,9 +64,7 @@ pub(super) fn context() -> Context {
 /// A primary is not active, or it all took too long.
 pub(super) async fn take(services: &CcrServices, state: &ClusterState, indices: &[&Arc<IndexMetadata>]) -> Result<Taken> {
     let (by_node, context) = (primaries(state, indices)?, context());
-    if planted::is(Bug::MomentWithoutHold) {
-        return take_one_by_one(services, &context, &by_node).await;
-    }
+    planted!(MomentWithoutHold, return take_one_by_one(services, &context, &by_node).await);
     let (id, began) = (rng::next_u64(), clock::now());
     let taken = async {
         let held = ask_all(services, &context, &by_node, Some(id)).await?;
@@ -78,7 +77,7 @@ pub(super) async fn take(services: &CcrServices, state: &ClusterState, indices: 
         let (services, context, node) = (services.clone(), context.clone(), node.clone());
         // If this request is lost, the holds expire.
         services.tasks.clone().spawn("moment-release", async move {
-            drop(ask_node(&services, &context, &node, GroupQuestion::Release(id), ASK_LIMIT).await);
+            drop(ask(&services, &context, &node, ReleaseHold(id), ASK_LIMIT).await);
         });
     }
     let taken = taken?;
@@ -99,10 +98,8 @@ async fn ask_all(services: &CcrServices, context: &Context, by_node: &Primaries,
 }
 
 async fn ask_one(services: &CcrServices, context: &Context, node: &NodeId, shards: &[ShardKey], hold: Option<u64>) -> Result<Held> {
-    match ask_node(services, context, node, GroupQuestion::Places { shards: shards.to_vec(), hold }, ASK_LIMIT).await? {
-        GroupAnswer::Places(places) => Ok(shards.iter().cloned().zip(places).collect()),
-        _ => Err(other_answer()),
-    }
+    let checkpoints = ask(services, context, node, GetCheckpoints { shards: shards.to_vec(), hold }, ASK_LIMIT).await?;
+    Ok(shards.iter().cloned().zip(checkpoints).collect())
 }
 
 /// The planted bug: each checkpoint is read at a different time, and is not held.

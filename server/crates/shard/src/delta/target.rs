@@ -25,7 +25,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::fs;
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo, checked_file};
 use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::Mapping;
@@ -194,10 +194,9 @@ impl Work {
             let document = document_at(&self.present, seq_no, address)?;
             self.dropped_ids.insert(self.hasher.hash_one(&document.id));
             self.saved.add(Reason::Dropped, &document)?;
-            if !planted::is(Bug::ForkKept) {
-                self.engine.remove_operation(seq_no, Some(&document.id))?;
-            }
             self.report.dropped += 1;
+            planted!(ForkKept, continue);
+            self.engine.remove_operation(seq_no, Some(&document.id))?;
         }
         Ok(())
     }

@@ -4,9 +4,8 @@ use super::open_segment::OpenSegment;
 use super::{Engine, failed};
 use crate::delta::DeltaDocument;
 use crate::operation::{LoggedKind, LoggedOperation};
-use crate::planted::{self, Bug};
 use tandem_common::env::heap;
-use tandem_common::planted::Bug as OfNode;
+use tandem_common::planted;
 use tandem_common::{Error, Result, SeqNo};
 use tandem_index::schema::DocumentMeta;
 use tandem_index::vectors::VectorsWriter;
@@ -24,7 +23,7 @@ impl Engine {
         }
         self.begin()?;
         let schema = self.schema.clone();
-        let added = match &operation.kind {
+        let mut added = match &operation.kind {
             LoggedKind::Delete => None,
             LoggedKind::Index { source } => {
                 let document = match document {
@@ -45,12 +44,13 @@ impl Engine {
                 Some((document, meta))
             }
         };
-        let lost = added.is_none() && planted::is(Bug::DeletionLost, self.directory.root());
-        if !operation.fresh && !lost {
+        let mut replaces = !operation.fresh;
+        planted!(DeletionLost, self.directory.root(), replaces &= added.is_some());
+        if replaces {
             self.remove_document(&operation.id);
         }
-        let passed_over = OfNode::ReplicatedDocumentLost;
-        if let Some((document, meta)) = added.filter(|_| operation.seq_no.0 % 50 != 49 || !tandem_common::planted::is(passed_over)) {
+        planted!(ReplicatedDocumentLost, added = added.filter(|_| operation.seq_no.0 % 50 != 49));
+        if let Some((document, meta)) = added {
             self.add_document(document, meta)?;
         }
         self.applied = operation.seq_no;

@@ -5,7 +5,6 @@
 use super::read_barrier::PROMOTED_WAIT;
 use super::schedule::{Situation, Step, next_step};
 use crate::engine::{CommitPayload, Engine};
-use crate::planted::{self, Bug};
 use crate::store::flush::FLUSH_WAIT;
 use crate::{IndexShard, Inner, RETRY_PAUSE};
 use std::sync::Arc;
@@ -13,6 +12,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock::{self, Instant};
+use tandem_common::planted;
 use tandem_common::{Error, Result, SeqNo, log};
 use tokio::sync::OwnedMutexGuard;
 
@@ -33,7 +33,8 @@ impl Inner {
 
     /// Returns `target`, unless a planted bug makes the index run past the global checkpoint.
     fn applicable(&self, target: SeqNo) -> SeqNo {
-        if planted::is(Bug::AppliedAboveGlobal, &self.path) { self.log.max_seq_no() } else { target }
+        planted!(AppliedAboveGlobal, &self.path, return self.log.max_seq_no());
+        target
     }
 
     /// Applies operations up to `target`, which must not exceed the global checkpoint. Stops after about `bytes_max` bytes.
@@ -173,9 +174,8 @@ impl Inner {
     async fn refresh_up_to(self: &Arc<Self>, target: SeqNo) -> Result<()> {
         let outcome = self
             .with_engine(move |inner, engine| {
-                if !planted::is(Bug::RefreshedBeforeApplied, &inner.path) {
-                    inner.apply_up_to(engine, target, usize::MAX)?;
-                }
+                planted!(RefreshedBeforeApplied, &inner.path, return inner.refresh(engine));
+                inner.apply_up_to(engine, target, usize::MAX)?;
                 inner.refresh(engine)
             })
             .await;

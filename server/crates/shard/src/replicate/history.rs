@@ -1,7 +1,6 @@
 //! Serves the history of a shard to followers: operations up to the global checkpoint, and the retention leases that keep them.
 
 use crate::operation::LoggedOperation;
-use crate::planted::{self, Bug};
 use crate::seqno::{Lineage, RetentionLease};
 use crate::store::open::leases_file;
 use crate::{IndexShard, Inner, Role};
@@ -9,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::planted::{Bug as OfNode, is as planted_in_node};
+use tandem_common::planted;
 use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, blocking, checked_file, log};
 
 /// The size limit of one history read, whatever size was requested.
@@ -78,7 +77,8 @@ impl IndexShard {
             if from < lowest {
                 return Err(Error::HistoryNotAvailable { from: from.0, lowest: lowest.0 });
             }
-            let end = if planted_in_node(OfNode::UncommittedShipped) { inner.log.max_seq_no() } else { inner.global() };
+            let mut end = inner.global();
+            planted!(UncommittedShipped, end = inner.log.max_seq_no());
             let found = inner.log.read(from, end, bytes_max.min(READ_BYTES_MAX))?;
             Ok(found.into_iter().map(Arc::unwrap_or_clone).collect())
         })
@@ -227,9 +227,9 @@ impl Inner {
                 }
                 change(&owned, &mut leases).map(|()| leases.list())
             };
-            let stored = changed.and_then(|list| match planted::is(Bug::LeaseNotStored, &owned.path) {
-                true => Ok(()),
-                false => checked_file::write(&leases_file(&owned.path), &list),
+            let stored = changed.and_then(|list| {
+                planted!(LeaseNotStored, &owned.path, return Ok(()));
+                checked_file::write(&leases_file(&owned.path), &list)
             });
             if let Err(error) = &stored {
                 let mut leases = owned.leases.lock();

@@ -1,12 +1,12 @@
 //! Role changes of a copy (inactive, primary, follower primary, replica), including the promotion of a follower to a writable primary.
 
-use crate::planted::{self, Bug};
 use crate::seqno::ReplicationTracker;
 use crate::{IndexShard, Inner, Role, SELF};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
+use tandem_common::planted;
 use tandem_common::{AllocationId, Error, HistoryId, PrimaryTerm, Result, SeqNo, blocking};
 
 /// How long a role change waits for the translog to become durable.
@@ -46,7 +46,9 @@ impl Inner {
         }
         self.log.note_term(primary_term);
         // The term is durable before anything is sequenced under it.
-        if !self.log.stores_term(primary_term) && !planted::is(Bug::TermNotStored, &self.path) {
+        let mut is_stored = self.log.stores_term(primary_term);
+        planted!(TermNotStored, &self.path, is_stored = true);
+        if !is_stored {
             self.store_identity().await?;
         }
         if matches!(role, Role::Primary(_)) {
@@ -73,8 +75,8 @@ impl Inner {
             }
             sequencer.role = role;
         }
-        let ignored = planted::is(Bug::CopyNotCounted, &self.path);
-        let others = others_in_sync.iter().filter(|_| !ignored).map(AllocationId::as_str);
+        let mut others = others_in_sync.iter().map(AllocationId::as_str);
+        planted!(CopyNotCounted, &self.path, others.by_ref().for_each(drop));
         self.with_tracker(|tracker| tracker.activate(SELF, others));
         self.schedule_trim();
         // Do not wait for the other copies: replication to them depends on this activation.

@@ -7,7 +7,6 @@
 
 use super::promotion::DRAIN_WAIT;
 use crate::operation::LoggedOperation;
-use crate::planted::{self, Bug};
 use crate::seqno::Lineage;
 use crate::stats::Progress;
 use crate::write::sequencer::Sequencer;
@@ -15,6 +14,7 @@ use crate::{IndexShard, Inner, Role};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
+use tandem_common::planted;
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo};
 
 /// The longest delay per request when the replica's index lags far behind the global checkpoint. The request is never rejected for lag: a
@@ -33,10 +33,14 @@ pub struct CopyProgress {
 impl Inner {
     /// Rejects any sender but the primary of the current term.
     fn check_primary(&self, sequencer: &Sequencer, primary_term: PrimaryTerm) -> Result<()> {
+        planted!(LowerTermAccepted, &self.path, {
+            if matches!(sequencer.role, Role::Replica(present) if present > primary_term) {
+                return Ok(());
+            }
+        });
         match sequencer.role {
             Role::Closed => Err(self.closed()),
             Role::Replica(present) if present == primary_term => Ok(()),
-            Role::Replica(present) if present > primary_term && planted::is(Bug::LowerTermAccepted, &self.path) => Ok(()),
             _ if primary_term < self.log.highest_term() => Err(self.deposed(primary_term)),
             _ => Err(Error::ShardNotReady { reason: format!("{} is not a replica under primary term [{primary_term}]", self.shard) }),
         }
@@ -123,7 +127,8 @@ impl Inner {
                 let progress = self.progress.borrow();
                 (progress.local, progress.refreshed, progress.global)
             };
-            let held = if planted::is(Bug::GlobalAboveLocal, &self.path) { sequencer.last } else { local };
+            let mut held = local;
+            planted!(GlobalAboveLocal, &self.path, held = sequencer.last);
             let told = global_checkpoint.min(held);
             let mut global = before;
             if told > before {
@@ -139,8 +144,8 @@ impl Inner {
                     progress.confirmed = progress.confirmed.max(told);
                 });
             }
-            let early = planted::is(Bug::CopyAcknowledgedBeforeSync, &self.path);
-            let local_checkpoint = if early { sequencer.last } else { local };
+            let mut local_checkpoint = local;
+            planted!(CopyAcknowledgedBeforeSync, &self.path, local_checkpoint = sequencer.last);
             (CopyProgress { local_checkpoint, refreshed_checkpoint: refreshed }, global > before)
         };
         if moved {
@@ -215,7 +220,9 @@ impl IndexShard {
                 Error::HistoryMismatch { seq_no: 0, detail }
             })?,
         };
-        if !known && !planted::is(Bug::CutSkipped, &inner.path) {
+        let mut must_cut = !known;
+        planted!(CutSkipped, &inner.path, must_cut = false);
+        if must_cut {
             inner.cut_log(shared).await?;
         }
         if !known || primary.forks.len() > lineage.forks.len() {

@@ -2,9 +2,9 @@
 //! by leases has a size limit, so that a lost follower cannot fill its leader's disk.
 
 use crate::Inner;
-use crate::planted::{self, Bug};
 use tandem_common::env::clock;
 use tandem_common::env::fs::{self, DiskSpace};
+use tandem_common::planted;
 use tandem_common::settings::catalogue::RETENTION_MAX_BYTES;
 use tandem_common::units::format_bytes;
 use tandem_common::{Result, SeqNo, log};
@@ -70,7 +70,8 @@ impl Inner {
                 }
                 kept = kept_by(leases.lowest());
             }
-            let leased = leases.lowest().filter(|_| !planted::is(Bug::TrimmedAboveLease, &self.path));
+            let mut leased = leases.lowest();
+            planted!(TrimmedAboveLease, &self.path, leased = None);
             let keep_from = leased.into_iter().fold(unleased, SeqNo::min);
             self.log.forget(keep_from, settings.gc_deletes, now)
         };

@@ -10,7 +10,7 @@ use crate::seqno::Lineage;
 use crate::{IndexShard, Inner, Role};
 use std::path::PathBuf;
 use tandem_common::blocking::{self, Lane};
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::{Error, Result, SeqNo, log};
 
 impl Inner {
@@ -57,9 +57,7 @@ impl IndexShard {
         if last > place {
             log::warn!(shard = %inner.shard, place = place.0, last = last.0, "operations above the rollback point are already applied");
         }
-        if planted::is(Bug::CutBeforeSaved) {
-            inner.cut_log(last).await?;
-        }
+        planted!(CutBeforeSaved, inner.cut_log(last).await?);
         let owned = inner.clone();
         blocking::run_in(Lane::Stores, move || owned.save_above(last, file)).await?;
         inner.cut_log(last).await?;

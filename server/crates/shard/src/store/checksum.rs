@@ -3,10 +3,10 @@
 //!
 //! A file ends with a footer: JSON with the CRC-32 of everything before it, its length, and a magic number.
 
-use crate::planted::{self, Bug};
 use std::io;
 use std::path::Path;
 use tandem_common::env::fs::File;
+use tandem_common::planted;
 use tandem_common::{Error, Result};
 
 /// The last bytes of a footer: the length of its JSON and the magic number, four bytes each.
@@ -66,8 +66,8 @@ pub(super) fn verify(path: &Path) -> Result<()> {
     let damaged = |detail: &str| Error::Corrupt { reason: format!("[{}] is damaged: {detail}", path.display()) };
     let file = File::open_read(path)?;
     let (footer, length) = footer_of(&file)?.ok_or_else(|| damaged("the footer cannot be read"))?;
-    let right = crc32(&file, length)? == footer.crc || planted::is(Bug::IndexChecksumSkipped, path);
-    if right { Ok(()) } else { Err(damaged("the checksum does not match")) }
+    planted!(IndexChecksumSkipped, path, return Ok(()));
+    if crc32(&file, length)? == footer.crc { Ok(()) } else { Err(damaged("the checksum does not match")) }
 }
 
 #[cfg(test)]

@@ -10,7 +10,6 @@
 //! - A file name (`<segment>.<stamp>.del`) can be reused after work is discarded. An unreferenced file of that name is replaced.
 
 use super::{checksum, norms};
-use crate::planted::{self, Bug};
 use parking_lot::{Condvar, Mutex};
 use std::cell::Cell;
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -19,6 +18,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tandem_common::env::fs::{self, Contents, File, WeakContents};
+use tandem_common::planted;
 use tandem_common::{Error, Result, blocking, checked_file, log};
 use tantivy::directory::error::{DeleteError, LockError, OpenReadError, OpenWriteError};
 use tantivy::directory::{
@@ -302,10 +302,13 @@ impl NrtDirectory {
             state.leased.insert(number, commit.clone());
             (FilesLease { directory: self.clone(), number, commit }, unsynced)
         };
-        for file in unsynced.iter().filter(|_| !planted::is(Bug::SegmentNotSynced, self.root())) {
+        for file in &unsynced {
+            planted!(SegmentNotSynced, self.root(), continue);
             File::open_read(&self.root().join(file))?.sync_data()?;
         }
-        if !unsynced.is_empty() && !planted::is(Bug::SegmentNameNotSynced, self.root()) {
+        let mut has_new_names = !unsynced.is_empty();
+        planted!(SegmentNameNotSynced, self.root(), has_new_names = false);
+        if has_new_names {
             // Sync the directory entries before `meta.json` references them: the file system may persist entries in any order.
             fs::sync_folder(self.root())?;
         }
@@ -427,7 +430,7 @@ struct NrtFile {
 
 impl Write for NrtFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        assert!(!planted::is(Bug::LibraryPanics, self.file.path()), "a planted panic");
+        planted!(LibraryPanics, self.file.path(), panic!("a planted panic"));
         self.file.write_all(bytes).map_err(|error| self.inner.note_space(error))?;
         Ok(bytes.len())
     }

@@ -1,13 +1,13 @@
 //! Flush: makes the index durable, then trims the translog.
 
 use crate::engine::{CommitPayload, Engine};
-use crate::planted::{self, Bug};
 use crate::{IndexShard, Inner};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock;
+use tandem_common::planted;
 use tandem_common::{Result, SeqNo};
 
 /// How many times a flush syncs the index files before it pauses indexing. The first pass is slow, and a large merge may finish during it.
@@ -77,8 +77,8 @@ impl Inner {
         self.trim_log(engine.applied())
     }
 
-    fn payload(&self, engine: &Engine, checkpoint: SeqNo) -> CommitPayload {
-        let checkpoint = if planted::is(Bug::CommitAhead, &self.path) { checkpoint.next() } else { checkpoint };
+    fn payload(&self, engine: &Engine, mut checkpoint: SeqNo) -> CommitPayload {
+        planted!(CommitAhead, &self.path, checkpoint = checkpoint.next());
         CommitPayload::new(checkpoint, engine.mapping_version(), self.log.lineage())
     }
 }

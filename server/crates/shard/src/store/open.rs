@@ -6,7 +6,6 @@ use super::generation;
 use crate::delta::Tombstone;
 use crate::engine::{CommitPayload, Engine, Version, VersionMap};
 use crate::operation::{LoggedKind, LoggedOperation};
-use crate::planted::{self, Bug};
 use crate::replicate::copied_log;
 use crate::request_cache::RequestCache;
 use crate::seqno::{Lineage, ReplicationTracker, RetentionLease, RetentionLeases};
@@ -25,6 +24,7 @@ use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock;
 use tandem_common::env::fs::{self, File};
+use tandem_common::planted;
 use tandem_common::sync_queue::SyncQueue;
 use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, ShardId, checked_file};
 use tokio::sync::watch;
@@ -168,10 +168,10 @@ impl OpenedStore {
             let Tombstone { id, seq_no, op_term, version } = tombstone;
             versions.remember(&id, Version { seq_no, op_term, version, deleted: true }, now);
         }
-        let forget = planted::is(Bug::TombstoneLost, &open.path);
         let note = |operation: LoggedOperation| {
-            let is_held = open.ceiling.is_some() && operation.seq_no > applied;
-            if is_held || (forget && operation.kind == LoggedKind::Delete) {
+            let mut is_held = open.ceiling.is_some() && operation.seq_no > applied;
+            planted!(TombstoneLost, &open.path, is_held |= operation.kind == LoggedKind::Delete);
+            if is_held {
                 return;
             }
             operation_ids.put(operation.operation_id, Sequenced::read_back(&operation, versions.get(&operation.id)), now);

@@ -22,7 +22,6 @@ mod writer;
 pub(crate) use record::RECORD_BYTES_MAX;
 
 use super::operation::LoggedOperation;
-use super::planted::{self, Bug};
 use super::seqno::Lineage;
 use checkpoint::{Checkpoint, GenerationRange};
 use parking_lot::Mutex;
@@ -35,6 +34,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::env::fs;
+use tandem_common::planted;
 use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, log};
 use writer::{LogWriter, Written};
 
@@ -303,15 +303,15 @@ impl Translog {
             let mut queue = self.queue.lock();
             (std::mem::take(&mut queue.pending), queue.global_checkpoint)
         };
-        let late = !pending.is_empty() && planted::is(Bug::AcknowledgedBeforeSync, &self.folder);
+        let mut late = false;
+        planted!(AcknowledgedBeforeSync, &self.folder, late = !pending.is_empty());
         let (written, full) = match if pending.is_empty() { Ok(None) } else { writer.write(&pending).map(Some) } {
             Ok(written) => (written, false),
             Err(Error::DiskFull { .. }) => {
                 let mut queue = self.queue.lock();
-                if !planted::is(Bug::FullDiskForgets, &self.folder) {
-                    let later = std::mem::replace(&mut queue.pending, pending);
-                    queue.pending.extend(later);
-                }
+                let later = std::mem::replace(&mut queue.pending, pending);
+                planted!(FullDiskForgets, &self.folder, queue.pending.clear());
+                queue.pending.extend(later);
                 // Earlier writes are still synced below, which needs no space.
                 (None, true)
             }
@@ -367,7 +367,9 @@ impl Translog {
     fn roll_with(&self, writer: &mut LogWriter) -> Result<()> {
         let (ended, next) = writer.begin_next()?;
         // The checkpoint must list the new file before operations go into it, because opening deletes unlisted files.
-        if !planted::is(Bug::CheckpointAfterRoll, &self.folder) {
+        let mut lists_first = true;
+        planted!(CheckpointAfterRoll, &self.folder, lists_first = false);
+        if lists_first {
             self.write_checkpoint(writer, &[ended, next.durable_range()])?;
         }
         let mut queue = self.queue.lock();

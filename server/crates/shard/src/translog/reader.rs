@@ -2,10 +2,10 @@
 
 use super::checkpoint::{GenerationRange, generation_path};
 use super::record::{self, Entry, FILE_HEADER, FRAME_HEADER, FileHeader, RECORD_BYTES_MAX};
-use crate::planted::{self, Bug};
 use bytes::{Buf as _, Bytes};
 use std::path::Path;
 use tandem_common::env::fs::File;
+use tandem_common::planted;
 use tandem_common::{Error, Result};
 
 /// Files are read in pieces of this size.
@@ -112,7 +112,9 @@ impl FrameReader {
             return Ok(Next::Broken("the record is cut off"));
         }
         let payload = self.buffer.slice(FRAME_HEADER..FRAME_HEADER + length);
-        if record::chained(self.at.chain, &payload) != crc && !planted::is(Bug::LogChecksumSkipped, self.file.path()) {
+        let mut is_intact = record::chained(self.at.chain, &payload) == crc;
+        planted!(LogChecksumSkipped, self.file.path(), is_intact = true);
+        if !is_intact {
             return Ok(Next::Broken("the checksum does not match"));
         }
         let Some(entry) = record::decode(self.generation, payload) else {

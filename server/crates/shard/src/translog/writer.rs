@@ -5,10 +5,10 @@ use super::checkpoint::{GenerationRange, generation_path};
 use super::reader::Position;
 use super::record::{self, FileHeader, SyncMark};
 use crate::operation::LoggedOperation;
-use crate::planted::{self, Bug};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tandem_common::env::fs::{self, File};
+use tandem_common::planted;
 use tandem_common::{Error, Result, SeqNo};
 
 /// A file position is indexed at least this often, so that a read never scans further.
@@ -57,10 +57,9 @@ impl LogWriter {
         let mut file = File::create(&generation_path(folder, range.generation))?;
         file.write_all(&header.encode())?;
         file.sync_all()?;
-        if !planted::is(Bug::LogNameNotSynced, folder) {
-            fs::sync_folder(folder)?;
-        }
         let end = Position { offset: range.length, chain: header.chain() };
+        planted!(LogNameNotSynced, folder, return Ok(Self::at(folder, file, range, end)));
+        fs::sync_folder(folder)?;
         Ok(Self::at(folder, file, range, end))
     }
 
@@ -72,7 +71,8 @@ impl LogWriter {
         }
         // If an earlier sync of the tail failed, it may be only in the page cache, and no later sync would write it. Writing it again makes
         // the sync below cover it.
-        let mut offset = if planted::is(Bug::TailNotWrittenAgain, folder) { end.offset } else { durable };
+        let mut offset = durable;
+        planted!(TailNotWrittenAgain, folder, offset = end.offset);
         while offset < end.offset {
             let left = usize::try_from(end.offset - offset).unwrap_or(usize::MAX);
             let mut bytes = vec![0; left.min(WRITE_BYTES)];
@@ -80,9 +80,7 @@ impl LogWriter {
             file.write_all_at(&bytes, offset)?;
             offset += bytes.len() as u64;
         }
-        if planted::is(Bug::CutTooFar, folder) {
-            file.set_len(end.offset - 1)?;
-        }
+        planted!(CutTooFar, folder, file.set_len(end.offset - 1)?);
         file.sync_all()?;
         range.length = end.offset;
         Ok(Self::at(folder, file, range, end))
@@ -230,13 +228,14 @@ impl LogWriter {
     /// Makes all written data durable. After a failure, all later writes and syncs are rejected.
     pub(super) fn sync(&mut self) -> Result<()> {
         self.guarded(|writer| {
-            if planted::is(Bug::SyncSkipped, &writer.folder) {
-                return Ok(());
-            }
-            match writer.file.sync_data() {
-                Err(_) if planted::is(Bug::SyncRetried, &writer.folder) => Ok(File::open_read(writer.file.path())?.sync_data()?),
-                synced => Ok(synced?),
-            }
+            planted!(SyncSkipped, &writer.folder, return Ok(()));
+            let synced = writer.file.sync_data();
+            planted!(SyncRetried, &writer.folder, {
+                if synced.is_err() {
+                    return Ok(File::open_read(writer.file.path())?.sync_data()?);
+                }
+            });
+            Ok(synced?)
         })?;
         self.synced_length = self.end.offset;
         Ok(())
@@ -250,7 +249,8 @@ impl LogWriter {
         }
         self.trim()?;
         let ended = self.durable_range();
-        let number = if planted::is(Bug::NameReused, &self.folder) { ended.generation } else { ended.generation + 1 };
+        let mut number = ended.generation + 1;
+        planted!(NameReused, &self.folder, number = ended.generation);
         let next = GenerationRange::empty(number, ended.last_seq_no.next(), self.end.chain);
         Ok((ended, self.guarded(|writer| LogWriter::begin(&writer.folder, next))?))
     }

@@ -12,7 +12,7 @@ use smallvec::SmallVec;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 use tandem_common::env::clock::Instant;
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::{PrimaryTerm, SeqNo};
 
 /// Longer than every default request timeout, since a retry arrives within the deadline of its request.
@@ -93,7 +93,8 @@ impl OperationIds {
 
     /// Returns the operation with this id. Ids can collide, so the caller must check that the document is the same.
     pub(crate) fn get(&self, operation_id: u64) -> Option<Sequenced> {
-        if operation_id == 0 || planted::is(Bug::OperationIdsIgnored) {
+        planted!(OperationIdsIgnored, return None);
+        if operation_id == 0 {
             return None;
         }
         let (first_id, run) = self.runs.range(..=operation_id).next_back()?;

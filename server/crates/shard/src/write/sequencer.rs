@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo, blocking};
 use tandem_mapping::{ParseMode, ParsedDocument};
 
@@ -153,16 +153,25 @@ fn decide(kind: &WriteKind, condition: Condition, present: Present) -> Result<Ve
     let version = match (condition, current) {
         (Condition::IfSeqNo { seq_no, primary_term }, _) => match live {
             None => return Err(format!("required seqNo [{seq_no}], primary term [{primary_term}]. but no document was found")),
-            Some(live) if (live.seq_no != seq_no || live.op_term != primary_term) && !planted::is(Bug::ConditionIgnored) => {
-                return Err(format!(
-                    "required seqNo [{seq_no}], primary term [{primary_term}]. current document has seqNo [{}] and primary term [{}]",
-                    live.seq_no, live.op_term
-                ));
+            Some(live) => {
+                let mut is_current = live.seq_no == seq_no && live.op_term == primary_term;
+                planted!(ConditionIgnored, is_current = true);
+                if !is_current {
+                    return Err(format!(
+                        "required seqNo [{seq_no}], primary term [{primary_term}]. current document has seqNo [{}] and primary term [{}]",
+                        live.seq_no, live.op_term
+                    ));
+                }
+                live.version.saturating_add(1)
             }
-            Some(live) => live.version.saturating_add(1),
         },
-        (Condition::External(given), Some(current)) if current >= given && !planted::is(Bug::ExternalVersionIgnored) => {
-            return Err(format!("current version [{current}] is higher or equal to the one provided [{given}]"));
+        (Condition::External(given), Some(current)) => {
+            let mut is_higher = given > current;
+            planted!(ExternalVersionIgnored, is_higher = true);
+            if !is_higher {
+                return Err(format!("current version [{current}] is higher or equal to the one provided [{given}]"));
+            }
+            given
         }
         (Condition::ExternalOrEqual(given), Some(current)) if current > given => {
             return Err(format!("current version [{current}] is higher than the one provided [{given}]"));
@@ -502,8 +511,9 @@ impl IndexShard {
             let asynchronous = inner.settings.load().asynchronous;
             let reached = |progress: &Progress| {
                 let written = asynchronous && progress.written >= seq_no && progress.copied >= seq_no;
-                let early = planted::is(Bug::AcknowledgedBeforeCopies) && progress.local >= seq_no;
-                written || early || progress.global >= seq_no
+                let mut committed = progress.global;
+                planted!(AcknowledgedBeforeCopies, committed = committed.max(progress.local));
+                written || committed >= seq_no
             };
             inner.wait_for_operation(deadline, "the write", (seq_no, op_term), reached).await?;
         }

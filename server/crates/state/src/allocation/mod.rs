@@ -24,7 +24,7 @@ use deciders::{Verdict, may_allocate};
 use routing_nodes::{NodeView, RoutingNodes, Subject};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::{AllocationId, IndexUuid, NodeId, PrimaryTerm};
 
 /// After this many failures, a replica's previous node is no longer preferred.
@@ -168,7 +168,8 @@ impl Allocation<'_> {
 
     fn is_in_sync(&self, copy: &ShardRouting) -> bool {
         let shard = self.index.shards.get(self.number as usize);
-        let counts = |id: &AllocationId| shard.is_some_and(|shard| shard.in_sync.contains(id)) || planted::is(Bug::StaleCopyPromoted);
+        planted!(StaleCopyPromoted, return copy.allocation_id.is_some());
+        let counts = |id: &AllocationId| shard.is_some_and(|shard| shard.in_sync.contains(id));
         copy.allocation_id.as_ref().is_some_and(counts)
     }
 

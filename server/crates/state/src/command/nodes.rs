@@ -5,7 +5,7 @@ use crate::allocation::{Scope, allocate};
 use crate::{ClusterState, DiscoveryNode, FEATURE_LEVEL, Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::settings::catalogue::NODE_LEFT_DELAY;
 use tandem_common::{NodeId, Result, SessionId, Settings};
 
@@ -84,7 +84,7 @@ impl NodeLeft {
 /// Unassigns all copies on a node. The in-sync sets do not change.
 fn unassign_all(state: &mut ClusterState, node: &NodeId, reason: UnassignedReason, details: &str, facts: &Facts) {
     let ClusterState { routing, indices, .. } = state;
-    if planted::is(Bug::GoneCopyForgotten) {
+    planted!(GoneCopyForgotten, {
         for index in indices.values_mut().map(Arc::make_mut) {
             let copies = routing.get(&index.uuid).map(|routing| routing.shards.as_slice()).unwrap_or_default();
             for (shard, copies) in index.shards.iter_mut().zip(copies) {
@@ -92,7 +92,7 @@ fn unassign_all(state: &mut ClusterState, node: &NodeId, reason: UnassignedReaso
                 shard.in_sync.retain(|id| !gone.clone().any(|gone| gone == id));
             }
         }
-    }
+    });
     for index in indices.values() {
         let Some(routing) = routing.get_mut(&index.uuid).map(Arc::make_mut) else { continue };
         let delay = delay_millis(&index.settings);

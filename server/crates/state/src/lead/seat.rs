@@ -3,7 +3,7 @@
 use super::{Lead, Phase, Record, Vote};
 use tandem_common::Error;
 use tandem_common::error::BlockReason;
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 
 /// The id of the block on the indices of a group whose lead this cluster does not hold.
 pub const LEAD_BLOCK: u32 = 1001;
@@ -75,7 +75,8 @@ impl<'a> Seat<'a> {
     /// Whether the other contender could still be elected as an heir.
     pub fn other_may_be_heir(self) -> bool {
         let is_heir = |record: &Record| record.heirs.contains(self.other());
-        is_heir(self.record()) || (self.lead.settled.as_deref().is_some_and(is_heir) && !planted::is(Bug::AloneBeforeHeirs))
+        planted!(AloneBeforeHeirs, return is_heir(self.record()));
+        is_heir(self.record()) || self.lead.settled.as_deref().is_some_and(is_heir)
     }
 
     /// Returns the epoch in which this cluster may serve the group, given a valid lease.

@@ -23,7 +23,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::ids::operation_id;
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::{Backoff, Context, Error};
 use tandem_state::lead::is_lead_block;
 use tandem_state::{ClusterState, IndexMetadata, REPLICATION_BLOCK};
@@ -92,9 +92,7 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
         if waiting.is_empty() {
             return done;
         }
-        if planted::is(Bug::ForwardedUnderNewId) {
-            bulk.first_operation_id = operation_id();
-        }
+        planted!(ForwardedUnderNewId, bulk.first_operation_id = operation_id());
         clock::timeout(pause, route::newer_than(services.cluster.watch(), state.version)).await;
     }
 }

@@ -1,7 +1,7 @@
 //! The lead as a lease, and the two checks that a request has to pass.
 
 use tandem_common::env::clock::Instant;
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_state::lead::{Blocked, Seat};
 
 /// A lease on the lead, timed by the local node's clock. A later epoch or expiry compares greater.
@@ -32,6 +32,8 @@ pub fn may_serve(seat: Seat<'_>, held: Option<Held>, now: Instant) -> Result<u64
 /// # Errors
 /// The lead is not held, or the other contender could take over without the write.
 pub fn may_acknowledge(seat: Seat<'_>, held: Option<Held>, now: Instant, is_complete: bool) -> Result<u64, Blocked> {
-    let epoch = if planted::is(Bug::LeadCheckedBeforeWait) { seat.record().epoch } else { may_serve(seat, held, now)? };
+    let mut serves = may_serve(seat, held, now);
+    planted!(LeadCheckedBeforeWait, serves = Ok(seat.record().epoch));
+    let epoch = serves?;
     if is_complete || !seat.other_may_be_heir() { Ok(epoch) } else { Err(Blocked::Heirs) }
 }

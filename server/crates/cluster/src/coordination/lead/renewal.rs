@@ -4,7 +4,7 @@ use super::{Ask, Held, Reply, Request};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::env::clock::Instant;
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_state::lead::{Record, Version};
 
 /// The renewals of one holder, by the UUID of the voter.
@@ -45,7 +45,8 @@ impl Renewals {
             return;
         };
         if reply.is_granted {
-            let from = if planted::is(Bug::LeadCountedFromAnswer) { now } else { sent };
+            let mut from = sent;
+            planted!(LeadCountedFromAnswer, from = now);
             link.grant = Some((request.record.version(), from + request.record.terms.lease));
         } else if reply.ticket != link.ticket {
             link.next = None;

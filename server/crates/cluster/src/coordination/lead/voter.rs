@@ -6,7 +6,7 @@ use super::{Ask, Reply, Request};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::Instant;
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::{Error, Result};
 use tandem_state::lead::{COUNT_MAX, Change, Phase, Record, Vote};
 
@@ -49,7 +49,8 @@ impl Voter {
     /// Whether the voter could vote for `candidate`.
     pub fn is_free_for(&self, candidate: &str, record: &Record, now: Instant) -> bool {
         let is_void = |to: &str| to == candidate || (to == record.holder && record.phase == Phase::Released);
-        self.bound.as_ref().is_some_and(|(to, until)| is_void(to) || now >= *until) || planted::is(Bug::VoterForgetsItsWait)
+        planted!(VoterForgetsItsWait, return true);
+        self.bound.as_ref().is_some_and(|(to, until)| is_void(to) || now >= *until)
     }
 
     /// Decides a request of the cluster `caller`, which has passed [`Self::check`].

@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tandem_cluster::transport::{HistoryCalls, RemoteCluster};
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::settings::catalogue::{INDEX_OPS_BATCH_SIZE, MIN_IN_SYNC_COPIES, OPS_BATCH_SIZE};
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo};
 use tandem_indices::history::confirmations::HEARTBEAT;
@@ -247,11 +247,10 @@ impl<'a> Feed<'a> {
         // An index that has been promoted confirms nothing, which keeps its old leader from acknowledging.
         let may_confirm = self.task.entry().is_some() && (wanted <= 1 || 1 + self.shard.copies_in_sync().len() >= wanted);
         let mut cursors = self.cursors.lock();
-        if planted::is(Bug::ConfirmedOnReceipt) {
-            cursors.confirmed = cursors.received;
-        } else if may_confirm {
+        if may_confirm {
             cursors.confirmed = on_disk.min(cursors.received);
         }
+        planted!(ConfirmedOnReceipt, cursors.confirmed = cursors.received);
         wire::FollowRequest {
             confirmed: cursors.confirmed.0,
             taken: cursors.taken.0,
@@ -314,9 +313,7 @@ impl<'a> Feed<'a> {
             }
             queue.batch = Some(batch);
         });
-        if planted::is(Bug::ConfirmedOnReceipt) {
-            self.news.notify_one();
-        }
+        planted!(ConfirmedOnReceipt, self.news.notify_one());
         Ok(())
     }
 

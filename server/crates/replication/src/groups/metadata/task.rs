@@ -7,7 +7,7 @@ use crate::{CcrServices, standby, synchronous};
 use std::time::Duration;
 use tandem_cluster::transport::REGION_UNSUPPORTED;
 use tandem_common::env::clock;
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::{Action, Context, Error, IndexUuid, Result, Subject, log};
 use tandem_state::command::groups::{GroupCommand, TakeMetadata, TakeStep};
 use tandem_state::groups::Group;
@@ -107,9 +107,11 @@ async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &
         return Ok(Cursor::default());
     }
     let mut plan = plan(services, &context, (&state, group), there, false).await?;
-    if planted::is(Bug::AliasesOneByOne) && !plan.command.is_empty_for(group) {
-        take_late_and_in_part(&mut plan).await;
-    }
+    planted!(AliasesOneByOne, {
+        if !plan.command.is_empty_for(group) {
+            take_late_and_in_part(&mut plan).await;
+        }
+    });
     let mut unfollowed = plan.command.unfollowed.clone();
     if !plan.command.is_empty_for(group) {
         resolve::refuse_read_only(&state)?;

@@ -160,7 +160,7 @@ impl World {
         for node in 0..NODES {
             let folder = tempfile::tempdir().unwrap();
             let disk = TestDisk::install(folder.path()).unwrap();
-            switch::cover(folder.path());
+            cover(folder.path());
             let shard = IndexShard::create(open_at(&place, folder.path()), HistoryId("history".into())).await.unwrap();
             copies.push(Copy { name: AllocationId(format!("copy {node}")), folder, disk, shard, belief: Belief::Nothing });
         }
@@ -486,7 +486,7 @@ impl World {
         replay.state(variant).write_to(folder.path()).unwrap();
         self.end_process(node).await;
         let disk = TestDisk::install(folder.path()).unwrap();
-        switch::cover(folder.path());
+        cover(folder.path());
         let opened = IndexShard::open(open_at(&self.place, folder.path())).await;
         let shard = opened.map_err(|error| format!("copy {node} does not open after {variant:?}: {error}"))?;
         let copy = &mut self.copies[node];
@@ -508,7 +508,7 @@ impl World {
         let lease = source.acquire_commit().await.map_err(|error| failed("flush", error))?;
         let folder = tempfile::tempdir().unwrap();
         let disk = TestDisk::install(folder.path()).unwrap();
-        switch::cover(folder.path());
+        cover(folder.path());
         copy(&lease, folder.path()).await;
         let history = source.history();
         let path = folder.path().join("shard");

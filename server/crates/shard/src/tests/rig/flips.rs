@@ -48,7 +48,7 @@ pub(crate) async fn flip_every_byte(script: &Script, share: Share) -> Result<Fli
     for (number, (path, at)) in share.of(files.iter().flat_map(|(path, length)| (0..*length).map(move |at| (path, at))).enumerate()) {
         let here = folder.path().join(number.to_string());
         good.with_flipped(path, at, 1 << (at % 8)).write_to(&here).unwrap();
-        switch::cover(&here);
+        cover(&here);
         match IndexShard::open(rig.open_at(&here)).await {
             Err(Error::Corrupt { reason }) => {
                 let name = path.file_name().unwrap().to_string_lossy();

@@ -6,7 +6,7 @@
 //! - **Invariants**: a call counts as acknowledged from the position in the disk recording at which it returned, never earlier. Checks rely
 //!   only on the journal, not on how the shard works.
 //! - *How it fails*: it reports the script, the position, the crash variant and the difference.
-//! - *How it is tested*: each bug planted in `shard/planted` must be found by a test here.
+//! - *How it is tested*: each bug that is planted by folder must be found by a test here.
 
 /// Returns the formatted message as an error unless the condition holds.
 macro_rules! must {
@@ -28,9 +28,9 @@ mod share;
 
 use super::follower::copy;
 use super::*;
-use crate::planted::switch;
 use std::collections::BTreeMap;
 use tandem_common::env::disk::TestDisk;
+use tandem_common::planted::cover;
 
 /// A requested operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -107,7 +107,7 @@ impl Rig {
     pub(crate) fn new(settings: &[(&str, &str)]) -> Rig {
         let place = settings.iter().fold(TestStore::new(), |place, (key, value)| place.with(key, value));
         let disk = TestDisk::install(place.path()).unwrap();
-        switch::cover(place.path());
+        cover(place.path());
         let asynchronous = settings.contains(&("index.translog.durability", "async"));
         let stage = |value| Stage { value, began: 0, acknowledged: Some(0) };
         let journal = Journal {
@@ -304,7 +304,7 @@ impl Rig {
 
     /// Opens the folder left by a crash at `position`, and checks it against the journal.
     pub(crate) async fn check(&self, folder: &Path, position: usize) -> Result<(), String> {
-        switch::cover(folder);
+        cover(folder);
         let shard = match IndexShard::open(self.open_at(folder)).await {
             Ok(shard) => shard,
             Err(error) => return Err(format!("it does not open: {error}")),

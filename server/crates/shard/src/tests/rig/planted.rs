@@ -1,4 +1,34 @@
-//! Each bug of `shard/planted` is found by the test that its table names.
+//! Each bug that is planted by folder is found by the test that this table names.
+//!
+//! | bug | found by |
+//! |---|---|
+//! | `SyncSkipped` | `single_writes_survive_every_crash` |
+//! | `AcknowledgedBeforeSync` | `single_writes_survive_every_crash` |
+//! | `SyncRetried` | `a_device_that_fails_once_loses_nothing_acknowledged` |
+//! | `TailNotWrittenAgain` | `a_device_that_fails_once_loses_nothing_acknowledged` |
+//! | `CutTooFar` | `restarts_survive_every_crash` |
+//! | `LogChecksumSkipped` | `a_flipped_bit_in_any_byte_of_any_file_is_found_or_harmless` |
+//! | `IndexChecksumSkipped` | `a_flipped_bit_in_any_byte_of_any_file_is_found_or_harmless` |
+//! | `NameReused` | `bulks_survive_every_crash` |
+//! | `LogNameNotSynced` | `bulks_survive_every_crash` |
+//! | `CheckpointAfterRoll` | `bulks_survive_every_crash` |
+//! | `AppliedAboveGlobal` | `single_writes_survive_every_crash` |
+//! | `RefreshedBeforeApplied` | `updates_and_deletions_survive_every_crash` |
+//! | `DeletionLost` | `updates_and_deletions_survive_every_crash` |
+//! | `TombstoneLost` | `updates_and_deletions_survive_every_crash` |
+//! | `CommitAhead` | `flushes_survive_every_crash` |
+//! | `SegmentNotSynced` | `flushes_survive_every_crash` |
+//! | `SegmentNameNotSynced` | `leases_survive_every_crash` |
+//! | `TrimmedAboveLease` | `leases_survive_every_crash` |
+//! | `LeaseNotStored` | `leases_survive_every_crash` |
+//! | `TermNotStored` | `changes_of_role_survive_every_crash` |
+//! | `LibraryPanics` | `a_panic_of_the_index_library_fails_the_copy_alone` |
+//! | `FullDiskForgets` | `a_disk_that_is_full_for_a_moment_loses_nothing_and_heals` |
+//! | `CopyNotCounted` | `copies_agree_whatever_happens` |
+//! | `LowerTermAccepted` | `copies_agree_whatever_happens` |
+//! | `GlobalAboveLocal` | `copies_agree_whatever_happens` |
+//! | `CutSkipped` | `copies_agree_whatever_happens` |
+//! | `CopyAcknowledgedBeforeSync` | `copies_agree_whatever_happens` |
 
 use super::crash_states::enumerate;
 use super::faults::fail_everywhere;
@@ -6,8 +36,8 @@ use super::flips::flip_every_byte;
 use super::scripts::script;
 use super::share::Share;
 use super::{copies, *};
-use crate::planted::{Bug, switch};
 use tandem_common::env::disk::Failure;
+use tandem_common::planted::{self, Bug};
 
 /// How to search for a bug: like the test named in the table, but with fewer cases.
 #[derive(Clone, Copy, Debug)]
@@ -75,7 +105,7 @@ async fn search(search: Search) -> Result<(), String> {
 /// Runs the search with `bug` enabled and returns the failure it finds, if any. A panic counts as a failure.
 fn finding(bug: Bug, how: Search) -> Option<String> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let searched = switch::with(bug, || std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| runtime.block_on(search(how)))));
+    let searched = planted::with(bug, || std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| runtime.block_on(search(how)))));
     runtime.shutdown_background();
     match searched {
         Ok(outcome) => outcome.err(),
@@ -84,6 +114,7 @@ fn finding(bug: Bug, how: Search) -> Option<String> {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "planted bugs need debug assertions")]
 fn every_planted_bug_is_found() {
     let mut missed = Vec::new();
     for (bug, how) in Share::draw("engine planted", 7).of(EXPECTED) {
@@ -96,9 +127,10 @@ fn every_planted_bug_is_found() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "planted bugs need debug assertions")]
 fn a_panic_of_the_index_library_fails_the_copy_alone() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    switch::with(Bug::LibraryPanics, || {
+    planted::with(Bug::LibraryPanics, || {
         runtime.block_on(async {
             let mut rig = Rig::new(&[("index.refresh_interval", "-1")]);
             script("single").run(&mut rig).await.unwrap();
@@ -119,9 +151,7 @@ fn a_panic_of_the_index_library_fails_the_copy_alone() {
 }
 
 #[test]
-fn the_table_names_every_bug_and_its_test() {
-    let table = include_str!("../../planted.rs");
-    let listed = table.lines().filter(|line| line.starts_with("//! | [`Bug::")).count();
-    let declared = table.split("enum Bug {").nth(1).unwrap().split('}').next().unwrap().lines().filter(|line| line.ends_with(',')).count();
-    assert_eq!((listed, declared), (EXPECTED.len(), EXPECTED.len()));
+fn every_bug_of_the_shard_has_a_search() {
+    let searched: Vec<Bug> = EXPECTED.iter().map(|(bug, _)| *bug).collect();
+    assert_eq!(searched, &Bug::ALL[..Bug::AcknowledgedBeforeCopies as usize]);
 }

@@ -11,7 +11,7 @@ use crate::{ClusterState, IndexMetadata, ReplicationState};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::{IndexUuid, PrimaryTerm, Result};
 
 /// Takes the leader's metadata. The submitter has compared it with this cluster's.
@@ -139,7 +139,8 @@ impl TakeMetadata {
 
     /// The command finds these itself, because a former leader may have created one since the plan was made.
     fn retire_strays(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
-        let Some(spared) = self.spared.as_ref().filter(|_| !planted::is(Bug::StrayIndexKept)) else { return Ok(()) };
+        planted!(StrayIndexKept, return Ok(()));
+        let Some(spared) = self.spared.as_ref() else { return Ok(()) };
         let group = state.group(&self.group)?;
         let local = Group { rule: Arc::new(group.local_rule()), ..Group::clone(group) };
         let is_stray = |index: &&Arc<IndexMetadata>| local.covers(index) && state.is_leader_index(index) && !spared.contains(&index.uuid);

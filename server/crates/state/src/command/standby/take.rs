@@ -8,7 +8,7 @@ use crate::standby::{Change, Kind, Member, OWN_ADMINISTRATOR, OwnEntries};
 use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_common::planted::{self, Bug};
+use tandem_common::planted;
 use tandem_common::settings::catalogue::CREATION_DATE;
 use tandem_common::{Error, Result};
 
@@ -24,9 +24,11 @@ pub(in crate::command) fn take(state: &mut ClusterState, group: &str, changes: &
     state.check_standby_consent(&followed.peer)?;
     let own = OwnEntries::of(state);
     for change in changes.iter().filter(|change| !own.keeps(&change.kind, &change.name)) {
-        if change.text.is_none() && planted::is(Bug::StandbyKeepsDeleted) {
-            continue;
-        }
+        planted!(StandbyKeepsDeleted, {
+            if change.text.is_none() {
+                continue;
+            }
+        });
         if let Some(kind) = Kind::named(&change.kind) {
             apply(state, kind, change)?;
         }

@@ -7,8 +7,7 @@ mod faults;
 mod world;
 
 use std::ops::Range;
-use tandem_common::planted::Bug;
-use tandem_common::planted::ON_THREAD;
+use tandem_common::planted::{self, Bug};
 use world::{Outcome, World};
 
 fn seeds() -> Range<u64> {
@@ -38,9 +37,7 @@ fn a_lost_leader_is_replaced_within_ten_seconds() {
 #[test]
 fn each_planted_bug_is_found() {
     for bug in [Bug::AloneBeforeHeirs, Bug::LeadCountedFromAnswer, Bug::VoterForgetsItsWait, Bug::LeadCheckedBeforeWait] {
-        ON_THREAD.set(Some(bug));
-        let is_found = (0..5_000).any(|seed| World::new(seed).run_with_faults().is_err());
-        ON_THREAD.set(None);
+        let is_found = planted::with(bug, || (0..5_000).any(|seed| World::new(seed).run_with_faults().is_err()));
         assert!(is_found, "{bug:?} was not found");
     }
 }

@@ -1,4 +1,4 @@
-//! The planted bug `ConfirmedAfterPromotion`. Nothing here runs unless a test has planted it.
+//! The planted bug `ConfirmedAfterPromotion`. It is compiled only with debug assertions.
 
 use super::{CALL_LIMIT, feed};
 use crate::CcrServices;
