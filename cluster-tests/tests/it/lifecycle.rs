@@ -125,12 +125,10 @@ fn a_shrink_gathers_the_shards_and_spreads_them_again() {
     assert!(!["blocks.write", "require._id"].iter().any(|key| settings.to_string().contains(key)), "{settings}");
 }
 
-/// It waits for the next full minute, so it runs only with `TANDEM_ROUNDS=full`.
+/// It waits for the next full minute.
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn a_cron_transition_is_taken_at_its_time() {
-    if !std::env::var("TANDEM_ROUNDS").is_ok_and(|rounds| rounds == "full") {
-        return;
-    }
     let node = TestNode::start_with(NODE, "lifecycle-cron", &[OFTEN]);
     let conditions = json!({"cron": {"cron": {"expression": "* * * * *", "timezone": "Europe/Berlin"}}});
     put_policy(&node, "a", &json!([{"name": "early", "transitions": [{"state_name": "due", "conditions": conditions}]}, {"name": "due"}]));

@@ -41,6 +41,11 @@ pub(crate) struct Child {
     said: String,
 }
 
+/// The seed that this process was started for.
+pub(crate) fn given_seed() -> u64 {
+    std::env::var(SEED_VARIABLE).ok().and_then(|text| text.parse().ok()).expect("TANDEM_SIM_SEED names the seed")
+}
+
 /// Serializes the outcome of a run for [`Child::read`].
 pub(crate) fn text_of(outcome: &Outcome) -> String {
     let mut text = format!("{ACKNOWLEDGED}{}\n", outcome.acknowledged);
@@ -127,7 +132,7 @@ fn run_now(test: &str, seed: u64, variables: &[(&str, &str)]) -> Child {
     let folder = tempfile::tempdir().unwrap();
     let (outcome, said) = (folder.path().join("outcome"), folder.path().join("said"));
     let mut process = Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", test, "--nocapture"])
+        .args(["--ignored", "--exact", test, "--nocapture"])
         .env(SEED_VARIABLE, seed.to_string())
         .env(OUTCOME_VARIABLE, &outcome)
         .envs(variables.iter().copied())

@@ -2,8 +2,8 @@
 //! entropy that all derive from a seed.
 //!
 //! Each seed needs its own process, so this program runs itself once per seed. To run one seed alone:
-//! `TANDEM_SIM_SEED=17 cargo test -p tandem-cluster-tests --test sim -- --exact one_seed --nocapture`. Add `TANDEM_LOG=debug` for the
-//! nodes' logs, with simulated timestamps.
+//! `TANDEM_SIM_SEED=17 cargo test -p tandem-cluster-tests --test sim -- --ignored --exact one_seed --nocapture`. Add `TANDEM_LOG=debug`
+//! for the nodes' logs, with simulated timestamps.
 #![allow(clippy::disallowed_methods, reason = "these tests stand outside of the server, with real processes, files and threads")]
 
 mod calendar;
@@ -38,11 +38,12 @@ fn seeds() -> Vec<u64> {
     SEEDS.filter(|seed| part.is_none_or(|part| seed % PARTS == part)).collect()
 }
 
-/// Runs the seed from the environment, or 0.
+/// Runs the seed from the environment. A process can run only one simulation.
 #[test]
+#[ignore = "the other tests run it, in one process for each seed"]
 fn one_seed() {
     tandem_search::logging::start();
-    let seed = std::env::var(children::SEED_VARIABLE).ok().and_then(|text| text.parse().ok()).unwrap_or(0);
+    let seed = children::given_seed();
     let began = std::time::Instant::now();
     let outcome = run::run(seed);
     eprintln!(
@@ -65,9 +66,12 @@ fn a_cluster_keeps_its_promises_whatever_the_seed() {
         assert!(child.wrong.is_empty(), "{}", child.told());
         assert!(child.acknowledged >= ACKNOWLEDGED_MIN, "the run proves nothing: {}", child.told());
     }
-    if runs.len() < SEEDS.count() {
-        return;
-    }
+}
+
+#[test]
+#[ignore = "needs every seed: scripts/check.sh runs it with TANDEM_ROUNDS=full"]
+fn every_fault_happens_under_some_seed() {
+    let runs: Vec<&Child> = children::side_by_side(SEEDS, first_run);
     let happened: BTreeSet<&str> = runs.iter().flat_map(|child| child.faults.iter().map(String::as_str)).collect();
     for fault in Fault::ALL {
         assert!(happened.contains(format!("{fault:?}").as_str()), "{fault:?} never happened");
@@ -89,10 +93,6 @@ fn two_runs_of_a_seed_are_identical() {
 
 /// Whether a bug planted in every node causes one of these violations.
 fn is_found(bug: &str, expected: &[&str]) {
-    if share::part(bug, 4).is_some_and(|part| part != 0) {
-        eprintln!("[{bug}] is planted by another check");
-        return;
-    }
     let mut told = String::new();
     for seed in HUNTED {
         let child = run_with(seed, &[(tandem_common::planted::VARIABLE, bug)]);
@@ -106,11 +106,13 @@ fn is_found(bug: &str, expected: &[&str]) {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn acknowledging_before_the_copies_have_it_is_found() {
     is_found("AcknowledgedBeforeCopies", &["Lost", "OrderForked"]);
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn ignoring_a_condition_is_found() {
     is_found("ConditionIgnored", &["ConditionBroken"]);
 }

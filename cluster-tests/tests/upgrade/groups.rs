@@ -1,6 +1,6 @@
 //! A synchronous group with automatic failover, made by the earlier release, stays protected while its three clusters are upgraded.
 
-use crate::{CURRENT, format_of, previous};
+use crate::{CURRENT, previous};
 use serde_json::{Value, json};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,8 +12,6 @@ use tandem_cluster_tests::varied::varied;
 
 const GROUP: &str = "/_plugins/_replication/_group/shop";
 const LIMIT: Duration = Duration::from_secs(90);
-/// The first format that has groups.
-const FORMAT_MIN: u32 = 5;
 const NAMES: [&str; 3] = ["east", "west", "witness"];
 const EAST: usize = 0;
 const WEST: usize = 1;
@@ -81,17 +79,13 @@ fn get(node: &TestNode, target: &str) -> Value {
 }
 
 impl Regions {
-    /// Starts the earlier release and puts the group. Returns `None` if that release has no groups.
-    fn start(nodes: usize) -> Option<Self> {
+    /// Starts the earlier release and puts the group.
+    fn start(nodes: usize) -> Self {
         let regions = Self(NAMES.map(|name| TestCluster::start(&previous(), name, nodes)));
         let replicas = u32::from(nodes > 1);
         // No custom analyzer, since the earlier release cannot fail back with one.
         let index = json!({"settings": {"number_of_shards": 2, "number_of_replicas": replicas}});
         regions.0[EAST].any().must(200, "PUT", "/shop-orders", Some(&index));
-        if format_of(regions.0[EAST].any()).parse::<u32>().unwrap() < FORMAT_MIN {
-            eprintln!("the earlier release has no groups");
-            return None;
-        }
         for side in [EAST, WEST] {
             let mut settings = json!({"plugins.replication.leader.may_hold_writes": [NAMES[1 - side]]});
             for remote in [1 - side, WITNESS] {
@@ -103,7 +97,7 @@ impl Regions {
         let failover = json!({"mode": "automatic", "witnesses": ["witness"], "lease": "4s"});
         let group = json!({"leader_alias": "east", "pattern": "shop-*", "synchronous": true, "failover": failover});
         regions.0[WEST].any().must(200, "PUT", GROUP, Some(&group));
-        Some(regions)
+        regions
     }
 
     /// Waits until one side leads and the other could take over. Returns the leader.
@@ -158,7 +152,7 @@ impl Regions {
 }
 
 fn stays_protected(nodes: usize, order: [usize; 3]) {
-    let Some(mut regions) = Regions::start(nodes) else { return };
+    let mut regions = Regions::start(nodes);
     regions.leader_with_heir();
     let sides = regions.0[..WITNESS].iter().flat_map(|cluster| &cluster.nodes);
     let clients: Vec<Client> = sides.map(|node| node.client().with_silence_limit(Duration::from_secs(3))).collect();
@@ -177,6 +171,7 @@ fn stays_protected(nodes: usize, order: [usize; 3]) {
 }
 
 #[test]
+#[ignore = "needs an earlier release of format 5 or later: see scripts/check/upgrade-check.sh"]
 fn a_group_of_single_nodes_stays_protected_in_every_order_of_upgrades() {
     for (first, second, third) in [(EAST, WEST, WITNESS), (WEST, WITNESS, EAST), (WITNESS, EAST, WEST)] {
         stays_protected(1, [first, second, third]);
@@ -185,6 +180,7 @@ fn a_group_of_single_nodes_stays_protected_in_every_order_of_upgrades() {
 }
 
 #[test]
+#[ignore = "needs an earlier release of format 5 or later: see scripts/check/upgrade-check.sh"]
 fn a_group_of_three_node_clusters_stays_protected_while_they_are_upgraded_node_by_node() {
     stays_protected(3, [WEST, EAST, WITNESS]);
 }

@@ -158,16 +158,13 @@ fn clusters_a_release_apart_follow_each_other() {
 }
 
 #[test]
+#[ignore = "needs an earlier release of format 5 or later: see scripts/check/upgrade-check.sh"]
 fn the_command_line_fails_back_between_clusters_a_release_apart() {
     let (old, new) = (TestNode::start(previous(), "old"), TestNode::start(CURRENT, "new"));
     for (from, to) in [(&old, &new), (&new, &old)] {
         let name = to.must(200, "GET", "/", None)["cluster_name"].take();
         let seeds = json!({"persistent": {format!("cluster.remote.{}.seeds", name.as_str().unwrap()): [to.seed()]}});
         from.must(200, "PUT", "/_cluster/settings", Some(&seeds));
-    }
-    // Earlier formats lack parts of the API that the command needs.
-    if format_of(&old).parse::<u32>().unwrap() < 5 {
-        return;
     }
     for (id, (leader, follower)) in [(&old, &new), (&new, &old)].into_iter().enumerate() {
         leader.must(201, "PUT", &format!("/orders/_doc/{id}"), Some(&json!({})));

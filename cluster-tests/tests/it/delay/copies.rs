@@ -1,14 +1,12 @@
 //! Delayed replication and promotion to an earlier moment, on a follower with replicas and failing nodes.
 
-use super::{GROUP, LIMIT, Regions, ask, count, dropped, runs_all_rounds, saved, settled_count, write};
+use super::{GROUP, LIMIT, Regions, ask, count, dropped, saved, settled_count, write};
 use serde_json::json;
 use tandem_cluster_tests::process::{assert_same, eventually};
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn new_primaries_and_rebuilt_replicas_keep_the_delay_and_all_copies_are_truncated() {
-    if !runs_all_rounds() {
-        return;
-    }
     let mut regions = Regions::start("1h", 3, "");
     write(&regions.east, "shop-orders", 0..200, "good");
     let (moment, before) = (regions.moment_with(200), regions.east.documents("shop-orders"));

@@ -1,6 +1,6 @@
 //! Held-back operations are released after the delay, and not before.
 
-use super::{LIMIT, Regions, ask, count, create, runs_all_rounds, write};
+use super::{LIMIT, Regions, ask, count, create, write};
 use serde_json::json;
 use std::time::{Duration, Instant};
 use tandem_cluster_tests::process::{assert_same, eventually};
@@ -50,8 +50,7 @@ pub(super) fn outlast_silence(bug: &str) {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn a_leader_outage_does_not_count_towards_the_delay() {
-    if runs_all_rounds() {
-        outlast_silence("");
-    }
+    outlast_silence("");
 }

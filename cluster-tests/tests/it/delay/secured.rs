@@ -1,15 +1,13 @@
 //! A delayed follower between secured clusters.
 
-use super::{GROUP, LIMIT, ask, count, create, runs_all_rounds, write};
+use super::{GROUP, LIMIT, ask, count, create, write};
 use crate::NODE;
 use serde_json::json;
 use tandem_cluster_tests::process::{TestNode, eventually, pair};
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn an_index_with_a_provisional_name_is_followed_under_a_role_for_its_real_name() {
-    if !runs_all_rounds() {
-        return;
-    }
     let (east, west) = (TestNode::start_secured(NODE, "east", &[]), TestNode::start_secured(NODE, "west", &[]));
     pair(&east, &west);
     let actions = ["indices:admin/plugins/replication/index/*", "indices:data/write/plugins/replication/changes"];

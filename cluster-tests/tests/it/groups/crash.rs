@@ -36,8 +36,11 @@ fn followers_after_a_crash(members: usize, planted_bug: &str) -> usize {
 #[test]
 fn a_crash_never_leaves_a_group_partly_promoted() {
     assert_eq!(followers_after_a_crash(4, ""), 0);
-    if std::env::var("TANDEM_ROUNDS").is_ok_and(|rounds| rounds == "full") {
-        assert_eq!(followers_after_a_crash(40, ""), 0);
-        assert_ne!(followers_after_a_crash(40, "GroupOneByOne"), 0, "the planted bug is found");
-    }
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs a share"]
+fn promoting_a_group_index_by_index_is_found() {
+    assert_eq!(followers_after_a_crash(40, ""), 0);
+    assert_ne!(followers_after_a_crash(40, "GroupOneByOne"), 0, "the planted bug is found");
 }

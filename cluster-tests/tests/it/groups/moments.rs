@@ -51,9 +51,12 @@ fn moments_with_gaps(name: &str, variables: &[(&str, &str)], wanted: usize) -> V
 #[test]
 fn a_moment_with_a_write_contains_all_earlier_acknowledged_writes() {
     assert_eq!(moments_with_gaps("order", &[], if is_full() { 30 } else { 2 }), []);
-    if is_full() && cfg!(debug_assertions) {
-        assert_ne!(moments_with_gaps("planted", &[("PLANTED_BUG", "MomentWithoutHold")], 10), [], "the planted bug is found");
-    }
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs a share"]
+fn taking_a_moment_without_holding_writes_is_found() {
+    assert_ne!(moments_with_gaps("planted", &[("PLANTED_BUG", "MomentWithoutHold")], 10), [], "the planted bug is found");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Each planted bug in synchronous replication must break a guarantee that holds without it. Runs with `TANDEM_ROUNDS=full`.
+//! Each planted bug in synchronous replication must break a guarantee that holds without it.
 
 use super::{LIMIT, Pair, Shape, send, write};
 use serde_json::json;
@@ -7,9 +7,6 @@ use tandem_cluster_tests::process::eventually;
 /// Runs `acknowledges` with and without the bug. That closure returns whether the leader acknowledged a write that the follower has not
 /// confirmed.
 fn is_found(bug: &str, shape: fn(&str) -> Shape<'_>, acknowledges: fn(&mut Pair) -> bool) {
-    if !std::env::var("TANDEM_ROUNDS").is_ok_and(|rounds| rounds == "full") {
-        return;
-    }
     assert!(acknowledges(&mut Pair::start(&bug.to_lowercase(), &shape(bug))), "[{bug}] is not found");
     assert!(!acknowledges(&mut Pair::start(&bug.to_lowercase(), &shape(""))), "the promise is broken without [{bug}]");
 }
@@ -23,6 +20,7 @@ fn with_replicas(bug: &str) -> Shape<'_> {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn confirming_what_is_not_on_enough_disks_is_found() {
     is_found("ConfirmedOnReceipt", plain, |pair| {
         pair.withhold_confirmations();
@@ -32,6 +30,7 @@ fn confirming_what_is_not_on_enough_disks_is_found() {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn a_conflict_with_an_unconfirmed_write_is_found() {
     is_found("ConflictNotConfirmed", plain, |pair| {
         pair.withhold_confirmations();
@@ -41,6 +40,7 @@ fn a_conflict_with_an_unconfirmed_write_is_found() {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn answering_a_retry_after_a_failover_alone_is_found() {
     is_found("ReplayAnsweredAlone", with_replicas, |pair| {
         pair.withhold_confirmations();
@@ -56,6 +56,7 @@ fn answering_a_retry_after_a_failover_alone_is_found() {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn confirming_after_a_promotion_is_found() {
     is_found("ConfirmedAfterPromotion", plain, |pair| {
         pair.promote();

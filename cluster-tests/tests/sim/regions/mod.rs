@@ -1,7 +1,8 @@
 //! Simulates two clusters and a witness under the fault script of `chaos::regions`.
 //!
-//! To repeat a seed: `TANDEM_SIM_SEED=17 cargo test --workspace --test sim regions::a_single_seed -- --nocapture`. `TANDEM_SIM_SEEDS=1-500`
-//! chooses the seeds of the main test, which prints counts that can be summed. `TANDEM_SIM_PLAN` replaces fields of every plan, as JSON.
+//! To repeat a seed: `TANDEM_SIM_SEED=17 cargo test --workspace --test sim regions::a_single_seed -- --ignored --nocapture`.
+//! `TANDEM_SIM_SEEDS=1-500` chooses the seeds of the main test, which prints counts that can be summed.
+//! `TANDEM_SIM_PLAN` replaces fields of every plan, as JSON.
 //!
 //! | planted bug | what finds it |
 //! |---|---|
@@ -18,7 +19,7 @@
 mod model;
 mod stage;
 
-use crate::children::{self, Child, OUTCOME_VARIABLE, SEED_VARIABLE};
+use crate::children::{self, Child, OUTCOME_VARIABLE};
 use crate::share;
 use serde_json::{Value, json};
 use std::ops::RangeInclusive;
@@ -35,8 +36,6 @@ const SHARED_SEEDS: RangeInclusive<u64> = 1..=120;
 const PARTS: u64 = 60;
 /// At least one of these seeds must expose a planted bug.
 const HUNTED: RangeInclusive<u64> = 1..=40;
-/// The number of planted bugs. Each check runs one of them.
-const BUGS: u64 = 9;
 
 fn seeds() -> Vec<u64> {
     seeds_of("regions", PARTS)
@@ -55,10 +54,11 @@ fn plan_of(seed: u64) -> Plan {
     changed_by(PLAN_VARIABLE, &Plan::simulated(seed))
 }
 
-/// Runs the seed from the environment. Does nothing without one, because a process can run only one simulation.
+/// Runs the seed from the environment. A process can run only one simulation.
 #[test]
+#[ignore = "the other tests run it, in one process for each seed"]
 fn a_single_seed() {
-    let Some(seed) = std::env::var(SEED_VARIABLE).ok().and_then(|text| text.parse().ok()) else { return };
+    let seed = children::given_seed();
     let outcome = std::env::var(OUTCOME_VARIABLE).ok();
     // Logging costs a tenth of the time, and a seed can be run again.
     if outcome.is_none() {
@@ -101,12 +101,8 @@ fn two_runs_of_a_seed_are_identical() {
     assert!(!first.trace.is_empty() && first.trace == second.trace, "seed {seed}: {differs:?}");
 }
 
-/// Plants the bug with this number in every node, and runs plans with `changes` until one shows `expected`.
-fn is_found(number: u64, bug: &str, changes: &Value, expected: &str) {
-    if share::part("regions planted", BUGS).is_some_and(|part| part != number) {
-        eprintln!("[{bug}] is planted by another check");
-        return;
-    }
+/// Plants the bug in every node, and runs plans with `changes` until one shows `expected`.
+fn is_found(bug: &str, changes: &Value, expected: &str) {
     let mut plan = json!({"nodes": [1, 1], "shards": 1, "forwards": false, "travel_max_millis": 60, "heals_last": false});
     changes.as_object().into_iter().flatten().for_each(|(field, value)| plan[field] = value.clone());
     let plan = plan.to_string();
@@ -123,50 +119,59 @@ fn is_found(number: u64, bug: &str, changes: &Value, expected: &str) {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn confirming_before_the_disk_has_it_is_found() {
-    is_found(0, "ConfirmedOnReceipt", &json!({"mode": "Strict", "faults": ["BothLost"], "pause_millis": 50}), "Lost");
+    is_found("ConfirmedOnReceipt", &json!({"mode": "Strict", "faults": ["BothLost"], "pause_millis": 50}), "Lost");
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn answering_a_replay_without_the_follower_is_found() {
     let plan = json!({"mode": "Strict", "faults": ["RetriesThenBothLost"], "forwards": true, "lease_millis": 1_000, "pause_millis": 50});
-    is_found(1, "ReplayAnsweredAlone", &plan, "Lost");
+    is_found("ReplayAnsweredAlone", &plan, "Lost");
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn answering_a_conflict_without_the_follower_is_found() {
-    is_found(2, "ConflictNotConfirmed", &json!({"mode": "Strict", "faults": ["LinkCutThenLeaderLost"]}), "Lost");
+    is_found("ConflictNotConfirmed", &json!({"mode": "Strict", "faults": ["LinkCutThenLeaderLost"]}), "Lost");
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn going_on_alone_before_the_voters_know_is_found() {
-    is_found(3, "AloneBeforeHeirs", &json!({"mode": "Alone", "faults": ["LeaderCutOff"], "lease_millis": 3_000}), "Lost");
+    is_found("AloneBeforeHeirs", &json!({"mode": "Alone", "faults": ["LeaderCutOff"], "lease_millis": 3_000}), "Lost");
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn counting_the_lead_from_the_answer_is_found() {
     let plan = json!({"mode": "Lossy", "faults": ["LeaderSlowThenCutOff"], "lease_millis": 4_000, "distance_millis": 0});
-    is_found(4, "LeadCountedFromAnswer", &plan, "TwoLeaders");
+    is_found("LeadCountedFromAnswer", &plan, "TwoLeaders");
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn voting_while_a_granted_lead_runs_is_found() {
     let plan = json!({"mode": "Lossy", "faults": ["LinkCutThenWitnessRestarts"], "lease_millis": 3_000});
-    is_found(5, "VoterForgetsItsWait", &plan, "TwoLeaders");
+    is_found("VoterForgetsItsWait", &plan, "TwoLeaders");
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn checking_the_lead_only_before_a_wait_is_found() {
-    is_found(6, "LeadCheckedBeforeWait", &json!({"mode": "Lossy", "faults": ["LeaderCutOffWhileWritesWait"]}), "TwoLeaders");
+    is_found("LeadCheckedBeforeWait", &json!({"mode": "Lossy", "faults": ["LeaderCutOffWhileWritesWait"]}), "TwoLeaders");
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn confirming_after_a_promotion_is_found() {
-    is_found(7, "ConfirmedAfterPromotion", &json!({"mode": "ByHand", "faults": ["Switch"], "pause_millis": 50}), "Lost");
+    is_found("ConfirmedAfterPromotion", &json!({"mode": "ByHand", "faults": ["Switch"], "pause_millis": 50}), "Lost");
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn forwarding_again_under_new_ids_is_found() {
     let plan = json!({"mode": "Strict", "faults": ["LeaderLost"], "forwards": true, "distance_millis": 30, "pause_millis": 50});
-    is_found(8, "ForwardedUnderNewId", &plan, "AppliedTwice");
+    is_found("ForwardedUnderNewId", &plan, "AppliedTwice");
 }

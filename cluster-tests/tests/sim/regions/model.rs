@@ -1,7 +1,7 @@
 //! Simulates the model test of `chaos::model`.
 //!
-//! To repeat a seed: `TANDEM_SIM_SEED=17 cargo test --workspace --test sim model::one_model_seed -- --nocapture`. `TANDEM_SIM_SEEDS` and
-//! `TANDEM_SIM_PLAN` work as for the other tests of the regions.
+//! To repeat a seed: `TANDEM_SIM_SEED=17 cargo test --workspace --test sim model::one_model_seed -- --ignored --nocapture`.
+//! `TANDEM_SIM_SEEDS` and `TANDEM_SIM_PLAN` work as for the other tests of the regions.
 //!
 //! | planted bug | what finds it |
 //! |---|---|
@@ -11,7 +11,6 @@
 
 use super::{HUNTED, PLAN_VARIABLE, seeds_of, stage};
 use crate::children::{self, Child, OUTCOME_VARIABLE, SEED_VARIABLE};
-use crate::share;
 use serde_json::{Value, json};
 use tandem_cluster_tests::chaos::model::{self, Plan};
 use tandem_cluster_tests::chaos::regions::{Counts, changed_by};
@@ -20,13 +19,12 @@ use tandem_cluster_tests::chaos::regions::{Counts, changed_by};
 const ONE_SEED: &str = "regions::model::one_model_seed";
 /// Each check runs one of this many parts of the shared seeds.
 const PARTS: u64 = 60;
-/// The number of planted bugs. Each check runs one of them.
-const BUGS: u64 = 3;
 
-/// Runs the seed from the environment. Does nothing without one, because a process can run only one simulation.
+/// Runs the seed from the environment. A process can run only one simulation.
 #[test]
+#[ignore = "the other tests run it, in one process for each seed"]
 fn one_model_seed() {
-    let Some(seed) = std::env::var(SEED_VARIABLE).ok().and_then(|text| text.parse().ok()) else { return };
+    let seed = children::given_seed();
     let outcome = std::env::var(OUTCOME_VARIABLE).ok();
     if outcome.is_none() {
         tandem_search::logging::start();
@@ -65,12 +63,8 @@ fn the_leading_region_answers_as_a_plain_cluster_whatever_the_seed() {
     assert!(sum.promotions >= sum.runs && sum.acknowledged >= sum.runs * 3, "the runs prove nothing: {sum}");
 }
 
-/// Plants the bug with this number in every node, until a seed shows a difference that it does not show without the bug.
-fn is_found(number: u64, bug: &str, changes: &Value) {
-    if share::part("model planted", BUGS).is_some_and(|part| part != number) {
-        eprintln!("[{bug}] is planted by another check");
-        return;
-    }
+/// Plants the bug in every node, until a seed shows a difference that it does not show without the bug.
+fn is_found(bug: &str, changes: &Value) {
     let mut plan: Value = std::env::var(PLAN_VARIABLE).map_or_else(|_| json!({}), |text| serde_json::from_str(&text).unwrap());
     for (field, value) in [("nodes", json!(1)), ("south", json!(false)), ("faults", json!(["LeaderKilled"])), ("changes", changes.clone())]
     {
@@ -92,16 +86,19 @@ fn is_found(number: u64, bug: &str, changes: &Value) {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn acknowledging_metadata_without_the_follower_is_found() {
-    is_found(0, "AliasesOneByOne", &json!(["SwapAlias"]));
+    is_found("AliasesOneByOne", &json!(["SwapAlias"]));
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn keeping_an_index_that_the_leader_lacks_is_found() {
-    is_found(1, "StrayIndexKept", &json!(["Create", "Delete"]));
+    is_found("StrayIndexKept", &json!(["Create", "Delete"]));
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn keeping_a_deleted_definition_on_the_standby_is_found() {
-    is_found(2, "StandbyKeepsDeleted", &json!(["Define", "Undefine"]));
+    is_found("StandbyKeepsDeleted", &json!(["Define", "Undefine"]));
 }

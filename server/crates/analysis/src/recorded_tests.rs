@@ -2,7 +2,9 @@
 
 use super::{AnalyzeOutcome, AnalyzeRequest, AnalyzerRegistry, ComponentRef};
 use serde_json::{Value, json};
+use std::time::Duration;
 use tandem_common::Settings;
+use tandem_common::env::clock::thread_cpu_time;
 
 fn component(value: &Value) -> ComponentRef {
     match value {
@@ -53,10 +55,25 @@ fn every_component_gives_the_same_tokens_as_opensearch() {
     assert!(count > 300, "only {count} cases");
 }
 
+/// The CPU time of this thread for a text, which other processes hardly change. The lesser of two runs leaves out what is done only once.
+fn cost(registry: &AnalyzerRegistry, case: &Value, text: &str) -> Duration {
+    let run = || {
+        let began = thread_cpu_time();
+        answer(registry, case, text);
+        thread_cpu_time() - began
+    };
+    let first = run();
+    first.min(run())
+}
+
 #[test]
 fn long_and_unusual_texts_take_linear_time() {
+    // A text of 16 times the length costs 16 times as much in linear time, and 256 times as much in quadratic time.
+    const LONGER: usize = 16;
+    const COSTLIER_MAX: u32 = 64;
+    const NOISE: Duration = Duration::from_millis(10);
     let registry = registry();
-    let texts = ["a".repeat(60_000), "aA1-".repeat(8_000), "é\u{301}".repeat(8_000), "the ".repeat(8_000), "\u{FFFF}😀".repeat(8_000)];
+    let texts = [("a", 3_750), ("aA1-", 500), ("é\u{301}", 500), ("the ", 500), ("\u{FFFF}😀", 500)];
     let cases = [
         json!({"tokenizer": "standard", "filter": ["lowercase", "asciifolding", "porter_stem", "shingle"]}),
         json!({"tokenizer": "keyword", "filter": [{"type": "word_delimiter_graph", "catenate_all": true}, "flatten_graph"]}),
@@ -68,9 +85,9 @@ fn long_and_unusual_texts_take_linear_time() {
         json!({"tokenizer": {"type": "edge_ngram", "min_gram": 1, "max_gram": 2, "token_chars": ["letter"]}, "char_filter": ["html_strip"]}),
     ];
     for case in &cases {
-        for text in &texts {
-            // No timeout is needed: a quadratic algorithm would never finish.
-            answer(&registry, case, text);
+        for (piece, count) in texts {
+            let [short, long] = [count, count * LONGER].map(|count| cost(&registry, case, &piece.repeat(count)));
+            assert!(long <= short * COSTLIER_MAX + NOISE, "{case} on {piece:?}: {short:?}, but {long:?} for {LONGER} times the length");
         }
     }
 }
