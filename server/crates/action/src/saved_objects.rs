@@ -15,6 +15,7 @@ use ring::digest::{SHA256, digest};
 use serde_json::{Map, Value, json};
 use std::time::Duration;
 use tandem_common::env::{clock, rng};
+use tandem_common::feature_level;
 use tandem_common::security::UserKind;
 use tandem_common::{Context, Error, Result, Subject};
 use tandem_state::command::Command;
@@ -196,7 +197,7 @@ async fn create_index(services: &Services, context: &Context) -> Result<()> {
         return Ok(());
     }
     // An older node would let every role with the pattern `*` read the index.
-    state.require_feature_level(5, "saved objects")?;
+    state.require_feature_level(feature_level::SAVED_OBJECTS, "saved objects")?;
     if state.data_nodes() == 0 {
         return Err(Error::illegal_argument("objects cannot be saved in a cluster without a data node"));
     }

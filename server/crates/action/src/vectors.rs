@@ -4,6 +4,7 @@ use super::copies::{PrepareVectors, tell_copies};
 use super::{Services, ShardsHeader};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use tandem_common::feature_level;
 use tandem_common::settings::catalogue::INDEX_KNN;
 use tandem_common::{Context, Error, Result, blocking};
 use tandem_index::vectors::usage::VectorCounts;
@@ -40,7 +41,7 @@ impl VectorOrder {
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, names: IndexNames, order: VectorOrder) -> Result<ShardsHeader> {
     let state = services.cluster.state();
-    state.require_feature_level(8, "warming and clearing vectors")?;
+    state.require_feature_level(feature_level::VECTOR_ENGINES, "warming and clearing vectors")?;
     let found = resolve::indices(&state, &access::cut(&services.access, context, &[access::ANY_ACTION], &names)?, Purpose::Open)?;
     let without: Vec<&str> = found.iter().filter(|index| !INDEX_KNN.get(&index.settings)).map(|index| index.name.as_str()).collect();
     if !without.is_empty() {

@@ -10,6 +10,9 @@ use serde::{Deserialize, Serialize};
 /// A `Result` whose error type defaults to `Error`.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
+/// The end of the message of [`Error::NothingWritten`].
+const NOTHING_WRITTEN: &str = "; nothing was written";
+
 /// An error, modelled on OpenSearch's exceptions.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, thiserror::Error)]
 #[serde(remote = "Self")]
@@ -506,6 +509,12 @@ pub enum Error {
         /// The full message.
         reason: String,
     },
+    /// [`Error::UnavailableShards`] for a write that was rejected before it was sequenced.
+    #[error("{reason}{suffix}", suffix = NOTHING_WRITTEN)]
+    NothingWritten {
+        /// Why it was rejected.
+        reason: String,
+    },
     /// The cluster manager is not known.
     #[error("{reason}")]
     ClusterManagerNotDiscovered {
@@ -779,7 +788,7 @@ impl Error {
             Error::HistoryMismatch { .. } => "history_mismatch_exception",
             Error::ShardNotReady { .. } => "illegal_index_shard_state_exception",
             Error::NoShardAvailable { .. } => "no_shard_available_action_exception",
-            Error::UnavailableShards { .. } => "unavailable_shards_exception",
+            Error::UnavailableShards { .. } | Error::NothingWritten { .. } => "unavailable_shards_exception",
             Error::ClusterManagerNotDiscovered { .. } => "cluster_manager_not_discovered_exception",
             Error::Rejected { .. } => "rejected_execution_exception",
             Error::CircuitBreaking { .. } => "circuit_breaking_exception",
@@ -859,6 +868,7 @@ impl Error {
             Error::ShardNotReady { .. }
             | Error::NoShardAvailable { .. }
             | Error::UnavailableShards { .. }
+            | Error::NothingWritten { .. }
             | Error::ClusterManagerNotDiscovered { .. }
             | Error::TooManyBuckets { .. } => 503,
             Error::Timeout { .. } => 504,
@@ -889,6 +899,7 @@ impl Error {
             Error::ShardNotReady { .. }
                 | Error::NoShardAvailable { .. }
                 | Error::UnavailableShards { .. }
+                | Error::NothingWritten { .. }
                 | Error::ClusterManagerNotDiscovered { .. }
                 | Error::Rejected { .. }
                 | Error::CircuitBreaking { .. }
@@ -1025,12 +1036,22 @@ impl<'de> Deserialize<'de> for Error {
 
 #[inline(never)]
 fn to_value(error: &Error) -> serde_json::Result<serde_json::Value> {
+    // Earlier releases have no such variant. They send and expect it in this form.
+    if matches!(error, Error::NothingWritten { .. }) {
+        return to_value(&Error::UnavailableShards { reason: error.to_string() });
+    }
     Error::serialize(error, serde_json::value::Serializer)
 }
 
 #[inline(never)]
 fn from_value(value: &serde_json::Value) -> serde_json::Result<Error> {
-    Error::deserialize(value)
+    let error = Error::deserialize(value)?;
+    if let Error::UnavailableShards { reason } = &error
+        && let Some(reason) = reason.strip_suffix(NOTHING_WRITTEN)
+    {
+        return Ok(Error::NothingWritten { reason: reason.to_owned() });
+    }
+    Ok(error)
 }
 
 impl From<std::io::Error> for Error {
@@ -1066,6 +1087,14 @@ mod tests {
         assert_eq!(error.to_string(), "index [f] blocked by: [FORBIDDEN/1000/index read-only(cross-cluster-replication)];");
         let error = Error::Validation { reasons: vec!["a".into(), "b".into()] };
         assert_eq!(error.to_string(), "Validation Failed: 1: a;2: b;");
+    }
+
+    #[test]
+    fn an_unwritten_write_is_sent_as_earlier_releases_send_it() {
+        let error = Error::NothingWritten { reason: "away".into() };
+        let sent = serde_json::json!({"UnavailableShards": {"reason": "away; nothing was written"}});
+        assert_eq!(serde_json::to_value(&error).unwrap(), sent);
+        assert_eq!(serde_json::from_value::<Error>(sent).unwrap(), error);
     }
 
     #[test]

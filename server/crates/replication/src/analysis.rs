@@ -1,10 +1,11 @@
 //! Checks that this cluster can build the analyzers of a leader index, before it takes settings under which its copies could not open.
 
+use crate::requests::CheckAnalysis;
 use super::CcrServices;
-use super::questions::CcrQuestion;
 use tandem_action::admin::dictionaries;
 use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_analysis::{AnalyzerRegistry, has_word_file};
+use tandem_common::feature_level;
 use tandem_common::settings::Settings;
 use tandem_common::settings::analysis::files;
 use tandem_common::{Context, Error, Result, blocking};
@@ -20,11 +21,11 @@ pub(crate) async fn check_follower(services: &CcrServices, context: &Context, le
     settings.apply(overrides);
     dictionaries::check(services, context, &settings, &leader.mapping.to_json()).await?;
     let state = services.cluster.state();
-    if files(&settings).next().is_none() || state.feature_level < 6 {
+    if files(&settings).next().is_none() || state.feature_level < feature_level::ANALYSIS_FILES {
         return check_here(settings).await;
     }
     for node in state.nodes.values().filter(|node| node.is_data()) {
-        match ask(services, context, &node.id, CcrQuestion::CheckAnalysis(settings.clone()), STATS_TIMEOUT).await {
+        match ask(services, context, &node.id, CheckAnalysis(settings.clone()), STATS_TIMEOUT).await {
             // A node that does not answer is about to leave.
             Err(error) if !error.is_retryable() => return Err(Error::illegal_argument(format!("node [{}]: {error}", node.name))),
             _ => {}

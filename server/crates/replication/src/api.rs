@@ -12,6 +12,7 @@ use tandem_action::ask::ask;
 use tandem_action::requests::copy_stats;
 use tandem_analysis::AnalyzerRegistry;
 use tandem_common::env::{clock, rng};
+use tandem_common::feature_level;
 use tandem_common::planted;
 use tandem_common::{log, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SeqNo, Settings};
 use tandem_common::settings::catalogue::{BLOCK_START, LEADER_INDEX, warnings};
@@ -139,7 +140,7 @@ pub(crate) fn new_follower(
 
 /// Returns the policy of the leader index, if every node can store it.
 pub(crate) fn leader_policy(state: &ClusterState, answer: &wire::DescribeIndexResponse) -> Option<String> {
-    (state.feature_level >= 4 && !answer.policy.is_empty()).then(|| answer.policy.clone())
+    (state.feature_level >= feature_level::LIFECYCLE && !answer.policy.is_empty()).then(|| answer.policy.clone())
 }
 
 fn checked_names(request: &StartRequest) -> Result<(String, String)> {

@@ -1,15 +1,16 @@
 //! Plans and starts the delta resync of an existing index: for failback onto the old leader, and for a follower whose leader no longer
 //! retains the operations that it needs.
 
-use super::api::{StartRequest, ask_leader, history_gone, leader_policy};
-use super::follower::metadata;
-use super::questions::{CcrAnswer, CcrQuestion};
-use super::{CcrServices, overrides, roles};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
+use crate::requests::CompareHistory;
+use super::api::{StartRequest, ask_leader, history_gone, leader_policy};
+use super::follower::metadata;
+use super::{CcrServices, overrides, roles};
 use tandem_action::ask::ask;
 use tandem_common::env::rng;
+use tandem_common::feature_level;
 use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_mapping::{Mapping, MappingRules};
@@ -163,7 +164,7 @@ pub(crate) async fn is_restored(
             && leader.index.name == entry.leader_index
     };
     match state.index_by_uuid(&entry.follower_uuid).filter(is_comparable) {
-        Some(here) if state.feature_level >= 4 && leader.answer.cluster_uuid == entry.leader_cluster => {
+        Some(here) if state.feature_level >= feature_level::DELTA_RESYNC && leader.answer.cluster_uuid == entry.leader_cluster => {
             shares_history(services, context, state, here, leader).await
         }
         _ => Ok(false),
@@ -296,7 +297,7 @@ pub(crate) async fn plan(
             return Err(restored(&follower.name));
         }
         // The task of a delayed shard follows a fork by itself, and keeps the delay if it can.
-        if compared.forked && compared.is_fork_described && !leader.is_restored() && state.feature_level >= 6 && state.holds_back(follower)
+        if compared.forked && compared.is_fork_described && !leader.is_restored() && state.feature_level >= feature_level::DELAY_ACROSS_FORKS && state.holds_back(follower)
         {
             continue;
         }
@@ -333,11 +334,7 @@ async fn compare(services: &CcrServices, context: &Context, state: &ClusterState
     let primary = state.primary(&pair.uuid, pair.shard).filter(|copy| copy.is_started());
     let node = primary.and_then(|copy| copy.node.clone());
     let inactive = || Error::UnavailableShards { reason: format!("[{}][{}] primary shard is not active", pair.uuid, pair.shard) };
-    let question = CcrQuestion::CompareHistory(pair.clone());
-    match ask(services, context, &node.ok_or_else(inactive)?, question, COMPARE_LIMIT * 2).await? {
-        CcrAnswer::Compared(compared) => Ok(compared),
-        _ => Err(Error::internal("a node answered another question")),
-    }
+    ask(services, context, &node.ok_or_else(inactive)?, CompareHistory(pair.clone()), COMPARE_LIMIT * 2).await
 }
 
 /// Compares the history of a local primary with that of its leader shard.

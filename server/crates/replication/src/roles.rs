@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use std::collections::BTreeSet;
 use tandem_action::Services;
+use tandem_common::feature_level;
 use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, Result, Subject};
 use tandem_indices::history::guard::VALIDATE;
@@ -33,7 +34,7 @@ pub(crate) fn to_store(services: &Services, context: &Context, given: Option<Use
     if roles.leader.is_empty() {
         return Err(mandatory("Leader"));
     }
-    services.cluster.state().require_feature_level(4, "use_roles")?;
+    services.cluster.state().require_feature_level(feature_level::SECURITY, "use_roles")?;
     Caller::of(&services.access, context).map_or(Ok(()), |caller| caller.require_role(&roles.follower))?;
     Ok(Some(roles))
 }

@@ -4,6 +4,7 @@ use super::follower::definitions;
 use super::{names, overrides, roles, synchronous};
 use std::time::Duration;
 use tandem_action::Services;
+use tandem_common::feature_level;
 use tandem_common::settings::catalogue::warnings;
 use tandem_common::{Context, Error, Result, Settings, Subject};
 use tandem_proto::history as wire;
@@ -71,7 +72,7 @@ pub(crate) async fn authorized(
     rule.roles = roles::to_store(services, context, rule.roles.take())?;
     roles::require_start(services, context, rule.roles.as_ref(), &rule.renamed(&rule.pattern))?;
     if !rule.kept.is_empty() {
-        state.require_feature_level(4, "rules that keep pipelines, scripts or policies")?;
+        state.require_feature_level(feature_level::REPLICATED_DEFINITIONS, "rules that keep pipelines, scripts or policies")?;
     }
     if !rule.templates.is_empty() || !rule.kept.is_empty() {
         roles::require_definitions(services, context, rule.roles.as_ref())?;

@@ -1,11 +1,11 @@
 //! The replication status of an index. It is built from the follower's state and a request to the leader with a short timeout.
 
-use super::questions::{CcrAnswer, CcrQuestion};
-use super::{CcrServices, delay, roles, synchronous};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::time::Duration;
+use crate::requests::GetShardStatus;
+use super::{CcrServices, delay, roles, synchronous};
 use tandem_action::ask::ask;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, HistoryId, PrimaryTerm, Result, SeqNo, log};
@@ -17,13 +17,54 @@ use tandem_state::{ClusterState, CopyState, IndexMetadata, ReplicationEntry, Rep
 const ASK_LIMIT: Duration = Duration::from_secs(1);
 /// The number of indices whose status is collected concurrently.
 const INDICES_AT_ONCE: usize = 256;
-const NOT_IN_PROGRESS: &str = "REPLICATION NOT IN PROGRESS";
+
+/// What the replication of an index is doing.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum FollowerState {
+    /// The index is not a follower.
+    #[default]
+    NotInProgress,
+    /// Replication has started, and no shard has reported yet.
+    Running,
+    /// The shards copy the files of the leader.
+    Bootstrapping,
+    /// The shards apply the operations of the leader.
+    Syncing,
+    /// Replication is paused.
+    Paused,
+    /// Replication could not start.
+    Failed,
+}
+
+impl FollowerState {
+    /// Returns OpenSearch's name for the state.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::NotInProgress => "REPLICATION NOT IN PROGRESS",
+            Self::Running => "RUNNING",
+            Self::Bootstrapping => "BOOTSTRAPPING",
+            Self::Syncing => "SYNCING",
+            Self::Paused => "PAUSED",
+            Self::Failed => "FAILED",
+        }
+    }
+}
+
+impl From<ReplicationState> for FollowerState {
+    fn from(state: ReplicationState) -> Self {
+        match state {
+            ReplicationState::Running => Self::Running,
+            ReplicationState::Paused => Self::Paused,
+            ReplicationState::Failed => Self::Failed,
+        }
+    }
+}
 
 /// The replication status of an index.
 #[derive(Clone, Debug, Default)]
 pub struct ReplicationStatus {
-    /// `SYNCING`, `BOOTSTRAPPING`, `PAUSED`, `FAILED`, `RUNNING`, `REPLICATION NOT IN PROGRESS`.
-    pub status: &'static str,
+    /// What the replication is doing.
+    pub status: FollowerState,
     /// The details; `None` if no replication is in progress.
     pub details: Option<StatusDetails>,
 }
@@ -162,7 +203,7 @@ pub async fn status(services: &CcrServices, context: &Context, index: &str) -> R
 pub(crate) async fn progress(services: &CcrServices, context: &Context, index: &str) -> ReplicationStatus {
     let state = services.cluster.state();
     let Some(entry) = state.replications.get(index) else {
-        return of_retired(&state, index).unwrap_or(ReplicationStatus { status: NOT_IN_PROGRESS, details: None });
+        return of_retired(&state, index).unwrap_or(ReplicationStatus { status: FollowerState::NotInProgress, details: None });
     };
     let mut details = StatusDetails {
         reason: entry.reason.clone(),
@@ -174,17 +215,17 @@ pub(crate) async fn progress(services: &CcrServices, context: &Context, index: &
         ..StatusDetails::default()
     };
     if entry.state != ReplicationState::Running {
-        return ReplicationStatus { status: entry.state.as_str(), details: Some(details) };
+        return ReplicationStatus { status: entry.state.into(), details: Some(details) };
     }
     let Some(follower) = state.indices.get(index).filter(|found| entry.follows(found)) else {
-        return ReplicationStatus { status: NOT_IN_PROGRESS, details: None };
+        return ReplicationStatus { status: FollowerState::NotInProgress, details: None };
     };
     let asked = (0..follower.number_of_shards()).map(|shard| ask_status(services, context, &state, follower, shard));
     details.shards = futures::future::join_all(asked).await.into_iter().flatten().collect();
     let status = match details.shards.first() {
-        None => "RUNNING",
-        Some(ShardStatus::Syncing { .. }) => "SYNCING",
-        Some(ShardStatus::Bootstrapping { .. }) => "BOOTSTRAPPING",
+        None => FollowerState::Running,
+        Some(ShardStatus::Syncing { .. }) => FollowerState::Syncing,
+        Some(ShardStatus::Bootstrapping { .. }) => FollowerState::Bootstrapping,
     };
     summarize(&mut details);
     ReplicationStatus { status, details: Some(details) }
@@ -196,7 +237,7 @@ fn of_retired(state: &ClusterState, index: &str) -> Option<ReplicationStatus> {
     let (leader_alias, leader_index) = retired.leader.clone()?;
     let reason = format!("AutoPaused: org.opensearch.index.IndexNotFoundException, {}; it is retired with the id [{id}]", retired.reason);
     let details = StatusDetails { reason, leader_alias, leader_index, follower_index: index.to_owned(), ..StatusDetails::default() };
-    Some(ReplicationStatus { status: ReplicationState::Paused.as_str(), details: Some(details) })
+    Some(ReplicationStatus { status: FollowerState::Paused, details: Some(details) })
 }
 
 /// The status of every follower by name, hidden and failed ones included.
@@ -267,15 +308,8 @@ async fn ask_status(
     number: u32,
 ) -> Option<ShardStatus> {
     let node = state.primary(&follower.uuid, number)?.node.clone()?;
-    let question = CcrQuestion::Status(follower.name.clone(), number);
-    match ask(services, context, &node, question, ASK_LIMIT * 2).await {
-        Ok(CcrAnswer::Status(status)) => status,
-        Ok(_) => None,
-        Err(error) => {
-            log::debug!(%node, %error, "a node did not tell how a shard follows");
-            None
-        }
-    }
+    let response = ask(services, context, &node, GetShardStatus(follower.name.clone(), number), ASK_LIMIT * 2).await;
+    response.inspect_err(|error| log::debug!(%node, %error, "a node did not tell how a shard follows")).ok()?
 }
 
 /// Returns the status of a follower shard whose primary is on this node.

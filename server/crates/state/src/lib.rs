@@ -54,6 +54,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 use tandem_common::error::BlockReason;
+use tandem_common::feature_level;
 use tandem_common::planted;
 use tandem_common::script::StoredScripts;
 use tandem_common::settings::catalogue::{
@@ -341,7 +342,7 @@ impl ClusterState {
 
     /// Whether the shards of closed indices are allocated, recovered and moved like those of open ones.
     pub fn replicates_closed_indices(&self) -> bool {
-        self.feature_level >= 2
+        self.feature_level >= feature_level::CLOSED_INDEX_ALLOCATION
     }
 
     /// Whether the shards of this index should be allocated.
@@ -362,7 +363,7 @@ impl ClusterState {
 
     /// Whether every node can reassemble a chunked command.
     pub fn takes_chunks(&self) -> bool {
-        self.feature_level >= 2
+        self.feature_level >= feature_level::CHUNKED_COMMANDS
     }
 
     /// Returns the number of data nodes.

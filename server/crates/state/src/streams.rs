@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use tandem_common::feature_level;
 
 /// The start of the name of every backing index.
 const BACKING_PREFIX: &str = ".ds-";
@@ -103,7 +104,7 @@ impl ClusterState {
     pub(crate) fn adopt_backing_index(&mut self, index: &str) {
         let Some(metadata) = self.indices.get(index).cloned() else { return };
         let (Some(name), Some(field)) = (metadata.backed_stream(), metadata.mapping.timestamp_field()) else { return };
-        if self.feature_level < 4 || self.indices.contains_key(name) || !self.alias(name).is_empty() {
+        if self.feature_level < feature_level::DATA_STREAMS || self.indices.contains_key(name) || !self.alias(name).is_empty() {
             return;
         }
         let new = || Arc::new(DataStream { timestamp_field: field.to_owned(), ..DataStream::default() });

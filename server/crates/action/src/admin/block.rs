@@ -3,18 +3,20 @@
 //! The coordinating node checks the blocks, possibly long before the write reaches the primary. So the primary checks again while it holds
 //! a permit, and adding a block waits until all permits are released.
 
+use tandem_common::feature_level;
+use tokio::sync::OwnedRwLockReadGuard;
+use crate::copies::DrainWrites;
+use crate::ask::ask;
 use crate::Services;
 use crate::admin::delete_index;
-use crate::copies::{StreamQuestion, tell};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{BLOCKS_METADATA, BLOCKS_READ, BLOCKS_READ_ONLY, BLOCKS_WRITE};
 use tandem_common::{Context, Error, Result, Settings};
 use tandem_indices::ShardKey;
 use tandem_shard::IndexShard;
 use tandem_state::command::{Command, UpdateIndexSettings};
-use tandem_state::resolve::{self, IndexNames, Purpose};
 use tandem_state::{ClusterState, IndexMetadata, IndexState};
-use tokio::sync::OwnedRwLockReadGuard;
+use tandem_state::resolve::{self, IndexNames, Purpose};
 
 /// Adds the block `write`, `read`, `read_only` or `metadata`. Returns the indices that did not have it, each with the outcome of waiting
 /// for its writes.
@@ -33,7 +35,7 @@ pub async fn add(services: &Services, context: &Context, indices: IndexNames, bl
     };
     delete_index::refuse_wildcards(services, &indices.names)?;
     let state = services.cluster.state();
-    state.require_feature_level(4, "the block API")?;
+    state.require_feature_level(feature_level::BLOCK_API, "the block API")?;
     resolve::refuse_read_only(&state)?;
     let mut found = resolve::indices(&state, &indices, Purpose::WithoutStreams)?;
     // As with settings updates, a block on metadata changes does not prevent adding another such block.
@@ -62,8 +64,8 @@ pub async fn drain(services: &Services, context: &Context, state: &ClusterState,
     let mut asked = Vec::new();
     for shard in 0..index.number_of_shards() {
         if let Some(node) = state.primary(&index.uuid, shard).filter(|copy| copy.is_started()).and_then(|copy| copy.node.as_ref()) {
-            let question = StreamQuestion::DrainWrites { uuid: index.uuid.clone(), shard, version: state.version };
-            asked.push(tell(services, context, node, question));
+            let request = DrainWrites { uuid: index.uuid.clone(), shard, version: state.version };
+            asked.push(ask(services, context, node, request, context.remaining()));
         }
     }
     futures::future::join_all(asked).await.into_iter().collect()

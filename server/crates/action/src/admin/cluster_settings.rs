@@ -5,6 +5,7 @@ use crate::security::caller::require_full_admin;
 use crate::{Services, certificates};
 use serde_json::Value;
 use tandem_cluster::transport::check_remotes;
+use tandem_common::feature_level;
 use tandem_common::settings::catalogue::{
     CLUSTER_READ_ONLY, CLUSTER_READ_ONLY_ALLOW_DELETE, DEFAULT_KEEP_ALIVE, MAX_KEEP_ALIVE, STANDBY_ALLOWED_CLUSTERS, all, scope_of,
     warnings,
@@ -85,7 +86,7 @@ pub async fn update(services: &Services, context: &Context, body: Value) -> Resu
     if STANDBY_ALLOWED_CLUSTERS.get(&effective) != STANDBY_ALLOWED_CLUSTERS.get(&*state)
         || [&persistent, &transient].iter().any(|changes| changes.get(STANDBY_ALLOWED_CLUSTERS.key).is_some())
     {
-        state.require_feature_level(6, &format!("setting [{STANDBY_ALLOWED_CLUSTERS}]"))?;
+        state.require_feature_level(feature_level::STANDBY, &format!("setting [{STANDBY_ALLOWED_CLUSTERS}]"))?;
         require_full_admin(services, context, &format!("changing [{STANDBY_ALLOWED_CLUSTERS}]"))?;
     }
     services.remotes.test_changed(&state, &proposed).await?;

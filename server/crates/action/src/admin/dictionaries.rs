@@ -1,9 +1,10 @@
 //! Checks that every data node has the dictionaries of an index before it gets them to open. Its copies would fail on one that lacks them.
 
+use serde_json::Value;
+use crate::requests::BuildAnalyzers;
 use crate::Services;
 use crate::ask::ask;
-use crate::questions::NodeQuestion;
-use serde_json::Value;
+use tandem_common::feature_level;
 use tandem_common::settings::analysis::dictionary_probes;
 use tandem_common::{Context, Error, Result, Settings};
 use tandem_mapping::plugin_analyzers;
@@ -16,11 +17,11 @@ use tandem_mapping::plugin_analyzers;
 pub async fn check(services: &Services, context: &Context, settings: &Settings, mapping: &Value) -> Result<()> {
     let (state, probes) = (services.cluster.state(), dictionary_probes(settings, &plugin_analyzers(mapping)));
     // Below that level the command itself is refused.
-    if probes.is_empty() || state.feature_level < 8 {
+    if probes.is_empty() || state.feature_level < feature_level::ANALYSIS_PLUGINS {
         return Ok(());
     }
     let asked = state.nodes.values().filter(|node| node.is_data()).map(async |node| {
-        match ask(services, context, &node.id, NodeQuestion::BuildAnalyzers(probes.clone()), context.remaining()).await {
+        match ask(services, context, &node.id, BuildAnalyzers(probes.clone()), context.remaining()).await {
             // A node that does not answer is about to leave.
             Err(error) if !error.is_retryable() => Err(Error::illegal_argument(format!("node [{}]: {error}", node.name))),
             _ => Ok(()),

@@ -1,10 +1,12 @@
 //! `indices:admin/refresh_search_analyzers`: makes every copy read the files of its updateable analyzers again.
 
-use crate::ask::ask;
-use crate::questions::{NodeAnswer, NodeQuestion, nodes_of};
-use crate::{Services, ShardsHeader};
 use std::collections::BTreeSet;
+use crate::requests::ReloadAnalyzers;
+use crate::ask::ask;
+use crate::requests::nodes_of;
+use crate::{Services, ShardsHeader};
 use tandem_common::error::ShardFailure;
+use tandem_common::feature_level;
 use tandem_common::{Context, Result};
 use tandem_state::resolve::{self, IndexNames, Purpose};
 
@@ -24,19 +26,19 @@ pub struct Refreshed {
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, indices: IndexNames) -> Result<Refreshed> {
     let state = services.cluster.state();
-    state.require_feature_level(8, "refreshing search analyzers")?;
+    state.require_feature_level(feature_level::ANALYZER_REFRESH, "refreshing search analyzers")?;
     let mut refreshed = Refreshed::default();
     for index in resolve::indices(&state, &indices, Purpose::Open)? {
         let nodes = nodes_of(services, std::slice::from_ref(&index.uuid));
         let asked =
-            nodes.iter().map(|node| ask(services, context, node, NodeQuestion::ReloadAnalyzers(index.uuid.clone()), context.remaining()));
+            nodes.iter().map(|node| ask(services, context, node, ReloadAnalyzers(index.uuid.clone()), context.remaining()));
         let answers = futures::future::join_all(asked).await;
         let (header, mut names, mut is_whole) = (&mut refreshed.shards, BTreeSet::new(), true);
         for (shard, copies) in (0u32..).zip(state.shards(&index.uuid)) {
             for copy in copies.iter().filter(|copy| !copy.is_target()) {
                 header.total += 1;
                 match nodes.iter().zip(&answers).find(|(node, _)| copy.node.as_ref() == Some(*node)) {
-                    Some((_, Ok(NodeAnswer::Analyzers(reloaded)))) => {
+                    Some((_, Ok(reloaded))) => {
                         header.successful += 1;
                         names.extend(reloaded.iter().cloned());
                     }

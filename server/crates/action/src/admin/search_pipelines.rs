@@ -6,6 +6,7 @@ use crate::Services;
 use crate::read::search::{SearchRequest, SearchResponse};
 use serde_json::{Map, Value};
 use std::sync::Arc;
+use tandem_common::feature_level;
 use tandem_common::settings::catalogue::DEFAULT_SEARCH_PIPELINE;
 use tandem_common::{Context, Error, Result, pattern};
 use tandem_ingest::search::{SearchPipeline, SearchRun};
@@ -24,7 +25,7 @@ const NONE: &str = "_none";
 pub async fn put(services: &Services, context: &Context, id: String, definition: Value) -> Result<Acknowledged> {
     let state = services.cluster.state();
     if SearchPipeline::compile(&id, &definition, Some(&*state.scripts))?.has_processors() {
-        state.require_feature_level(4, "request and response processors")?;
+        state.require_feature_level(feature_level::SEARCH_PROCESSORS, "request and response processors")?;
     }
     publish(services, context, Command::PutSearchPipeline(PutSearchPipeline { id, definition })).await
 }

@@ -8,28 +8,15 @@ pub mod trusted;
 pub(crate) use dual_mode::check_settings;
 pub use dual_mode::start;
 
-use super::Services;
-use super::ask::{STATS_TIMEOUT, ask};
-use super::questions::{NodeAnswer, NodeQuestion};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use crate::requests::GetCertificates;
+use super::Services;
+use super::ask::{STATS_TIMEOUT, ask};
+use tandem_common::feature_level;
 use tandem_common::{Context, Error, NodeId, Result, blocking, log};
 use tandem_proto::cluster as wire;
 use tandem_tls::{Description, Port, Tls};
-
-/// A request to one node, sent as `NodeQuestion::Certificate`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum CertificateQuestion {
-    /// Asks for its certificates.
-    List,
-}
-
-/// The response to a `CertificateQuestion`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum CertificateAnswer {
-    /// Its certificates.
-    List(NodeCertificates),
-}
 
 /// The certificates of one node. Each list starts with the node's own certificate, and is empty without TLS.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -41,12 +28,6 @@ pub struct NodeCertificates {
     pub transport: Vec<Description>,
     /// Whether the node is in dual mode.
     pub is_dual_mode: bool,
-}
-
-pub(crate) async fn answer(services: &Services, _context: &Context, question: CertificateQuestion) -> Result<CertificateAnswer> {
-    match question {
-        CertificateQuestion::List => Ok(CertificateAnswer::List(local(services))),
-    }
 }
 
 /// Returns the certificates of this node.
@@ -64,17 +45,9 @@ pub fn local(services: &Services) -> NodeCertificates {
 /// The cluster has nodes of an older release.
 #[tandem_common::boxed]
 pub async fn list(services: &Services, context: &Context, nodes: &[NodeId]) -> Result<Vec<Result<NodeCertificates>>> {
-    services.cluster.state().require_feature_level(4, "asking other nodes for their certificates")?;
-    let question = || NodeQuestion::Certificate(Box::new(CertificateQuestion::List));
-    let asked: Vec<_> = nodes.iter().map(|node| ask(services, context, node, question(), STATS_TIMEOUT)).collect();
-    let read = |outcome: Result<NodeAnswer>| match outcome? {
-        NodeAnswer::Certificate(answer) => {
-            let CertificateAnswer::List(certificates) = *answer;
-            Ok(certificates)
-        }
-        _ => Err(Error::internal("a node answered another question")),
-    };
-    Ok(futures::future::join_all(asked).await.into_iter().map(read).collect())
+    services.cluster.state().require_feature_level(feature_level::SECURITY, "asking other nodes for their certificates")?;
+    let asked: Vec<_> = nodes.iter().map(|node| ask(services, context, node, GetCertificates, STATS_TIMEOUT)).collect();
+    Ok(futures::future::join_all(asked).await)
 }
 
 /// Makes this node read the files of `port` again, or issue a new certificate for it.

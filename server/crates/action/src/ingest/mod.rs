@@ -5,6 +5,7 @@ use super::admin::Acknowledged;
 use super::admin::publish::publish;
 use serde_json::{Map, Value};
 use std::sync::Arc;
+use tandem_common::feature_level;
 use tandem_common::settings::catalogue::MAX_INGEST_PROCESSORS;
 use tandem_common::{Context, Error, Result, pattern};
 use tandem_ingest::simulate::{self, SimulateRequest, Simulated};
@@ -29,7 +30,7 @@ pub async fn put(services: &Services, context: &Context, id: String, definition:
     let (state, processors_max) = (services.cluster.state(), MAX_INGEST_PROCESSORS.get(&services.cluster_settings()));
     let shown = context.warnings.clone();
     let checked = move || {
-        level_8_feature(&definition).map_or(Ok(()), |feature| state.require_feature_level(8, &feature))?;
+        level_8_feature(&definition).map_or(Ok(()), |feature| state.require_feature_level(feature_level::INGEST_PLUGINS, &feature))?;
         validate(&id, &definition, &state.scripts, processors_max)?;
         shown.extend(warnings(&definition));
         Ok(IngestCommand::Put { id, definition })

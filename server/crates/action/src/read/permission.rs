@@ -7,6 +7,7 @@ use super::lookups;
 use crate::Services;
 use bytes::Bytes;
 use std::sync::Arc;
+use tandem_common::feature_level;
 use tandem_common::json::to_bytes;
 use tandem_common::security::Restrictions;
 use tandem_common::{Context, Error, Result, Subject};
@@ -33,7 +34,7 @@ pub(super) async fn admit(services: &Services, context: &Context, action: &str, 
 #[tandem_common::boxed]
 async fn resolved(services: &Services, context: &Context, index: &IndexMetadata, rules: Arc<Restrictions>) -> Result<Arc<Restriction>> {
     // An older node would ignore the restriction, and show everything.
-    services.cluster.state().require_feature_level(4, "document- and field-level security")?;
+    services.cluster.state().require_feature_level(feature_level::SECURITY, "document- and field-level security")?;
     let mut search = Restriction::search_of(&rules).map_err(Restriction::failed)?;
     if !rules.dls.is_empty() {
         let as_node = Context { subject: Subject::Node, ..context.clone() };
@@ -45,7 +46,7 @@ async fn resolved(services: &Services, context: &Context, index: &IndexMetadata,
 
 /// Whether an error concerns the user rather than a shard, so that it fails the whole request.
 pub(super) fn is_refusal(error: &Error) -> bool {
-    error.type_name() == "security_exception"
+    error.is_security_refusal()
 }
 
 /// Fails with the first refusal among the answers of several nodes.

@@ -3,14 +3,15 @@
 //! The read itself runs as usual, on any copy. Afterwards the primary of each shard is asked to wait until the end of its translog is
 //! confirmed. That covers every operation that any copy can have returned.
 
+use std::sync::Arc;
+use std::time::Duration;
+use crate::requests::AwaitReplicated;
 use super::copies::{CopyIterator, Preference};
 use crate::Services;
 use crate::ask::ask;
-use crate::questions::NodeQuestion;
 use crate::write::followers::FollowerWait;
-use std::sync::Arc;
-use std::time::Duration;
 use tandem_common::env::clock;
+use tandem_common::feature_level;
 use tandem_common::settings::catalogue::READ_CONSISTENCY;
 use tandem_common::{Context, Error, PrimaryTerm, Result, SeqNo};
 use tandem_indices::ShardKey;
@@ -41,7 +42,7 @@ impl Unconfirmed {
 
     #[tandem_common::boxed]
     async fn ask_primaries(&self, services: &Services, context: &Context, shown: Option<SeqNo>) -> Result<()> {
-        services.cluster.state().require_feature_level(5, "[consistency=replicated]")?;
+        services.cluster.state().require_feature_level(feature_level::SYNCHRONOUS_FOLLOWERS, "[consistency=replicated]")?;
         // The deadline of a search is later than its `timeout`.
         let limit = context.remaining().min(context.timeout).max(WAIT_MIN);
         let context = &Context { deadline: clock::now() + limit, ..context.clone() };
@@ -70,8 +71,8 @@ async fn ask_primary(
     let mut primaries = CopyIterator::new(services, context, (index, shard), &preference, context.remaining());
     loop {
         let node = primaries.next().await?.node;
-        let question = NodeQuestion::Replicated(index.uuid.clone(), shard, primary_term, shown);
-        match ask::<NodeQuestion>(services, context, &node, question, context.remaining()).await {
+        let request = AwaitReplicated(index.uuid.clone(), shard, primary_term, shown);
+        match ask(services, context, &node, request, context.remaining()).await {
             Ok(_) => return Ok(()),
             Err(error) if error.is_absence() => primaries.missed(error)?,
             Err(error) => return Err(error),

@@ -1,21 +1,19 @@
 //! Runs a read on one copy of a shard, on whichever node has it.
 
-use super::copies::{self, Preference};
-use super::permission;
-use crate::Services;
-use crate::ask::{Question, ask};
-use crate::write::wire::decode;
 use futures::future::BoxFuture;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::value::{RawValue, to_raw_value};
 use std::sync::Arc;
-use std::time::Duration;
-use tandem_cluster::transport::ShardCalls;
-use tandem_common::blocking::{self, Lane};
+use crate::ask::{Request, Rpc, ask};
+use super::permission;
+use super::copies::{self, Preference};
+use crate::Services;
+use crate::write::wire::decode;
+use tandem_common::feature_level;
 use tandem_common::{Context, Error, IndexUuid, Result, Settings};
+use tandem_common::blocking::{self, Lane};
 use tandem_index::searcher::ShardSearcher;
-use tandem_proto::shard as wire;
 use tandem_query::Restriction;
 use tandem_state::IndexMetadata;
 
@@ -36,11 +34,11 @@ pub(super) trait ShardRead: Serialize + DeserializeOwned + Sync {
     /// The permission that it requires on the index.
     const ACTION: &'static str;
     /// The response.
-    type Answer: Serialize + DeserializeOwned;
+    type Response: Serialize + DeserializeOwned;
 
     /// Runs on the blocking pool of the node that has the copy. `searcher` shows only what the user may see, and `settings` are the index
     /// settings.
-    fn run(self, searcher: &ShardSearcher, settings: &Settings) -> Result<Self::Answer>;
+    fn run(self, searcher: &ShardSearcher, settings: &Settings) -> Result<Self::Response>;
 }
 
 type Handler = fn(&RawValue, &ShardSearcher, &Settings) -> Result<Box<RawValue>>;
@@ -63,10 +61,10 @@ pub(super) async fn execute<R: ShardRead>(
     (index, shard): (&IndexMetadata, u32),
     preference: Option<&str>,
     read: &R,
-) -> Result<R::Answer> {
+) -> Result<R::Response> {
     let restriction = permission::admit(services, context, R::ACTION, index).await?;
-    let question = ReadQuestion { name: R::NAME.to_owned(), index: index.uuid.clone(), shard, read: encode(read)?, restriction };
-    decode(ask_any(services, context, index, preference, question).await?.get().as_bytes())
+    let request = ReadRequest { name: R::NAME.to_owned(), index: index.uuid.clone(), shard, read: encode(read)?, restriction };
+    decode(ask_any(services, context, index, preference, request).await?.get().as_bytes())
 }
 
 #[tandem_common::boxed]
@@ -75,14 +73,14 @@ async fn ask_any(
     context: &Context,
     index: &IndexMetadata,
     preference: Option<&str>,
-    question: ReadQuestion,
+    request: ReadRequest,
 ) -> Result<Box<RawValue>> {
-    services.cluster.state().require_feature_level(3, &question.name)?;
+    services.cluster.state().require_feature_level(feature_level::SEARCH_OPTIONS, &request.name)?;
     let preference = Preference::parse(preference)?;
-    let mut copies = copies::CopyIterator::new(services, context, (index, question.shard), &preference, copies::NO_COPY_WAIT);
+    let mut copies = copies::CopyIterator::new(services, context, (index, request.shard), &preference, copies::NO_COPY_WAIT);
     loop {
         let copy = copies.next().await?;
-        match ask(services, context, &copy.node, question.clone(), context.remaining()).await {
+        match ask(services, context, &copy.node, request.clone(), context.remaining()).await {
             Ok(answer) => return Ok(answer),
             Err(error) => copies.missed(error)?,
         }
@@ -91,7 +89,7 @@ async fn ask_any(
 
 /// A serialized read, and the shard that it is for.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct ReadQuestion {
+pub struct ReadRequest {
     name: String,
     index: IndexUuid,
     shard: u32,
@@ -100,11 +98,12 @@ pub struct ReadQuestion {
     restriction: Option<Arc<Restriction>>,
 }
 
-impl Question for ReadQuestion {
+impl Request for ReadRequest {
     type Services = Services;
-    type Answer = Box<RawValue>;
+    type Response = Box<RawValue>;
+    const RPC: Rpc = |calls, request, limit| calls.read(request, limit);
 
-    fn answer<'a>(self, services: &'a Services, context: &'a Context) -> BoxFuture<'a, Result<Self::Answer>> {
+    fn handle<'a>(self, services: &'a Services, context: &'a Context) -> BoxFuture<'a, Result<Self::Response>> {
         Box::pin(async move {
             let unknown = || Error::UnsupportedOperation { reason: format!("this node does not support [{}]", self.name) };
             let (_, handler) = READS.iter().find(|(name, _)| *name == self.name).ok_or_else(unknown)?;
@@ -118,9 +117,5 @@ impl Question for ReadQuestion {
             })
             .await
         })
-    }
-
-    fn send(calls: &ShardCalls, request: wire::AskRequest, limit: Duration) -> BoxFuture<'_, Result<wire::AskResponse>> {
-        calls.read(request, limit)
     }
 }

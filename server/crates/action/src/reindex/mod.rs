@@ -11,7 +11,7 @@
 mod documents;
 mod permissions;
 mod progress;
-mod remote;
+pub mod remote;
 mod request;
 mod source;
 mod worker;
@@ -20,24 +20,25 @@ pub use progress::{Counts, Status};
 pub use remote::Remote;
 pub use request::{ByScrollRequest, Destination, Operation, Routing, Slices};
 
-use super::Services;
-use super::admin::broadcast::{self, BroadcastAction};
-use super::ask::{STATS_TIMEOUT, ask};
-use super::monitor::nodes;
-use super::monitor::tasks::{self, NodeTasks, TaskId, TaskInfo};
-use super::questions::{NodeAnswer, NodeQuestion};
-use super::task_manager::TaskGuard;
 use progress::SliceProgress;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
+use worker::{Ended, Worker};
+use crate::requests::Rethrottle;
+use super::Services;
+use super::admin::broadcast::{self, BroadcastAction};
+use super::ask::{STATS_TIMEOUT, ask};
+use super::monitor::nodes;
+use super::monitor::tasks::{self, NodeTasks, TaskId, TaskInfo};
+use super::task_manager::TaskGuard;
 use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
+use tandem_common::feature_level;
 use tandem_common::{Action, Context, Error, Result};
 use tandem_state::resolve::{IndexNames, IndicesOptions};
-use worker::{Ended, Worker};
 
 /// How many of these tasks a node coordinates at a time.
 const RUNNING_MAX: usize = 500;
@@ -159,33 +160,10 @@ pub async fn rethrottle(services: &Services, context: &Context, task: &TaskId, r
         return NodeTasks { node: Err(task.node.clone()), tasks: Err(Error::NoSuchNode { node: task.node.to_string() }) };
     };
     // A node of an earlier release has no such tasks.
-    let has_them = services.cluster.state().nodes.get(&task.node).is_some_and(|node| node.feature_level >= 4);
-    let question = NodeQuestion::Reindex(Box::new(ReindexQuestion::Rethrottle(task.id, rate)));
-    let answer = if has_them { ask(services, context, &task.node, question, STATS_TIMEOUT).await } else { Ok(NodeAnswer::Done) };
+    let has_them = services.cluster.state().nodes.get(&task.node).is_some_and(|node| node.feature_level >= feature_level::REINDEX);
+    let found = if has_them { ask(services, context, &task.node, Rethrottle(task.id, rate), STATS_TIMEOUT).await } else { Ok(None) };
     let missing = || Error::ResourceNotFound { reason: format!("task [{}:{}] is missing", task.node, task.id) };
-    let tasks = answer.and_then(|answer| {
-        let NodeAnswer::Reindex(answer) = answer else { return Err(missing()) };
-        let ReindexAnswer::Rethrottled(found) = *answer;
-        Ok(vec![tasks::as_seen(services, context, found.ok_or_else(missing)?)])
-    });
+    let tasks = found.and_then(|found| Ok(vec![tasks::as_seen(services, context, found.ok_or_else(missing)?)]));
     NodeTasks { node: Ok(node), tasks }
 }
 
-/// A request to one node, sent as `NodeQuestion::Reindex`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum ReindexQuestion {
-    /// Sets the documents per second of the task with this id.
-    Rethrottle(u64, Option<f64>),
-}
-
-/// The response to a `ReindexQuestion`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum ReindexAnswer {
-    /// The task, if it is running and can be throttled.
-    Rethrottled(Option<TaskInfo>),
-}
-
-pub(crate) fn answer(services: &Services, question: &ReindexQuestion) -> ReindexAnswer {
-    let ReindexQuestion::Rethrottle(id, rate) = *question;
-    ReindexAnswer::Rethrottled(services.task_manager.rethrottle(id, rate))
-}

@@ -1,19 +1,19 @@
 //! The only way to change the security document: edit a copy, submit the difference, and retry after a concurrent change.
 
+use std::sync::Arc;
+use std::time::Duration;
+use crate::requests::AwaitApplied;
 use super::caller::{ADMIN_PERMISSIONS, CONFIG_UPDATE, Caller, expand};
 use super::{Refusal, not_initialized};
 use crate::Services;
 use crate::ask::ask;
-use crate::questions::NodeQuestion;
-use std::sync::Arc;
-use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, blocking};
 use tandem_security::authentication::internal_user;
 use tandem_security::authorization::builtin_roles;
 use tandem_security::{access, audit};
 use tandem_state::command::Command;
-use tandem_state::command::security::{CONCURRENT_CHANGE, SecurityCommand};
+use tandem_state::command::security::SecurityCommand;
 use tandem_state::security::{Change, SecurityDocument};
 
 /// How often an edit is tried while other nodes change the document.
@@ -81,7 +81,7 @@ pub(super) async fn edit(services: &Services, context: &Context, mode: Mode, edi
             let command = SecurityCommand::Change { version: before.version, changes: changes.clone() };
             let outcome = cluster.submit(&own, Command::Security(Box::new(command))).await;
             // A change that a standby has not confirmed is in effect all the same.
-            if outcome.as_ref().err().is_none_or(|error| error.type_name() == "timeout_exception") {
+            if outcome.as_ref().err().is_none_or(|error| error.is_timeout()) {
                 audit::security_changed(&state, &own, &before, &changes);
             }
             let _ = sender.send(outcome);
@@ -89,12 +89,12 @@ pub(super) async fn edit(services: &Services, context: &Context, mode: Mode, edi
         match receiver.await.map_err(|_| Error::internal("the node is stopping"))? {
             Ok(state) => {
                 drop(editing);
-                let applied = NodeQuestion::Applied(state.version);
+                let applied = AwaitApplied(state.version);
                 let asked: Vec<_> = state.nodes.keys().map(|node| ask(services, context, node, applied.clone(), APPLY_WAIT)).collect();
                 futures::future::join_all(asked).await;
                 return Ok(edited);
             }
-            Err(error) if error.type_name() == CONCURRENT_CHANGE => {}
+            Err(error) if error.is_version_conflict() => {}
             Err(error) => return Err(error.into()),
         }
     }

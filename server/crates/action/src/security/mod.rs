@@ -21,13 +21,14 @@ pub use bootstrap::given_password;
 pub use bootstrap::open;
 pub use entries::Kind;
 
-use super::Services;
-use super::ask::{STATS_TIMEOUT, ask};
-use super::questions::NodeQuestion;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::fmt;
 use std::sync::Arc;
+use crate::requests::FlushCredentials;
+use super::Services;
+use super::ask::{STATS_TIMEOUT, ask};
+use tandem_common::feature_level;
 use tandem_common::{Context, Error, Result};
 use tandem_state::security::SecurityDocument;
 
@@ -92,26 +93,6 @@ impl fmt::Display for Refusal {
     }
 }
 
-/// A request to one node, sent as `NodeQuestion::Security`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum SecurityQuestion {
-    /// Clears the cached credentials of one user, or of all.
-    FlushCache(Option<String>),
-}
-
-/// The response to a `SecurityQuestion`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum SecurityAnswer {
-    /// Success, with no payload.
-    Done,
-}
-
-pub(crate) async fn answer(services: &Services, _context: &Context, question: SecurityQuestion) -> Result<SecurityAnswer> {
-    let SecurityQuestion::FlushCache(user) = question;
-    services.authenticator.flush(user.as_deref());
-    Ok(SecurityAnswer::Done)
-}
-
 /// Clears the cached credentials of one user, or of all, on every node.
 ///
 /// # Errors
@@ -119,10 +100,10 @@ pub(crate) async fn answer(services: &Services, _context: &Context, question: Se
 #[tandem_common::boxed]
 pub async fn flush_cache(services: &Services, context: &Context, user: Option<String>) -> Result<()> {
     let state = services.cluster.state();
-    state.require_feature_level(4, "security")?;
-    let question = NodeQuestion::Security(Box::new(SecurityQuestion::FlushCache(user)));
-    let asked: Vec<_> = state.nodes.keys().map(|node| ask(services, context, node, question.clone(), STATS_TIMEOUT)).collect();
-    futures::future::join_all(asked).await.into_iter().try_for_each(|answer| answer.map(|_| ()))
+    state.require_feature_level(feature_level::SECURITY, "security")?;
+    let request = FlushCredentials(user);
+    let asked: Vec<_> = state.nodes.keys().map(|node| ask(services, context, node, request.clone(), STATS_TIMEOUT)).collect();
+    futures::future::join_all(asked).await.into_iter().collect()
 }
 
 /// Starts the background tasks, once the node has joined its cluster.

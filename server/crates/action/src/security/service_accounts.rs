@@ -6,6 +6,7 @@ use crate::Services;
 use serde_json::{Map, Value};
 use std::sync::Arc;
 use tandem_common::Context;
+use tandem_common::feature_level;
 use tandem_security::authentication::passwords;
 use tandem_state::security::SecurityDocument;
 
@@ -41,7 +42,7 @@ pub fn filter(users: &mut Map<String, Value>, wanted: &str) {
 #[tandem_common::boxed]
 pub async fn issue_password(services: &Services, context: &Context, name: &str) -> Result<String, Refusal> {
     // An older node would let a disabled account sign in.
-    services.cluster.state().require_feature_level(8, "service accounts")?;
+    services.cluster.state().require_feature_level(feature_level::SERVICE_ACCOUNTS, "service accounts")?;
     resources::require_changeable(services, context, Kind::Users, name)?;
     let password = passwords::generate();
     let (own_name, own_password) = (name.to_owned(), password.clone());

@@ -1,11 +1,13 @@
 //! `cluster:admin/repository/*`: registers, lists, verifies, cleans up and unregisters repositories.
 
-use super::{SnapshotQuestion, ask_node, with_time};
+use std::sync::Arc;
+use std::time::Duration;
+use super::{VerifyRepository, with_time};
+use crate::ask::ask;
 use crate::Services;
 use crate::admin::Acknowledged;
 use crate::admin::publish::publish;
-use std::sync::Arc;
-use std::time::Duration;
+use tandem_common::feature_level;
 use tandem_common::{Context, Error, Result, pattern};
 use tandem_repository::failure;
 use tandem_state::command::Command;
@@ -40,8 +42,8 @@ pub async fn put(
     verification: Verification,
 ) -> Result<Acknowledged> {
     let state = services.cluster.state();
-    state.require_feature_level(4, "snapshots")?;
-    metadata.level_7_feature().map_or(Ok(()), |feature| state.require_feature_level(7, &feature))?;
+    state.require_feature_level(feature_level::SNAPSHOTS, "snapshots")?;
+    metadata.level_7_feature().map_or(Ok(()), |feature| state.require_feature_level(feature_level::CLOUD_REPOSITORIES, &feature))?;
     resolve::refuse_read_only(&state)?;
     state.refuse_on_standby("repositories")?;
     if let Some(detail) = name_fault(name) {
@@ -136,8 +138,8 @@ async fn verify_on_nodes(services: &Services, context: &Context, name: &str, met
     let state = services.cluster.state();
     let nodes: Vec<DiscoveryNode> = state.nodes.values().filter(|node| node.is_data() || node.is_manager_eligible()).cloned().collect();
     let asking = with_time(context, VERIFY_LIMIT);
-    let question = SnapshotQuestion::Verify(name.to_owned(), metadata.clone(), probe.clone());
-    let asked: Vec<_> = nodes.iter().map(|node| ask_node(services, &asking, &node.id, question.clone(), VERIFY_LIMIT)).collect();
+    let request = VerifyRepository(name.to_owned(), metadata.clone(), probe.clone());
+    let asked: Vec<_> = nodes.iter().map(|node| ask(services, &asking, &node.id, request.clone(), VERIFY_LIMIT)).collect();
     let answers = futures::future::join_all(asked).await;
     if let Some(key) = &probe {
         repository.remove(key).await.map_err(|error| failed(error.to_string()))?;

@@ -19,13 +19,11 @@ const CREATION_WAIT: Duration = Duration::from_secs(30);
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
 /// A wait ends this long before the deadline, so that its error reaches the coordinating node in time.
 const RESPONSE_TIME: Duration = Duration::from_millis(100);
-/// The suffix of the error message for a write that is rejected before sequencing.
-const NOTHING_WRITTEN: &str = "; nothing was written";
 
-/// Removes that suffix from the error of a retry, because an earlier attempt may have been written.
+/// Withdraws the claim that nothing was written from the error of a retry, because an earlier attempt may have been written.
 pub(super) fn after_retry(error: Error) -> Error {
     match error {
-        Error::UnavailableShards { reason } => Error::UnavailableShards { reason: reason.trim_end_matches(NOTHING_WRITTEN).to_owned() },
+        Error::NothingWritten { reason } => Error::UnavailableShards { reason },
         other => other,
     }
 }
@@ -73,18 +71,19 @@ impl<'a> FollowerWait<'a> {
     /// `unavailable_shards_exception` if one stays disconnected.
     #[tandem_common::boxed]
     pub(super) async fn admit(&self) -> Result<()> {
+        let unwritten = |reason: String| Error::NothingWritten { reason };
         let look = |view: &View<'_>| -> Result<Step> {
             self.services.cluster.check_still_holds_lead(&view.index.name)?;
             let is_strict = ALONE_AFTER.get(&view.index.settings).is_none();
             let needed = self.awaited_followers(view).filter(|awaited| is_strict || !matches!(awaited, Awaited::Part(..)));
             for awaited in needed {
-                if self.is_missing(awaited, view, NOTHING_WRITTEN)? {
+                if self.is_missing(awaited, view).map_err(unwritten)? {
                     return Ok(Step::Waits(awaited.name().to_owned()));
                 }
             }
             Ok(Step::Done)
         };
-        self.until(&look).await?.map_or(Ok(()), |name| Err(self.disconnected(&name, NOTHING_WRITTEN)))
+        self.until(&look).await?.map_or(Ok(()), |name| Err(unwritten(self.disconnected(&name))))
     }
 
     /// Waits until every required follower has confirmed `seq_no`. Warns the client about synchronous followers that were not waited for.
@@ -137,7 +136,7 @@ impl<'a> FollowerWait<'a> {
                 needed.push(Awaited::Any);
             }
             let Some(late) = needed.into_iter().find(|awaited| awaited.confirmed(view.links) < seq_no) else { return Ok(Step::Done) };
-            self.is_missing(late, view, UNSAFE)?;
+            self.is_missing(late, view).map_err(|reason| Error::UnavailableShards { reason: format!("{reason}{UNSAFE}") })?;
             Ok(Step::Waits(late.name().to_owned()))
         };
         let Some(name) = self.until(&look).await? else { return Ok(()) };
@@ -178,18 +177,18 @@ impl<'a> FollowerWait<'a> {
     /// Whether a follower is disconnected.
     ///
     /// # Errors
-    /// It has been disconnected for too long. The error message ends with `consequence`.
-    fn is_missing(&self, awaited: Awaited<'_>, view: &View<'_>, consequence: &str) -> Result<bool> {
+    /// It has been disconnected for too long.
+    fn is_missing(&self, awaited: Awaited<'_>, view: &View<'_>) -> Result<bool, String> {
         let is_new = matches!(awaited, Awaited::Part(_, part) if part.state.holds_writes() && part.follower.index_uuid.is_empty());
         let limit = if is_new { CREATION_WAIT } else { RECONNECT_WAIT };
         match self.followers.missed_for(awaited, view.links, self.began) {
-            Some(missed) if missed >= limit => Err(self.disconnected(awaited.name(), consequence)),
+            Some(missed) if missed >= limit => Err(self.disconnected(awaited.name())),
             missed => Ok(missed.is_some()),
         }
     }
 
-    fn disconnected(&self, name: &str, consequence: &str) -> Error {
-        Error::UnavailableShards { reason: format!("{} follower cluster [{name}] is not following{consequence}", self.shard.shard_id()) }
+    fn disconnected(&self, name: &str) -> String {
+        format!("{} follower cluster [{name}] is not following", self.shard.shard_id())
     }
 
     /// Calls `look` after every change until it reports completion. At the deadline, returns the name of the follower that is still
@@ -229,7 +228,8 @@ mod tests {
 
     #[test]
     fn the_refusal_of_a_retry_does_not_say_that_nothing_was_written() {
-        let refusal = |reason: String| Error::UnavailableShards { reason };
-        assert_eq!(after_retry(refusal(format!("away{NOTHING_WRITTEN}"))), refusal("away".into()));
+        let refusal = Error::NothingWritten { reason: "away".into() };
+        assert_eq!(refusal.to_string(), "away; nothing was written");
+        assert_eq!(after_retry(refusal).to_string(), "away");
     }
 }

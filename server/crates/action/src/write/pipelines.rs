@@ -16,6 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::env::clock::{self, Instant};
+use tandem_common::feature_level;
 use tandem_common::json::{self, Node, NodeValue};
 use tandem_common::settings::catalogue::{DEFAULT_PIPELINE, FINAL_PIPELINE};
 use tandem_common::{Action, Context, Error, Result, Settings};
@@ -47,7 +48,7 @@ struct Plan {
 impl Plan {
     fn of_settings(state: &ClusterState, settings: &Settings) -> Plan {
         // Until all nodes are upgraded no pipeline can exist, and the older nodes ignore the settings.
-        if state.feature_level < 4 {
+        if state.feature_level < feature_level::INGEST_PIPELINES {
             return Plan::default();
         }
         let obeyed = |id: &str| named(id).filter(|_| !state.awaited_pipelines.contains(id));

@@ -1,6 +1,7 @@
 //! Validation of write requests, for bulk items and single documents alike.
 
 use super::{DocumentAction, DocumentWrite, update_body};
+use tandem_common::feature_level;
 use tandem_common::{Error, Result};
 use tandem_shard::Condition;
 use tandem_state::ClusterState;
@@ -59,7 +60,7 @@ fn validate_item(state: &ClusterState, item: &DocumentWrite, reasons: &mut Vec<S
             match update_body::parse(&body.body, condition != Condition::None) {
                 Err(Error::ActionRequestValidation { reasons: of_body }) => reasons.extend(of_body),
                 Err(other) => return Err(other),
-                Ok(update) if update.script.is_some() => state.require_feature_level(3, "scripted updates")?,
+                Ok(update) if update.script.is_some() => state.require_feature_level(feature_level::SCRIPTS, "scripted updates")?,
                 Ok(_) => {}
             }
         }

@@ -139,7 +139,7 @@ impl Demo<'_> {
 /// Creates the index with `count` sample orders. An interrupted start may have done a part of that.
 async fn load(east: &Api, count: u64) -> Result<()> {
     match east.call("PUT", &format!("/{INDEX}?wait_for_active_shards=all"), Some(&orders::definition())).await {
-        Err(error) if error.type_name() != "resource_already_exists_exception" => return Err(error),
+        Err(error) if !error.is_already_existing() => return Err(error),
         Ok(_) | Err(_) => {}
     }
     for first in (1..=count).step_by(BULK_ORDERS as usize) {

@@ -124,7 +124,7 @@ impl Start {
         (body["pattern"], body["filters"]) = (pattern.into(), json!({"exclude_index": before}));
         let task = match api.call("POST", &format!("{API}/_bulk_start"), Some(&body)).await {
             Ok(task) => task,
-            Err(error) if error.type_name() == "resource_not_found_exception" && !before.is_empty() => return Ok(Vec::new()),
+            Err(error) if error.is_resource_not_found() && !before.is_empty() => return Ok(Vec::new()),
             Err(error) => {
                 outcomes.failed(pattern, &error.to_string());
                 return Ok(Vec::new());

@@ -208,7 +208,7 @@ impl Attempt<'_> {
             Ok(SnapshotState::Success) => Readiness::Done(format!("Successfully created snapshot {name}")),
             Ok(SnapshotState::InProgress) => self.snapshot_runs(),
             Ok(state) => Readiness::Impossible(format!("Snapshot {name} ended as {}", state.as_str())),
-            Err(error) if error.type_name() == "snapshot_missing_exception" => Readiness::Ready,
+            Err(error) if error.is_missing_snapshot() => Readiness::Ready,
             Err(error) => return Err(error),
         })
     }
@@ -222,7 +222,7 @@ impl Attempt<'_> {
         let (context, name) = (self.permitted(super::MANAGE.0)?, self.snapshot_name().and_then(|name| name.clone()).unwrap_or_default());
         match snapshots::start_for_index(self.services, &context, repository, &name, &self.index.name).await {
             Ok(()) => Ok(self.snapshot_runs()),
-            Err(error) if error.type_name() == "concurrent_snapshot_execution_exception" => Ok(self.waiting("Waiting for other snapshots")),
+            Err(error) if error.is_concurrent_snapshot() => Ok(self.waiting("Waiting for other snapshots")),
             Err(error) => Err(error),
         }
     }

@@ -8,6 +8,7 @@ use serde_json::Value;
 use std::sync::Arc;
 use tandem_action::Services;
 use tandem_common::env::clock;
+use tandem_common::feature_level;
 use tandem_common::settings::catalogue::{ISM_ALLOW_LIST, OLD_ISM_ALLOW_LIST};
 use tandem_common::{Context, Error, Result};
 use tandem_state::command::lifecycle::{Expected, LifecycleCommand};
@@ -31,7 +32,7 @@ pub async fn put(services: &Services, context: &Context, id: &str, sent: &Value,
     let policy = Policy::parse(sent)?;
     check_allowed(services, &policy)?;
     Templates::of(&state.lifecycle).check_overlap(id, &policy)?;
-    policy.level_8_feature().map_or(Ok(()), |feature| state.require_feature_level(8, feature))?;
+    policy.level_8_feature().map_or(Ok(()), |feature| state.require_feature_level(feature_level::LIFECYCLE_ACTIONS, feature))?;
     // It is no part of `Policy`, because earlier releases have stored it unchecked.
     if !sent["error_notification"].is_null() {
         Notification::parse(&sent["error_notification"], "ErrorNotification")?;

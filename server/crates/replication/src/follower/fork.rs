@@ -7,6 +7,7 @@ use super::super::resync::{self, ShardPair};
 use super::super::status::{lease_of, shard_ref};
 use super::shard_task::{ACTION, CALL_LIMIT, ShardTask};
 use std::sync::Arc;
+use tandem_common::feature_level;
 use tandem_common::{Context, Error, Result, SeqNo, Subject, log};
 use tandem_indices::history::deltas::read_lineage;
 use tandem_proto::history as wire;
@@ -36,7 +37,7 @@ pub(super) async fn follow(task: &ShardTask, entry: &ReplicationEntry) -> Result
         }
         return Ok(answer.forked);
     };
-    if state.feature_level < 6 || answer.lineage.is_empty() {
+    if state.feature_level < feature_level::DELAY_ACROSS_FORKS || answer.lineage.is_empty() {
         return Ok(false);
     }
     let Some(fork) = fork_of(task.number, &here, read_lineage(&answer.lineage)?) else { return Ok(false) };

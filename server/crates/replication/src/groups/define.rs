@@ -7,6 +7,7 @@ use crate::{CcrServices, lead, overrides, roles, standby};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
+use tandem_common::feature_level;
 use tandem_common::{Context, Error, Result, log};
 use tandem_proto::region::TakeMomentResponse;
 use tandem_state::command::groups::{DeleteGroup, GroupCommand, PutGroup};
@@ -50,7 +51,7 @@ pub struct Joined {
 pub async fn put(services: &CcrServices, context: &Context, request: GroupRequest) -> Result<Joined> {
     let mut group = checked(request)?;
     let state = services.cluster.state();
-    state.require_feature_level(5, "replication groups")?;
+    state.require_feature_level(feature_level::REPLICATION_GROUPS, "replication groups")?;
     let before = state.groups.get(&group.name).map(Arc::as_ref);
     if let Some(before) = before {
         require_whole(services, context, &state, before, roles::START)?;

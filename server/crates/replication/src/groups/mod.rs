@@ -11,7 +11,7 @@ mod leader_calls;
 mod metadata;
 mod moment_task;
 pub mod promote;
-pub mod questions;
+pub mod requests;
 mod rejoin;
 mod serve;
 pub mod status;
@@ -25,7 +25,7 @@ pub use promote::{GroupPromotion, PromotedGroup, promote};
 pub(crate) use rejoin::follow_again;
 pub use serve::answer_take_moment;
 pub(crate) use status::progress;
-pub use status::{GroupProgress, GroupStatus, get, list, moment_ages, status};
+pub use status::{GroupProgress, GroupState, GroupStatus, get, list, moment_ages, status};
 pub use verbs::{pause, resume, verify};
 
 use super::{CcrServices, roles};

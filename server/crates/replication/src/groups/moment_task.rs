@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
+use tandem_common::feature_level;
 use tandem_common::{Action, Context, Error, IndexUuid, Reconciler, Result, Subject, log};
 use tandem_state::ClusterState;
 use tandem_state::command::groups::{GroupCommand, NewMoment, NoteMoment};
@@ -150,7 +151,7 @@ async fn round(services: &CcrServices, context: &Context, state: &ClusterState, 
     }
     let new = note.moment.as_mut().map(|new| {
         new.elapsed_millis = delay::contact_millis_since(services, group);
-        if state.feature_level >= 6 {
+        if state.feature_level >= feature_level::DELAY_ACROSS_FORKS {
             let heard = services.groups.watched.lock().get(&group.name).and_then(|watched| watched.heard);
             new.gap_from_millis = delay::gap_before(group, new, heard.map(|(until_millis, ..)| until_millis));
         }

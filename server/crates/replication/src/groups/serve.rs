@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
+use tandem_common::feature_level;
 use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, Subject};
 use tandem_indices::history::guard::{Follower, VALIDATE};
@@ -35,7 +36,7 @@ pub async fn answer_take_moment(
     let follower = Follower::of(&services.access, context, &request.role, &request.user)?;
     follower.require_listing()?;
     let state = services.cluster.state();
-    state.require_feature_level(5, "replication groups")?;
+    state.require_feature_level(feature_level::REPLICATION_GROUPS, "replication groups")?;
     let group = read_group(context, &request.group)?;
     let own = state.groups.get(&group.name);
     let mut response = wire::TakeMomentResponse {

@@ -1,15 +1,16 @@
 //! The definitions and the status of groups, as far as the caller may see them.
 
-use super::questions::{GroupAnswer, GroupQuestion, ask_node};
-use super::{require_whole, take};
-use crate::lead::{self, LeadStatus};
-use crate::status::{ReplicationStatus, of_each};
-use crate::{CcrServices, delay, roles, synchronous};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+use super::requests::GetProgress;
+use tandem_action::ask::ask;
+use super::{require_whole, take};
+use crate::{CcrServices, delay, roles, synchronous};
+use crate::lead::{self, LeadStatus};
+use crate::status::{FollowerState, ReplicationStatus, of_each};
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result};
 use tandem_state::ClusterState;
@@ -34,12 +35,40 @@ pub struct GroupProgress {
     pub heard: Option<(i64, Duration)>,
 }
 
+/// What a group is doing in this cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum GroupState {
+    /// This cluster leads the group.
+    Leading,
+    /// The group is paused.
+    Paused,
+    /// A member is paused, has failed or could not be started.
+    Degraded,
+    /// A member is being copied, or the group has no common checkpoint yet.
+    Bootstrapping,
+    /// All members follow.
+    Syncing,
+}
+
+impl GroupState {
+    /// Returns the name of the state in responses.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Leading => "LEADING",
+            Self::Paused => "PAUSED",
+            Self::Degraded => "DEGRADED",
+            Self::Bootstrapping => "BOOTSTRAPPING",
+            Self::Syncing => "SYNCING",
+        }
+    }
+}
+
 /// The status of a group.
 pub struct GroupStatus {
     /// The group.
     pub group: Arc<Group>,
-    /// `SYNCING`, `BOOTSTRAPPING`, `PAUSED`, `DEGRADED` or `LEADING`.
-    pub status: &'static str,
+    /// The worst state of its components.
+    pub status: GroupState,
     /// The members by name.
     pub indices: Vec<(String, ReplicationStatus)>,
     /// The age of the common checkpoint, and what holds it back.
@@ -117,22 +146,22 @@ fn blocked_successors(state: &ClusterState, group: &Group) -> Vec<(String, Error
 }
 
 /// Returns the overall state of a group, which is the worst state of its components. Pure.
-fn summary(group: &Group, indices: &[(String, ReplicationStatus)], progress: &GroupProgress) -> &'static str {
-    let any = |wanted: &[&str]| indices.iter().any(|(_, index)| wanted.contains(&index.status));
+fn summary(group: &Group, indices: &[(String, ReplicationStatus)], progress: &GroupProgress) -> GroupState {
+    let any = |wanted: &[FollowerState]| indices.iter().any(|(_, index)| wanted.contains(&index.status));
     let is_resyncing = indices
         .iter()
         .filter_map(|(_, index)| index.details.as_ref())
         .any(|index| index.deltas.values().any(|delta| delta.wanted().is_some()));
     if !group.is_followed() {
-        "LEADING"
+        GroupState::Leading
     } else if group.is_paused() {
-        "PAUSED"
-    } else if any(&["PAUSED", "FAILED"]) || !progress.not_followed.is_empty() {
-        "DEGRADED"
-    } else if any(&["BOOTSTRAPPING", "RUNNING"]) || is_resyncing || group.moments.common.is_none() {
-        "BOOTSTRAPPING"
+        GroupState::Paused
+    } else if any(&[FollowerState::Paused, FollowerState::Failed]) || !progress.not_followed.is_empty() {
+        GroupState::Degraded
+    } else if any(&[FollowerState::Bootstrapping, FollowerState::Running]) || is_resyncing || group.moments.common.is_none() {
+        GroupState::Bootstrapping
     } else {
-        "SYNCING"
+        GroupState::Syncing
     }
 }
 
@@ -170,8 +199,5 @@ fn since(at_millis: i64) -> Duration {
 pub(crate) async fn progress(services: &CcrServices) -> BTreeMap<String, GroupProgress> {
     let follows_any = services.cluster.state().groups.values().any(|group| group.is_followed());
     let Some(manager) = services.cluster.manager().filter(|_| follows_any) else { return BTreeMap::new() };
-    match ask_node(services, &take::context(), &manager.id, GroupQuestion::Progress, ASK_LIMIT).await {
-        Ok(GroupAnswer::Progress(all)) => all,
-        _ => BTreeMap::new(),
-    }
+    ask(services, &take::context(), &manager.id, GetProgress, ASK_LIMIT).await.unwrap_or_default()
 }

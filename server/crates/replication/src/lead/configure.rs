@@ -6,6 +6,7 @@ use super::{background, commit, submit};
 use crate::{CcrServices, operations, roles};
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_common::feature_level;
 use tandem_common::settings::catalogue::MAY_HOLD_WRITES;
 use tandem_common::units::format_time;
 use tandem_common::{Context, Error, Result, ids, log, pattern};
@@ -196,7 +197,7 @@ fn check_consent(state: &ClusterState, other: &Peer) -> Result<()> {
 
 /// Validates a requested configuration, and identifies its witness.
 async fn terms_of(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group, wish: &Failover) -> Result<Terms> {
-    state.require_feature_level(5, "automatic failover")?;
+    state.require_feature_level(feature_level::AUTOMATIC_FAILOVER, "automatic failover")?;
     let alias = check_wish(group, wish)?;
     check_consent(state, &group.peer)?;
     let remote = services.remotes.get(state, alias)?;

@@ -1,11 +1,12 @@
 //! Serves the failover calls of other clusters: votes, and requests from the other contender.
 
-use super::calls::{self, Call, Configuration};
-use super::questions::{LeadAnswer, LeadQuestion, ask_manager, mismatch};
-use super::{background, commit, configure};
-use crate::{CcrServices, roles};
 use bytes::Bytes;
 use std::sync::Arc;
+use super::requests::{RequestVote, ask_manager};
+use super::{background, commit, configure};
+use super::calls::{self, Call, Configuration};
+use crate::{CcrServices, roles};
+use tandem_common::feature_level;
 use tandem_common::json::to_bytes;
 use tandem_common::settings::catalogue::WITNESS_ALLOWED_CLUSTERS;
 use tandem_common::{Context, Error, Result, Subject, log};
@@ -39,7 +40,7 @@ async fn answer(services: &CcrServices, context: &Context, call: &Bytes) -> Resu
         return Err(Error::illegal_argument("the leader, the follower and the witness of a group must be three different clusters"));
     };
     let (caller, state) = (Peer { uuid: uuid.clone(), name: name.clone() }, services.cluster.state());
-    state.require_feature_level(5, "automatic failover")?;
+    state.require_feature_level(feature_level::AUTOMATIC_FAILOVER, "automatic failover")?;
     let record = match calls::read::<Call>(call)? {
         Call::Voter(request) => {
             request.record.check()?;
@@ -48,9 +49,7 @@ async fn answer(services: &CcrServices, context: &Context, call: &Bytes) -> Resu
                 allow_as_witness(&state, &caller)?;
             }
             let limited = background(request.record.terms.call_limit());
-            let LeadAnswer::Vote(reply) = ask_manager(services, &limited, LeadQuestion::Vote(caller.uuid, request)).await? else {
-                return Err(mismatch());
-            };
+            let reply = ask_manager(services, &limited, RequestVote(caller.uuid, request)).await?;
             return to_bytes(&reply);
         }
         Call::Probe => allow_as_witness(&state, &caller).map(|()| None)?,

@@ -118,7 +118,7 @@ pub(crate) async fn call<T: DeserializeOwned>(
         Err(Error::ConnectTransport { .. }) => remote.operate(request, limit).await,
         outcome => outcome,
     };
-    let response = response.map_err(|error| match error.type_name() == REGION_UNSUPPORTED {
+    let response = response.map_err(|error| match error.is_unsupported() {
         true => {
             Error::named(REGION_UNSUPPORTED, 400, format!("cluster [{}] runs a release that is too old for this; upgrade it", peer.name))
         }

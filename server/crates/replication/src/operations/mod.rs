@@ -31,14 +31,13 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::transport::REGION_UNSUPPORTED;
 use tandem_common::env::clock::{self, Instant};
+use tandem_common::feature_level;
 use tandem_common::{Action, Context, Error, Result};
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
 use tandem_state::command::operations::{OperationCommand, Progress};
 use tandem_state::operations::{Operation, Report};
 
-/// The feature level that operations need in both clusters.
-const LEVEL: u32 = 6;
 /// How often a node checks whether it has become the cluster manager, while it has anything to do as one.
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
 /// The action of the steps.
@@ -70,7 +69,7 @@ pub fn start(services: &CcrServices) {
         let mut states = services.cluster.watch();
         loop {
             let state = Arc::clone(&states.borrow_and_update());
-            if services.cluster.is_manager() && state.feature_level >= LEVEL {
+            if services.cluster.is_manager() && state.feature_level >= feature_level::SWITCHOVER {
                 driver::start_missing(&services, &state);
                 rebuilt::leave_definitions(&services, &state);
             }
@@ -84,7 +83,7 @@ pub fn start(services: &CcrServices) {
 
 /// Fails until all nodes are upgraded, with the error type of a cluster whose release has no operations.
 fn require_level(state: &ClusterState, feature: &str) -> Result<()> {
-    state.require_feature_level(LEVEL, feature).map_err(|error| Error::named(REGION_UNSUPPORTED, 400, error.to_string()))
+    state.require_feature_level(feature_level::SWITCHOVER, feature).map_err(|error| Error::named(REGION_UNSUPPORTED, 400, error.to_string()))
 }
 
 async fn submit(services: &CcrServices, command: OperationCommand) -> Result<Arc<ClusterState>> {

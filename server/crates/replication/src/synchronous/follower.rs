@@ -7,6 +7,7 @@ use crate::{CcrServices, roles};
 use std::time::Duration;
 use tandem_action::Services;
 use tandem_common::env::clock;
+use tandem_common::feature_level;
 use tandem_common::{Context, Error, Result, log};
 use tandem_indices::history::stream::part_from_wire;
 use tandem_proto::history as wire;
@@ -140,7 +141,7 @@ fn about_rule(rule: &FollowRule, change: Change) -> wire::ChangeSynchronousReque
 /// One of the clusters is not upgraded; the leader does not allow this cluster to be a synchronous follower.
 #[tandem_common::boxed]
 pub(crate) async fn put_rule(services: &Services, _context: &Context, rule: &FollowRule) -> Result<()> {
-    services.cluster.state().require_feature_level(5, "synchronous followers")?;
+    services.cluster.state().require_feature_level(feature_level::SYNCHRONOUS_FOLLOWERS, "synchronous followers")?;
     let asked = wire::FollowerRule {
         name: rule.key(),
         pattern: rule.pattern.clone(),

@@ -2,12 +2,13 @@
 //! reports of the primaries.
 
 use super::decide::{Case, Decision};
-use super::questions::{Goal, reports};
+use super::requests::{Goal, reports};
 use super::{ACTION, command};
 use crate::{CcrServices, activity};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_common::env::clock;
+use tandem_common::feature_level;
 use tandem_common::settings::catalogue::ALONE_AFTER;
 use tandem_common::{Context, IndexUuid, Result, log};
 use tandem_state::command::synchronous::{SetFollowerPart, SynchronousCommand};
@@ -41,7 +42,7 @@ pub fn start(services: &CcrServices) {
         loop {
             let state = states.borrow_and_update().clone();
             let before = last.take().filter(|(version, _)| *version == state.version).map_or(Found::Work, |(_, found)| found);
-            if owned.cluster.is_manager() && state.feature_level >= 5 {
+            if owned.cluster.is_manager() && state.feature_level >= feature_level::SYNCHRONOUS_FOLLOWERS {
                 last = Some((state.version, round_if_needed(&owned, &state, before).await));
             }
             let pause = if matches!(last, None | Some((_, Found::Nothing))) { IDLE_PAUSE } else { clock::until_tick() };

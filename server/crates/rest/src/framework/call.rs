@@ -16,6 +16,7 @@ use tandem_action::memory::Permit;
 use tandem_action::{RefreshPolicy, tenants};
 use tandem_common::context::{ACKNOWLEDGE_TIMEOUT, DEFAULT_TIMEOUT, FollowerWaits};
 use tandem_common::env::clock;
+use tandem_common::feature_level;
 use tandem_common::{Context, Error, Result, Subject, json};
 use tandem_mapping::field_types::date_math_names;
 use tandem_query::SourceFilter;
@@ -281,7 +282,7 @@ fn follower_waits(at: &RouteState, params: &Params) -> Result<FollowerWaits> {
             return Err(Error::illegal_argument("[wait_for_followers] must name a cluster"));
         }
         tandem_state::settings::check_follower_names("wait_for_followers", &writes)?;
-        at.app.services.cluster.state().require_feature_level(5, "[wait_for_followers]")?;
+        at.app.services.cluster.state().require_feature_level(feature_level::SYNCHRONOUS_FOLLOWERS, "[wait_for_followers]")?;
     }
     Ok(FollowerWaits { writes, reads })
 }

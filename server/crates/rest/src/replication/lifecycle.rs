@@ -13,7 +13,7 @@ use tandem_indices::recovery::progress::{rate, time_left};
 use tandem_replication::api::{
     self, BootstrapDetails, Lag, LeaderContact, ReplicationStatus, ShardStatus, StartRequest, StatusDetails, SyncingDetails,
 };
-use tandem_replication::status::of_all_followers;
+use tandem_replication::status::{FollowerState, of_all_followers};
 use tandem_state::{DeltaOutcome, ShardDelta, UseRoles};
 
 pub(super) const CHANGE: &[&[&str]] = &[&["cluster_manager_timeout"]];
@@ -242,7 +242,7 @@ pub(super) fn use_roles(field: &Field<'_>) -> Result<(Option<UseRoles>, bool)> {
 
 pub(super) fn status_json(status: &ReplicationStatus, verbose: bool) -> Value {
     let mut body = Map::new();
-    body.insert("status".into(), status.status.into());
+    body.insert("status".into(), status.status.as_str().into());
     let Some(details) = &status.details else { return Value::Object(body) };
     body.insert("reason".into(), details.reason.as_str().into());
     body.insert("leader_alias".into(), details.leader_alias.as_str().into());
@@ -250,12 +250,12 @@ pub(super) fn status_json(status: &ReplicationStatus, verbose: bool) -> Value {
     body.insert("follower_index".into(), details.follower_index.as_str().into());
     body.extend(details.syncing.map(|syncing| ("syncing_details".to_owned(), syncing_json(syncing))));
     body.extend(details.bootstrap.map(|bootstrap| ("bootstrap_details".to_owned(), bootstrap_json(bootstrap))));
-    if verbose && (!details.shards.is_empty() || status.status == "RUNNING") {
+    if verbose && (!details.shards.is_empty() || status.status == FollowerState::Running) {
         body.insert("shard_replication_details".into(), details.shards.iter().map(shard_json).collect());
     }
     // Fields that OpenSearch lacks go under `tandem`, so that strict clients find the format they know.
     let mut own = details.lag.map_or_else(|| json!({}), |lag| tandem_json(lag, &leaders_of(details)));
-    if let Some(bootstrap) = details.bootstrap.filter(|_| status.status == "BOOTSTRAPPING") {
+    if let Some(bootstrap) = details.bootstrap.filter(|_| status.status == FollowerState::Bootstrapping) {
         own["bootstrap"] = rate_json(bootstrap);
     }
     if !details.deltas.is_empty() {
@@ -415,14 +415,14 @@ mod tests {
         };
         let mut details = StatusDetails { shards: vec![shard], ..StatusDetails::default() };
         details.deltas = [(0, ShardDelta::Done(Box::new(outcome))), (1, ShardDelta::Wanted { id: 7 })].into();
-        let own = status_json(&ReplicationStatus { status: "BOOTSTRAPPING", details: Some(details.clone()) }, false)["tandem"].clone();
+        let own = status_json(&ReplicationStatus { status: FollowerState::Bootstrapping, details: Some(details.clone()) }, false)["tandem"].clone();
         assert_eq!(own["delta"]["state"], "running");
         assert_eq!(own["delta"]["shards"][0]["documents"]["dropped"], 2);
         assert_eq!(own["delta"]["shards"][0]["saved"], "/d/x.ndjson");
         assert_eq!(own["delta"]["shards"][1], json!({"shard": 1, "state": "running"}));
         assert_eq!(own["last_failure"], json!({"type": "illegal_argument_exception", "reason": "no", "at_millis": 7}));
         details.deltas.remove(&1);
-        let own = status_json(&ReplicationStatus { status: "PAUSED", details: Some(details) }, false)["tandem"].clone();
+        let own = status_json(&ReplicationStatus { status: FollowerState::Paused, details: Some(details) }, false)["tandem"].clone();
         assert_eq!(own["delta"]["state"], "done");
     }
 
@@ -456,7 +456,7 @@ mod tests {
 
     #[test]
     fn a_status_keeps_opensearchs_shape_and_adds_only_its_own_object() {
-        let nothing = ReplicationStatus { status: "REPLICATION NOT IN PROGRESS", details: None };
+        let nothing = ReplicationStatus { status: FollowerState::NotInProgress, details: None };
         assert_eq!(status_json(&nothing, true), json!({"status": "REPLICATION NOT IN PROGRESS"}));
         let syncing = SyncingDetails { leader_checkpoint: 19, follower_checkpoint: 19, seq_no: 20 };
         let leader = LeaderContact { is_reachable: true, ..LeaderContact::default() };
@@ -471,7 +471,7 @@ mod tests {
             lag: Some(Lag::default()),
             ..StatusDetails::default()
         };
-        let status = ReplicationStatus { status: "SYNCING", details: Some(details) };
+        let status = ReplicationStatus { status: FollowerState::Syncing, details: Some(details) };
         assert_eq!(
             status_json(&status, false).to_string(),
             r#"{"status":"SYNCING","reason":"User initiated","leader_alias":"a","leader_index":"l","follower_index":"f","syncing_details":{"leader_checkpoint":19,"follower_checkpoint":19,"seq_no":20},"tandem":{"lag":{"operations":0,"bytes":0,"seconds":0.0},"leader":"reachable"}}"#

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
+use tandem_common::feature_level;
 use tandem_common::security::{User, UserKind};
 use tandem_common::settings::catalogue::AUTHCZ_IMPERSONATION;
 use tandem_common::{Action, Context, Subject, Tasks, pattern};
@@ -84,7 +85,7 @@ impl Authenticator {
             }
         }
         // Older nodes would store the user of a policy without its account.
-        user.account.take_if(|_| state.feature_level < 7);
+        user.account.take_if(|_| state.feature_level < feature_level::POLICY_ACCOUNTS);
         if let Some(account) = &mut user.account {
             account.cluster.clone_from(&state.cluster_uuid);
         }

@@ -6,6 +6,7 @@ use super::{Command, CreateIndex, NewTemplate};
 use crate::security::Change;
 use crate::security::tenancy::Tenancy;
 use crate::{ClusterState, TemplateParts};
+use tandem_common::feature_level;
 use tandem_common::settings::SettingValue;
 use tandem_common::settings::analysis::{defines, plugin_components};
 use tandem_common::settings::catalogue::{
@@ -19,16 +20,19 @@ impl Command {
     /// Rejects a command that needs a higher feature level than the cluster has.
     pub fn check_feature_level(&self, state: &ClusterState) -> Result<()> {
         require_level_3(state, || in_command(self))?;
-        level_4_feature(self).map_or(Ok(()), |feature| state.require_feature_level(4, feature))?;
-        level_5_feature(self).map_or(Ok(()), |feature| state.require_feature_level(5, feature))?;
-        level_6_feature(self).map_or(Ok(()), |feature| state.require_feature_level(6, feature))?;
-        level_8_of_plugins(self, state).map_or(Ok(()), |feature| state.require_feature_level(8, &feature))?;
-        level_8_of_languages(self, state).map_or(Ok(()), |feature| state.require_feature_level(8, &feature))?;
-        if let Command::Snapshot(command) = self {
-            command.level_7_feature().map_or(Ok(()), |feature| state.require_feature_level(7, &feature))?;
+        level_4_feature(self).map_or(Ok(()), |(level, feature)| state.require_feature_level(level, feature))?;
+        level_5_feature(self).map_or(Ok(()), |(level, feature)| state.require_feature_level(level, feature))?;
+        level_6_feature(self).map_or(Ok(()), |(level, feature)| state.require_feature_level(level, feature))?;
+        level_8_of_plugins(self, state).map_or(Ok(()), |feature| state.require_feature_level(feature_level::NOTIFICATIONS, &feature))?;
+        level_8_of_languages(self, state).map_or(Ok(()), |feature| state.require_feature_level(feature_level::ANALYSIS_PLUGINS, &feature))?;
+        if matches!(self, Command::Push(_) | Command::Migration(_)) {
+            state.require_feature_level(feature_level::PUSH, "pushes and migrations")?;
         }
-        let feature = (state.feature_level < 7).then(|| LEVEL_7.in_command(self)).flatten();
-        feature.map_or(Ok(()), |feature| state.require_feature_level(7, &feature))
+        if let Command::Snapshot(command) = self {
+            command.level_7_feature().map_or(Ok(()), |feature| state.require_feature_level(feature_level::SNAPSHOT_MANAGEMENT, &feature))?;
+        }
+        let feature = (state.feature_level < feature_level::DERIVED_FIELDS).then(|| LEVEL_7.in_command(self)).flatten();
+        feature.map_or(Ok(()), |feature| state.require_feature_level(feature_level::DERIVED_FIELDS, &feature))
     }
 }
 
@@ -84,7 +88,7 @@ fn level_8_of_plugins(command: &Command, state: &ClusterState) -> Option<String>
             && !state.security.as_ref().is_some_and(|old| has_tenants(&old.config))
     };
     match command {
-        _ if state.feature_level >= 8 => None,
+        _ if state.feature_level >= feature_level::NOTIFICATIONS => None,
         Command::Channel(_) => Some("notification channels".to_owned()),
         Command::Security(command) => match &**command {
             SecurityCommand::Change { changes, .. } => changes.iter().any(switches_tenants_on).then(|| "tenants".to_owned()),
@@ -102,7 +106,7 @@ fn level_8_of_languages(command: &Command, state: &ClusterState) -> Option<Strin
     };
     const ANALYZERS: Finders =
         Finders { mapping: |body| Some(plugin_analyzers(body).join(",")).filter(|names| !names.is_empty()), settings: |_| None };
-    if state.feature_level >= 8 {
+    if state.feature_level >= feature_level::ANALYSIS_PLUGINS {
         return None;
     }
     // An index may have an analyzer of its own under the name of a plugin's.
@@ -122,24 +126,24 @@ fn level_8_of_languages(command: &Command, state: &ClusterState) -> Option<Strin
 }
 
 /// Names the feature of level 6 that a command uses.
-fn level_6_feature(command: &Command) -> Option<&'static str> {
+fn level_6_feature(command: &Command) -> Option<(u32, &'static str)> {
     match command {
-        Command::Operation(_) => Some("switchover, failback and rejoin"),
-        Command::Delay(command) if matches!(**command, DelayCommand::CrossFork(_)) => Some("delayed followers across a fork"),
-        Command::RestoreRetired(_) => Some("retired indices"),
-        Command::Group(command) if command.is_about_metadata() => Some("the metadata of replication groups"),
+        Command::Operation(_) => Some((feature_level::SWITCHOVER, "switchover, failback and rejoin")),
+        Command::Delay(command) if matches!(**command, DelayCommand::CrossFork(_)) => Some((feature_level::DELAY_ACROSS_FORKS, "delayed followers across a fork")),
+        Command::RestoreRetired(_) => Some((feature_level::RETIRED_INDICES, "retired indices")),
+        Command::Group(command) if command.is_about_metadata() => Some((feature_level::GROUP_METADATA, "the metadata of replication groups")),
         _ => None,
     }
 }
 
 /// Names the feature of level 5 that a command uses.
-fn level_5_feature(command: &Command) -> Option<&'static str> {
+fn level_5_feature(command: &Command) -> Option<(u32, &'static str)> {
     match command {
-        Command::Synchronous(_) => Some("synchronous followers"),
-        Command::Group(_) => Some("replication groups"),
-        Command::Delay(_) => Some("delayed followers"),
-        Command::Lead(_) => Some("automatic failover"),
-        _ => index_settings(command).filter(|settings| is_synchronous(settings)).map(|_| "synchronous followers"),
+        Command::Synchronous(_) => Some((feature_level::SYNCHRONOUS_FOLLOWERS, "synchronous followers")),
+        Command::Group(_) => Some((feature_level::REPLICATION_GROUPS, "replication groups")),
+        Command::Delay(_) => Some((feature_level::DELAYED_FOLLOWERS, "delayed followers")),
+        Command::Lead(_) => Some((feature_level::AUTOMATIC_FAILOVER, "automatic failover")),
+        _ => index_settings(command).filter(|settings| is_synchronous(settings)).map(|_| (feature_level::SYNCHRONOUS_FOLLOWERS, "synchronous followers")),
     }
 }
 
@@ -163,18 +167,18 @@ fn is_synchronous(settings: &Settings) -> bool {
 }
 
 /// Names the feature of level 4 that a command uses.
-fn level_4_feature(command: &Command) -> Option<&'static str> {
+fn level_4_feature(command: &Command) -> Option<(u32, &'static str)> {
     match command {
-        Command::Security(_) | Command::Trust(_) => Some("security"),
-        Command::Ingest(_) => Some("ingest pipelines"),
-        Command::Snapshot(_) => Some("snapshots"),
-        Command::Stream(_) => Some("data streams, rollover and resizing"),
+        Command::Security(_) | Command::Trust(_) => Some((feature_level::SECURITY, "security")),
+        Command::Ingest(_) => Some((feature_level::INGEST_PIPELINES, "ingest pipelines")),
+        Command::Snapshot(_) => Some((feature_level::SNAPSHOTS, "snapshots")),
+        Command::Stream(_) => Some((feature_level::DATA_STREAMS, "data streams, rollover and resizing")),
         Command::PutTemplate(put) if matches!(&put.template, NewTemplate::Composable(template) if template.data_stream.is_some()) => {
-            Some("data streams")
+            Some((feature_level::DATA_STREAMS, "data streams"))
         }
-        Command::CreateIndex(index) if index.mapping.timestamp_field().is_some() => Some("data streams"),
-        Command::Workload(_) => Some("workload groups"),
-        Command::Lifecycle(_) => Some("index state management"),
+        Command::CreateIndex(index) if index.mapping.timestamp_field().is_some() => Some((feature_level::DATA_STREAMS, "data streams")),
+        Command::Workload(_) => Some((feature_level::WORKLOAD_GROUPS, "workload groups")),
+        Command::Lifecycle(_) => Some((feature_level::LIFECYCLE, "index state management")),
         _ => None,
     }
 }
@@ -186,10 +190,10 @@ pub(super) fn check_merged_mapping(state: &ClusterState, mapping: &Mapping) -> R
 }
 
 fn require_level_3(state: &ClusterState, feature: impl FnOnce() -> Option<String>) -> Result<()> {
-    if state.feature_level >= 3 {
+    if state.feature_level >= feature_level::VECTORS_AND_PIPELINES {
         return Ok(());
     }
-    feature().map_or(Ok(()), |feature| state.require_feature_level(3, &feature))
+    feature().map_or(Ok(()), |feature| state.require_feature_level(feature_level::VECTORS_AND_PIPELINES, &feature))
 }
 
 /// Names the first feature of level 3 that a command uses.

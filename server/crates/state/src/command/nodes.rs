@@ -5,6 +5,7 @@ use crate::allocation::{Scope, allocate};
 use crate::{ClusterState, DiscoveryNode, FEATURE_LEVEL, Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use tandem_common::feature_level;
 use tandem_common::planted;
 use tandem_common::settings::catalogue::NODE_LEFT_DELAY;
 use tandem_common::{NodeId, Result, SessionId, Settings};
@@ -48,7 +49,7 @@ impl NodeJoined {
         state.nodes.insert(self.node.id.clone(), self.node.clone());
         let level_before = state.feature_level;
         state.feature_level = state.nodes.values().map(|node| node.feature_level).min().unwrap_or(FEATURE_LEVEL);
-        if level_before < 4 && state.feature_level >= 4 {
+        if level_before < feature_level::DATA_STREAMS && state.feature_level >= feature_level::DATA_STREAMS {
             ingest::await_named_pipelines(state);
         }
         if self.full_restart {

@@ -10,6 +10,7 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use tandem_common::feature_level;
 use tandem_common::settings::catalogue::LEADER_INDEX;
 use tandem_common::{IndexUuid, Result, Settings};
 use tandem_mapping::Mapping;
@@ -178,7 +179,7 @@ impl WantedDeltas {
         if let (Some(mapping), Some(index)) = (&self.mapping, state.indices.get_mut(follower)) {
             let index = Arc::make_mut(index);
             // The mapping version may go back. Delayed followers of this index tell its old mappings from the new by the settings version.
-            index.settings_version += u64::from(state.feature_level >= 6);
+            index.settings_version += u64::from(state.feature_level >= feature_level::DELAY_ACROSS_FORKS);
             index.replace_mapping(mapping);
         }
         Ok(())

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use tandem_common::IndexUuid;
+use tandem_common::feature_level;
 use tandem_tls::sha256;
 
 /// The name of the only definition of a kind.
@@ -95,10 +96,10 @@ impl Definitions {
         all.add(Kind::Member, state.indices.values().filter_map(|index| Member::of(state, group, index)));
         all.add(Kind::WorkloadGroup, &state.workload_groups);
         all.add(Kind::Repository, &state.snapshots.repositories);
-        if state.feature_level >= 7 {
+        if state.feature_level >= feature_level::SNAPSHOT_MANAGEMENT {
             all.add(Kind::SnapshotPolicy, &state.snapshots.policies);
         }
-        if state.feature_level >= 8 {
+        if state.feature_level >= feature_level::NOTIFICATIONS {
             all.add(Kind::NotificationChannel, &state.notification_channels);
         }
         all.add(Kind::Setting, state.persistent.iter().filter(|(key, _)| is_carried_setting(key)));
@@ -119,9 +120,9 @@ impl Definitions {
             || differing_keys(&one.workload_groups, &other.workload_groups).next().is_some()
             || differing_keys(&one.snapshots.repositories, &other.snapshots.repositories).next().is_some()
             || differing_keys(&one.snapshots.policies, &other.snapshots.policies).next().is_some()
-            || (one.feature_level >= 7) != (other.feature_level >= 7)
+            || (one.feature_level >= feature_level::SNAPSHOT_MANAGEMENT) != (other.feature_level >= feature_level::SNAPSHOT_MANAGEMENT)
             || differing_keys(&one.notification_channels, &other.notification_channels).next().is_some()
-            || (one.feature_level >= 8) != (other.feature_level >= 8)
+            || (one.feature_level >= feature_level::NOTIFICATIONS) != (other.feature_level >= feature_level::NOTIFICATIONS)
             || one.awaited_pipelines != other.awaited_pipelines
             || one.persistent != other.persistent
     }

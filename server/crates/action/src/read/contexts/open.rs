@@ -1,7 +1,7 @@
 //! Opens one reader context for each shard of an index expression.
 
 use super::owner::Requester;
-use super::questions::{ContextAnswer, ContextQuestion};
+use super::requests::{ContextResponse, ContextRequest};
 use super::reader::{Host, Reader, free};
 use super::registry::{Kind, ReaderContext};
 use super::remote::{self, Clusters};
@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::error::ShardFailure;
+use tandem_common::feature_level;
 use tandem_common::{Action, Context, IndexUuid, Result, Subject};
 use tandem_query::{Awaited, SearchSource, Slice};
 use tandem_state::resolve::IndexNames;
@@ -125,7 +126,7 @@ pub(super) async fn open_in_cluster(services: &Services, context: &Context, requ
         Kind::Scroll => "scroll",
         Kind::PointInTime => "point in time",
     };
-    services.cluster.state().require_feature_level(3, feature)?;
+    services.cluster.state().require_feature_level(feature_level::SEARCH_CONTEXTS, feature)?;
     let mut aliases = SearchSource::default();
     lookups::resolve(services, context, &request.indices, &mut aliases).await?;
     let mut targets = shards::targets(services, &request.indices, &aliases, request.routing.as_deref())?;
@@ -182,11 +183,11 @@ impl OpenShard {
         let mut copies = copies::CopyIterator::new(services, context, (&target.index, self.shard), preference, copies::NO_COPY_WAIT);
         loop {
             let host = Host { cluster: None, node: copies.next().await?.node, named: None };
-            match host.ask(services, context, ContextQuestion::Open(self.clone())).await {
-                Ok(ContextAnswer::Opened(id)) => {
+            match host.ask(services, context, ContextRequest::Open(self.clone())).await {
+                Ok(ContextResponse::Opened(id)) => {
                     return Ok(Reader { shard: self.shard, index: target.index.name.clone(), host, kind: self.kind, id });
                 }
-                Ok(_) => return Err(ContextAnswer::unexpected()),
+                Ok(_) => return Err(ContextResponse::unexpected()),
                 Err(error) => copies.missed(error)?,
             }
         }

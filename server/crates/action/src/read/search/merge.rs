@@ -6,6 +6,7 @@ use crate::read::phases::{self, Found, Snapshot};
 use crate::{Services, ShardsHeader};
 use std::sync::Arc;
 use tandem_common::error::ShardFailure;
+use tandem_common::feature_level;
 use tandem_common::{Context, Error, NodeId, Result, budget};
 use tandem_query::{Hit, HitOrigin, QueryResult, SearchSource, TopDoc, check_sort_types, compare_shards, reduce, reduce_suggestions};
 
@@ -133,7 +134,7 @@ impl Merge<'_> {
             matches!(*failure.reason, Error::IllegalArgument { .. })
                 || (failure.reason.status() == 400 && answered.iter().any(|shard| shard.index == failure.index))
         };
-        let is_too_new = state.feature_level < 3 && failures.iter().any(is_unknown);
+        let is_too_new = state.feature_level < feature_level::SEARCH_OPTIONS && failures.iter().any(is_unknown);
         if !failures.is_empty() && (answered.is_empty() || self.needs_all_shards() || is_too_new) {
             return Err(Error::SearchPhaseExecution { phase: "query".into(), failures });
         }

@@ -19,6 +19,7 @@ use definition::Definition;
 use serde_json::Value;
 use std::sync::Arc;
 use tandem_common::env::clock;
+use tandem_common::feature_level;
 use tandem_common::security::User;
 use tandem_common::{Context, Error, Result, Subject};
 use tandem_security::access;
@@ -41,7 +42,7 @@ const DELETE: &str = "cluster:admin/snapshot/delete";
 #[tandem_common::boxed]
 pub async fn put(services: &Services, context: &Context, name: &str, body: &Value, expected: Expected) -> Result<Arc<SnapshotPolicy>> {
     let state = services.cluster.state();
-    state.require_feature_level(7, "snapshot management")?;
+    state.require_feature_level(feature_level::SNAPSHOT_MANAGEMENT, "snapshot management")?;
     if let Some(fault) = snapshot_name_fault(name) {
         return Err(Error::illegal_argument(format!("Policy name [{name}] {fault}")));
     }

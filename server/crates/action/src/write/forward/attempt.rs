@@ -5,7 +5,7 @@ use crate::write::shard_bulk::{Outcome, ShardBulk};
 use crate::write::{refresh, route, wire};
 use crate::{RefreshPolicy, Services};
 use std::sync::Arc;
-use tandem_cluster::transport::{REGION_UNSUPPORTED, RemoteCluster};
+use tandem_cluster::transport::RemoteCluster;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result};
 use tandem_proto::region as message;
@@ -58,7 +58,7 @@ pub(super) async fn make(
             refresh_local_copies(services, context, target, &bulk, &outcomes).await;
             Attempt { outcomes, was_sent: true }
         }
-        Err(error) if error.type_name() == REGION_UNSUPPORTED => {
+        Err(error) if error.is_unsupported() => {
             let blocks = services.cluster.state().write_blocks(&bulk.index);
             Attempt::failed(&bulk, &Error::ClusterBlock { index: Some(bulk.index.name.clone()), blocks, status: 403 }, false)
         }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::transport::REGION_UNSUPPORTED;
 use tandem_common::env::clock;
+use tandem_common::feature_level;
 use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, IndexUuid, Result, Subject};
 use tandem_indices::history::guard::Follower;
@@ -39,7 +40,7 @@ pub async fn answer_watch_group(
     // A node that lags could report a state before one that the caller has taken from another node.
     let state = services.cluster.read_index(&own()).await?;
     state
-        .require_feature_level(6, "the metadata of replication groups")
+        .require_feature_level(feature_level::GROUP_METADATA, "the metadata of replication groups")
         .map_err(|error| Error::named(REGION_UNSUPPORTED, 400, error.to_string()))?;
     let confirmation = ConfirmMetadata {
         group: group.name.clone(),

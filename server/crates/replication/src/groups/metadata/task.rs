@@ -7,6 +7,7 @@ use crate::{CcrServices, standby, synchronous};
 use std::time::Duration;
 use tandem_cluster::transport::REGION_UNSUPPORTED;
 use tandem_common::env::clock;
+use tandem_common::feature_level;
 use tandem_common::planted;
 use tandem_common::{Action, Context, Error, IndexUuid, Result, Subject, log};
 use tandem_state::command::groups::{GroupCommand, TakeMetadata, TakeStep};
@@ -37,7 +38,7 @@ pub(in crate::groups) async fn run(services: &CcrServices, name: &str) {
     loop {
         let state = services.cluster.state();
         let Ok(group) = state.followed_group(name) else { return };
-        let outcome = if state.feature_level >= 6 { round(services, &state, group, &mut cursor).await } else { Err(unsupported()) };
+        let outcome = if state.feature_level >= feature_level::GROUP_METADATA { round(services, &state, group, &mut cursor).await } else { Err(unsupported()) };
         let failure = outcome.as_ref().err().filter(|error| !is_unsupported(error));
         moment_task::note_metadata_failure(services, name, failure.cloned());
         // The task of the moments reports a leader that cannot be reached.
@@ -59,7 +60,7 @@ fn unsupported() -> Error {
 }
 
 fn is_unsupported(error: &Error) -> bool {
-    error.type_name() == REGION_UNSUPPORTED
+    error.is_unsupported()
 }
 
 /// Confirms the previous response, waits for the next, and takes it.
@@ -199,7 +200,7 @@ pub(in crate::groups) async fn first_plan(
     group: &Group,
 ) -> Result<Option<Plan>> {
     standby::check_request(services, context, group)?;
-    if state.feature_level < 6 {
+    if state.feature_level < feature_level::GROUP_METADATA {
         return Ok(None);
     }
     let there = match list(services, state, group).await {

@@ -61,7 +61,7 @@ fn exact_time(time: Duration) -> String {
 pub(super) fn status(status: &GroupStatus, verbose: bool) -> Value {
     let group = &status.group;
     let mut body = head(group);
-    body["status"] = status.status.into();
+    body["status"] = status.status.as_str().into();
     if group.is_paused() {
         body["reason"] = group.reason.as_str().into();
     }
@@ -77,7 +77,7 @@ pub(super) fn status(status: &GroupStatus, verbose: bool) -> Value {
     own.extend(status.delay.clone().map(|part| ("delay".to_owned(), part)));
     own.extend(status.lead.as_ref().map(|lead| ("lead".to_owned(), render_lead(lead))));
     body["tandem"] = own.into();
-    let of_index = |index| if group.is_followed() { status_json(index, verbose) } else { json!({"status": status.status}) };
+    let of_index = |index| if group.is_followed() { status_json(index, verbose) } else { json!({"status": status.status.as_str()}) };
     body["indices"] = status.indices.iter().map(|(name, index)| (name.clone(), of_index(index))).collect::<Map<_, _>>().into();
     body
 }

@@ -8,6 +8,7 @@ use crate::groups::{Group, Moment};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use tandem_common::feature_level;
 use tandem_common::{Error, IndexUuid, Result, SeqNo};
 
 /// The point in time to which the indices of a delayed group are promoted.
@@ -68,7 +69,7 @@ pub(in crate::command) fn begin_promotion(
         let renames = renames_of(state, name, moment.map(Arc::as_ref), chosen.is_none());
         open(state, facts, name, exact.map(Arc::as_ref), !renames.is_empty());
         promotion.renames.extend(renames);
-        if state.feature_level >= 6 && way_back.is_some_and(|way_back| way_back.partial) {
+        if state.feature_level >= feature_level::DELAY_ACROSS_FORKS && way_back.is_some_and(|way_back| way_back.partial) {
             supersede_namesakes(state, &members, name);
         }
     }

@@ -6,6 +6,7 @@ use crate::groups::{Group, MetadataPart, Side};
 use crate::{ClusterState, FollowRule, ReplicationState};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use tandem_common::feature_level;
 use tandem_common::{IndexUuid, Result};
 
 /// Creates or changes a group that this cluster follows. If this cluster led the group, the direction of replication is reversed.
@@ -171,7 +172,7 @@ impl AdoptGroup {
         let mut group = state.adopted(&self.group)?;
         let is_synchronous_with = |before: &Arc<Group>| before.options.synchronous && before.peer.uuid == group.peer.uuid;
         if !state.groups.get(&group.name).is_some_and(is_synchronous_with) {
-            let confirms = self.group.metadata_serial > 0 && state.feature_level >= 6;
+            let confirms = self.group.metadata_serial > 0 && state.feature_level >= feature_level::GROUP_METADATA;
             group.confirmed = confirms.then(|| MetadataPart::joining(state.version));
         }
         group.metadata_serial = 0;

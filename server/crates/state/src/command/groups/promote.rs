@@ -9,6 +9,7 @@ use crate::groups::{MetadataPart, Side};
 use crate::{ClusterState, FollowRule, ShardRouting, Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use tandem_common::feature_level;
 use tandem_common::{IndexUuid, PrimaryTerm, Result};
 
 /// The reason that a member shows if its group was promoted without it.
@@ -105,7 +106,7 @@ impl PromoteGroup {
                 return Err(stale(&self.group));
             } else {
                 // An incomplete bootstrap is unusable, so stopping the replication deletes the index.
-                let dropped = state.indices.get(&name).filter(|_| state.feature_level >= 6).cloned();
+                let dropped = state.indices.get(&name).filter(|_| state.feature_level >= feature_level::RETIRED_INDICES).cloned();
                 let stop = StopReplication { follower_index: name, histories: Vec::new(), highest_op_term: PrimaryTerm(0), term_offset: 0 };
                 stop.apply(state)?;
                 dropped.inspect(|dropped| write_aliases::roll_back(state, dropped));

@@ -10,6 +10,7 @@ use crate::snapshots::{RESTORED, Restore};
 use crate::{AllocationAttempt, ClusterState, IndexMetadata, IndexRouting, IndexState, ShardRouting, Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use tandem_common::feature_level;
 use tandem_common::settings::catalogue::INDEX_UUID;
 use tandem_common::{Error, HistoryId, Result};
 
@@ -58,7 +59,7 @@ impl StartRestore {
 
     fn insert(&self, state: &mut ClusterState, mut index: IndexMetadata, facts: &mut Facts) -> Result<Arc<IndexMetadata>> {
         let mut reason = UnassignedReason::NewIndexRestored;
-        if state.feature_level < 7 {
+        if state.feature_level < feature_level::FIELD_LENGTH_RULE {
             // Older nodes know only the old rule for field lengths.
             index.mapping = Arc::new(index.mapping.discounting_overlaps(false));
         }
