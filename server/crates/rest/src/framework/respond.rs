@@ -4,6 +4,7 @@ use super::filter_path::FilterPath;
 use super::format::Format;
 use super::params::Params;
 use super::{errors, render, unsent};
+use crate::documents::document::CopiesJson;
 use axum::Extension;
 use axum::response::IntoResponse;
 use bytes::Bytes;
@@ -17,12 +18,26 @@ use http_body_util::Full;
 use serde::Serialize;
 use serde_json::json;
 use std::io::{Read as _, Write as _};
+use tandem_action::ShardsHeader;
 use tandem_common::{Error, Result, blocking, budget, log};
 
 const TEXT_TYPE: &str = "text/plain; charset=UTF-8";
 
 /// Smaller bodies only grow by compression.
 const GZIP_FROM_BYTES: usize = 256;
+
+/// The response to a change of the cluster state.
+#[derive(Serialize)]
+struct AcknowledgedJson {
+    acknowledged: bool,
+}
+
+/// The response to a request that went to all copies of some shards.
+#[derive(Serialize)]
+struct BroadcastJson<'a> {
+    #[serde(rename = "_shards")]
+    shards: CopiesJson<'a>,
+}
 /// Bodies of at least this size are compressed on the blocking pool, so that they do not stall the network threads.
 const GZIP_ON_POOL_FROM_BYTES: usize = 64 << 10;
 
@@ -100,7 +115,12 @@ impl Answer {
 
     /// `{"acknowledged": …}`.
     pub(crate) fn acknowledged(acknowledged: bool) -> Result<Self> {
-        Self::ok(&json!({"acknowledged": acknowledged}))
+        Self::ok(&AcknowledgedJson { acknowledged })
+    }
+
+    /// `{"_shards": …}`.
+    pub(crate) fn broadcast(shards: &ShardsHeader) -> Result<Self> {
+        Self::ok(&BroadcastJson { shards: CopiesJson(shards) })
     }
 
     /// Returns the HTTP status.

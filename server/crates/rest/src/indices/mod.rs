@@ -229,7 +229,7 @@ pub(crate) fn detached<F: Future<Output = Result<Value>> + Send + 'static>(
 async fn run_broadcast(app: App, call: Call, order: BroadcastAction) -> Result<Answer> {
     let indices = call.indices(IndicesOptions::default())?;
     let shards = broadcast::execute(&app.services, &call.context, indices, order).await?;
-    Answer::ok(&json!({"_shards": CopiesJson(&shards)}))
+    Answer::broadcast(&shards)
 }
 
 /// A path of one segment that starts with `_` is a mistyped endpoint, never an index.

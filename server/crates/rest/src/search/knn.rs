@@ -1,6 +1,5 @@
 //! `_plugins/_knn`: statistics, warming and clearing. There are no trained models.
 
-use crate::documents::document::CopiesJson;
 use crate::framework::params::{did_you_mean, split_list};
 use crate::framework::respond::Answer;
 use crate::framework::routes::Route;
@@ -51,7 +50,7 @@ pub(crate) fn routes() -> Vec<Route> {
 
 async fn give(app: App, call: Call, order: VectorOrder) -> Result<Answer> {
     let shards = vectors::execute(&app.services, &call.context, call.indices(IndicesOptions::default())?, order).await?;
-    Answer::ok(&json!({"_shards": CopiesJson(&shards)}))
+    Answer::broadcast(&shards)
 }
 
 async fn find_model(_app: App, _call: Call) -> Result<Answer> {

@@ -73,7 +73,7 @@ async fn clear(app: App, call: Call) -> Result<Answer> {
     let none_named = !(request || field_data || others);
     let caches = Caches { request: request || (none_named && fields.is_empty()), field_data: (field_data || none_named).then_some(fields) };
     let shards = clear_cache::execute(&app.services, &call.context, call.indices(IndicesOptions::default())?, caches).await?;
-    Answer::ok(&json!({"_shards": CopiesJson(&shards)}))
+    Answer::broadcast(&shards)
 }
 
 /// Every release reads the segments of earlier ones as they are, so there is nothing to rewrite.
