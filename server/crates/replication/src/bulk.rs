@@ -3,20 +3,19 @@
 //! Only the node that runs a task tracks it. The task id names that node, so any node can forward a request for it. A task does not survive
 //! a restart, but its completed changes do. A cluster runs one bulk task at a time.
 
+use crate::requests::{CancelBulk, GetBulkStatus};
+use super::{CcrServices, groups, names, roles, stats, status};
 use super::api::{self, StartRequest};
 use super::bulk_tasks::{self, BulkTask};
-use super::questions::{CcrAnswer, CcrQuestion};
 use super::resync::{self, Obstacle};
-use super::{CcrServices, groups, names, roles, stats, status};
 pub use crate::bulk_tasks::BulkStatus;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_action::monitor::tasks::TaskId;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::log;
+use tandem_common::{log, Action, Context, Error, Result, Subject};
 use tandem_common::settings::catalogue::{BULK_BATCH_SIZE, BULK_POLL_MINUTES};
-use tandem_common::{Action, Context, Error, Result, Subject};
 use tandem_proto::history as wire;
 use tandem_security::access;
 use tandem_state::resolve::IndexNames;
@@ -124,8 +123,8 @@ pub async fn begin(services: &CcrServices, context: &Context, verb: Verb, reques
     roles::require_each(services, context, verb.index_action(), &names)?;
     let order = Order { verb, alias, roles, subject: context.subject.clone() };
     if names.is_empty() {
-        let place = if verb == Verb::Start { " on leader cluster" } else { "" };
-        return Err(Error::ResourceNotFound { reason: format!("No indices found matching pattern: [{asked}]{place}") });
+        let location = if verb == Verb::Start { " on leader cluster" } else { "" };
+        return Err(Error::ResourceNotFound { reason: format!("No indices found matching pattern: [{asked}]{location}") });
     }
     let (mut todo, mut failed) = (Vec::new(), Vec::new());
     for (name, why) in refusals(services, &state, &order, names).await {
@@ -338,14 +337,11 @@ async fn apply_to_index(services: &CcrServices, order: &Order, index: &str, task
 /// `resource_not_found_exception`.
 #[tandem_common::boxed]
 pub async fn task_status(services: &CcrServices, context: &Context, id: &str) -> Result<BulkStatus> {
-    match ask_node(services, context, id, CcrQuestion::BulkStatus).await? {
-        CcrAnswer::BulkStatus(Some(mut status)) => {
-            let is_shown = roles::shown(services, context);
-            status.failed.retain(|(index, _)| is_shown(index));
-            Ok(status)
-        }
-        _ => Err(unknown(id)),
-    }
+    let task = task_id(services, id)?;
+    let mut status = ask(services, context, &task.node, GetBulkStatus(task.id), STATS_TIMEOUT).await?.ok_or_else(|| unknown(id))?;
+    let is_shown = roles::shown(services, context);
+    status.failed.retain(|(index, _)| is_shown(index));
+    Ok(status)
 }
 
 /// Cancels a bulk task. Its unprocessed indices count as cancelled.
@@ -354,18 +350,12 @@ pub async fn task_status(services: &CcrServices, context: &Context, id: &str) ->
 /// `resource_not_found_exception`.
 #[tandem_common::boxed]
 pub async fn cancel(services: &CcrServices, context: &Context, id: &str) -> Result<()> {
-    match ask_node(services, context, id, CcrQuestion::BulkCancel).await? {
-        CcrAnswer::Cancelled(true) => Ok(()),
-        _ => Err(unknown(id)),
-    }
+    let task = task_id(services, id)?;
+    if ask(services, context, &task.node, CancelBulk(task.id), STATS_TIMEOUT).await? { Ok(()) } else { Err(unknown(id)) }
 }
 
-async fn ask_node(services: &CcrServices, context: &Context, id: &str, question: fn(u64) -> CcrQuestion) -> Result<CcrAnswer> {
-    let task = TaskId::parse(id).map_err(|_| unknown(id))?;
-    if !services.cluster.state().nodes.contains_key(&task.node) {
-        return Err(unknown(id));
-    }
-    ask(services, context, &task.node, question(task.id), STATS_TIMEOUT).await
+fn task_id(services: &CcrServices, id: &str) -> Result<TaskId> {
+    TaskId::parse(id).ok().filter(|task| services.cluster.state().nodes.contains_key(&task.node)).ok_or_else(|| unknown(id))
 }
 
 fn unknown(id: &str) -> Error {

@@ -190,18 +190,18 @@ async fn update_checkpoints(services: &CcrServices, context: &Context, before: &
     let polled = poll_until(LOOK_INTERVAL, FORK_LIMIT, fetch, |seen| seen.as_ref().is_none_or(|(forks, shards)| forks.len() == *shards));
     let Some((forks, shards)) = polled.await else { return };
     let asked = forks.into_iter().map(async |(number, fork)| {
-        let place = SharedHistory { history: &fork.parent, last: fork.last, op_term: fork.op_term };
-        let leader = ask_leader(services, before, entry, number, place).await;
+        let shared = SharedHistory { history: &fork.parent, last: fork.last, op_term: fork.op_term };
+        let leader = ask_leader(services, before, entry, number, shared).await;
         (format!("[{}][{number}]", promoted.index), fork.last.0, leader.map(|leader| leader.global_checkpoint))
     });
     let found = futures::future::join_all(asked).await;
     promoted.leader_answered = found.len() == shards && found.iter().all(|(.., leader)| leader.is_some());
     for (shard_id, fork, leader) in found {
         let seen = promoted.shards.iter().position(|shard| shard.shard_id == shard_id);
-        let last_heard = seen.map_or(-1, |place| promoted.shards[place].leader_checkpoint);
+        let last_heard = seen.map_or(-1, |slot| promoted.shards[slot].leader_checkpoint);
         let shard = PromotedShard { shard_id, leader_checkpoint: leader.unwrap_or(last_heard).max(fork), follower_checkpoint: fork };
         match seen {
-            Some(place) => promoted.shards[place] = shard,
+            Some(slot) => promoted.shards[slot] = shard,
             None => promoted.shards.push(shard),
         }
     }

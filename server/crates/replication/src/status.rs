@@ -324,8 +324,8 @@ pub(crate) async fn shard_status(services: &CcrServices, name: &str, number: u32
         let history = shard.history();
         // Under a delay the global checkpoint stays behind on purpose, so the lag counts what has been received.
         let at = shard.confirmed_checkpoint();
-        let place = SharedHistory { history: &history.history, last: at, op_term: history.lineage.op_term_at(at) };
-        let answer = ask_leader(services, state, entry, number, place).await;
+        let shared = SharedHistory { history: &history.history, last: at, op_term: history.lineage.op_term_at(at) };
+        let answer = ask_leader(services, state, entry, number, shared).await;
         let stats = shard.stats();
         let progress = services.follow_progress(&key).unwrap_or_default();
         let known = progress.get();
@@ -377,14 +377,14 @@ pub(crate) async fn ask_leader(
     state: &ClusterState,
     entry: &ReplicationEntry,
     number: u32,
-    place: SharedHistory<'_>,
+    shared: SharedHistory<'_>,
 ) -> Option<wire::ReadOperationsResponse> {
     let remote = services.remotes.get(state, &entry.leader_alias).ok()?;
     let request = wire::ReadOperationsRequest {
         shard: Some(shard_ref(entry, number)),
-        from_seq_no: place.last.next().0,
-        previous_op_term: place.op_term.map(|op_term| op_term.0),
-        history_id: place.history.to_string(),
+        from_seq_no: shared.last.next().0,
+        previous_op_term: shared.op_term.map(|op_term| op_term.0),
+        history_id: shared.history.to_string(),
         mapping_version: u64::MAX,
         ..wire::ReadOperationsRequest::default()
     };

@@ -113,7 +113,7 @@ fn deletion_of<'a>(state: &ClusterState, group: &'a Group, name: &str) -> Option
     let members = state.followers_of(group);
     let mut found = Vec::new();
     for (position, pair) in group.moments.kept.windows(2).enumerate() {
-        for (uuid, _) in pair[0].indices.iter().filter(|(uuid, place)| !pair[1].indices.contains_key(*uuid) && is_meant(&place.name)) {
+        for (uuid, _) in pair[0].indices.iter().filter(|(uuid, position)| !pair[1].indices.contains_key(*uuid) && is_meant(&position.name)) {
             let Some((_, entry)) = members.iter().find(|(_, entry)| entry.leader_uuid == *uuid) else { continue };
             let is_superseded = state.delays.journals.get(&entry.follower_uuid).is_some_and(|journal| journal.is_superseded);
             found.push(Deletion { is_superseded, position, deleted: uuid });
@@ -130,7 +130,7 @@ struct Member<'a> {
 }
 
 /// The last operation that each shard of an index keeps; `None` for all that it has received.
-type Places = Vec<Option<SeqNo>>;
+type CutPoints = Vec<Option<SeqNo>>;
 
 struct Planner<'a> {
     state: &'a ClusterState,
@@ -239,7 +239,7 @@ impl<'a> Planner<'a> {
     fn at_moment(&self, moment: &Arc<Moment>) -> Result<Plan> {
         let mut cuts = Vec::new();
         for member in self.chosen(Some(moment))? {
-            cuts.push((member, self.places_at(member, moment)?));
+            cuts.push((member, self.cut_points_at(member, moment)?));
         }
         let mut plan = self.assemble(Some(moment), cuts)?;
         plan.warnings.extend(self.lacking(moment, &plan));
@@ -251,46 +251,46 @@ impl<'a> Planner<'a> {
         let members = self.state.followers_of(self.group).into_iter().filter(|(name, _)| plan.indices.contains(name));
         let opened: BTreeMap<&IndexUuid, &IndexUuid> = members.map(|(_, entry)| (&entry.leader_uuid, &entry.follower_uuid)).collect();
         let mut warnings = Vec::new();
-        for (leader, place) in &moment.indices {
+        for (leader, position) in &moment.indices {
             let is_short = |follower: &IndexUuid| {
                 let received = |shard: u32| self.primaries.get(&(follower.clone(), shard)).map(|stats| stats.max_seq_no);
-                (0u32..).zip(&place.checkpoints).any(|(shard, wanted)| received(shard) < Some(wanted.0))
+                (0u32..).zip(&position.checkpoints).any(|(shard, wanted)| received(shard) < Some(wanted.0))
             };
             match opened.get(leader) {
                 Some(follower) if is_short(follower) => {
-                    warnings.push(format!("[{}] was deleted before all its writes arrived", place.name))
+                    warnings.push(format!("[{}] was deleted before all its writes arrived", position.name))
                 }
-                None if self.asked.is_empty() => warnings.push(format!("[{}] is in the moment, and has no follower to open", place.name)),
+                None if self.asked.is_empty() => warnings.push(format!("[{}] is in the moment, and has no follower to open", position.name)),
                 _ => {}
             }
         }
         warnings
     }
 
-    fn places_at(&self, member: Member<'a>, moment: &Moment) -> Result<Places> {
+    fn cut_points_at(&self, member: Member<'a>, moment: &Moment) -> Result<CutPoints> {
         let Member { index, entry } = member;
         let refuse = |why: &str| Error::illegal_argument(format!("[{}] cannot be opened at moment [{}]: {why}", index.name, moment.id));
         if self.state.delays.journals.get(&index.uuid).is_some_and(|journal| journal.first_moment > moment.id) {
             return Err(refuse("it has had a delta resync since"));
         }
         let now = self.group.moments.newest().and_then(|newest| newest.indices.get(&entry.leader_uuid));
-        let mut places = Places::new();
+        let mut cut_points = CutPoints::new();
         for shard in 0..index.number_of_shards() {
             let received = SeqNo(self.stats(index, shard)?.max_seq_no);
-            places.push(match moment.place(&entry.leader_uuid, shard) {
+            cut_points.push(match moment.place(&entry.leader_uuid, shard) {
                 // A deleted index receives no further operations, so it keeps what it has.
-                Some(place) if now.is_none() && place > received => None,
-                Some(place) if place > received => return Err(refuse(&self.why_not_received(entry, shard, received, place))),
-                Some(place) => Some(self.checked(index, shard, place).map_err(|why| refuse(&why))?),
+                Some(cut_at) if now.is_none() && cut_at > received => None,
+                Some(cut_at) if cut_at > received => return Err(refuse(&self.why_not_received(entry, shard, received, cut_at))),
+                Some(cut_at) => Some(self.checked(index, shard, cut_at).map_err(|why| refuse(&why))?),
                 None if now.is_none_or(|now| now.checkpoints.is_empty()) => None,
                 None => return Err(refuse("its leader index was closed then")),
             });
         }
-        Ok(places)
+        Ok(cut_points)
     }
 
-    fn why_not_received(&self, entry: &ReplicationEntry, shard: u32, received: SeqNo, place: SeqNo) -> String {
-        let mut why = format!("shard [{shard}] has received the operations up to [{received}], not [{place}]");
+    fn why_not_received(&self, entry: &ReplicationEntry, shard: u32, received: SeqNo, cut_at: SeqNo) -> String {
+        let mut why = format!("shard [{shard}] has received the operations up to [{received}], not [{cut_at}]");
         if entry.state != ReplicationState::Running {
             why += &format!(", and is paused ({})", entry.reason);
         }
@@ -306,21 +306,21 @@ impl<'a> Planner<'a> {
             return Err(Error::invalid_request("[seq_no] needs exactly one index in [indices]"));
         };
         let index = member.index;
-        let mut places: Places = vec![None; index.shards.len()];
+        let mut cut_points: CutPoints = vec![None; index.shards.len()];
         for (shard, seq_no) in seq_nos {
             let refuse = |why: &str| Error::illegal_argument(format!("[{}] cannot be opened at [{seq_no}]: {why}", index.name));
-            let place = places.get_mut(*shard as usize).ok_or_else(|| refuse(&format!("it has no shard [{shard}]")))?;
+            let cut_at = cut_points.get_mut(*shard as usize).ok_or_else(|| refuse(&format!("it has no shard [{shard}]")))?;
             self.stats(index, *shard)?;
-            *place = Some(self.checked(index, *shard, SeqNo(*seq_no)).map_err(|why| refuse(&why))?);
+            *cut_at = Some(self.checked(index, *shard, SeqNo(*seq_no)).map_err(|why| refuse(&why))?);
         }
         // Use the metadata of the first moment that includes all these operations, because it has their mapping.
         let first_moment = self.state.delays.journals.get(&index.uuid).map_or(0, |journal| journal.first_moment);
         let has_all = |moment: &&Arc<Moment>| {
-            let has = |(shard, place): (u32, &Option<SeqNo>)| place.is_some() && moment.place(&member.entry.leader_uuid, shard) >= *place;
-            moment.id >= first_moment && (0u32..).zip(&places).all(has)
+            let has = |(shard, cut_at): (u32, &Option<SeqNo>)| cut_at.is_some() && moment.place(&member.entry.leader_uuid, shard) >= *cut_at;
+            moment.id >= first_moment && (0u32..).zip(&cut_points).all(has)
         };
         let moment = self.group.moments.kept.iter().find(has_all);
-        self.assemble(moment, vec![(member, places)])
+        self.assemble(moment, vec![(member, cut_points)])
     }
 
     fn stats(&self, index: &IndexMetadata, shard: u32) -> Result<&'a ShardStats> {
@@ -328,29 +328,29 @@ impl<'a> Planner<'a> {
         self.primaries.get(&(index.uuid.clone(), shard)).ok_or_else(missing)
     }
 
-    /// Returns `place` if the shard can be truncated there, or else the reason why not.
-    fn checked(&self, index: &IndexMetadata, shard: u32, place: SeqNo) -> Result<SeqNo, String> {
+    /// Returns `cut_at` if the shard can be truncated there, or else the reason why not.
+    fn checked(&self, index: &IndexMetadata, shard: u32, cut_at: SeqNo) -> Result<SeqNo, String> {
         let stats = self.stats(index, shard).map_err(|error| error.to_string())?;
         let ceiling = self.state.ceiling(index, shard).ok_or_else(|| format!("shard [{shard}] waits for a delta resync"))?;
         let applied = ceiling.0.max(stats.global_checkpoint);
-        if place.0 < applied {
+        if cut_at.0 < applied {
             return Err(format!("shard [{shard}] has applied or was copied with the operations up to [{applied}]"));
         }
-        if place.0 > stats.max_seq_no {
-            return Err(format!("shard [{shard}] has received the operations up to [{}], not [{place}]", stats.max_seq_no));
+        if cut_at.0 > stats.max_seq_no {
+            return Err(format!("shard [{shard}] has received the operations up to [{}], not [{cut_at}]", stats.max_seq_no));
         }
-        Ok(place)
+        Ok(cut_at)
     }
 
-    fn assemble(&self, moment: Option<&Arc<Moment>>, cuts: Vec<(Member<'a>, Places)>) -> Result<Plan> {
+    fn assemble(&self, moment: Option<&Arc<Moment>>, cuts: Vec<(Member<'a>, CutPoints)>) -> Result<Plan> {
         let way_back = PromotionTarget { moment: moment.map(|moment| moment.id), partial: !self.asked.is_empty(), places: BTreeMap::new() };
         let mut plan = Plan { way_back, at_millis: moment.map(|moment| moment.at_millis), ..Plan::default() };
-        for (Member { index, .. }, places) in cuts {
+        for (Member { index, .. }, cut_points) in cuts {
             let name = if moment.is_some() { index.wanted_name() } else { index.name.as_str() };
             let (mut shards, mut total) = (Vec::new(), 0);
-            for (shard, place) in (0u32..).zip(&places) {
+            for (shard, cut_at) in (0u32..).zip(&cut_points) {
                 let received = self.stats(index, shard)?.max_seq_no;
-                let last = place.map_or(received, |place| place.0);
+                let last = cut_at.map_or(received, |cut_at| cut_at.0);
                 let dropped = u64::try_from(received - last).unwrap_or(0);
                 let node = self.state.primary(&index.uuid, shard).and_then(|primary| self.state.nodes.get(primary.node.as_ref()?));
                 shards.push(json!({"shard": shard, "seq_no": last, "dropped_operations": dropped, "node": node.map(|node| &node.name)}));
@@ -360,8 +360,8 @@ impl<'a> Planner<'a> {
             plan.reports.insert(name.to_owned(), json!({"dropped_operations": total, "saved_in": folder, "shards": shards}));
             plan.dropped_operations += total;
             plan.indices.push(index.name.clone());
-            if places.iter().any(Option::is_some) {
-                plan.way_back.places.insert(index.uuid.clone(), places);
+            if cut_points.iter().any(Option::is_some) {
+                plan.way_back.places.insert(index.uuid.clone(), cut_points);
             }
         }
         let members = self.state.followers_of(self.group).into_iter().map(|(name, _)| name);

@@ -34,13 +34,13 @@ fn unfollowed(state: &ClusterState, group: &Group) -> Vec<Successor> {
         return Vec::new();
     };
     let mut found = Vec::new();
-    for (uuid, place) in newest.indices.iter().filter(|(_, place)| !place.checkpoints.is_empty()) {
-        let Some(follower_index) = group.rule.follower_of(&place.name) else { continue };
+    for (uuid, position) in newest.indices.iter().filter(|(_, position)| !position.checkpoints.is_empty()) {
+        let Some(follower_index) = group.rule.follower_of(&position.name) else { continue };
         let before = state.replications.get(&follower_index).filter(|entry| group.has_follower(&follower_index, entry));
         let is_taken = before.is_some_and(|before| before.leader_uuid != *uuid && state.indices.contains_key(&follower_index));
         let is_followed = || state.replications.get(&held_name(uuid)).is_some_and(|entry| entry.state != ReplicationState::Failed);
         if is_taken && !is_followed() && !group.promoted.contains(uuid) {
-            found.push(Successor { uuid: uuid.clone(), leader_index: place.name.clone(), follower_index });
+            found.push(Successor { uuid: uuid.clone(), leader_index: position.name.clone(), follower_index });
         }
     }
     found

@@ -47,11 +47,11 @@ pub(super) async fn follow(task: &ShardTask, entry: &ReplicationEntry) -> Result
 /// Returns the fork at which `leader` has left the history of a follower shard. Returns `None` if the two differ for another reason: then
 /// the leader has lost operations, and the follower may hold their only copy. Pure.
 fn fork_of(shard: u32, here: &HistoryState, leader: Lineage) -> Option<LeaderFork> {
-    let (place, end) = (here.lineage.fork_point(&leader)?, here.max_seq_no);
-    let is_deliberate = end <= place || leader.forks.iter().any(|fork| fork.fork == place);
-    let is_shared = here.lineage.last_shared(end, &leader, end) == Some(end.min(place));
+    let (fork_point, end) = (here.lineage.fork_point(&leader)?, here.max_seq_no);
+    let is_deliberate = end <= fork_point || leader.forks.iter().any(|fork| fork.fork == fork_point);
+    let is_shared = here.lineage.last_shared(end, &leader, end) == Some(end.min(fork_point));
     let parents = leader.forks.into_iter().map(|fork| (fork.parent, fork.fork)).collect();
-    (is_deliberate && is_shared).then(|| LeaderFork { shard, left: here.history.clone(), place, history: leader.history, parents })
+    (is_deliberate && is_shared).then(|| LeaderFork { shard, left: here.history.clone(), place: fork_point, history: leader.history, parents })
 }
 
 async fn follow_delayed(
@@ -61,15 +61,15 @@ async fn follow_delayed(
     here: &HistoryState,
     fork: LeaderFork,
 ) -> Result<()> {
-    let (number, place, leader) = (task.number, fork.place, describe(task, entry).await?);
+    let (number, fork_point, leader) = (task.number, fork.place, describe(task, entry).await?);
     let has_other_mapping =
         state.delays.journals.get(&index.uuid).is_some_and(|journal| journal.has_applied_abandoned_mapping(index, &leader));
     let (shards, why) = if has_other_mapping {
         // An open store cannot go back to an earlier mapping.
         ((0..index.number_of_shards()).collect(), "it has applied a mapping that the leader gave up")
-    } else if here.global_checkpoint > place || state.ceiling(index, number) > Some(place) {
+    } else if here.global_checkpoint > fork_point || state.ceiling(index, number) > Some(fork_point) {
         (vec![number], "it has applied operations that the leader gave up")
-    } else if !lease_after(task, entry, (state, index), here, place).await? {
+    } else if !lease_after(task, entry, (state, index), here, fork_point).await? {
         (vec![number], "the leader no longer has the operations that it lacks")
     } else {
         return cross(task, entry, fork, leader).await;
@@ -78,22 +78,22 @@ async fn follow_delayed(
     want_deltas(task, entry, shards, &leader).await
 }
 
-/// Moves the shard's retention lease to the first operation that it will lack after a fork at `place`. Returns `false` if the leader no
-/// longer has that operation.
+/// Moves the shard's retention lease to the first operation that it will lack after a fork at `fork_point`. Returns `false` if the
+/// leader no longer has that operation.
 async fn lease_after(
     task: &ShardTask,
     entry: &ReplicationEntry,
     (state, index): (&ClusterState, &IndexMetadata),
     here: &HistoryState,
-    place: SeqNo,
+    fork_point: SeqNo,
 ) -> Result<bool> {
     let remote = task.services.remotes.get(state, &entry.leader_alias)?;
     let (shard, (lease_id, lease_source)) = (Some(shard_ref(entry, task.number)), lease_of(state, index, task.number));
-    if here.max_seq_no > place {
+    if here.max_seq_no > fork_point {
         // A lease cannot move backwards.
         remote.remove_lease(wire::RemoveLeaseRequest { shard: shard.clone(), lease_id: lease_id.clone() }, CALL_LIMIT).await?;
     }
-    let retaining_seq_no = here.max_seq_no.min(place).next().0;
+    let retaining_seq_no = here.max_seq_no.min(fork_point).next().0;
     match remote.renew_lease(wire::RenewLeaseRequest { shard, lease_id, retaining_seq_no, lease_source }, CALL_LIMIT).await {
         Err(Error::RetentionLeaseNotFound { .. } | Error::HistoryNotAvailable { .. }) => Ok(false),
         renewed => renewed.map(|_| true),

@@ -1,9 +1,10 @@
 //! Finds the common checkpoint of a group: the newest moment whose operations are all on disk in this cluster.
 
-use super::questions::{GroupAnswer, GroupQuestion, ask_node};
-use crate::{CcrServices, resync};
 use std::collections::BTreeMap;
 use std::time::Duration;
+use super::requests::GetConfirmed;
+use tandem_action::ask::ask;
+use crate::{CcrServices, resync};
 use tandem_common::{Context, IndexUuid, NodeId, SeqNo};
 use tandem_indices::{Role, ShardKey};
 use tandem_state::ClusterState;
@@ -30,11 +31,11 @@ pub(super) async fn confirmed(services: &CcrServices, context: &Context, state: 
     }
     let mut asked = Vec::new();
     for (node, shards) in by_node {
-        asked.push(ask_node(services, context, node, GroupQuestion::Confirmed(shards), ASK_LIMIT));
+        asked.push(ask(services, context, node, GetConfirmed(shards), ASK_LIMIT));
     }
     let mut confirmed = Confirmed::new();
     for answer in futures::future::join_all(asked).await {
-        let Ok(GroupAnswer::Confirmed(shards)) = answer else { continue };
+        let Ok(shards) = answer else { continue };
         for ((follower, number), checkpoint) in shards {
             if let Some(leader) = leaders.get(&follower) {
                 confirmed.entry(IndexUuid::clone(leader)).or_default().insert(number, checkpoint);
@@ -66,24 +67,24 @@ pub(super) struct Reached {
 /// that this cluster no longer follows. Pure.
 pub(super) fn reached(moments: &[&Moment], confirmed: &Confirmed, is_exempt: &dyn Fn(&IndexUuid) -> bool) -> Reached {
     let Some(newest) = moments.last() else { return Reached::default() };
-    let has = |uuid: &IndexUuid, place: &IndexPlace| {
+    let has = |uuid: &IndexUuid, position: &IndexPlace| {
         // An index that is deleted or closed on the leader sends no further operations, so what was received counts as complete.
         let goes_on = newest.indices.get(uuid).is_some_and(|now| !now.checkpoints.is_empty()) && !is_exempt(uuid);
         let is_here = |(number, wanted): (u32, &SeqNo)| confirmed.get(uuid).and_then(|shards| shards.get(&number)) >= Some(wanted);
-        !goes_on || (0u32..).zip(&place.checkpoints).all(is_here)
+        !goes_on || (0u32..).zip(&position.checkpoints).all(is_here)
     };
-    let common = moments.iter().rposition(|moment| moment.indices.iter().all(|(uuid, place)| has(uuid, place)));
+    let common = moments.iter().rposition(|moment| moment.indices.iter().all(|(uuid, position)| has(uuid, position)));
     let next = moments.get(common.map_or(0, |position| position + 1)).into_iter().flat_map(|moment| &moment.indices);
     Reached {
         common: common.map(|position| moments[position].id),
-        waiting_for: next.filter(|(uuid, place)| !has(uuid, place)).map(|(_, place)| place.name.clone()).collect(),
+        waiting_for: next.filter(|(uuid, position)| !has(uuid, position)).map(|(_, position)| position.name.clone()).collect(),
     }
 }
 
 #[cfg(test)]
 pub(super) mod tests {
-    use super::*;
     use std::sync::Arc;
+    use super::*;
     use tandem_common::{AllocationId, HistoryId, PrimaryTerm};
     use tandem_state::{IndexMetadata, IndexOrigin, IndexState, ShardMetadata};
 
@@ -108,12 +109,12 @@ pub(super) mod tests {
     }
 
     /// A moment of indices with one shard each.
-    pub(in crate::groups) fn moment(id: u64, places: &[(&str, i64)]) -> Moment {
-        let place = |(name, place): &(&str, i64)| {
-            let place = IndexPlace { name: (*name).into(), checkpoints: vec![SeqNo(*place)], ..IndexPlace::default() };
-            (IndexUuid((*name).into()), Arc::new(place))
+    pub(in crate::groups) fn moment(id: u64, positions: &[(&str, i64)]) -> Moment {
+        let position = |(name, position): &(&str, i64)| {
+            let position = IndexPlace { name: (*name).into(), checkpoints: vec![SeqNo(*position)], ..IndexPlace::default() };
+            (IndexUuid((*name).into()), Arc::new(position))
         };
-        Moment { id, indices: places.iter().map(place).collect(), ..Moment::default() }
+        Moment { id, indices: positions.iter().map(position).collect(), ..Moment::default() }
     }
 
     fn reach(moments: &[Moment], confirmed: &[(&str, i64)], exempt: &str) -> (Option<u64>, String) {

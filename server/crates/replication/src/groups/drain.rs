@@ -69,19 +69,19 @@ async fn observe_members(services: &CcrServices, context: &Context, state: &Clus
 fn has_metadata(services: &CcrServices, state: &ClusterState, group: &Group, moment: &LeaderMoment) -> bool {
     let covers = |here: LeaderVersions, wanted: LeaderVersions| here.settings >= wanted.settings && here.aliases >= wanted.aliases;
     let (members, attempts) = (state.followers_of(group), services.rules.of(&group.rule.key()).attempts);
-    let has = |(leader, place): (&IndexUuid, &IndexPlace)| {
+    let has = |(leader, position): (&IndexUuid, &IndexPlace)| {
         let Some((name, entry)) = members.iter().find(|(_, entry)| entry.leader_uuid == *leader) else {
-            let has_failed = attempts.get(&place.name).is_some_and(|attempt| attempt.failure.is_some());
-            let is_taken = group.rule.follower_of(&place.name).is_some_and(|name| state.indices.contains_key(&name));
-            return group.takes_metadata() || has_failed || is_taken || place.checkpoints.is_empty() || state.lifecycle.was_deleted(leader);
+            let has_failed = attempts.get(&position.name).is_some_and(|attempt| attempt.failure.is_some());
+            let is_taken = group.rule.follower_of(&position.name).is_some_and(|name| state.indices.contains_key(&name));
+            return group.takes_metadata() || has_failed || is_taken || position.checkpoints.is_empty() || state.lifecycle.was_deleted(leader);
         };
         // Below feature level 6 the write aliases come from the newest recorded moment, as does the metadata of a delayed group.
         let noted = group.moments.newest().and_then(|newest| newest.indices.get(leader));
-        let is_noted = group.takes_metadata() || noted.is_some_and(|noted| covers(noted.versions, place.versions));
+        let is_noted = group.takes_metadata() || noted.is_some_and(|noted| covers(noted.versions, position.versions));
         let is_whole = state.indices.get(*name).is_some_and(|index| index.all_shards_have_started())
             && entry.deltas.values().all(|delta| delta.wanted().is_none());
         entry.state != ReplicationState::Running
-            || (is_whole && is_noted && (group.may_hold_back() || covers(entry.taken_over, place.versions)))
+            || (is_whole && is_noted && (group.may_hold_back() || covers(entry.taken_over, position.versions)))
     };
     moment.indices.iter().all(has)
 }
@@ -93,5 +93,5 @@ fn unfollowed(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> Vec
         return group.unfollowed.keys().filter(|name| !members.iter().any(|(member, _)| member == name)).cloned().collect();
     }
     let is_followed = |leader: &IndexUuid| group.promoted.contains(leader) || members.iter().any(|(_, entry)| entry.leader_uuid == *leader);
-    moment.indices.iter().filter(|(leader, _)| !is_followed(leader)).map(|(_, place)| place.name.clone()).collect()
+    moment.indices.iter().filter(|(leader, _)| !is_followed(leader)).map(|(_, position)| position.name.clone()).collect()
 }

@@ -88,7 +88,7 @@ fn request(state: &ClusterState, group: &Group, purpose: Purpose) -> Result<wire
 fn known(state: &ClusterState, group: &Group) -> Vec<wire::KnownIndex> {
     let followed = state.followers_of(group).into_iter().map(|(_, entry)| (&entry.leader_uuid, (LeaderVersions::default(), 0)));
     let noted = group.moments.newest().into_iter().flat_map(|moment| &moment.indices);
-    let all: BTreeMap<_, _> = followed.chain(noted.map(|(uuid, place)| (uuid, (place.versions, place.mapping_version)))).collect();
+    let all: BTreeMap<_, _> = followed.chain(noted.map(|(uuid, position)| (uuid, (position.versions, position.mapping_version)))).collect();
     let known = all.into_iter().map(|(uuid, (versions, mapping_version))| wire::KnownIndex {
         uuid: uuid.to_string(),
         settings_version: versions.settings,
@@ -109,14 +109,14 @@ fn read(response: wire::TakeMomentResponse) -> Result<LeaderMoment> {
         if !index.metadata.is_empty() {
             moment.metadata.push(Arc::new(crate::leader::read_metadata(&index.metadata)?));
         }
-        let place = IndexPlace {
+        let position = IndexPlace {
             name: index.name,
             checkpoints: index.checkpoints.into_iter().map(SeqNo).collect(),
             versions: LeaderVersions { settings: index.settings_version, aliases: index.aliases_version },
             mapping_version: index.mapping_version,
             write_aliases: index.write_aliases,
         };
-        moment.indices.insert(IndexUuid(index.uuid), place);
+        moment.indices.insert(IndexUuid(index.uuid), position);
     }
     Ok(moment)
 }

@@ -194,7 +194,7 @@ fn difference(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> Opt
     let new = NewMoment {
         at_millis: moment.at_millis,
         elapsed_millis: 0,
-        changed: moment.indices.iter().filter(|(uuid, _)| is_changed(uuid)).map(|(uuid, place)| (uuid.clone(), place.clone())).collect(),
+        changed: moment.indices.iter().filter(|(uuid, _)| is_changed(uuid)).map(|(uuid, position)| (uuid.clone(), position.clone())).collect(),
         gone: before.into_iter().flat_map(BTreeMap::keys).filter(|uuid| !moment.indices.contains_key(*uuid)).cloned().collect(),
         metadata: moment.metadata.clone(),
         gap_from_millis: None,
@@ -257,8 +257,8 @@ mod tests {
     use super::super::common::tests::moment;
     use super::*;
 
-    fn answered(places: &[(&str, i64)]) -> LeaderMoment {
-        let indices = moment(0, places).indices.into_iter().map(|(uuid, place)| (uuid, Arc::unwrap_or_clone(place))).collect();
+    fn answered(positions: &[(&str, i64)]) -> LeaderMoment {
+        let indices = moment(0, positions).indices.into_iter().map(|(uuid, position)| (uuid, Arc::unwrap_or_clone(position))).collect();
         LeaderMoment { indices, ..LeaderMoment::default() }
     }
 

@@ -158,7 +158,7 @@ impl<'a> Asked<'a> {
             self.require_lead(services, &taken.state, &indices)?;
             response.at_millis = taken.at_millis;
             for index in self.indices(&taken.state)? {
-                response.indices.push(self.entry(index, &taken.places(index)?, None)?);
+                response.indices.push(self.entry(index, &taken.seq_nos(index)?, None)?);
             }
             taken.state
         };
@@ -188,7 +188,7 @@ impl<'a> Asked<'a> {
         response.at_millis = moment.at_millis;
         for index in self.indices(state)? {
             match state.replications.get(&index.name).and_then(|entry| moment.indices.get(&entry.leader_uuid)) {
-                Some(place) => response.indices.push(self.entry(index, &place.checkpoints, Some(place.write_aliases.as_slice()))?),
+                Some(position) => response.indices.push(self.entry(index, &position.checkpoints, Some(position.write_aliases.as_slice()))?),
                 // The index was deleted upstream but is kept here, so it is reported like a closed index.
                 None if self.known.get(index.uuid.as_str()).is_some_and(|(versions, _)| versions.settings > 0) => {
                     response.indices.push(self.entry(index, &[], None)?);
@@ -199,13 +199,13 @@ impl<'a> Asked<'a> {
         Ok(())
     }
 
-    fn entry(&self, index: &IndexMetadata, places: &[SeqNo], write_aliases: Option<&[String]>) -> Result<wire::MomentIndex> {
+    fn entry(&self, index: &IndexMetadata, seq_nos: &[SeqNo], write_aliases: Option<&[String]>) -> Result<wire::MomentIndex> {
         let is_known = self.known.get(index.uuid.as_str()) == Some(&(metadata::versions(index), index.mapping.version));
         let own = || index.aliases.iter().filter(|(_, alias)| alias.is_write_index == Some(true)).map(|(name, _)| name.clone()).collect();
         Ok(wire::MomentIndex {
             uuid: index.uuid.to_string(),
             name: index.name.clone(),
-            checkpoints: places.iter().map(|place| place.0).collect(),
+            checkpoints: seq_nos.iter().map(|seq_no| seq_no.0).collect(),
             settings_version: index.settings_version,
             aliases_version: index.aliases_version,
             mapping_version: index.mapping.version,

@@ -134,8 +134,8 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Re
 
 /// Returns the indices that were recreated on the leader, and whose names are still used by the followers of the deleted ones. Pure.
 fn blocked_successors(state: &ClusterState, group: &Group) -> Vec<(String, Error)> {
-    let blocked = |place: &Arc<IndexPlace>| {
-        let name = group.rule.follower_of(&place.name)?;
+    let blocked = |position: &Arc<IndexPlace>| {
+        let name = group.rule.follower_of(&position.name)?;
         state.replications.get(&name).filter(|entry| group.deleted.contains(&entry.leader_uuid))?;
         let reason = format!(
             "index [{name}] follows an index that was deleted and made anew; _resume it with [force_resume] to take over the new one"

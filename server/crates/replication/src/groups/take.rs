@@ -132,14 +132,14 @@ impl Taken {
     ///
     /// # Errors
     /// A shard has a primary that was not held, which may have acknowledged writes meanwhile.
-    pub(super) fn places(&self, index: &IndexMetadata) -> Result<Vec<SeqNo>> {
+    pub(super) fn seq_nos(&self, index: &IndexMetadata) -> Result<Vec<SeqNo>> {
         let shards = (0u32..).zip(&index.shards).filter(|_| index.state == IndexState::Open);
-        let place = shards.map(|(number, shard)| match self.held.get(&(index.uuid.clone(), number)) {
+        let of_shards = shards.map(|(number, shard)| match self.held.get(&(index.uuid.clone(), number)) {
             Some((checkpoint, primary_term)) if *primary_term == shard.primary_term => Ok(*checkpoint),
             None if shard.in_sync.is_empty() => Ok(SeqNo::NONE),
             _ => Err(Error::ShardNotReady { reason: format!("[{}][{number}] got a new primary while a moment was taken", index.name) }),
         });
-        place.collect()
+        of_shards.collect()
     }
 }
 
@@ -151,15 +151,15 @@ pub(super) fn places_here(services: &CcrServices, shards: &[ShardKey], id: Optio
     }
     let hold = |shard: &ShardKey| services.indices.active_primary(shard)?.0.hold_checkpoint();
     let holds: Vec<CheckpointHold> = shards.iter().map(hold).collect::<Result<_>>()?;
-    let places = holds.iter().map(|hold| (hold.checkpoint, hold.primary_term)).collect();
-    let Some(id) = id else { return Ok(places) };
+    let seq_nos = holds.iter().map(|hold| (hold.checkpoint, hold.primary_term)).collect();
+    let Some(id) = id else { return Ok(seq_nos) };
     services.groups.holds.0.lock().insert(id, holds);
     let memory = Arc::clone(&services.groups);
     services.tasks.spawn("moment-hold", async move {
         clock::sleep(HOLD_MAX).await;
         memory.holds.release(id);
     });
-    Ok(places)
+    Ok(seq_nos)
 }
 
 #[cfg(test)]
@@ -172,12 +172,12 @@ mod tests {
         let mut index = index("a", 2);
         let held = Held::from([((index.uuid.clone(), 0), (SeqNo(7), PrimaryTerm(1)))]);
         let taken = Taken { state: Arc::default(), at_millis: 0, held };
-        assert!(taken.places(&index).is_err(), "shard 1 has started meanwhile");
+        assert!(taken.seq_nos(&index).is_err(), "shard 1 has started meanwhile");
         index.shards[1].in_sync.clear();
-        assert_eq!(taken.places(&index), Ok(vec![SeqNo(7), SeqNo::NONE]));
+        assert_eq!(taken.seq_nos(&index), Ok(vec![SeqNo(7), SeqNo::NONE]));
         index.shards[0].primary_term = PrimaryTerm(2);
-        assert!(taken.places(&index).is_err(), "shard 0 has failed over");
+        assert!(taken.seq_nos(&index).is_err(), "shard 0 has failed over");
         index.state = IndexState::Close;
-        assert_eq!(taken.places(&index), Ok(Vec::new()));
+        assert_eq!(taken.seq_nos(&index), Ok(Vec::new()));
     }
 }

@@ -160,7 +160,7 @@ pub(crate) fn unfollowed(state: &ClusterState, group: &Group) -> BTreeMap<String
     }
     let followed: BTreeSet<_> = state.followers_of(group).into_iter().map(|(_, entry)| &entry.leader_uuid).collect();
     let known = group.moments.newest().into_iter().flat_map(|moment| &moment.indices).filter(|(uuid, _)| !followed.contains(uuid));
-    known.filter_map(|(_, place)| Some((group.rule.follower_of(&place.name)?, "has no follower yet".to_owned()))).collect()
+    known.filter_map(|(_, position)| Some((group.rule.follower_of(&position.name)?, "has no follower yet".to_owned()))).collect()
 }
 
 /// Whether a group should follow an index of its leader.

@@ -24,7 +24,7 @@ pub struct SeqNoSet {
     blocks: BTreeMap<i64, Box<[u64]>>,
 }
 
-fn place(seq_no: SeqNo) -> Option<(i64, usize, u32)> {
+fn bit_position(seq_no: SeqNo) -> Option<(i64, usize, u32)> {
     let within = u32::try_from(seq_no.0.rem_euclid(BLOCK_LENGTH)).ok()?;
     (seq_no.0 >= 0).then_some((seq_no.0 / BLOCK_LENGTH, (within / 64) as usize, within % 64))
 }
@@ -36,7 +36,7 @@ fn damaged(detail: &str) -> Error {
 impl SeqNoSet {
     /// Adds a sequence number. Negative numbers are ignored.
     pub fn insert(&mut self, seq_no: SeqNo) {
-        let Some((block, word, bit)) = place(seq_no) else { return };
+        let Some((block, word, bit)) = bit_position(seq_no) else { return };
         let words = self.blocks.entry(block).or_insert_with(|| vec![0; WORDS].into_boxed_slice());
         if let Some(word) = words.get_mut(word) {
             *word |= 1 << bit;
@@ -46,7 +46,7 @@ impl SeqNoSet {
     /// Whether the set contains a sequence number.
     pub fn contains(&self, seq_no: SeqNo) -> bool {
         let word = |(block, word, bit): (i64, usize, u32)| Some(self.blocks.get(&block)?.get(word)? & (1 << bit) != 0);
-        place(seq_no).and_then(word).unwrap_or(false)
+        bit_position(seq_no).and_then(word).unwrap_or(false)
     }
 
     /// Returns the number of elements.

@@ -207,9 +207,9 @@ impl Work {
             return Err(inconsistent_response(format!("[{}] live documents of [{}]", live.len(), self.begin.live_shared)));
         }
         let gone = self.live.without(live);
-        let places = if self.engine.has_nested() { find_operations(&self.present, &gone)? } else { HashMap::new() };
+        let addresses = if self.engine.has_nested() { find_operations(&self.present, &gone)? } else { HashMap::new() };
         for seq_no in gone.iter() {
-            let document = places.get(&seq_no).map(|place| document_at(&self.present, seq_no, *place)).transpose()?;
+            let document = addresses.get(&seq_no).map(|address| document_at(&self.present, seq_no, *address)).transpose()?;
             self.engine.remove_operation(seq_no, document.as_ref().map(|document| document.id.as_str()))?;
             self.report.removed += 1;
         }

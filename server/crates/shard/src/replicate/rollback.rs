@@ -35,7 +35,7 @@ impl Inner {
 }
 
 impl IndexShard {
-    /// Saves the operations above `place` to `file`, then truncates them. Committed operations stay, even above `place`.
+    /// Saves the operations above `cut_at` to `file`, then truncates them. Committed operations stay, even above `cut_at`.
     ///
     /// The copy is inactive afterwards. Until it is opened for writes, it takes no operations from its leader and further calls do nothing.
     /// Its next activation must use a term under which no replica has been matched. Otherwise that replica would keep the truncated
@@ -44,7 +44,7 @@ impl IndexShard {
     /// # Errors
     /// If the file cannot be written, the translog is unchanged and the call can be repeated. A failed truncation fails the shard.
     #[tandem_common::boxed]
-    pub async fn cut_back(&self, place: SeqNo, file: PathBuf) -> Result<()> {
+    pub async fn cut_back(&self, cut_at: SeqNo, file: PathBuf) -> Result<()> {
         let inner = &self.inner;
         let _turn = inner.flush_turn.lock().await;
         inner.check()?;
@@ -52,10 +52,10 @@ impl IndexShard {
             return Ok(());
         }
         inner.step_down(Role::Inactive)?;
-        inner.set_ceiling(Some(place));
-        let last = place.max(inner.tracker.lock().global_checkpoint());
-        if last > place {
-            log::warn!(shard = %inner.shard, place = place.0, last = last.0, "operations above the rollback point are already applied");
+        inner.set_ceiling(Some(cut_at));
+        let last = cut_at.max(inner.tracker.lock().global_checkpoint());
+        if last > cut_at {
+            log::warn!(shard = %inner.shard, place = cut_at.0, last = last.0, "operations above the rollback point are already applied");
         }
         planted!(CutBeforeSaved, inner.cut_log(last).await?);
         let owned = inner.clone();
@@ -65,18 +65,18 @@ impl IndexShard {
         Ok(())
     }
 
-    /// Moves a follower into the history of `leader`, which has forked from its own after `place`. Saves the operations above `place` to
-    /// `file`, truncates them, and durably adopts the leader's history and forks. The translog is then a prefix of the leader's, and may end
-    /// before `place`.
+    /// Moves a follower into the history of `leader`, which has forked from its own after `cut_at`. Saves the operations above `cut_at` to
+    /// `file`, truncates them, and durably adopts the leader's history and forks. The translog is then a prefix of the leader's, and may
+    /// end before `cut_at`.
     ///
     /// The copy is inactive afterwards. Its next activation must use a term under which no replica has been matched: the match is what
     /// truncates the replicas and tells them of the fork.
     ///
     /// # Errors
-    /// [`Error::HistoryMismatch`] if operations above `place` are committed. Then, and if the file cannot be written, the translog is
+    /// [`Error::HistoryMismatch`] if operations above `cut_at` are committed. Then, and if the file cannot be written, the translog is
     /// unchanged. A failed truncation fails the shard.
     #[tandem_common::boxed]
-    pub async fn follow_fork(&self, leader: &Lineage, place: SeqNo, file: PathBuf) -> Result<()> {
+    pub async fn follow_fork(&self, leader: &Lineage, cut_at: SeqNo, file: PathBuf) -> Result<()> {
         let inner = &self.inner;
         let _turn = inner.flush_turn.lock().await;
         inner.check()?;
@@ -84,16 +84,16 @@ impl IndexShard {
         let committed = {
             let mut tracker = inner.tracker.lock();
             // A ceiling that rises from now on releases nothing above the fork.
-            tracker.unconfirm_above(place);
+            tracker.unconfirm_above(cut_at);
             tracker.global_checkpoint()
         };
-        if committed > place {
+        if committed > cut_at {
             let detail = format!("the leader has forked there, and the operations up to [{committed}] are applied");
-            return Err(Error::HistoryMismatch { seq_no: place.0, detail });
+            return Err(Error::HistoryMismatch { seq_no: cut_at.0, detail });
         }
         let owned = inner.clone();
-        blocking::run(move || owned.save_above(place, file)).await?;
-        inner.cut_log(place).await?;
+        blocking::run(move || owned.save_above(cut_at, file)).await?;
+        inner.cut_log(cut_at).await?;
         inner.log.follow(leader);
         inner.store_identity().await
     }

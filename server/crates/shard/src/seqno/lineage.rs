@@ -71,13 +71,13 @@ impl Lineage {
         // History and op term change only at these sequence numbers.
         let terms = [self, other].into_iter().flat_map(|lineage| lineage.terms.iter().map(|start| start.first_seq_no));
         let forks = [self, other].into_iter().flat_map(|lineage| lineage.forks.iter().map(|fork| fork.fork.next()));
-        let mut places: Vec<SeqNo> = terms.chain(forks).filter(|place| *place >= SeqNo(0)).collect();
-        places.sort_unstable();
+        let mut boundaries: Vec<SeqNo> = terms.chain(forks).filter(|seq_no| *seq_no >= SeqNo(0)).collect();
+        boundaries.sort_unstable();
         let last = end.min(other_end);
         let differs =
-            |place: &&SeqNo| self.history_at(**place) != other.history_at(**place) || self.op_term_at(**place) != other.op_term_at(**place);
-        let parting = places.iter().filter(|place| **place <= last).find(differs);
-        Some(parting.map_or(last, |place| SeqNo(place.0 - 1)))
+            |seq_no: &&SeqNo| self.history_at(**seq_no) != other.history_at(**seq_no) || self.op_term_at(**seq_no) != other.op_term_at(**seq_no);
+        let parting = boundaries.iter().filter(|seq_no| **seq_no <= last).find(differs);
+        Some(parting.map_or(last, |seq_no| SeqNo(seq_no.0 - 1)))
     }
 
     /// Returns the last sequence number at which both lineages are in the same history, however long their translogs are. Returns `None`

@@ -89,14 +89,14 @@ impl ReplicationTracker {
     /// Caps the global checkpoint at the value that it would have now without other holds, and returns that value. Overlapping holds
     /// therefore do not add up to a longer one.
     pub fn hold(&mut self) -> SeqNo {
-        let place = self.ceiling.map_or(self.confirmed, |ceiling| ceiling.min(self.confirmed)).max(self.global_checkpoint);
-        self.holds.push(place);
-        place
+        let held_at = self.ceiling.map_or(self.confirmed, |ceiling| ceiling.min(self.confirmed)).max(self.global_checkpoint);
+        self.holds.push(held_at);
+        held_at
     }
 
-    /// Releases one hold at `place`.
-    pub fn release(&mut self, place: SeqNo) {
-        if let Some(position) = self.holds.iter().position(|held| *held == place) {
+    /// Releases one hold at `held_at`.
+    pub fn release(&mut self, held_at: SeqNo) {
+        if let Some(position) = self.holds.iter().position(|held| *held == held_at) {
             self.holds.swap_remove(position);
         }
         self.recompute();

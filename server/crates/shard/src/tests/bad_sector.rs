@@ -6,16 +6,16 @@ use tandem_common::env::fs;
 
 #[tokio::test]
 async fn verifying_a_file_with_a_bad_sector_returns_an_error() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     shard.one(index("a", "text")).await.unwrap();
     shard.flush().await.unwrap();
-    let folder = place.path().join("shard/index");
+    let folder = store.path().join("shard/index");
     let name = fs::list(&folder).unwrap().into_iter().find(|name| name.ends_with(".store")).unwrap();
-    let disk = TestDisk::install(place.path()).unwrap();
+    let disk = TestDisk::install(store.path()).unwrap();
     disk.set_bad_sector(&folder.join(&name), 3);
     let names_the_file = |error: Option<Error>| matches!(error, Some(Error::Io { reason }) if reason.contains(&name));
     assert!(names_the_file(shard.acquire_commit().await.err()), "as the source of a recovery");
     drop(shard);
-    assert!(names_the_file(place.try_reopen().await.err()), "when the store is opened");
+    assert!(names_the_file(store.try_reopen().await.err()), "when the store is opened");
 }

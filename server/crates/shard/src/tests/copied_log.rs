@@ -9,8 +9,8 @@ use tandem_common::env::disk::{TestDisk, Variant};
 const SEEDS: [u64; 6] = [11, 47, 101, 1009, 5003, 70001];
 
 /// Creates a primary with a retention lease from the second operation on, several flushes, and one operation above the returned commit.
-async fn with_history(place: &TestStore) -> (Arc<IndexShard>, CommitLease) {
-    let shard = place.primary().await;
+async fn with_history(store: &TestStore) -> (Arc<IndexShard>, CommitLease) {
+    let shard = store.primary().await;
     shard.add_lease("follower", SeqNo(1), "ccr").await.unwrap();
     for round in 0..3 {
         shard.all((0..5).map(|id| index(&id.to_string(), &round.to_string())).collect()).await;

@@ -33,8 +33,8 @@ pub(super) async fn durable(shard: &IndexShard, end: i64) {
     }
 }
 
-async fn replica(place: &TestStore, primary_term: u64) -> Arc<IndexShard> {
-    let shard = IndexShard::create(place.open_shard(), HistoryId("history".into())).await.unwrap();
+async fn replica(store: &TestStore, primary_term: u64) -> Arc<IndexShard> {
+    let shard = IndexShard::create(store.open_shard(), HistoryId("history".into())).await.unwrap();
     shard.activate_replica(PrimaryTerm(primary_term)).await.unwrap();
     shard
 }
@@ -66,8 +66,8 @@ pub(super) async fn pump(primary: &IndexShard, copy: &str, shard: &IndexShard) -
     }
 }
 
-async fn primary_with(place: &TestStore, others: &[&str]) -> Arc<IndexShard> {
-    let shard = IndexShard::create(place.open_shard(), HistoryId("history".into())).await.unwrap();
+async fn primary_with(store: &TestStore, others: &[&str]) -> Arc<IndexShard> {
+    let shard = IndexShard::create(store.open_shard(), HistoryId("history".into())).await.unwrap();
     shard.activate_primary(PrimaryTerm(1), &names(others)).await.unwrap();
     shard
 }
@@ -354,8 +354,8 @@ async fn news(shard: &IndexShard, end: i64, global: i64) -> (i64, i64) {
 
 #[tokio::test]
 async fn replication_wakes_on_a_new_operation_without_waiting_for_its_sync() {
-    let place = TestStore::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
-    let shard = primary_with(&place, &["b"]).await;
+    let store = TestStore::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
+    let shard = primary_with(&store, &["b"]).await;
     assert_eq!(
         shard.wait_for_operations_or_checkpoint(SeqNo::NONE, SeqNo::NONE, PATIENCE).await,
         (SeqNo::NONE, SeqNo::NONE),
@@ -458,7 +458,7 @@ async fn copies_learn_of_a_fork_when_they_are_matched() {
 
 #[tokio::test]
 async fn a_replica_retains_history_for_the_leases_of_the_primary() {
-    let keep = |place: TestStore| place.with("index.gc_deletes", "0s").with("index.soft_deletes.retention_lease.period", "0s");
+    let keep = |store: TestStore| store.with("index.gc_deletes", "0s").with("index.soft_deletes.retention_lease.period", "0s");
     let (here, there) = (TestStore::new().with("index.gc_deletes", "0s"), keep(TestStore::new()));
     let primary = here.primary().await;
     let b = replica(&there, 1).await;
@@ -495,8 +495,8 @@ async fn a_replica_retains_history_for_the_leases_of_the_primary() {
 
 #[tokio::test]
 async fn the_primary_retains_the_operations_that_a_joining_copy_needs() {
-    let place = TestStore::new().with("index.gc_deletes", "0s");
-    let primary = place.primary().await;
+    let store = TestStore::new().with("index.gc_deletes", "0s");
+    let primary = store.primary().await;
     for id in 0..6 {
         primary.one(index(&id.to_string(), "a")).await.unwrap();
         primary.flush().await.unwrap();
@@ -518,15 +518,15 @@ async fn the_primary_retains_the_operations_that_a_joining_copy_needs() {
 
 #[tokio::test]
 async fn a_new_primary_refreshes_inherited_operations_once_committed_whatever_the_refresh_interval() {
-    let place = TestStore::new().with("index.refresh_interval", "-1");
-    let shard = primary_with(&place, &["b"]).await;
+    let store = TestStore::new().with("index.refresh_interval", "-1");
+    let shard = primary_with(&store, &["b"]).await;
     let write = writing(&shard, vec![index("1", "a")]);
     assert_eq!(shard.wait_for_operations_or_checkpoint(SeqNo::NONE, SeqNo::NONE, PATIENCE).await.0, SeqNo(0));
     shard.close().await.unwrap();
     assert!(write.await.unwrap().is_err());
     drop(shard);
 
-    let shard = place.try_reopen().await.unwrap();
+    let shard = store.try_reopen().await.unwrap();
     shard.activate_primary(PrimaryTerm(2), &names(&["b"])).await.unwrap();
     assert_eq!(shard.stats().refreshed_checkpoint, -1, "another copy may not have it");
     shard.update_copy_checkpoint(&name("b"), SeqNo(0));

@@ -5,14 +5,14 @@ use tandem_common::env::fs;
 
 #[tokio::test]
 async fn acknowledged_writes_and_their_versions_survive_a_crash() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     shard.one(index("1", "a")).await.unwrap();
     shard.one(index("1", "b")).await.unwrap();
     shard.one(index("2", "a")).await.unwrap();
     shard.one(delete("2")).await.unwrap();
     drop(shard);
-    let shard = place.reopen(2).await;
+    let shard = store.reopen(2).await;
     assert_eq!(shard.text("1").await, Some(source("b")));
     assert_eq!(shard.text("2").await, None);
     assert!(shard.searchable("1").await.is_some(), "what is committed is searchable after a restart");
@@ -23,8 +23,8 @@ async fn acknowledged_writes_and_their_versions_survive_a_crash() {
 
 #[tokio::test]
 async fn a_crash_after_a_flush_replays_only_what_came_later() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     for id in 0..50 {
         shard.one(index(&format!("{id}"), "a")).await.unwrap();
     }
@@ -34,7 +34,7 @@ async fn a_crash_after_a_flush_replays_only_what_came_later() {
     shard.refresh().await.unwrap();
     shard.one(index("5", "c")).await.unwrap();
     drop(shard);
-    let shard = place.reopen(2).await;
+    let shard = store.reopen(2).await;
     assert_eq!(shard.stats().docs, 49);
     assert_eq!(shard.text("3").await, Some(source("b")));
     assert_eq!(shard.text("4").await, None);
@@ -44,13 +44,13 @@ async fn a_crash_after_a_flush_replays_only_what_came_later() {
 
 #[tokio::test]
 async fn closing_and_opening_keeps_everything_and_can_be_done_twice() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     shard.one(index("1", "a")).await.unwrap();
     shard.close().await.unwrap();
     shard.close().await.unwrap();
     assert!(matches!(shard.refresh().await, Err(Error::ShardNotReady { .. })));
-    let again = place.try_reopen().await.unwrap();
+    let again = store.try_reopen().await.unwrap();
     assert_eq!(again.stats().docs, 1, "the durable commit needs no replay and no activation");
     assert_eq!(again.stats().global_checkpoint, 0);
     again.close().await.unwrap();
@@ -58,56 +58,56 @@ async fn closing_and_opening_keeps_everything_and_can_be_done_twice() {
 
 #[tokio::test]
 async fn a_store_cannot_be_opened_twice_at_once() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
-    assert!(matches!(IndexShard::open(place.open_shard()).await, Err(Error::ShardNotReady { .. })));
+    let store = TestStore::new();
+    let shard = store.primary().await;
+    assert!(matches!(IndexShard::open(store.open_shard()).await, Err(Error::ShardNotReady { .. })));
     drop(shard);
-    let created = IndexShard::create(place.open_shard(), HistoryId("h".into()));
+    let created = IndexShard::create(store.open_shard(), HistoryId("h".into()));
     assert!(matches!(created.await, Err(Error::IllegalState { .. } | Error::ShardNotReady { .. })));
 }
 
 #[tokio::test]
 async fn a_torn_tail_is_truncated_and_writing_continues() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     for id in ["1", "2", "3"] {
         shard.one(index(id, "a")).await.unwrap();
     }
     drop(shard);
     // Waits until the crashed shard is gone.
-    drop(place.try_reopen().await.unwrap());
-    let path = place.log_file(1);
+    drop(store.try_reopen().await.unwrap());
+    let path = store.log_file(1);
     for garbage in [b"x".to_vec(), vec![0; 5000], vec![200; 64]] {
         let mut bytes = fs::read(&path).unwrap();
         bytes.extend_from_slice(&garbage);
         fs::write_durably(&path, &bytes).unwrap();
-        let shard = place.try_reopen().await.unwrap();
+        let shard = store.try_reopen().await.unwrap();
         assert_eq!(shard.stats().max_seq_no, 2);
         drop(shard);
     }
-    let shard = place.reopen(2).await;
+    let shard = store.reopen(2).await;
     shard.one(index("4", "b")).await.unwrap();
     drop(shard);
-    let shard = place.reopen(3).await;
+    let shard = store.reopen(3).await;
     assert_eq!(shard.stats().docs, 4);
 }
 
 #[tokio::test]
 async fn every_flipped_bit_in_synced_data_is_found_with_file_and_offset() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     for id in ["1", "2", "3"] {
         shard.one(index(id, "a")).await.unwrap();
     }
     shard.close().await.unwrap();
     drop(shard);
-    let path = place.log_file(1);
+    let path = store.log_file(1);
     let good = fs::read(&path).unwrap();
     for at in (0..good.len()).step_by(11) {
         let mut bad = good.clone();
         bad[at] ^= 0x10;
         fs::write_durably(&path, &bad).unwrap();
-        let error = place.try_reopen().await.err();
+        let error = store.try_reopen().await.err();
         let reason = match &error {
             Some(Error::Corrupt { reason }) => reason.clone(),
             other => panic!("byte {at} of {}: {other:?}", good.len()),
@@ -115,35 +115,35 @@ async fn every_flipped_bit_in_synced_data_is_found_with_file_and_offset() {
         assert!(reason.contains("translog-1.tlog") && reason.contains("offset ["), "{reason}");
     }
     fs::write_durably(&path, &good).unwrap();
-    assert_eq!(place.reopen(2).await.stats().docs, 3);
+    assert_eq!(store.reopen(2).await.stats().docs, 3);
 }
 
 #[tokio::test]
 async fn a_log_that_lost_synced_bytes_is_refused() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     for id in ["1", "2", "3"] {
         shard.one(index(id, "a")).await.unwrap();
     }
     shard.close().await.unwrap();
     drop(shard);
-    let path = place.log_file(1);
+    let path = store.log_file(1);
     let good = fs::read(&path).unwrap();
     fs::write_durably(&path, &good[..good.len() - 200]).unwrap();
-    assert!(matches!(place.try_reopen().await, Err(Error::Corrupt { .. })));
+    assert!(matches!(store.try_reopen().await, Err(Error::Corrupt { .. })));
 }
 
 #[tokio::test]
 async fn damage_in_the_index_commit_is_found() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     shard.one(index("1", "a")).await.unwrap();
     shard.close().await.unwrap();
     drop(shard);
-    let path = place.path().join("shard/index/meta.json");
+    let path = store.path().join("shard/index/meta.json");
     let mut bytes = fs::read(&path).unwrap();
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
     fs::write_durably(&path, &bytes).unwrap();
-    assert!(matches!(place.try_reopen().await, Err(Error::Corrupt { reason }) if reason.contains("meta.json")));
+    assert!(matches!(store.try_reopen().await, Err(Error::Corrupt { reason }) if reason.contains("meta.json")));
 }

@@ -64,8 +64,8 @@ async fn a_follower_from_files_and_operations_equals_its_leader() {
 
 #[tokio::test]
 async fn leased_files_stay_until_the_lease_is_dropped() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     for id in 0..3 {
         shard.one(index(&format!("{id}"), "a")).await.unwrap();
         shard.refresh().await.unwrap();
@@ -75,7 +75,7 @@ async fn leased_files_stay_until_the_lease_is_dropped() {
     shard.one(index("0", "b")).await.unwrap();
     shard.force_merge(1).await.unwrap();
     shard.flush().await.unwrap();
-    let folder = place.path().join("shard/index");
+    let folder = store.path().join("shard/index");
     assert!(names.iter().all(|name| folder.join(name).exists()));
     assert!(matches!(lease.read("nothing", 0, 1), Err(Error::ResourceNotFound { .. })));
     let meta = lease.files.iter().find(|file| file.name == "meta.json").unwrap();
@@ -117,8 +117,8 @@ fn logged(seq_no: i64, op_term: u64, id: &str) -> LoggedOperation {
 
 #[tokio::test]
 async fn a_follower_refuses_gaps_and_other_histories_and_local_writes() {
-    let place = TestStore::new();
-    let follower = IndexShard::create(place.open_shard(), HistoryId("leader".into())).await.unwrap();
+    let store = TestStore::new();
+    let follower = IndexShard::create(store.open_shard(), HistoryId("leader".into())).await.unwrap();
     follower.activate_follower(PrimaryTerm(1), &alone()).await.unwrap();
     let first = vec![logged(0, 5, "a"), logged(1, 5, "b")];
     assert_eq!(follower.append_replicated(first.clone(), soon()).await.unwrap(), SeqNo(1));
@@ -138,8 +138,8 @@ async fn a_follower_refuses_gaps_and_other_histories_and_local_writes() {
 
 #[tokio::test]
 async fn a_follower_opened_for_writes_has_a_history_of_its_own() {
-    let place = TestStore::new();
-    let follower = IndexShard::create(place.open_shard(), HistoryId("leader".into())).await.unwrap();
+    let store = TestStore::new();
+    let follower = IndexShard::create(store.open_shard(), HistoryId("leader".into())).await.unwrap();
     follower.activate_follower(PrimaryTerm(1), &alone()).await.unwrap();
     follower.append_replicated(vec![logged(0, 5, "a"), logged(1, 5, "b")], soon()).await.unwrap();
     let low = follower.open_for_writes(HistoryId("own".into()), PrimaryTerm(5), &alone()).await;
@@ -150,7 +150,7 @@ async fn a_follower_opened_for_writes_has_a_history_of_its_own() {
     let written = follower.one(index("a", "own")).await.unwrap();
     assert_eq!((written.seq_no, written.op_term, written.version), (SeqNo(2), PrimaryTerm(1000), 2));
     drop(follower);
-    let shard = place.reopen(1000).await;
+    let shard = store.reopen(1000).await;
     let history = shard.history();
     assert_eq!(history.history, HistoryId("own".into()));
     assert_eq!(history.lineage.forks, [Fork { parent: HistoryId("leader".into()), fork: SeqNo(1) }]);
@@ -160,22 +160,22 @@ async fn a_follower_opened_for_writes_has_a_history_of_its_own() {
 
 #[tokio::test]
 async fn a_copy_that_was_not_activated_shows_nothing_above_its_global_checkpoint() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     shard.one(index("1", "a")).await.unwrap();
     shard.flush().await.unwrap();
     shard.one(index("2", "a")).await.unwrap();
     drop(shard);
     // Keep the operation in the newest translog file, but remove the marks that record it as committed.
-    drop(place.try_reopen().await.unwrap());
-    let path = place.log_file(2);
+    drop(store.try_reopen().await.unwrap());
+    let path = store.log_file(2);
     let reader = fs::read(&path).unwrap();
     // A mark may also precede the operation, if the translog was briefly idle.
     let last = source("a");
     let behind = reader.windows(last.len()).rposition(|window| window == &*last).unwrap();
     let mark = behind + reader[behind..].windows(8).position(|window| window == b"\xf5TNDMSYN").unwrap();
     fs::write_durably(&path, &reader[..mark - 9]).unwrap();
-    let shard = place.try_reopen().await.unwrap();
+    let shard = store.try_reopen().await.unwrap();
     assert_eq!((shard.stats().max_seq_no, shard.stats().global_checkpoint), (1, 0));
     shard.refresh().await.unwrap();
     assert_eq!(shard.searchable("2").await, None);

@@ -15,14 +15,14 @@ async fn seq_nos(shard: &IndexShard, from: i64, bytes_max: usize) -> Result<Vec<
 
 #[tokio::test]
 async fn operations_come_in_order_from_memory_and_from_files() {
-    let place = TestStore::new().with("index.translog.generation_threshold_size", "4kb");
-    let shard = place.primary().await;
+    let store = TestStore::new().with("index.translog.generation_threshold_size", "4kb");
+    let shard = store.primary().await;
     for round in 0..20 {
         write_many(&shard, round * 10, round * 10 + 10).await;
     }
     assert_eq!(seq_nos(&shard, 0, usize::MAX).await.unwrap(), (0..200).collect::<Vec<_>>());
     shard.inner.log.shrink_tail(0);
-    assert!(place.log_file(3).exists(), "the log has several files");
+    assert!(store.log_file(3).exists(), "the log has several files");
     for from in [0, 1, 57, 199] {
         assert_eq!(seq_nos(&shard, from, usize::MAX).await.unwrap(), (from..200).collect::<Vec<_>>());
     }
@@ -36,8 +36,8 @@ async fn operations_come_in_order_from_memory_and_from_files() {
 
 #[tokio::test]
 async fn a_flush_trims_unneeded_history_and_leases_retain_it_across_a_restart() {
-    let place = TestStore::new().with("index.gc_deletes", "0s");
-    let shard = place.primary().await;
+    let store = TestStore::new().with("index.gc_deletes", "0s");
+    let shard = store.primary().await;
     write_many(&shard, 0, 10).await;
     shard.flush().await.unwrap();
     assert_eq!(shard.history().lowest_retained, SeqNo(10));
@@ -54,7 +54,7 @@ async fn a_flush_trims_unneeded_history_and_leases_retain_it_across_a_restart() 
     shard.flush().await.unwrap();
     shard.close().await.unwrap();
     drop(shard);
-    let shard = place.reopen(2).await;
+    let shard = store.reopen(2).await;
     assert_eq!(shard.leases(), [lease]);
     shard.flush().await.unwrap();
     shard.trim_history().await.unwrap();
@@ -71,8 +71,8 @@ async fn a_flush_trims_unneeded_history_and_leases_retain_it_across_a_restart() 
 
 #[tokio::test]
 async fn a_lease_over_the_size_limit_is_revoked_with_a_reason() {
-    let place = TestStore::new().with("index.gc_deletes", "0s").with("index.soft_deletes.retention.max_bytes", "3kb");
-    let shard = place.primary().await;
+    let store = TestStore::new().with("index.gc_deletes", "0s").with("index.soft_deletes.retention.max_bytes", "3kb");
+    let shard = store.primary().await;
     shard.add_lease("dead", SeqNo(0), "ccr").await.unwrap();
     shard.add_lease("slow", SeqNo(10), "ccr").await.unwrap();
     write_many(&shard, 0, 10).await;
@@ -110,8 +110,8 @@ async fn cancelled_lease_changes_do_not_interfere_with_each_other() {
 
 #[tokio::test]
 async fn a_copy_that_grants_no_leases_never_removes_one() {
-    let place = TestStore::new().with("index.gc_deletes", "0s").with("index.soft_deletes.retention.max_bytes", "1b");
-    let shard = place.primary().await;
+    let store = TestStore::new().with("index.gc_deletes", "0s").with("index.soft_deletes.retention.max_bytes", "1b");
+    let shard = store.primary().await;
     write_many(&shard, 0, 10).await;
     shard.add_lease("follower", SeqNo(0), "ccr").await.unwrap();
     shard.truncate_above(SeqNo(9)).await.unwrap();
@@ -124,13 +124,13 @@ async fn a_copy_that_grants_no_leases_never_removes_one() {
 
 #[tokio::test]
 async fn the_tombstone_window_keeps_the_log_until_it_is_over() {
-    let place = TestStore::new().with("index.gc_deletes", "1h");
-    let shard = place.primary().await;
+    let store = TestStore::new().with("index.gc_deletes", "1h");
+    let shard = store.primary().await;
     write_many(&shard, 0, 10).await;
     let deleted = shard.one(delete("1")).await.unwrap();
     shard.flush().await.unwrap();
     drop(shard);
-    let shard = place.reopen(2).await;
+    let shard = store.reopen(2).await;
     assert_eq!(shard.history().lowest_retained, SeqNo(0));
     assert_eq!(shard.one(index("1", "b")).await.unwrap().version, deleted.version + 1);
     shard.flush().await.unwrap();
@@ -141,8 +141,8 @@ async fn the_tombstone_window_keeps_the_log_until_it_is_over() {
 
 #[tokio::test]
 async fn a_lease_that_is_not_renewed_expires() {
-    let place = TestStore::new().with("index.soft_deletes.retention_lease.period", "0s");
-    let shard = place.primary().await;
+    let store = TestStore::new().with("index.soft_deletes.retention_lease.period", "0s");
+    let shard = store.primary().await;
     shard.add_lease("a", SeqNo(0), "ccr").await.unwrap();
     while !shard.leases().is_empty() {
         tokio::task::yield_now().await;
@@ -152,8 +152,8 @@ async fn a_lease_that_is_not_renewed_expires() {
 
 #[tokio::test]
 async fn a_long_poll_ends_at_the_checkpoint_or_the_timeout() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     assert_eq!(shard.wait_global_checkpoint(SeqNo(0), Duration::from_millis(5)).await, SeqNo(-1));
     let waiting = shard.wait_global_checkpoint(SeqNo(0), Duration::from_secs(30));
     let (reached, written) = tokio::join!(waiting, shard.one(index("1", "a")));
@@ -162,15 +162,15 @@ async fn a_long_poll_ends_at_the_checkpoint_or_the_timeout() {
 
 #[tokio::test]
 async fn op_terms_are_known_for_trimmed_operations() {
-    let place = TestStore::new().with("index.gc_deletes", "0s");
-    let shard = place.primary().await;
+    let store = TestStore::new().with("index.gc_deletes", "0s");
+    let shard = store.primary().await;
     write_many(&shard, 0, 3).await;
     shard.close().await.unwrap();
     drop(shard);
-    let shard = place.reopen(5).await;
+    let shard = store.reopen(5).await;
     write_many(&shard, 3, 5).await;
     drop(shard);
-    let shard = place.reopen(6).await;
+    let shard = store.reopen(6).await;
     shard.flush().await.unwrap();
     let terms: Vec<_> = (-1..6).map(|n| shard.op_term_at(SeqNo(n)).map(|op_term| op_term.0)).collect();
     assert_eq!(terms, [None, Some(1), Some(1), Some(1), Some(5), Some(5), None]);

@@ -80,8 +80,8 @@ fn same(result: &WriteResult, expected: &Expected) {
 }
 
 async fn run(steps: Vec<Do>) {
-    let place = TestStore::new().with("index.translog.generation_threshold_size", "1kb");
-    let mut shard = place.primary().await;
+    let store = TestStore::new().with("index.translog.generation_threshold_size", "1kb");
+    let mut shard = store.primary().await;
     let mut model = Model { primary_term: 1, ..Model::default() };
     for step in steps {
         match step {
@@ -140,7 +140,7 @@ async fn run(steps: Vec<Do>) {
                 }
                 drop(shard);
                 model.primary_term += 1;
-                shard = place.reopen(model.primary_term).await;
+                shard = store.reopen(model.primary_term).await;
                 check(&shard, &model, false).await;
             }
         }

@@ -31,8 +31,8 @@ fn answers(results: Vec<Result<WriteResult>>) -> Vec<WriteResult> {
 #[tokio::test]
 async fn a_retry_gets_its_original_result_even_after_a_refresh_a_flush_and_a_crash() {
     use WriteOutcome::{Created, Deleted, NotFound, Updated};
-    let place = TestStore::new().with("index.gc_deletes", "0s");
-    let shard = place.primary().await;
+    let store = TestStore::new().with("index.gc_deletes", "0s");
+    let shard = store.primary().await;
     let first = answers(shard.all(lifecycle_operations()).await);
     assert_eq!(
         first.iter().map(|result| result.outcome).collect::<Vec<_>>(),
@@ -48,7 +48,7 @@ async fn a_retry_gets_its_original_result_even_after_a_refresh_a_flush_and_a_cra
     assert_eq!(shard.history().lowest_retained, SeqNo(0), "the log is kept as long as somebody may ask again");
     assert_eq!(answers(shard.all(lifecycle_operations()).await), first);
     drop(shard);
-    let shard = place.reopen(2).await;
+    let shard = store.reopen(2).await;
     assert_eq!(answers(shard.all(lifecycle_operations()).await), first);
     assert_eq!((shard.stats().max_seq_no, shard.stats().docs), (8, 5));
     let more = [lifecycle_operations(), vec![with_id(1005, delete("1"))]].concat();
@@ -58,8 +58,8 @@ async fn a_retry_gets_its_original_result_even_after_a_refresh_a_flush_and_a_cra
 
 #[tokio::test]
 async fn a_replay_of_an_operation_in_flight_waits_for_it() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     let (first, second) = tokio::join!(shard.one(with_id(7, delete("1"))), shard.one(with_id(7, delete("1"))));
     assert_eq!(first.unwrap(), second.unwrap());
     assert_eq!(shard.stats().max_seq_no, 0);
@@ -67,16 +67,16 @@ async fn a_replay_of_an_operation_in_flight_waits_for_it() {
 
 #[tokio::test]
 async fn the_same_id_for_another_document_is_another_operation() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     assert_eq!(shard.one(with_id(7, index("1", "a"))).await.unwrap().seq_no, SeqNo(0));
     assert_eq!(shard.one(with_id(7, index("2", "a"))).await.unwrap().seq_no, SeqNo(1));
 }
 
 #[tokio::test]
 async fn a_rejected_operation_is_checked_again_on_retry() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     shard.one(index("1", "a")).await.unwrap();
     let create = || with_id(7, operation("1", WriteKind::Create { source: source("b") }, Condition::None));
     assert!(shard.one(create()).await.is_err());
@@ -86,8 +86,8 @@ async fn a_rejected_operation_is_checked_again_on_retry() {
 
 #[tokio::test]
 async fn a_new_document_that_may_be_an_evicted_retry_is_looked_up() {
-    let place = TestStore::new().with("index.gc_deletes", "0s");
-    let shard = place.primary().await;
+    let store = TestStore::new().with("index.gc_deletes", "0s");
+    let shard = store.primary().await;
     shard.one(new(700, "1")).await.unwrap();
     let forget = |shard: &IndexShard| {
         let late = clock::now() + Duration::from_secs(3600);
@@ -105,7 +105,7 @@ async fn a_new_document_that_may_be_an_evicted_retry_is_looked_up() {
     forget(&shard);
     shard.flush().await.unwrap();
     drop(shard);
-    let shard = place.reopen(2).await;
+    let shard = store.reopen(2).await;
     assert_eq!(shard.history().lowest_retained, SeqNo(4), "nothing of it is left in the log");
     assert_eq!(shard.one(new(702, "702")).await.unwrap().outcome, WriteOutcome::Updated);
     assert_eq!(shard.one(new(703, "703")).await.unwrap().outcome, WriteOutcome::Created);

@@ -86,10 +86,10 @@ async fn writer(primary: Arc<IndexShard>, number: usize, answers: Answers) -> Re
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nothing_acknowledged_is_lost_while_the_primary_changes_under_load() {
-    let places: Vec<TestStore> = (0..COPIES).map(|_| TestStore::new().with("index.translog.generation_threshold_size", "8kb")).collect();
+    let stores: Vec<TestStore> = (0..COPIES).map(|_| TestStore::new().with("index.translog.generation_threshold_size", "8kb")).collect();
     let mut shards = Vec::new();
-    for place in &places {
-        shards.push(IndexShard::create(place.open_shard(), HistoryId("history".into())).await.unwrap());
+    for store in &stores {
+        shards.push(IndexShard::create(store.open_shard(), HistoryId("history".into())).await.unwrap());
     }
     let answers = Answers::default();
     let (mut streams, mut writers) = (Vec::new(), Vec::new());

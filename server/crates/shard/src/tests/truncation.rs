@@ -23,8 +23,8 @@ async fn pending(shard: &Arc<IndexShard>, operations: Vec<WriteOperation>) -> to
 
 #[tokio::test]
 async fn truncated_operations_leave_no_trace() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     for id in ["refreshed", "deleted", "kept"] {
         shard.one(index(id, "a")).await.unwrap();
     }
@@ -66,7 +66,7 @@ async fn truncated_operations_leave_no_trace() {
         assert_eq!((written.version, written.op_term), (version, PrimaryTerm(2)), "{id}");
     }
     drop(shard);
-    let shard = place.reopen(3).await;
+    let shard = store.reopen(3).await;
     assert_eq!((shard.stats().max_seq_no, shard.stats().docs), (9, 4));
     assert_eq!(shard.text("new").await, Some(source("d")));
     assert_eq!(shard.op_term_at(SeqNo(6)), Some(PrimaryTerm(2)));
@@ -74,8 +74,8 @@ async fn truncated_operations_leave_no_trace() {
 
 #[tokio::test]
 async fn a_copy_that_is_alone_can_count_its_whole_log_as_committed() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     shard.one(index("1", "a")).await.unwrap();
     hold_back(&shard);
     let unknown = shard.write(vec![shard.parse_any(index("2", "b"))], clock::now()).await;
@@ -89,15 +89,15 @@ async fn a_copy_that_is_alone_can_count_its_whole_log_as_committed() {
 
 #[tokio::test]
 async fn a_truncation_survives_a_crash() {
-    let place = TestStore::new().with("index.translog.generation_threshold_size", "1kb");
-    let shard = place.primary().await;
+    let store = TestStore::new().with("index.translog.generation_threshold_size", "1kb");
+    let shard = store.primary().await;
     shard.one(index("1", "a")).await.unwrap();
     hold_back(&shard);
     let waiting = pending(&shard, (0..40).map(|id| index(&format!("{id}"), "z")).collect()).await;
     shard.truncate_above(SeqNo(7)).await.unwrap();
     assert!(waiting.await.unwrap().is_err());
     drop(shard);
-    let shard = place.try_reopen().await.unwrap();
+    let shard = store.try_reopen().await.unwrap();
     assert_eq!((shard.stats().max_seq_no, shard.stats().global_checkpoint), (7, 0));
     shard.activate_primary(PrimaryTerm(2), &alone()).await.unwrap();
     assert_eq!(shard.stats().docs, 7);

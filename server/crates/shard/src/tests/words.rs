@@ -25,8 +25,8 @@ fn mapping() -> Arc<Mapping> {
     Arc::new(Mapping::parse(&body, &MappingRules::default()).unwrap())
 }
 
-async fn shard(place: &TestStore) -> Arc<IndexShard> {
-    let shard = place.primary().await;
+async fn shard(store: &TestStore) -> Arc<IndexShard> {
+    let shard = store.primary().await;
     // The fields are added after the index is created.
     shard.write_words("0", json!({})).await;
     shard.set_mapping(mapping());
@@ -39,8 +39,8 @@ async fn shard(place: &TestStore) -> Arc<IndexShard> {
 
 #[tokio::test]
 async fn text_values_are_separated_by_the_position_increment_gap() {
-    let place = TestStore::new();
-    let shard = shard(&place).await;
+    let store = TestStore::new();
+    let shard = shard(&store).await;
     let phrase = |field: &str, slop: u32| json!({"match_phrase": {field: {"query": "two three", "slop": slop}}});
     for (field, slop, expected) in [("t", 0, 0), ("t", 99, 0), ("t", 100, 1), ("near", 0, 1)] {
         assert_eq!(shard.found(phrase(field, slop)), expected, "{field} {slop}");
@@ -49,8 +49,8 @@ async fn text_values_are_separated_by_the_position_increment_gap() {
 
 #[tokio::test]
 async fn documents_are_suggested_by_weight_until_they_are_deleted() {
-    let place = TestStore::new();
-    let shard = shard(&place).await;
+    let store = TestStore::new();
+    let shard = shard(&store).await;
     let source = SearchSource::parse(&json!({"suggest": {"r": {"prefix": "FOO b", "completion": {"field": "c"}}}})).unwrap();
     let suggested = |shard: &IndexShard| {
         let lists = suggest(&shard.searcher(), &source, 0, &Settings::new()).unwrap();
@@ -65,8 +65,8 @@ async fn documents_are_suggested_by_weight_until_they_are_deleted() {
 
 #[tokio::test]
 async fn shingles_are_found_by_prefix() {
-    let place = TestStore::new();
-    let shard = shard(&place).await;
+    let store = TestStore::new();
+    let shard = shard(&store).await;
     for (query, expected) in [
         (json!({"term": {"s._2gram": "quick brown"}}), 1),
         (json!({"term": {"s._index_prefix": "brown b"}}), 1),
@@ -83,8 +83,8 @@ async fn shingles_are_found_by_prefix() {
 
 #[tokio::test]
 async fn sorting_on_text_loads_fielddata_and_counts_it() {
-    let place = TestStore::new();
-    let shard = shard(&place).await;
+    let store = TestStore::new();
+    let shard = shard(&store).await;
     assert!(shard.stats().field_data.is_empty());
     let source = SearchSource::parse(&json!({"sort": [{"t": "desc"}]})).unwrap();
     let found = query_phase(&shard.searcher(), &source, 0, &Settings::new()).unwrap();
@@ -94,5 +94,5 @@ async fn sorting_on_text_loads_fielddata_and_counts_it() {
     shard.flush().await.unwrap();
     let segments = shard.stats().segments;
     shard.close().await.unwrap();
-    assert_eq!(stored_segments(&place.open_shard().path).unwrap(), segments);
+    assert_eq!(stored_segments(&store.open_shard().path).unwrap(), segments);
 }

@@ -11,8 +11,8 @@ fn detail(result: Result<WriteResult>) -> String {
 
 #[tokio::test]
 async fn a_document_is_created_updated_and_deleted() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     let created = shard.one(index("1", "a")).await.unwrap();
     assert_eq!(created, WriteResult { seq_no: SeqNo(0), op_term: PrimaryTerm(1), version: 1, outcome: WriteOutcome::Created });
     let updated = shard.one(index("1", "b")).await.unwrap();
@@ -31,8 +31,8 @@ async fn a_document_is_created_updated_and_deleted() {
 
 #[tokio::test]
 async fn versions_continue_when_the_last_state_is_only_in_the_index() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     shard.one(index("1", "a")).await.unwrap();
     shard.one(index("2", "a")).await.unwrap();
     shard.one(delete("2")).await.unwrap();
@@ -49,8 +49,8 @@ async fn versions_continue_when_the_last_state_is_only_in_the_index() {
 
 #[tokio::test]
 async fn a_failed_item_gets_no_sequence_number() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     let results = shard
         .all(vec![
             index("1", "a"),
@@ -69,8 +69,8 @@ async fn a_failed_item_gets_no_sequence_number() {
 
 #[tokio::test]
 async fn external_versions_only_rise() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     let external = |version| operation("1", WriteKind::Index { source: source("a") }, Condition::External(version));
     assert_eq!(shard.one(external(7)).await.unwrap().version, 7);
     let same = detail(shard.one(external(7)).await);
@@ -80,8 +80,8 @@ async fn external_versions_only_rise() {
 
 #[tokio::test]
 async fn a_write_is_searchable_after_a_refresh_and_not_before() {
-    let place = TestStore::new().with("index.refresh_interval", "-1");
-    let shard = place.primary().await;
+    let store = TestStore::new().with("index.refresh_interval", "-1");
+    let shard = store.primary().await;
     shard.one(index("1", "a")).await.unwrap();
     assert_eq!(shard.searchable("1").await, None);
     assert_eq!(shard.text("1").await, Some(source("a")), "a realtime read does not need a refresh");
@@ -98,8 +98,8 @@ async fn a_write_is_searchable_after_a_refresh_and_not_before() {
 
 #[tokio::test]
 async fn without_a_refresh_interval_a_write_becomes_searchable_by_itself() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     let written = shard.one(index("1", "a")).await.unwrap();
     shard.wait_refreshed(written.seq_no, soon()).await.unwrap();
     assert!(shard.searchable("1").await.is_some());
@@ -107,8 +107,8 @@ async fn without_a_refresh_interval_a_write_becomes_searchable_by_itself() {
 
 #[tokio::test]
 async fn the_first_search_after_a_pause_sees_unrefreshed_writes() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     // Pretend that refreshes are so expensive that they are delayed as long as possible.
     shard.inner.work.times.lock().refresh_cost = Duration::from_secs(60);
     shard.one(index("1", "a")).await.unwrap();
@@ -119,8 +119,8 @@ async fn the_first_search_after_a_pause_sees_unrefreshed_writes() {
 /// Single-threaded, so that the writers arrive together regardless of OS scheduling.
 #[tokio::test]
 async fn concurrent_writers_get_a_contiguous_log_with_few_syncs() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     let before = shard.inner.log.syncs();
     let writers: Vec<_> = (0..32)
         .map(|writer| {
@@ -168,8 +168,8 @@ async fn futures_all<F: Future<Output = Vec<i64>>>(futures: Vec<F>) -> Vec<i64> 
 
 #[tokio::test]
 async fn a_slow_flush_does_not_block_refreshes() {
-    let place = TestStore::new().with("index.translog.flush_threshold_size", "1b");
-    let shard = place.primary().await;
+    let store = TestStore::new().with("index.translog.flush_threshold_size", "1b");
+    let shard = store.primary().await;
     let turn = shard.inner.flush_turn.lock().await;
     for text in ["a", "b", "c"] {
         let written = shard.one(index("1", text)).await.unwrap();
@@ -181,8 +181,8 @@ async fn a_slow_flush_does_not_block_refreshes() {
 
 #[tokio::test]
 async fn asynchronous_durability_answers_before_the_sync_and_shows_nothing_before_it() {
-    let place = TestStore::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
-    let shard = place.primary().await;
+    let store = TestStore::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
+    let shard = store.primary().await;
     shard.one(index("0", "a")).await.unwrap();
     let synced = shard.inner.log.syncs();
     for id in ["1", "2", "3"] {
@@ -199,8 +199,8 @@ async fn asynchronous_durability_answers_before_the_sync_and_shows_nothing_befor
 
 #[tokio::test]
 async fn an_inactive_copy_rejects_writes() {
-    let place = TestStore::new();
-    let shard = IndexShard::create(place.open_shard(), HistoryId("h".into())).await.unwrap();
+    let store = TestStore::new();
+    let shard = IndexShard::create(store.open_shard(), HistoryId("h".into())).await.unwrap();
     let parsed = shard.parse(delete("1")).unwrap();
     assert!(matches!(shard.write(vec![parsed], soon()).await, Err(Error::ShardNotReady { .. })));
     shard.activate_primary(PrimaryTerm(4), &alone()).await.unwrap();
@@ -210,8 +210,8 @@ async fn an_inactive_copy_rejects_writes() {
 
 #[tokio::test]
 async fn a_forced_merge_leaves_one_segment_without_deleted_documents() {
-    let place = TestStore::new().with("index.refresh_interval", "-1");
-    let shard = place.primary().await;
+    let store = TestStore::new().with("index.refresh_interval", "-1");
+    let shard = store.primary().await;
     for round in 0..5 {
         let operations = (0..20).map(|id| index(&format!("{id}"), &format!("{round}"))).collect();
         shard.all(operations).await;
@@ -225,8 +225,8 @@ async fn a_forced_merge_leaves_one_segment_without_deleted_documents() {
 
 #[tokio::test]
 async fn routing_round_trips() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     let routed = WriteOperation { routing: Some("r".into()), ..index("1", "a") };
     shard.one(routed).await.unwrap();
     assert_eq!(shard.get("1", true, soon()).await.unwrap().unwrap().routing.as_deref(), Some("r"));
@@ -236,8 +236,8 @@ async fn routing_round_trips() {
 
 #[tokio::test]
 async fn a_large_indexing_backlog_rejects_writes_until_a_refresh() {
-    let place = TestStore::new().with("index.refresh_interval", "-1");
-    let shard = place.primary().await;
+    let store = TestStore::new().with("index.refresh_interval", "-1");
+    let shard = store.primary().await;
     shard.one(index("1", "a")).await.unwrap();
     shard.inner.sequencer.lock().backlog.add(SeqNo(0), 1 << 30);
     // Keep the engine busy past the deadline of the write.
@@ -247,15 +247,15 @@ async fn a_large_indexing_backlog_rejects_writes_until_a_refresh() {
     assert_eq!((refused.type_name(), refused.status()), ("rejected_execution_exception", 429));
     drop(engine);
     // The backlog triggers an automatic refresh, so a write with a longer deadline succeeds.
-    shard.set_settings(Arc::new(place.settings.clone()));
+    shard.set_settings(Arc::new(store.settings.clone()));
     assert_eq!(shard.one(delete("1")).await.unwrap().seq_no, SeqNo(1));
     shard.wait_refreshed(SeqNo(0), soon()).await.unwrap();
 }
 
 #[tokio::test]
 async fn a_failed_shard_returns_its_error_and_its_searchers_keep_working() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     shard.one(index("1", "a")).await.unwrap();
     shard.refresh().await.unwrap();
     let error = Error::Io { reason: "cannot sync".into() };
@@ -267,5 +267,5 @@ async fn a_failed_shard_returns_its_error_and_its_searchers_keep_working() {
     assert_eq!(shard.failure(), Some(error));
     assert_eq!(shard.searcher().searcher.num_docs(), 1);
     assert!(shard.close().await.is_err());
-    assert_eq!(place.reopen(2).await.stats().docs, 1);
+    assert_eq!(store.reopen(2).await.stats().docs, 1);
 }

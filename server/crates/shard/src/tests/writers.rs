@@ -13,8 +13,8 @@ fn poll_once<T>(future: impl Future<Output = T>) -> Option<T> {
 
 #[tokio::test]
 async fn a_brief_writer_refreshes_and_merges_small_segments_while_a_force_merge_waits() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     let writers = shard.inner.buffer.writers();
     let others: Vec<_> = std::iter::from_fn(|| poll_once(writers.keeping())).collect();
     for round in 0..20 {
@@ -34,8 +34,8 @@ async fn a_brief_writer_refreshes_and_merges_small_segments_while_a_force_merge_
 
 #[tokio::test]
 async fn a_large_merge_that_a_brief_writer_has_left_runs_once_a_writer_can_be_kept() {
-    let place = TestStore::new();
-    let shard = place.primary().await;
+    let store = TestStore::new();
+    let shard = store.primary().await;
     let writers = shard.inner.buffer.writers();
     let others: Vec<_> = std::iter::from_fn(|| poll_once(writers.keeping())).collect();
     shard.all((0..10_000).map(|number| index(&format!("{number}"), "text")).collect()).await;

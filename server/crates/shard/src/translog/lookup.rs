@@ -102,7 +102,7 @@ impl Translog {
         let Some(generation) = generation else {
             return Err(Error::HistoryNotAvailable { from: seq_no.0, lowest: lowest.0 });
         };
-        Ok(Source::File(generation.range, generation.place_before(seq_no)))
+        Ok(Source::File(generation.range, generation.position_before(seq_no)))
     }
 
     fn read_file(

@@ -78,7 +78,7 @@ pub(crate) struct TrimmedFiles(Vec<u64>);
 
 struct Generation {
     range: GenerationRange,
-    places: Vec<(SeqNo, Position)>,
+    positions: Vec<(SeqNo, Position)>,
     /// When the translog rolled to the next file. Until then, when this file was created or opened.
     closed_at: Instant,
 }
@@ -103,7 +103,7 @@ impl Translog {
         let range = GenerationRange::empty(1, first_seq_no, 0);
         let writer = LogWriter::begin(folder, range)?;
         let last = range.last_seq_no;
-        let log = Self::assemble(folder, writer, vec![Generation { range, places: Vec::new(), closed_at: clock::now() }], lineage, last);
+        let log = Self::assemble(folder, writer, vec![Generation { range, positions: Vec::new(), closed_at: clock::now() }], lineage, last);
         {
             let mut queue = log.queue.lock();
             queue.highest_term = highest_term;
@@ -172,7 +172,7 @@ impl Translog {
         let newer_bytes = |at: usize| checkpoint.generations.iter().skip(at).map(|range| range.length).sum::<u64>();
         for (number, range) in checkpoint.generations.iter().enumerate() {
             let newest = number + 1 == checkpoint.generations.len();
-            let mut generation = Generation { range: *range, places: Vec::new(), closed_at: clock::now() };
+            let mut generation = Generation { range: *range, positions: Vec::new(), closed_at: clock::now() };
             if newest || range.last_seq_no > applied || newer_bytes(number) <= REREAD_BYTES_MAX {
                 let stop;
                 (stop, durable) = Self::scan(folder, &mut generation, newest, &mut global, &mut |operation: LoggedOperation| {
@@ -252,8 +252,8 @@ impl Translog {
                     if operation.seq_no != expected {
                         return Err(reader.corrupt(&format!("expected operation [{expected}], found [{}]", operation.seq_no)));
                     }
-                    if generation.places.last().is_none_or(|(_, last)| position.offset >= last.offset + (64 << 10)) {
-                        generation.places.push((operation.seq_no, position));
+                    if generation.positions.last().is_none_or(|(_, last)| position.offset >= last.offset + (64 << 10)) {
+                        generation.positions.push((operation.seq_no, position));
                     }
                     expected = expected.next();
                     visit(operation);
@@ -378,7 +378,7 @@ impl Translog {
             newest.range = ended;
             newest.closed_at = now;
         }
-        queue.generations.push_back(Generation { range: next.durable_range(), places: Vec::new(), closed_at: now });
+        queue.generations.push_back(Generation { range: next.durable_range(), positions: Vec::new(), closed_at: now });
         *writer = next;
         Ok(())
     }
@@ -596,7 +596,7 @@ impl Translog {
     /// Returns the size of the operations above `seq_no`. It may include up to 64 kB of those before.
     pub(crate) fn bytes_after(&self, seq_no: SeqNo) -> u64 {
         let queue = self.queue.lock();
-        let start = |generation: &Generation| generation.place_before(seq_no.next()).map_or(0, |position| position.offset);
+        let start = |generation: &Generation| generation.position_before(seq_no.next()).map_or(0, |position| position.offset);
         let later = queue.generations.iter().filter(|generation| generation.range.last_seq_no > seq_no);
         later.map(|generation| generation.range.length.saturating_sub(start(generation))).sum()
     }
@@ -610,9 +610,9 @@ impl Translog {
 
 impl Generation {
     /// Returns the last indexed file position at or before an operation.
-    fn place_before(&self, seq_no: SeqNo) -> Option<Position> {
-        let after = self.places.partition_point(|(first, _)| *first <= seq_no);
-        after.checked_sub(1).and_then(|at| self.places.get(at)).map(|(_, position)| *position)
+    fn position_before(&self, seq_no: SeqNo) -> Option<Position> {
+        let after = self.positions.partition_point(|(first, _)| *first <= seq_no);
+        after.checked_sub(1).and_then(|at| self.positions.get(at)).map(|(_, position)| *position)
     }
 }
 
@@ -620,7 +620,7 @@ impl Queue {
     fn note_written(&mut self, written: Written) {
         if let Some(newest) = self.generations.back_mut() {
             newest.range = written.range;
-            newest.places.extend(written.places);
+            newest.positions.extend(written.positions);
             self.written = written.range.last_seq_no;
         }
     }

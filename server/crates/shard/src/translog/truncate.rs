@@ -72,13 +72,13 @@ impl Translog {
         let (kept, newest, oldest) = {
             let queue = self.queue.lock();
             let kept = queue.generations.iter().rev().find(|generation| generation.range.first_seq_no <= last);
-            let kept = kept.map(|generation| (generation.range, generation.place_before(last.next())));
+            let kept = kept.map(|generation| (generation.range, generation.position_before(last.next())));
             let newest = queue.generations.back().map_or(0, |generation| generation.range.generation);
             (kept, newest, queue.generations.front().map(|generation| generation.range))
         };
         let (length, chain) = match kept {
-            Some((range, place)) => {
-                let end = self.end_of(&range, place, last)?;
+            Some((range, seek_to)) => {
+                let end = self.end_of(&range, seek_to, last)?;
                 (Some((range.generation, end.offset)), end.chain)
             }
             None => (None, oldest.map_or(0, |range| range.previous_chain)),
@@ -87,11 +87,11 @@ impl Translog {
     }
 
     /// Where the first operation above `last` starts in a file, or where the file ends.
-    fn end_of(&self, range: &GenerationRange, place: Option<Position>, last: SeqNo) -> Result<Position> {
+    fn end_of(&self, range: &GenerationRange, seek_to: Option<Position>, last: SeqNo) -> Result<Position> {
         let mut reader = FrameReader::open(&self.folder, range)?;
         reader.limit(range.length);
-        if let Some(place) = place {
-            reader.seek(place);
+        if let Some(seek_to) = seek_to {
+            reader.seek(seek_to);
         }
         loop {
             let position = reader.position();
@@ -123,14 +123,14 @@ impl Queue {
                 Some((generation, length)) if generation == newest.range.generation => {
                     newest.range.last_seq_no = last;
                     newest.range.length = length;
-                    newest.places.retain(|(first, _)| *first <= last);
+                    newest.positions.retain(|(first, _)| *first <= last);
                     newest.closed_at = now;
                     break;
                 }
                 _ => dropped.extend(self.generations.pop_back().map(|generation| generation.range.generation)),
             }
         }
-        self.generations.push_back(Generation { range: cut.next, places: Vec::new(), closed_at: now });
+        self.generations.push_back(Generation { range: cut.next, positions: Vec::new(), closed_at: now });
         dropped
     }
 

@@ -47,7 +47,7 @@ pub(super) struct Written {
     /// The range of the file after the batch.
     pub(super) range: GenerationRange,
     /// The new indexed positions, at which a read can start.
-    pub(super) places: Vec<(SeqNo, Position)>,
+    pub(super) positions: Vec<(SeqNo, Position)>,
 }
 
 impl LogWriter {
@@ -130,11 +130,11 @@ impl LogWriter {
     }
 
     fn write_frames(&mut self, operations: &[Arc<LoggedOperation>]) -> Result<Written> {
-        let mut places = Vec::new();
+        let mut positions = Vec::new();
         for operation in operations {
             let offset = self.end.offset + self.buffer.len() as u64;
             if self.noted == 0 || offset >= self.noted + INDEX_STEP_BYTES {
-                places.push((operation.seq_no, Position { offset, chain: self.end.chain }));
+                positions.push((operation.seq_no, Position { offset, chain: self.end.chain }));
                 self.noted = offset;
             }
             self.end.chain = record::encode_operation(&mut self.buffer, self.end.chain, operation);
@@ -146,7 +146,7 @@ impl LogWriter {
         self.write_buffer()?;
         self.buffer.shrink_to(BUFFER_KEPT_BYTES);
         self.range.length = self.end.offset;
-        Ok(Written { range: self.range, places })
+        Ok(Written { range: self.range, positions })
     }
 
     /// Appends a sync mark with the durable length and the global checkpoint. The mark is not synced, and is skipped on a full disk.

@@ -540,8 +540,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_concurrent_duplicate_is_not_sequenced_twice() {
-        let place = TestStore::new();
-        let shard = place.primary().await;
+        let store = TestStore::new();
+        let shard = store.primary().await;
         let twin = WriteOperation { operation_id: 7, ..write_to("1", "a") };
         shard.one(twin.clone()).await.unwrap();
         let mut operations = vec![shard.parse(twin).unwrap()];

@@ -49,7 +49,7 @@ impl NodeJoined {
         state.nodes.insert(self.node.id.clone(), self.node.clone());
         let level_before = state.feature_level;
         state.feature_level = state.nodes.values().map(|node| node.feature_level).min().unwrap_or(FEATURE_LEVEL);
-        if level_before < feature_level::DATA_STREAMS && state.feature_level >= feature_level::DATA_STREAMS {
+        if level_before < feature_level::INGEST_PIPELINES && state.feature_level >= feature_level::INGEST_PIPELINES {
             ingest::await_named_pipelines(state);
         }
         if self.full_restart {

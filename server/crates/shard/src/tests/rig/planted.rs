@@ -142,8 +142,8 @@ fn a_panic_of_the_index_library_fails_the_copy_alone() {
         });
     });
     runtime.block_on(async {
-        let place = TestStore::new();
-        let other = place.primary().await;
+        let store = TestStore::new();
+        let other = store.primary().await;
         other.one(index("1", "a")).await.unwrap();
         other.refresh().await.unwrap();
         assert_eq!(other.stats().docs, 1, "others do not notice");
