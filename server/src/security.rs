@@ -146,7 +146,8 @@ fn stay_open(config: &Config, folder: &Folder, facts: Facts) -> Result<()> {
         folder.forget_dual_mode()?;
     } else if facts.is_exposed && !config.insecure {
         log::warn!(
-            "this node is open, as its volume was before: whoever reaches it may do everything. docs/start/containers.md says how to secure it"
+            "this node is open, as its volume was before: whoever reaches it may do everything. docs/start/containers.md says how to \
+             secure it"
         );
     }
     Ok(())

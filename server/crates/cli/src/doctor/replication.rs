@@ -14,7 +14,7 @@ use tandem_common::units::format_bytes;
 /// A follower renews its lease far more often than this.
 const RENEWAL_MILLIS_MAX: u64 = 10 * 60_000;
 
-/// The remedies for a paused follower, from docs/replication/failover.md: (substring of the pause reason, advice, options for the following `resume`).
+/// The remedies for a paused follower, from docs/replication/README.md: (part of the pause reason, advice, options for `resume`).
 const REMEDIES: [(&str, &str, &str); 8] = [
     ("IndexNotFoundException", "The leader index is gone or was made anew. Keep this copy with `stop`, or take the new one:", " --force"),
     ("restored from a snapshot", "The leader index was restored. Keep the newer documents with `stop`, or take its state:", " --force"),
