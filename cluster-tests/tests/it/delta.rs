@@ -207,6 +207,7 @@ fn the_old_leader_fails_back_by_delta_resync_and_saves_dropped_documents() {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn followers_of_an_index_resync_when_it_fails_back() {
     const DOCUMENTS: usize = 600;
     let (mut old, new, third) = (TestNode::start(NODE, "fork-old"), TestNode::start(NODE, "fork-new"), TestNode::start(NODE, "fork-third"));
@@ -257,6 +258,7 @@ fn ever_saved(node: &TestNode, index: &str) -> BTreeSet<String> {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn a_stopped_failback_loses_nothing_and_a_paused_one_resumes() {
     let (old, new) = (TestNode::start(NODE, "halted-old"), TestNode::start(NODE, "halted-new"));
     old.must(200, "PUT", "/h", Some(&index("h", 2, json!({}))));

@@ -11,7 +11,7 @@ use tandem_cluster_tests::process::{TestNode, crate_path};
 static FREE_PORTS: Mutex<()> = Mutex::new(());
 
 fn script(name: &str) -> Command {
-    Command::new(crate_path("../scripts").join(name))
+    Command::new(crate_path("../scripts/demo").join(name))
 }
 
 /// Runs a command that must exit with `code`. Returns its standard output and error.

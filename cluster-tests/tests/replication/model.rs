@@ -26,28 +26,31 @@ fn run_each(offsets: Range<u64>, vary: fn(Plan) -> Plan) {
     }
 }
 
-/// `scripts/check.sh` runs this test whenever it runs chaos on two clusters.
 #[test]
 fn a_promoted_region_is_the_one_that_was_lost() {
     answers_as_a_plain_cluster(&Plan { faults: vec![Fault::LeaderKilled], ..Plan::with_processes(seed(0), 0) });
 }
 
 #[test]
+#[ignore = "takes minutes: scripts/check/chaos.sh runs it, but not with --share"]
 fn single_nodes_answer_as_a_plain_cluster() {
     run_each(1..10, |plan| plan);
 }
 
 #[test]
+#[ignore = "takes minutes: scripts/check/chaos.sh runs it, but not with --share"]
 fn a_delayed_third_region_goes_on_through_every_takeover() {
     run_each(10..14, |plan| Plan { south: true, ..plan });
 }
 
 #[test]
+#[ignore = "takes minutes: scripts/check/chaos.sh runs it, but not with --share"]
 fn secured_regions_keep_their_users_and_roles() {
     run_each(14..17, |plan| Plan { secured: true, ..plan });
 }
 
 #[test]
+#[ignore = "takes minutes: scripts/check/chaos.sh runs it, but not with --share"]
 fn clusters_of_three_answer_as_a_plain_cluster() {
     run_each(17..21, |plan| Plan { nodes: 3, south: plan.seed.is_multiple_of(2), lease_millis: 6_000, ..plan });
 }
