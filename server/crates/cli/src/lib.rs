@@ -35,13 +35,14 @@ mod target;
 mod witness;
 mod words;
 
+use std::sync::LazyLock;
 use clap::{Args, Parser, Subcommand};
 use output::Output;
 use std::io::{IsTerminal as _, Write as _};
 use std::path::PathBuf;
 use std::process::ExitCode;
+use tandem_common::{build, Error, Result};
 use tandem_common::escape::escaped;
-use tandem_common::{Error, Result};
 use tandem_config::{Config, ConfigSources};
 use tandem_tls::JoinToken;
 
@@ -60,7 +61,8 @@ To see it all at work: tandem demo";
 
 /// The command line arguments.
 #[derive(Debug, Parser)]
-#[command(name = "tandem", version, about = "A search cluster with cross-cluster replication. Without a command it runs a node.")]
+#[command(name = "tandem", version = full_version())]
+#[command(about = "A search cluster with cross-cluster replication. Without a command it runs a node.")]
 #[command(after_help = EXIT_CODES)]
 pub struct Arguments {
     #[command(flatten)]
@@ -219,10 +221,16 @@ pub fn complain(text: &str) {
     let _ = writeln!(std::io::stderr().lock(), "tandem: {}", escaped(text, &['\n', '\t']));
 }
 
+/// Returns the version with its commit.
+fn full_version() -> &'static str {
+    static TEXT: LazyLock<String> = LazyLock::new(|| format!("{} ({})", build::VERSION, build::commit()));
+    &TEXT
+}
+
 #[cfg(test)]
 mod tests {
-    use super::*;
     use clap::CommandFactory as _;
+    use super::*;
 
     #[test]
     fn the_command_line_is_consistent() {

@@ -1,12 +1,12 @@
 //! `GET /`, and the liveness and readiness probes.
 
+use http::Method;
+use serde_json::json;
+use tandem_common::{build, Action, Result};
 use super::{App, Call};
 use crate::framework::respond::Answer;
 use crate::framework::routes::Route;
-use http::Method;
-use serde_json::json;
 use tandem_action::monitor::nodes;
-use tandem_common::{Action, Result};
 
 /// The OpenSearch version that Tandem is compatible with. Clients use it to decide which requests they may send.
 pub const VERSION: &str = "3.1.0";
@@ -14,8 +14,6 @@ pub const VERSION: &str = "3.1.0";
 pub(crate) const LUCENE_VERSION: &str = "10.2.1";
 /// The value of the version header that OpenSearch sends with every response.
 pub(crate) const VERSION_HEADER: &str = "OpenSearch/3.1.0 (opensearch)";
-/// The value of `build_hash`: the version of Tandem itself.
-pub(crate) const BUILD_HASH: &str = env!("CARGO_PKG_VERSION");
 /// When 3.1.0 was built; clients parse it as a date.
 const BUILD_DATE: &str = "2025-06-21T08:05:43.345081313Z";
 
@@ -32,7 +30,7 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 async fn root(app: App, _call: Call) -> Result<Answer> {
-    let cluster = nodes::main(&app.services);
+    let cluster = nodes::main(&app.services.cluster);
     let answer = Answer::ok(&json!({
         "name": cluster.node_name,
         "cluster_name": cluster.cluster_name,
@@ -41,7 +39,7 @@ async fn root(app: App, _call: Call) -> Result<Answer> {
             "distribution": "opensearch",
             "number": VERSION,
             "build_type": "tar",
-            "build_hash": BUILD_HASH,
+            "build_hash": build::commit(),
             "build_date": BUILD_DATE,
             "build_snapshot": false,
             "lucene_version": LUCENE_VERSION,

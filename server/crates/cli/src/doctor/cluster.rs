@@ -113,9 +113,11 @@ fn hosts(facts: &Facts, report: &mut Report<'_>) {
 }
 
 fn versions(facts: &Facts, report: &mut Report<'_>) {
-    let mut by_version: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    let mut by_version: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     for (_, node) in entries(&facts.node_info["nodes"]) {
-        by_version.entry(text(&node["build_hash"])).or_default().push(text(&node["name"]));
+        let (version, hash) = (text(&node["jvm"]["version"]), text(&node["build_hash"]));
+        let build = if version.is_empty() || version == hash { hash.to_owned() } else { format!("{version} ({hash:.7})") };
+        by_version.entry(build).or_default().push(text(&node["name"]));
     }
     if by_version.len() > 1 {
         let each: Vec<String> = by_version.iter().map(|(version, names)| format!("{version} on {}", listed(names))).collect();

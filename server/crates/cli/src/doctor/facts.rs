@@ -83,7 +83,7 @@ impl Facts {
     async fn ask_the_cluster(&mut self, api: &Api) {
         let questions = [
             ("disks and file limits", "/_nodes/stats/fs,process"),
-            ("versions", "/_nodes/http,settings?flat_settings=true"),
+            ("versions", "/_nodes/http,jvm,settings?flat_settings=true"),
             ("settings", "/_cluster/settings?include_defaults=true&flat_settings=true"),
             ("remote clusters", "/_remote/info"),
             ("auto-follow rules", "/_plugins/_replication/autofollow_stats"),

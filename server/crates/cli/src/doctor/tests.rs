@@ -41,7 +41,7 @@ fn unresponsive_nodes_low_file_limits_and_old_versions_are_reported() {
     let facts = Facts {
         state: json!({"nodes": {"3": {"name": "c"}}, "metadata": {"cluster_coordination": {"last_committed_config": ["1", "2", "3"]}}}),
         node_stats: json!({"_nodes": {"failures": failures}, "nodes": {"1": node("a", 500, 9, 1_024), "2": node("b", 500, 9_000, 10_000)}}),
-        node_info: json!({"nodes": {"1": {"name": "a", "build_hash": "0.1.0"}, "2": {"name": "b", "build_hash": "0.2.0"}}}),
+        node_info: json!({"nodes": {"1": {"name": "a", "build_hash": "0.1.0"}, "2": {"name": "b", "build_hash": "0123456789", "jvm": {"version": "0.9.0"}}}}),
         ..Facts::default()
     };
     let expected: [&[&str]; 5] = [
@@ -49,7 +49,7 @@ fn unresponsive_nodes_low_file_limits_and_old_versions_are_reported() {
         &["problem file_limit", "b has 9,000"],
         &["warning voting_node_missing", "2 of 3"],
         &["warning file_limit", "only 1,024"],
-        &["warning mixed_versions", "0.1.0 on a; 0.2.0 on b"],
+        &["warning mixed_versions", "0.1.0 on a; 0.9.0 (0123456) on b"],
     ];
     assert_finds(&facts, &expected);
 }

@@ -4,7 +4,7 @@ use super::figures::{self, Figure};
 use super::{App, Call, Cell, Column, TABLE, Table, id_cell, number, on_demand, text, wants_help};
 use crate::framework::respond::Answer;
 use crate::framework::routes::Route;
-use crate::root::{BUILD_HASH, VERSION};
+use crate::root::VERSION;
 use http::Method;
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -118,8 +118,8 @@ fn described(call: &Call, node: &NodeDescription, figures: Option<&NodeStats>) -
         node.http_address.as_str().into(),
         VERSION.into(),
         "tar".into(),
-        BUILD_HASH.into(),
-        env!("CARGO_PKG_VERSION").into(),
+        figures.map(|stats| stats.build.hash.as_str()).into(),
+        figures.map(|stats| stats.build.version.as_str()).into(),
     ])
 }
 

@@ -46,7 +46,7 @@ async fn cluster_stats(app: App, call: Call) -> Result<Answer> {
     let answers = node_stats::execute(&app.services, &call.context, call.value("node")).await?;
     let indices = node_stats::all_indices(&app.services, &call.context).await?;
     let health = health::execute(&app.services, &call.context, HealthRequest::default()).await?;
-    let (cluster, state) = (nodes::main(&app.services), app.services.cluster.state());
+    let (cluster, state) = (nodes::main(&app.services.cluster), app.services.cluster.state());
     let mut body = json!({
         "_nodes": header_json(&answers), "cluster_name": cluster.cluster_name, "cluster_uuid": cluster.cluster_uuid,
         "timestamp": clock::wall_millis(), "status": health.status.as_str(),
@@ -134,7 +134,14 @@ fn nodes_json(answers: &[NodeStatsResult], state: &ClusterState) -> Value {
     let processors = sum(&|stats| u64::from(stats.processors));
     let files: Vec<u64> = known.iter().map(|stats| stats.machine.open_files).collect();
     let (files_all, nodes) = (files.iter().sum::<u64>(), known.len());
-    let version = env!("CARGO_PKG_VERSION");
+    let mut by_version = std::collections::BTreeMap::<&str, usize>::new();
+    known.iter().for_each(|stats| *by_version.entry(&stats.build.version).or_default() += 1);
+    let versions = by_version.into_iter().map(|(version, count)| {
+        json!({
+            "version": version, "vm_name": "Tandem", "vm_version": version, "vm_vendor": "Tandem", "bundled_jdk": false,
+            "using_bundled_jdk": false, "count": count,
+        })
+    });
     json!({
         "count": count, "versions": [VERSION],
         "os": {
@@ -150,10 +157,7 @@ fn nodes_json(answers: &[NodeStatsResult], state: &ClusterState) -> Value {
         },
         "jvm": {
             "max_uptime_in_millis": known.iter().map(|stats| stats.uptime_millis).max().unwrap_or(0),
-            "versions": [{
-                "version": version, "vm_name": "Tandem", "vm_version": version, "vm_vendor": "Tandem", "bundled_jdk": false,
-                "using_bundled_jdk": false, "count": nodes,
-            }],
+            "versions": versions.collect::<Vec<_>>(),
             "mem": {
                 "heap_used_in_bytes": sum(&|stats| stats.machine.resident),
                 "heap_max_in_bytes": sum(&|stats| stats.memory_max),

@@ -10,7 +10,7 @@ use crate::framework::errors;
 use crate::framework::respond::Answer;
 use crate::framework::routes::Route;
 use crate::indices::settings::shown;
-use crate::root::{BUILD_HASH, VERSION};
+use crate::root::VERSION;
 use http::Method;
 use serde_json::{Map, Value, json};
 use std::time::Duration;
@@ -142,7 +142,7 @@ pub(crate) fn answers_json(
         .iter()
         .filter_map(|(node, stats)| stats.as_ref().ok().map(|stats| (node.id.to_string(), shown(node, stats))))
         .collect();
-    json!({"_nodes": header_json(answers), "cluster_name": nodes::main(&app.services).cluster_name, "nodes": described})
+    json!({"_nodes": header_json(answers), "cluster_name": nodes::main(&app.services.cluster).cluster_name, "nodes": described})
 }
 
 /// Renders the `_nodes` header: the counts of nodes, and any failures.
@@ -165,7 +165,7 @@ fn info_json(node: &NodeDescription, stats: &NodeStats, content_bytes_max: usize
     let host = host_of(&node.transport_address);
     let mut body = json!({
         "name": node.name, "transport_address": node.transport_address, "host": host, "ip": host,
-        "version": VERSION, "build_type": "tar", "build_hash": BUILD_HASH,
+        "version": VERSION, "build_type": "tar", "build_hash": stats.build.hash,
     });
     if wanted("indices") {
         body["total_indexing_buffer_in_bytes"] = stats.index_buffer.into();
@@ -187,8 +187,8 @@ fn info_json(node: &NodeDescription, stats: &NodeStats, content_bytes_max: usize
             // There is no JVM, but clients read the memory limit and the process start time here.
             "jvm",
             json!({
-                "pid": stats.process_id, "version": env!("CARGO_PKG_VERSION"), "vm_name": "Tandem",
-                "vm_version": env!("CARGO_PKG_VERSION"), "vm_vendor": "Tandem", "bundled_jdk": false, "using_bundled_jdk": null,
+                "pid": stats.process_id, "version": stats.build.version, "vm_name": "Tandem",
+                "vm_version": stats.build.version, "vm_vendor": "Tandem", "bundled_jdk": false, "using_bundled_jdk": null,
                 "start_time_in_millis": started,
                 "mem": {
                     "heap_init_in_bytes": 0, "heap_max_in_bytes": stats.memory_max, "non_heap_init_in_bytes": 0,
