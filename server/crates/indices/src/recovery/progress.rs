@@ -27,6 +27,9 @@ pub struct RecoveryCounters {
     pub files_recovered: u64,
     /// Operations that the primary sent before the copy had started.
     pub operations: u64,
+    /// How long reads have waited for the rate limit, in milliseconds.
+    #[serde(default)]
+    pub throttle_millis: u64,
     /// The start time in epoch milliseconds; 0 until it starts.
     pub start_time: i64,
     /// The end time in epoch milliseconds; 0 until it ends.
@@ -102,6 +105,11 @@ impl RecoveryProgress {
         let mut numbers = self.inner.lock();
         numbers.bytes_recovered += bytes;
         numbers.bytes_total = numbers.bytes_total.max(numbers.bytes_recovered);
+    }
+
+    /// Adds a wait for the rate limit.
+    pub fn add_throttle(&self, waited: Duration) {
+        self.inner.lock().throttle_millis += u64::try_from(waited.as_millis()).unwrap_or(0);
     }
 
     /// Adds received operations.

@@ -4,7 +4,7 @@ use super::{App, Call, Cell, Column, TABLE, Table, on_demand, text, wants_help};
 use crate::framework::call::INDICES;
 use crate::framework::respond::Answer;
 use crate::framework::routes::Route;
-use crate::monitor::recovery::{percent_text, stage, took};
+use crate::monitor::recovery::{percent_text, stage, took, translog_total};
 use http::Method;
 use std::time::Duration;
 use tandem_action::monitor::nodes::{NodeDescription, host_of};
@@ -96,9 +96,9 @@ fn row(index: &str, recovery: &ShardRecovery) -> Vec<Cell> {
         Cell::Bytes(numbers.bytes_recovered),
         Cell::Text(percent_text(numbers.bytes_recovered, numbers.bytes_total)),
         Cell::Bytes(numbers.bytes_total),
+        Cell::Number(translog_total(recovery).0),
         count(numbers.operations),
-        count(numbers.operations),
-        "100.0%".into(),
+        translog_total(recovery).1.into(),
         Cell::Bytes(numbers.bytes_per_second()),
         numbers.time_left().map_or(Cell::None, Cell::Time),
     ]

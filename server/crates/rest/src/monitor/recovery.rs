@@ -50,6 +50,12 @@ pub(crate) fn percent_text(part: u64, whole: u64) -> String {
     format!("{share:.1}%")
 }
 
+/// Returns the number of operations to recover, and the share that has arrived. The primary keeps writing, so both are known only at
+/// the end. Until then they are -1, as in OpenSearch.
+pub(crate) fn translog_total(recovery: &ShardRecovery) -> (i64, &'static str) {
+    if recovery.done { (i64::try_from(recovery.numbers.operations).unwrap_or(i64::MAX), "100.0%") } else { (-1, "-1.0%") }
+}
+
 /// The current or last stage of a recovery.
 pub(crate) fn stage(recovery: &ShardRecovery) -> &'static str {
     match recovery.done {
@@ -110,12 +116,12 @@ fn recovery_json(recovery: &ShardRecovery, detailed: bool, human: bool) -> Value
             "total_in_bytes": numbers.bytes_total, "reused_in_bytes": 0, "recovered_in_bytes": numbers.bytes_recovered,
             "percent": percent_text(numbers.bytes_recovered, numbers.bytes_total),
         },
-        "files": files, "total_time_in_millis": took(recovery), "source_throttle_time_in_millis": 0, "target_throttle_time_in_millis": 0,
+        "files": files, "total_time_in_millis": took(recovery), "source_throttle_time_in_millis": 0, 
+        "target_throttle_time_in_millis": numbers.throttle_millis,
     });
-    // The total is not known in advance, because the primary keeps writing.
-    let operations = numbers.operations;
+    let (total, percent) = translog_total(recovery);
     body["translog"] = json!({
-        "recovered": operations, "total": operations, "percent": "100.0%", "total_on_start": 0, "total_time_in_millis": 0,
+        "recovered": numbers.operations, "total": total, "percent": percent, "total_on_start": 0, "total_time_in_millis": 0,
     });
     body["verify_index"] = json!({"check_index_time_in_millis": 0, "total_time_in_millis": 0});
     body
@@ -136,7 +142,7 @@ async fn stores(app: App, call: Call) -> Result<Answer> {
         wanted = vec![HealthStatus::Yellow, HealthStatus::Red];
     }
     let options = IndicesOptions { expand_closed: true, ..IndicesOptions::default() };
-    let found = recovery::shard_stores(&app.services, &call.context, call.indices(options)?, &wanted).await?;
+    let found = recovery::shard_stores(&app.services.cluster, &call.context, call.indices(options)?, &wanted).await?;
     let mut indices = Map::new();
     for (index, shards) in found {
         let shards: Map<String, Value> = shards
