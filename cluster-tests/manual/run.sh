@@ -11,12 +11,7 @@ logs=$PWD/.logs
 export PATH=$PWD/.bin:$PATH TANDEM=$BINARY HOME=$PWD NO_PROXY='*' no_proxy='*'
 
 # start ARGUMENT...: starts a node in the background, and waits until it listens.
-start() {
-  local log
-  log=$(mktemp "$logs/XXXXXX")
-  "$BINARY" "$@" > "$log" 2>&1 &
-  await_node $! "$log"
-}
+start() { spawn_node "$(mktemp "$logs/XXXXXX")" "$BINARY" "$@"; }
 
 # cluster NAME HTTP_PORT [ARGUMENT...]: starts a cluster of one node, whose transport port is 100 higher.
 cluster() { start -E "cluster.name=$1" -E "path.data=$PWD/$1" -E "http.port=$2" -E "transport.port=$(($2 + 100))" "${@:3}"; }

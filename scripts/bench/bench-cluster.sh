@@ -3,10 +3,10 @@
 #
 #   scripts/bench/bench-cluster.sh --tandem PATH [--rival URL,URL,URL --rival-restart COMMAND] [--only PART,…] [--rounds N]
 #
-#   scripts/bench/bench-cluster.sh --tandem target/dist/tandem
-#   scripts/bench/bench-cluster.sh --tandem target/dist/tandem --rival http://127.0.0.1:9600,http://127.0.0.1:9601,http://127.0.0.1:9602 \
+#   scripts/bench/bench-cluster.sh --tandem target/release/tandem
+#   scripts/bench/bench-cluster.sh --tandem target/release/tandem --rival http://127.0.0.1:9600,http://127.0.0.1:9601,http://127.0.0.1:9602 \
 #       --rival-restart 'start-node {node}'
-#   scripts/bench/bench-cluster.sh --tandem target/dist/tandem --only calm --minutes 10
+#   scripts/bench/bench-cluster.sh --tandem target/release/tandem --only calm --minutes 10
 #
 # The parts are start, create_index, failover, rejoin and bulk. The part calm runs only when it is named: it keeps every processor busy and
 # checks that no node is removed from the cluster. --rival adds another cluster with the same API on this machine, whose nodes are killed

@@ -20,7 +20,10 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from bench import Connection, Failure, Node
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from bench import Node
+from lib import Failure
+from lib.client import NDJSON, Connection, call
 
 GROUP = "/_plugins/_replication/_group/many"
 CLIENTS = 8
@@ -30,10 +33,7 @@ SAMPLE_SECONDS = 0.005
 
 
 def request(node: Any, method: str, path: str, body: object = None, fine: tuple[int, ...] = (200,)) -> Any:
-    """Sends one request on a connection of its own, because the node may have been restarted since the last."""
-    connection = Connection(node.url)
-    with contextlib.closing(connection.http):
-        return connection.call(method, path, body, fine)
+    return call(node.url, method, path, body, fine)
 
 
 def report(what: str, figure: str) -> None:
@@ -53,7 +53,7 @@ class Threads:
             for number, node in enumerate(self.nodes):
                 # A node may be down.
                 with contextlib.suppress(OSError):
-                    status = pathlib.Path(f"/proc/{node.child.pid}/status").read_text()
+                    status = pathlib.Path(f"/proc/{node.pid}/status").read_text()
                     self.most[number] = max(self.most[number], int(status.partition("Threads:")[2].split()[0]))
             time.sleep(SAMPLE_SECONDS)
 
@@ -103,9 +103,8 @@ class Bench:
         def is_written() -> bool:
             nonlocal left
             lines = "".join(f'{{"index":{{"_index":"{index}","_id":"{self.documents}"}}}}\n{{"n":1}}\n' for index in left)
-            connection = Connection(leader.url)
-            with contextlib.closing(connection.http):
-                status, text = connection.raw("POST", "/_bulk", lines.encode(), "application/x-ndjson")
+            with contextlib.closing(Connection(leader.url)) as connection:
+                status, text = connection.raw("POST", "/_bulk", lines.encode(), NDJSON)
             if status == 200:
                 left = [index for index, item in zip(left, json.loads(text)["items"], strict=True) if item["index"]["status"] >= 300]
             return not left
@@ -150,13 +149,12 @@ class Bench:
         if options.idle:
             self.idle(options.settle, options.idle)
         with self.timed("takeover, until west leads"):
-            east.child.kill()
-            east.child.wait()
+            east.kill()
             self.wait_for_lead(west)
         with self.timed("  then until every index has taken a write"):
             self.write(west)
         with self.timed("rejoin, from east's start until it is an heir"):
-            east.restart()
+            east.start_and_wait()
             self.wait_for_heir(west, east)
         with self.timed("failback, until east has answered _promote"):
             request(east, "POST", f"{GROUP}/_promote")
@@ -196,8 +194,8 @@ def main() -> int:
     with contextlib.ExitStack() as stack:
         folder = options.logs or stack.enter_context(tempfile.TemporaryDirectory(prefix="tandem-bench-"))
         pathlib.Path(folder).mkdir(parents=True, exist_ok=True)
-        east, west, witness = (Node(options.tandem, folder, name) for name in ("east", "west", "witness"))
-        witness.command += ["-E", "node.roles=cluster_manager"]
+        east, west = (Node(options.tandem, folder, name) for name in ("east", "west"))
+        witness = Node(options.tandem, folder, "witness", ["node.roles=cluster_manager"])
         try:
             for node in (east, west, witness):
                 stack.enter_context(node)

@@ -3,8 +3,8 @@
 #
 #   scripts/bench/bench-replication.sh --tandem PATH [--only PART,…] [--seconds N] [--rounds N]
 #
-#   scripts/bench/bench-replication.sh --tandem target/dist/tandem
-#   scripts/bench/bench-replication.sh --tandem target/dist/tandem --only lag --seconds 60
+#   scripts/bench/bench-replication.sh --tandem target/release/tandem
+#   scripts/bench/bench-replication.sh --tandem target/release/tandem --only lag --seconds 60
 #
 # The parts are pickup (starting to follow a new index, by request and by rule), lag (at 25, 50 and 80 % of the sustainable rate), leader
 # (documents per second of the leader's processor time, with and without a follower), many (fifty indices against one, at the same rate),

@@ -16,7 +16,7 @@ command -v wrk >/dev/null || die "wrk is not installed"
 source "$root/scripts/lib/secured-lib.sh"
 
 declare -A urls nodes
-put() { "$binary" req PUT "$2" --url "${urls[$1]}" --data "$scratch/$1" --body "$3" --quiet; }
+put() { call_node "$binary" "${urls[$1]}" PUT "$2" "$3" --data "$scratch/$1" --quiet; }
 prepare() {
   start_node "$@"
   urls[$1]=$url nodes[$1]=$pid

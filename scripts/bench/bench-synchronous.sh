@@ -3,7 +3,7 @@
 #
 #   scripts/bench/bench-synchronous.sh --tandem PATH [--only PART,…] [--seconds N] [--rounds N]
 #
-#   scripts/bench/bench-synchronous.sh --tandem target/dist/tandem
+#   scripts/bench/bench-synchronous.sh --tandem target/release/tandem
 #
 # The parts are latency (single writes at round trips of 0, 10 and 60 ms), clients (64 clients of single writes at 0 ms) and bulk (bulk
 # loads at 60 ms). A proxy adds the latency. Leader, follower, proxy and load share the processors. Rates include the time until the

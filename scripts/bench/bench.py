@@ -1,64 +1,33 @@
 """The measurements of scripts/bench/bench.sh. Run that script, which starts the servers."""
 import argparse
-import contextlib
-import http.client
 import json
 import os
 import pathlib
 import queue
-import random
 import shutil
-import signal
-import socket
 import statistics
-import subprocess
 import sys
 import tempfile
 import threading
 import time
-import urllib.parse
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import bench_features
 import bench_search
 import bench_shard
+from lib import Failure, processes
+from lib.client import PROBLEMS, Connection
 
 PARTS = ["start", "idle", "size", "bulk", "search", "features", "vectors", *bench_shard.PARTS]
 CORPORA = ["httplogs", "packages"]
 TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
-START_LIMIT_SECONDS = 60
 QUIET_LIMIT_SECONDS = 120
 BULK_DOCUMENTS = 5_000
 BULK_CLIENTS = 2
 INDEX = "bench-bulk"
 
 
-class Failure(Exception):
-    """Something could not be measured."""
-
-
 # ---- servers ------------------------------------------------------------------------------------
-
-
-class Connection:
-    """A persistent connection to a server."""
-
-    def __init__(self, url):
-        self.url = url.rstrip("/")
-        parts = urllib.parse.urlsplit(self.url)
-        self.http = http.client.HTTPConnection(parts.hostname, parts.port, timeout=1800)
-        self.http.connect()
-        self.http.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-
-    def raw(self, method, path, body=None, kind="application/json"):
-        self.http.request(method, path, body, {"Content-Type": kind} if body is not None else {})
-        response = self.http.getresponse()
-        return response.status, response.read()
-
-    def call(self, method, path, body=None, fine=(200,)):
-        status, text = self.raw(method, path, None if body is None else json.dumps(body).encode())
-        if status not in fine:
-            raise Failure(f"{self.url}: {method} {path} answered {status} {text[:400].decode(errors='replace')}")
-        return json.loads(text) if text else None
 
 
 class Process:
@@ -102,66 +71,18 @@ class Process:
             before = now
 
 
-def free_port():
-    """Returns a free port below the ephemeral range, so that no outgoing connection takes it before the server does."""
-    while True:
-        port = random.randrange(10_000, 30_000)
-        with socket.socket() as listener, contextlib.suppress(OSError):
-            listener.bind(("127.0.0.1", port))
-            return port
+class Node(processes.Node):
+    """A cluster of one node whose start is timed. It begins without data and leaves none."""
 
-
-class Node(contextlib.AbstractContextManager):
-    """A Tandem node that this script starts and stops."""
-
-    def __init__(self, binary, folder, name):
-        self.data = pathlib.Path(folder) / name
-        self.log = pathlib.Path(folder) / f"{name}.log"
+    def __init__(self, binary, folder, name, settings=()):
+        super().__init__(binary, folder, name, [f"cluster.name={name}", *settings])
         shutil.rmtree(self.data, ignore_errors=True)
-        self.port, self.transport_port = free_port(), free_port()
-        self.url = f"http://127.0.0.1:{self.port}"
-        self.command = [binary]
-        for setting in (f"path.data={self.data}", f"http.port={self.port}", f"transport.port={self.transport_port}", f"cluster.name={name}"):
-            self.command += ["-E", setting]
 
-    def __enter__(self):
-        self.restart()
-        return self
-
-    def restart(self):
-        with open(self.log, "ab") as log:
-            started = time.monotonic()
-            self.child = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        try:
-            self.start_seconds = self.wait_for_root(started) - started
-        except BaseException:
-            self.stop()
-            raise
-        self.process = Process(self.child.pid)
-
-    def wait_for_root(self, started):
-        request = b"GET / HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
-        while time.monotonic() - started < START_LIMIT_SECONDS:
-            if self.child.poll() is not None:
-                raise Failure(f"{' '.join(self.command)} ended with {self.child.returncode}:\n{self.log.read_text(errors='replace')[-2000:]}")
-            try:
-                with socket.create_connection(("127.0.0.1", self.port), timeout=5) as connection:
-                    connection.sendall(request)
-                    if connection.recv(64).startswith(b"HTTP/1.1 200"):
-                        return time.monotonic()
-            except OSError:
-                pass
-            time.sleep(0.0005)
-        raise Failure(f"no answer of {self.url} within {START_LIMIT_SECONDS} s:\n{self.log.read_text(errors='replace')[-2000:]}")
-
-    def stop(self):
-        if self.child.poll() is None:
-            self.child.send_signal(signal.SIGTERM)
-            try:
-                self.child.wait(timeout=30)
-            except subprocess.TimeoutExpired:
-                self.child.kill()
-                self.child.wait()
+    def start_and_wait(self):
+        started = time.monotonic()
+        super().start_and_wait()
+        self.start_seconds = time.monotonic() - started
+        self.process = Process(self.pid)
 
     def __exit__(self, *_):
         self.stop()
@@ -452,7 +373,7 @@ def measure_all(parts, measure):
                 print(f"measuring {part} …", flush=True)
                 try:
                     measure(part, folder, table)
-                except (Failure, OSError, http.client.HTTPException) as problem:
+                except PROBLEMS as problem:
                     table.add(part, "failed")
                     print(f"  {part} failed: {problem}")
                     status = 1

@@ -3,8 +3,8 @@
 #
 #   scripts/bench/bench.sh --tandem PATH [--rival URL [--rival-pid PID]] [--corpora DIR] [--only PART,…]
 #
-#   scripts/bench/bench.sh --tandem target/dist/tandem
-#   scripts/bench/bench.sh --tandem target/dist/tandem --corpora /tmp/corpora --rival http://127.0.0.1:9400 --rival-pid 4711
+#   scripts/bench/bench.sh --tandem target/release/tandem
+#   scripts/bench/bench.sh --tandem target/release/tandem --corpora /tmp/corpora --rival http://127.0.0.1:9400 --rival-pid 4711
 #
 # The parts are start, idle, size, bulk, search, features, vectors (needs numpy and hnswlib), and what single operations cost:
 # refresh, fields, idle_indices, writers, get, replay.

@@ -1,7 +1,6 @@
 """The measurements of scripts/bench/bench-cluster.sh. Run that script, which starts the servers."""
 import argparse
 import concurrent.futures
-import http.client
 import os
 import pathlib
 import re
@@ -14,7 +13,11 @@ import threading
 import time
 import urllib.parse
 
-from bench import Connection, Failure, free_port, measure_all, millis, percentile, read_options
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from bench import measure_all, millis, percentile, read_options
+from lib import Failure
+from lib.client import PROBLEMS, Connection, call
+from lib.processes import cluster_of, free_port
 
 PARTS = ["start", "create_index", "failover", "rejoin", "bulk"]
 NAMED_ONLY = ["calm"]
@@ -43,11 +46,7 @@ class Member:
         self.address = (parts.hostname, parts.port)
 
     def call(self, method, path, body=None, fine=(200,)):
-        connection = Connection(self.url)
-        try:
-            return connection.call(method, path, body, fine)
-        finally:
-            connection.http.close()
+        return call(self.url, method, path, body, fine)
 
     def name(self):
         return self.call("GET", "/")["name"]
@@ -59,35 +58,18 @@ class Member:
 class OwnMember(Member):
     """A node that this program starts."""
 
-    def __init__(self, binary, folder, cluster, number, ports, settings):
-        http_port, transport_port = ports[number]
-        super().__init__(f"http://127.0.0.1:{http_port}")
-        self.log = folder / f"{cluster}-{number}.log"
-        names = ",".join(f"{cluster}-{node}" for node in range(len(ports)))
-        self.command = [binary]
-        for setting in (
-            f"cluster.name={cluster}",
-            f"node.name={cluster}-{number}",
-            f"path.data={folder / f'{cluster}-{number}'}",
-            f"http.port={http_port}",
-            f"transport.port={transport_port}",
-            f"discovery.seed_hosts={','.join(f'127.0.0.1:{port}' for _, port in ports)}",
-            f"cluster.initial_cluster_manager_nodes={names}",
-            *settings,
-        ):
-            self.command += ["-E", setting]
-        self.child = None
+    def __init__(self, node):
+        super().__init__(node.url)
+        self.node, self.log = node, node.log
 
     def start(self):
-        with open(self.log, "ab") as log:
-            self.child = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self.node.start()
 
     def pid(self):
-        return self.child.pid
+        return self.node.pid
 
     def kill(self):
-        self.child.kill()
-        self.child.wait()
+        self.node.kill()
 
 
 class OtherMember(Member):
@@ -141,7 +123,7 @@ class Cluster:
                 if all(answer["status"] == "green" and answer["number_of_nodes"] == len(self.members) for answer in answers):
                     return time.monotonic() - since
                 last = answers[0]
-            except (OSError, http.client.HTTPException, Failure) as problem:
+            except PROBLEMS as problem:
                 last = problem
             time.sleep(0.01)
         raise Failure(f"{self.name} was not green after {GREEN_LIMIT_SECONDS} s: {last}")
@@ -175,7 +157,7 @@ class OwnCluster(Cluster):
     def __init__(self, options, folder, name, nodes=NODES, settings=()):
         self.folder = pathlib.Path(folder)
         ports = [(free_port(), free_port()) for _ in range(nodes)]
-        super().__init__("tandem", [OwnMember(options.tandem, self.folder, name, n, ports, settings) for n in range(nodes)])
+        super().__init__("tandem", [OwnMember(node) for node in cluster_of(options.tandem, folder, name, ports, settings)])
         self.cluster = name
 
     def __enter__(self):
@@ -194,8 +176,7 @@ class OwnCluster(Cluster):
 
     def __exit__(self, *_):
         for member in self.members:
-            if member.child:
-                member.kill()
+            member.kill()
         for path in self.folder.glob(f"{self.cluster}-*"):
             if path.is_dir():
                 shutil.rmtree(path, ignore_errors=True)

@@ -3,6 +3,7 @@ import argparse
 import contextlib
 import itertools
 import json
+import pathlib
 import queue
 import random
 import signal
@@ -11,7 +12,10 @@ import sys
 import threading
 import time
 
-from bench import Connection, Failure, Node, measure_all, millis, percentile, read_options
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from bench import Node, measure_all, millis, percentile, read_options
+from lib import Failure
+from lib.client import Connection
 
 PARTS = ["pickup", "lag", "leader", "many", "pause", "bootstrap", "failback"]
 SHARES = [0.25, 0.5, 0.8]

@@ -2,6 +2,7 @@
 import argparse
 import contextlib
 import multiprocessing
+import pathlib
 import queue
 import selectors
 import signal
@@ -11,8 +12,10 @@ import sys
 import threading
 import time
 
-from bench import Failure, measure_all, millis, percentile, read_options
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from bench import measure_all, millis, percentile, read_options
 from bench_replication import Pair, documents, wait
+from lib import Failure
 
 PARTS = ["latency", "clients", "bulk"]
 MODES = ["asynchronous", "synchronous"]

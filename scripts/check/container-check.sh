@@ -20,7 +20,7 @@ publish() {
   start -p 127.0.0.1::9200 -v "$name-$1:/data" "${@:2}" tandem:latest --insecure -E http.host=0.0.0.0
   url=http://$(docker port "$name" 9200)
 }
-write() { dist/tandem req PUT /kept/_doc/1 --body '{}' --url "$url" --expect "$1" --quiet; }
+write() { call_node dist/tandem "$url" PUT /kept/_doc/1 '{}' --expect "$1" --quiet; }
 runs_as() { [[ $(docker top "$name" -o uid,pid | awk 'NR == 2 { print $1 }') == "$1" ]] || die "the node does not run as $1"; }
 
 start tandem:latest

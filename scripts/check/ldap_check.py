@@ -2,20 +2,20 @@
 
     ldap_check.py URL CA_FILE FOLDER
 """
-import base64
 import contextlib
 import json
 import os
 import queue
 import socket
-import ssl
 import subprocess
 import sys
 import threading
 import time
-import urllib.error
-import urllib.request
 from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from lib import client
+from lib.processes import Child, free_port
 
 URL, CA, FOLDER = sys.argv[1], sys.argv[2], Path(sys.argv[3])
 ADMIN = ("admin", os.environ["TANDEM_PASSWORD"])
@@ -28,16 +28,10 @@ failures = []
 
 
 def call(credentials, path, method="GET", body=None):
-    headers = {"Authorization": "Basic " + base64.b64encode(":".join(credentials).encode()).decode(), "Content-Type": "application/json"}
-    data = None if body is None else json.dumps(body).encode()
-    request = urllib.request.Request(f"{URL}/_plugins/_security/{path}", data, headers, method=method)
-    opener = urllib.request.build_opener(
-        urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=ssl.create_default_context(cafile=CA))
-    )
     try:
-        return json.load(opener.open(request, timeout=60))
-    except urllib.error.HTTPError as error:
-        return error.code
+        return client.call(URL, method, f"/_plugins/_security/{path}", body, timeout=60, authority=CA, user=credentials)
+    except client.Refused as refusal:
+        return refusal.status
 
 
 def who(credentials):
@@ -49,11 +43,6 @@ def check(what, found, expected):
     print(f"ok   {what}" if found == expected else f"FAIL {what}: expected {expected!r}, found {found!r}", flush=True)
     if found != expected:
         failures.append(what)
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        return server.getsockname()[1]
 
 
 def distant(port: int, delay: float) -> int:
@@ -133,13 +122,14 @@ def start_directory(plain, secure):
     subprocess.run(["openssl", *certificate.split(), *extensions.split()], cwd=FOLDER, check=True, capture_output=True)
     subprocess.run(["slapadd", "-q", "-f", FOLDER / "slapd.conf"], input="\n".join(entries), text=True, check=True)
     urls = f"ldap://127.0.0.1:{plain} ldaps://127.0.0.1:{secure}"
-    process = subprocess.Popen(["slapd", "-d", "0", "-f", FOLDER / "slapd.conf", "-h", urls])
-    while process.poll() is None:
+    def listens():
         with socket.socket() as probe:
-            if probe.connect_ex(("127.0.0.1", secure)) == 0:
-                return process
-        time.sleep(0.05)
-    sys.exit("slapd did not start")
+            return probe.connect_ex(("127.0.0.1", secure)) == 0
+
+    directory = Child(["slapd", "-d", "0", "-f", FOLDER / "slapd.conf", "-h", urls], FOLDER / "slapd.log")
+    directory.start()
+    directory.wait_until(listens)
+    return directory
 
 
 def configure(ports, **more):
@@ -206,8 +196,7 @@ def main():
         configure([plain])
         who(ANN)
     finally:
-        directory.terminate()
-        directory.wait()
+        directory.stop()
     check("a remembered user while the directory is down", who(ANN), ("ann", ["team"]))
     call(ADMIN, "api/cache/user/ann", "DELETE")
     check("a forgotten one, and an internal user", [who(ANN), who(ADMIN)], [401, ("admin", ["admin"])])

@@ -5,7 +5,7 @@
 #   scripts/check/operator-tools.sh BINARY [PORT]
 #
 # It uses the loopback ports PORT (default 9290), PORT+1 and PORT+2. The tools are installed once, into $TOOLS_HOME (default
-# target/operator-tools), with pip and with `apt-get download`. Needs curl and jq.
+# target/operator-tools), with pip and with `apt-get download`. Needs jq.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 # shellcheck source=scripts/lib/lib.sh
@@ -27,11 +27,11 @@ work=$(mktemp -d) pids=()
 trap 'kill "${pids[@]}" 2>/dev/null; wait; rm -rf "$work"' EXIT
 cd "$work"
 for each in "$port" $((port + 1)) $((port + 2)); do ! port_in_use "$each" || die "port $each is in use"; done
-"$binary" -E http.port="$port" -E transport.port=$((port + 1)) -E path.data="$work/data" -E path.repo="$work/repo" >node.log 2>&1 &
+spawn_node node.log "$binary" -E http.port="$port" -E transport.port=$((port + 1)) -E path.data="$work/data" -E path.repo="$work/repo" ||
+  die "the node did not start"
 pids+=($!)
-await_node $! node.log || die "the node did not start"
 
-call() { curl -sS --fail-with-body -X "$1" "$url$2" -H 'content-type: application/json' ${3:+--data-binary "$3"}; }
+call() { call_node "$binary" "$url" "$@"; }
 # same WHAT EXPECTED FOUND
 same() { if [[ $2 == "$3" ]]; then echo "ok    $1"; else die "$1: expected [$2], found [$3]"; fi; }
 count() { call GET "/$1/_count" | jq .count; }
@@ -40,7 +40,7 @@ documents() { seq "$1" | jq -c '{n: ., host: "host-\(. % 7)", message: "request 
 for day in 2020.01.01 2020.01.02 "$(date -u +%Y.%m.%d)"; do
   call PUT "/logs-$day" '{"settings": {"number_of_shards": 2, "number_of_replicas": 0}}' >/dev/null
   # Two segments, so that there is something to merge.
-  for _ in 1 2; do documents 50 | sed 's/^/{"index":{}}\n/' | call POST "/logs-$day/_bulk?refresh" @- >/dev/null; done
+  for _ in 1 2; do documents 50 | sed 's/^/{"index":{}}\n/' | call POST "/logs-$day/_bulk?refresh" - >/dev/null; done
 done
 call PUT /_snapshot/backup "{\"type\": \"fs\", \"settings\": {\"location\": \"$work/repo/backup\"}}" >/dev/null
 call PUT /rolled-000001 '{"settings": {"number_of_replicas": 0}, "aliases": {"rolled": {}}}' >/dev/null
@@ -90,10 +90,14 @@ same "curator: documents reindexed, and restored and shrunk" "200 100" "$(count 
 same "curator: snapshots left" 0 "$(call GET /_snapshot/backup/_all | jq '.snapshots | length')"
 
 call PUT /_snapshot/backup/last?wait_for_completion=true >/dev/null
-"$home/exporter/usr/bin/prometheus-elasticsearch-exporter" --es.uri="$url" --web.listen-address="127.0.0.1:$((port + 2))" --es.all \
-  --es.indices --es.shards --es.indices_settings --es.indices_mappings --es.cluster_settings --es.snapshots >exporter.log 2>&1 &
+spawn exporter.log "$home/exporter/usr/bin/prometheus-elasticsearch-exporter" --es.uri="$url" --web.listen-address="127.0.0.1:$((port + 2))" \
+  --es.all --es.indices --es.shards --es.indices_settings --es.indices_mappings --es.cluster_settings --es.snapshots
 pids+=($!)
-curl -sS --retry 20 --retry-connrefused --retry-delay 1 "http://127.0.0.1:$((port + 2))/metrics" >metrics 2>/dev/null
+until port_in_use $((port + 2)); do
+  kill -0 $! || die "the exporter did not start: $(cat exporter.log)"
+  sleep 0.1
+done
+call_node "$binary" "http://127.0.0.1:$((port + 2))" GET /metrics >metrics
 metric() { grep -E "^elasticsearch_$1" metrics | awk '{sum += $NF} END {print sum + 0}'; }
 same "exporter: collectors that are down, or could not parse" "" "$(grep -E '^elasticsearch_\w+(_up 0|_json_parse_failures [1-9])' metrics || true)"
 same "exporter: errors" "" "$(grep -E 'level=(warn|error)' exporter.log || true)"

@@ -40,11 +40,9 @@ use_deb() {
   mount -t proc proc "$system/proc"
   inside() { chroot "$system" sh -ec "$1"; }
   start_service() {
-    : > "$scratch/service.log"
     read -ra command < <(sed -n 's/^ExecStart=//p' "$system$unit")
-    chroot --userspec "$(sed -n 's/^User=//p' "$system$unit"):tandem" "$system" "${command[@]}" > "$scratch/service.log" 2>&1 &
+    spawn_node "$scratch/service.log" chroot --userspec "$(sed -n 's/^User=//p' "$system$unit"):tandem" "$system" "${command[@]}"
     node=$!
-    await_node "$node" "$scratch/service.log"
   }
   stop_service() { kill "$node" && wait "$node"; }
 
@@ -100,10 +98,10 @@ use_statefulset() {
     # The three share one network here, so each binds to its own address.
     mapfile -t arguments < <(sed -n -e "s|\$(POD)|tandem-$number|; s|\$(POD_IP)|0.0.0.0|; s|=/tls/|=$scratch/|" \
       -e "s|0\.0\.0\.0|192.0.2.1$number|; s|^ *- -E|-E|p" "$packaging/statefulset.yaml")
-    "$binary" "${arguments[@]}" -E "path.data=data-$number" > "$number.log" 2>&1 &
-    await_node $! "$number.log"
+    spawn_node "$number.log" "$binary" "${arguments[@]}" -E "path.data=data-$number"
   done
   "$binary" health --ready --url https://tandem-2.tandem-nodes:9200 --cacert ca.crt
+  # `tandem req` would sign in by itself, and a probe does not.
   ask() { curl --fail --silent --show-error --noproxy '*' --cacert ca.crt "https://tandem-2.tandem-nodes:9200$1" "${@:2}" && echo; }
   for path in $(sed -n 's/.*httpGet: {path: \([^,]*\),.*/\1/p' "$packaging/statefulset.yaml"); do ask "$path"; done
   ask '/_cluster/health?wait_for_nodes=3&filter_path=number_of_nodes' --user "admin:$OPENSEARCH_INITIAL_ADMIN_PASSWORD"
@@ -118,8 +116,7 @@ check_monitoring() {
 use_monitoring() {
   local series
   cd "$scratch"
-  "$binary" -E plugins.security.disabled=false > node.log 2>&1 &
-  await_node $! node.log
+  spawn_node node.log "$binary" -E plugins.security.disabled=false
   "$binary" req GET /_prometheus/metrics > metrics
   promtool check metrics < metrics
   for series in $(grep -Eoh 'tandem_[a-z_]+' "$packaging"/monitoring/{alerts.yml,dashboard.json} | sort -u); do

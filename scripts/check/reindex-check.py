@@ -10,19 +10,16 @@ Both servers must answer without credentials. It touches only indices named rein
 import argparse
 import hashlib
 import json
+import pathlib
+import sys
 import time
-import urllib.request
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from lib.client import call
 
 SOURCE, COPY, PULLED = "reindex-check-source", "reindex-check-copy", "reindex-check-pulled"
 SCRIPT = {"source": "ctx._source.twice = ctx._source.n * 2; ctx._source.remove('scratch')"}
 RATE = 5000
-
-
-def call(url, method, path, body=None):
-    data = body if isinstance(body, bytes) or body is None else json.dumps(body).encode()
-    request = urllib.request.Request(url + path, data, {"content-type": "application/json"}, method=method)
-    with urllib.request.urlopen(request, timeout=900) as response:
-        return json.load(response)
 
 
 def document(n):

@@ -9,9 +9,11 @@ import subprocess
 import sys
 import threading
 import time
-import urllib.error
-import urllib.request
 from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from lib import client
+from lib.processes import Child
 
 HOME, FOLDER, BINARY = Path(sys.argv[1]), Path(sys.argv[2]), sys.argv[3]
 ROOT = HOME / "root"
@@ -89,13 +91,7 @@ def parsed(n):
 
 
 def call(port, method, path, body=None):
-    data = None if body is None else json.dumps(body).encode()
-    request = urllib.request.Request(f"http://127.0.0.1:{port}{path}", data, {"content-type": "application/json"}, method=method)
-    try:
-        with urllib.request.urlopen(request, timeout=WAIT_SECONDS) as response:
-            return json.load(response)
-    except urllib.error.HTTPError as error:
-        raise OSError(f"{method} {path}: {error.code} {error.read().decode()}") from None
+    return client.call(f"http://127.0.0.1:{port}", method, path, body, timeout=WAIT_SECONDS)
 
 
 def until(what, condition):
@@ -104,7 +100,7 @@ def until(what, condition):
         try:
             if condition():
                 return
-        except OSError as error:
+        except client.PROBLEMS as error:
             last = error
         time.sleep(0.2)
     sys.exit(f"NOT AS IT MUST BE: waited in vain until {what} ({last})")
@@ -141,16 +137,15 @@ def append(work, numbers):
 
 @contextlib.contextmanager
 def running(work, *command):
-    with open(work / "output", "w") as output:
-        process = subprocess.Popen(command, env=ENVIRONMENT, stdout=output, stderr=output)
-        try:
-            yield
-        except BaseException:
-            print((work / "output").read_text()[-2000:], file=sys.stderr)
-            raise
-        finally:
-            process.kill()
-            process.wait()
+    shipper = Child(command, work / "output", ENVIRONMENT)
+    shipper.start()
+    try:
+        yield
+    except BaseException:
+        print(shipper.last_output(), file=sys.stderr)
+        raise
+    finally:
+        shipper.kill()
 
 
 def rsyslog(work, port, index):

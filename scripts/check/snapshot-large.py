@@ -9,67 +9,44 @@ It needs about three times the index's size in the temporary folder. Exit status
 import argparse
 import base64
 import hashlib
-import json
 import os
+import pathlib
 import shutil
-import subprocess
 import sys
 import tempfile
 import threading
 import time
-import urllib.request
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from lib.client import call
+from lib.processes import cluster_of
 
 SHARDS = 3
 # The random bytes of one document. As Base64 they take a third more in the index.
 DOCUMENT_BYTES = 48 << 10
 BATCH = 100
-OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 class Cluster:
     """Three nodes on the loopback address, with their data below `folder`."""
 
     def __init__(self, binary, folder, port):
-        self.binary, self.folder, self.port, self.processes = binary, folder, port, []
+        ports = [(port + node, port + 10 + node) for node in range(3)]
+        self.nodes = cluster_of(binary, folder, "large", ports, [f"path.repo={folder}/repo"])
 
     def start(self):
-        seeds = ",".join(f"127.0.0.1:{self.port + 10 + node}" for node in range(3))
-        for node in range(3):
-            settings = {
-                "node.name": f"n{node}",
-                "http.port": self.port + node,
-                "transport.port": self.port + 10 + node,
-                "path.data": f"{self.folder}/data/{node}",
-                "path.repo": f"{self.folder}/repo",
-                "discovery.seed_hosts": seeds,
-                "cluster.initial_cluster_manager_nodes": "n0,n1,n2",
-            }
-            command = [self.binary, *(word for key, value in settings.items() for word in ("-E", f"{key}={value}"))]
-            with open(f"{self.folder}/n{node}.log", "ab") as log:
-                self.processes.append(subprocess.Popen(command, stdout=log, stderr=log))
-        deadline = time.monotonic() + 60
-        while True:
-            try:
-                self.call("GET", "/_cluster/health?wait_for_nodes=3&timeout=1s")
-                break
-            except OSError:
-                if time.monotonic() > deadline:
-                    raise
-                time.sleep(0.2)
+        for node in self.nodes:
+            node.start()
+        self.nodes[0].wait_until(lambda: self.call("GET", "/_cluster/health?wait_for_nodes=3&timeout=1s"))
         self.call("PUT", "/_snapshot/r", {"type": "fs", "settings": {"location": "r", "max_snapshot_bytes_per_sec": "0"}})
 
     def wipe(self):
-        for process in self.processes:
-            process.kill()
-            process.wait()
-        self.processes = []
-        shutil.rmtree(f"{self.folder}/data", ignore_errors=True)
+        for node in self.nodes:
+            node.kill()
+            shutil.rmtree(node.data, ignore_errors=True)
 
     def call(self, method, path, body=None):
-        data = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
-        request = urllib.request.Request(f"http://127.0.0.1:{self.port}{path}", data, {"Content-Type": "application/json"}, method=method)
-        with OPENER.open(request, timeout=1800) as response:
-            return json.load(response)
+        return call(self.nodes[0].url, method, path, body)
 
 
 def write(cluster, first, count, size):

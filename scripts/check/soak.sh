@@ -21,6 +21,6 @@ while [ $# -gt 0 ]; do
     shift 2
 done
 
-cargo build --profile dist --workspace --bin tandem --bin "$program"
+cargo build --release --workspace --bin tandem --bin "$program"
 echo "seed $seed, $minutes minutes"
-exec "target/dist/$program" target/dist/tandem "$minutes" "$seed" ${faults:+"$faults"}
+exec "target/release/$program" target/release/tandem "$minutes" "$seed" ${faults:+"$faults"}

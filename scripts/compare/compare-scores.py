@@ -13,13 +13,15 @@ given. Exit status: 0 all equal, 1 something differs, 2 could not be compared.
 import argparse
 import collections
 import gzip
-import http.client
 import json
 import pathlib
 import random
 import re
 import sys
-import urllib.parse
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from lib import Failure
+from lib.client import Connection, Refused
 
 DATA = pathlib.Path(__file__).resolve().parents[2] / "cluster-tests" / "data"
 TOLERANCE = 1e-4
@@ -28,28 +30,16 @@ BULK_DOCUMENTS = 2_000
 SHOWN_DIFFERENCES = 10
 
 
-class Failure(Exception):
-    """The comparison itself could not be made."""
-
-
-class Server:
+class Server(Connection):
     def __init__(self, url):
-        self.url = url.rstrip("/")
-        parts = urllib.parse.urlsplit(self.url)
-        self.connection = http.client.HTTPConnection(parts.hostname, parts.port, timeout=120)
+        super().__init__(url, timeout=120)
 
-    def call(self, method, path, body=None, fine=(200,)):
-        headers = {}
-        if body is not None:
-            ndjson = isinstance(body, str)
-            headers["Content-Type"] = "application/x-ndjson" if ndjson else "application/json"
-            body = (body if ndjson else json.dumps(body)).encode()
-        self.connection.request(method, path, body, headers)
-        response = self.connection.getresponse()
-        text = response.read().decode()
-        if fine is not None and response.status not in fine:
-            raise Failure(f"{self.url}: {method} {path} answered {response.status} {text[:500]}")
-        return response.status, json.loads(text) if text else None
+    def attempt(self, method, path, body=None):
+        """Returns the status and the answer, also of a refusal."""
+        try:
+            return 200, self.call(method, path, body)
+        except Refused as refusal:
+            return refusal.status, json.loads(refusal.text)
 
     def load(self, index, mapping, documents):
         self.call("DELETE", f"/{index}", fine=(200, 404))
@@ -59,22 +49,22 @@ class Server:
             for document in documents[start:start + BULK_DOCUMENTS]:
                 lines.append(json.dumps({"index": {"_id": document["id"]}}))
                 lines.append(json.dumps(document, ensure_ascii=False))
-            _, answer = self.call("POST", f"/{index}/_bulk", "\n".join(lines) + "\n")
+            answer = self.call("POST", f"/{index}/_bulk", ("\n".join(lines) + "\n").encode())
             if answer["errors"]:
                 failed = next(item for item in answer["items"] if item["index"]["status"] >= 300)
                 raise Failure(f"{self.url}: a document was refused: {failed}")
         self.call("POST", f"/{index}/_refresh")
-        status, _ = self.call("POST", f"/{index}/_forcemerge?max_num_segments=1", fine=None)
+        status, _ = self.attempt("POST", f"/{index}/_forcemerge?max_num_segments=1")
         if status == 200:
             self.call("POST", f"/{index}/_refresh")
-        _, answer = self.call("GET", f"/{index}/_count")
+        answer = self.call("GET", f"/{index}/_count")
         if answer["count"] != len(documents):
             raise Failure(f"{self.url}: {answer['count']} of {len(documents)} documents are counted")
         return status == 200
 
     def search(self, index, query):
         body = {"query": query, "size": PAGE, "_source": False, "track_total_hits": True}
-        status, answer = self.call("POST", f"/{index}/_search", body, fine=None)
+        status, answer = self.attempt("POST", f"/{index}/_search", body)
         if status != 200:
             return {"status": status, "error": answer.get("error") if isinstance(answer, dict) else answer}
         hits = answer["hits"]

@@ -11,13 +11,14 @@ equal tokens among those of the side that has more. It needs Java 21 or newer, a
 import argparse
 import collections
 import fnmatch
-import http.client
-import json
 import os
 import pathlib
 import subprocess
-import urllib.parse
+import sys
 from typing import Any
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from lib.client import Connection
 
 Token = tuple[str, int, int, int, str]
 # The body of `_analyze`, and the same chain for LuceneTokens.java.
@@ -90,9 +91,8 @@ def lucene_tokens(jars: str, work: list[tuple[str, str]]) -> list[list[Token]]:
     return [[(term, int(start), int(end), int(increment), kind) for term, start, end, increment, kind in row] for row in rows]
 
 
-def node_tokens(node: http.client.HTTPConnection, body: dict[str, Any], text: str) -> list[Token]:
-    node.request("POST", "/_analyze", json.dumps({**body, "text": text}), {"Content-Type": "application/json"})
-    answer = json.load(node.getresponse())
+def node_tokens(node: Connection, body: dict[str, Any], text: str) -> list[Token]:
+    answer = node.call("POST", "/_analyze", {**body, "text": text}, fine=(200, 400))
     if "tokens" not in answer:
         raise SystemExit(f"the node refused {body}: {answer}")
     tokens, position = [], -1
@@ -114,7 +114,7 @@ def main() -> None:
         texts = [line for line in pathlib.Path(file).read_text(encoding="utf-8").splitlines() if line]
         plan += [(name, file, texts) for name in fnmatch.filter(CASES, pattern)]
     expected = iter(lucene_tokens(arguments.jars, [(CASES[name][1], text) for name, _, texts in plan for text in texts]))
-    node = http.client.HTTPConnection(urllib.parse.urlsplit(arguments.url).netloc)
+    node = Connection(arguments.url)
     for name, file, texts in plan:
         equal, total, differences = 0, 0, []
         for text in texts:

@@ -3,18 +3,20 @@ import argparse
 import collections
 import concurrent.futures
 import json
+import pathlib
 import random
 import re
 import sys
 
-sys.path.insert(0, sys.path[0] + "/../bench")
-from bench import Connection, Failure
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from compare_searches_aggregations import Aggregations
 from compare_searches_answers import differences
 from compare_searches_causes import Causes
 from compare_searches_data import ALIAS, EMPTY, FILTERED, MANY, NEW, OLD, ONE, PREFIX, load, remove
 from compare_searches_queries import Queries, Values
 from compare_searches_sorts import Sorts
+from lib import Failure
+from lib.client import Connection
 
 PARTS = ["queries", "sorts", "aggregations"]
 TARGETS = {ONE: 10, MANY: 10, ALIAS: 2, FILTERED: 1, EMPTY: 1, f"{OLD},{NEW}": 4, f"{PREFIX}o*": 1, f"{PREFIX}*": 1, NEW: 1, OLD: 1}

@@ -6,7 +6,7 @@ on the seed, and both servers get the same bulk requests, so documents have the 
 import datetime
 import json
 
-from bench import Failure
+from lib import Failure
 
 PREFIX = "searches-"
 ONE, MANY, OLD, NEW, EMPTY = (PREFIX + name for name in ("one", "many", "old", "new", "empty"))

@@ -38,11 +38,9 @@ trap finish EXIT
 # start_node NAME HTTP TRANSPORT: sets $url and $transport to the addresses that the new process has bound.
 start_node() {
   local log=$work/$1.log
-  : > "$log"
-  "$tandem" -E cluster.name="$1" -E node.name="$1-1" -E discovery.type=single-node -E path.data="$work/$1" \
-    -E http.port="$2" -E transport.port="$3" >> "$log" 2>&1 &
+  spawn_node "$log" "$tandem" -E cluster.name="$1" -E node.name="$1-1" -E discovery.type=single-node -E path.data="$work/$1" \
+    -E http.port="$2" -E transport.port="$3" || die "$1 did not start"
   pids[$1]=$!
-  await_node $! "$log" || die "$1 did not start"
   url=$(awk '$1 == "REST" { print $2 }' "$log") transport=$(awk '$1 == "gRPC" { print $2 }' "$log")
 }
 
@@ -118,7 +116,7 @@ dump() {
   : > "$file"
   while :; do
     body="{\"size\":5000,\"version\":true,\"seq_no_primary_term\":true,\"sort\":[\"id\"],\"query\":{\"match_all\":{}}$after}"
-    page=$(at "$url" req POST '/catalog/_search?filter_path=hits.hits' --body "$body")
+    page=$(call_at "$url" POST '/catalog/_search?filter_path=hits.hits' "$body")
     [[ $page == *'"_id"'* ]] || break
     printf '%s\n' "$page" | sed 's/},{"_index"/},\n{"_index"/g' | grep -o '"_id".*' | sed 's/]}}$//; s/,$//' >> "$file"
     after=",\"search_after\":[\"$(tail -1 "$file" | sed 's/.*"sort":\["\(.*\)"\]}*$/\1/')\"]"

@@ -69,13 +69,11 @@ start_node() {
   local cluster=${1%-*} home seed
   home=$(home_of "$1") seed=$(transport_port "$cluster-1")
   mkdir -p "$folder/$cluster"
-  : > "$home.log"
-  setsid "$binary" \
+  spawn "$home.log" setsid "$binary" \
     -E "cluster.name=$cluster" -E "node.name=$1" -E "path.data=$home" \
     -E "http.port=$(http_port "$1")" -E "transport.port=$(transport_port "$1")" \
     -E "discovery.seed_hosts=127.0.0.1:$seed,127.0.0.1:$((seed + 1)),127.0.0.1:$((seed + 2))" \
-    -E "cluster.initial_cluster_manager_nodes=$cluster-1,$cluster-2,$cluster-3" \
-    >> "$home.log" 2>&1 < /dev/null 9<&- &
+    -E "cluster.initial_cluster_manager_nodes=$cluster-1,$cluster-2,$cluster-3" 9<&-
   echo $! > "$home.pid"
 }
 

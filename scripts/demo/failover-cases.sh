@@ -30,9 +30,9 @@ consent() { # URL
 start_witness() {
   local http=$((port + 5))
   witness_seed=127.0.0.1:$((http + 100))
-  "$tandem" witness -E "path.data=$folder/witness" -E "http.port=$http" -E "transport.port=$((http + 100))" > "$folder/witness.log" 2>&1 &
+  spawn_node "$folder/witness.log" "$tandem" witness -E "path.data=$folder/witness" -E "http.port=$http" -E "transport.port=$((http + 100))" ||
+    die "the witness did not start"
   witness_pid=$!
-  await_node "$witness_pid" "$folder/witness.log" || die "the witness did not start"
 }
 
 say "The clusters know each other, and each may hold and forward the other's writes"

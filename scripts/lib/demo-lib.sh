@@ -20,6 +20,9 @@ compose() {
 # at URL COMMAND...: runs a command of the binary against that cluster.
 at() { "$tandem" "${@:2}" --url "$1" ${secrets_at[$1]:+--data "${secrets_at[$1]}"}; }
 
+# call_at URL METHOD PATH BODY [OPTION...]: sends a request to that cluster.
+call_at() { call_node "$tandem" "$@" ${secrets_at[$1]:+--data "${secrets_at[$1]}"}; }
+
 # reach_compose SERVICE PORT FOLDER: sets $url to a node of docker-compose.yml, and copies its secrets, if any, into the folder.
 reach_compose() {
   local id
@@ -47,7 +50,7 @@ pair() {
 send() {
   local whole
   # An error is often the expected response; `must` checks it.
-  whole=$(at "$1" req "$2" "$3" --with-status --body "${4:-}" 2>/dev/null || true)
+  whole=$(call_at "$1" "$2" "$3" "${4:-}" --with-status 2>/dev/null || true)
   [[ -n $whole ]] || whole=$'none\n'"no answer from $1"
   status=${whole%%$'\n'*}
   answer=${whole#*$'\n'}
@@ -82,6 +85,6 @@ until_holds() {
 
 # bulk URL INDEX: sends the lines of standard input.
 bulk() {
-  answer=$(at "$1" req POST "/$2/_bulk" - || true)
+  answer=$(call_at "$1" POST "/$2/_bulk" - || true)
   [[ $answer == *'"errors":false'* ]] || fail "a bulk had errors: ${answer:0:500}"
 }

@@ -1,16 +1,35 @@
 # shellcheck shell=bash
-# Helpers for scripts that build and start nodes. Sourced from the root of the repository.
+# How scripts build the program, start processes and send requests. Sourced from the root of the repository.
 
 die() { printf '%s: %s\n' "${0##*/}" "$*" >&2; exit 1; }
+
+# need COMMAND WHAT: fails unless the command is there, and says what to install.
+need() { command -v "$1" > /dev/null || die "$1 is missing; install $2"; }
 
 # usage SCRIPT: prints the comment at the head of a script and exits.
 usage() { sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//;p}' "$1" >&2; exit 2; }
 
 # cargo_binary VERB [ARGUMENT...]: builds the server, showing Cargo's progress, and prints where Cargo put the binary.
 cargo_binary() {
-  echo "Building Tandem. The first build takes ten to fifteen minutes on two cores." >&2
+  echo "Building Tandem. The first build takes many minutes." >&2
   cargo "$1" --locked --package tandem-search --bin tandem --message-format json-render-diagnostics "${@:2}" |
     sed -n 's/.*"executable":"\([^"]*\)".*/\1/p'
+}
+
+# test_program NAME: builds that test target and prints its path. --workspace reuses the build of the other tests.
+test_program() {
+  cargo test --quiet --workspace --locked --no-run --test "$1" --message-format json-render-diagnostics |
+    sed -n '/"kind":\["test"\]/s/.*"executable":"\([^"]*\)".*/\1/p'
+}
+
+# test_names: prints the names in the output of a test program's --list.
+test_names() { sed -n 's/: test$//p'; }
+
+# in_turn TURN COUNT: prints at most COUNT of the lines of standard input. Consecutive turns reach every line.
+in_turn() {
+  awk -v turn="$1" -v count="$2" '
+    { lines[NR] = $0 }
+    END { parts = int((NR + count - 1) / count); if (parts) for (at = turn % parts + 1; at <= NR; at += parts) print lines[at] }'
 }
 
 # copy_dictionaries PREFIX: puts those of dist/dictionaries where a program in PREFIX/bin finds them. No build downloads them.
@@ -22,33 +41,42 @@ copy_dictionaries() {
   done
 }
 
-# static_binary: prints the path of the program to distribute: $STATIC_TANDEM, or a build with $TANDEM_PROFILE (dist). That is linked
-# statically against this machine's C library, so that no other compiler is needed.
+# static_binary: prints the path of the program to distribute: $STATIC_TANDEM, or the release build, stripped and linked statically
+# against this machine's C library, so that no other compiler is needed.
 static_binary() {
   if [[ -n ${STATIC_TANDEM:-} ]]; then
     echo "$STATIC_TANDEM"
-    return
+  else
+    cargo_binary rustc --release -- -C target-feature=+crt-static -C strip=symbols
   fi
-  # A fixed address saves the table of relocations. Folding identical functions needs lld, which Rust uses only on x86-64.
-  local flags=(-C target-feature=+crt-static -C relocation-model=static -C strip=symbols)
-  [[ $(uname -m) != x86_64 ]] || flags+=(-C "link-arg=-Wl,--icf=all")
-  local profile=${TANDEM_PROFILE:-dist} for_all_crates=${RUSTFLAGS:-} sources
-  if [[ $profile == dist ]]; then
-    # Link-time optimisation runs at the level of the final crate, and needs 2 to vectorise. It does little inlining and unrolling: each
-    # crate has already inlined its own calls, and more adds 1.6 MB without a measurable gain.
-    flags+=(-C opt-level=2 -C "link-arg=-Wl,-O2" -C llvm-args=-inline-threshold=5 -C llvm-args=-inlinehint-threshold=5
-      -C llvm-args=-tail-dup-placement=false -C llvm-args=-unroll-runtime=false)
-    # Functions that cannot unwind need no unwind table, and panic locations need no path of the builder's home.
-    for_all_crates+=" -C force-unwind-tables=no"
-    cargo fetch --locked --quiet --target "$(rustc --print host-tuple)"
-    for sources in "${CARGO_HOME:-$HOME/.cargo}"/registry/src/*/; do for_all_crates+=" --remap-path-prefix=$sources="; done
-  fi
-  RUSTFLAGS=$for_all_crates cargo_binary rustc --profile "$profile" -- "${flags[@]}"
 }
 
 # port_in_use PORT: whether anything listens there. Reads the kernel's tables, so that nothing is sent to an unknown listener.
 port_in_use() {
   grep -Eqs "^ *[0-9]+: [0-9A-F]+:$(printf %04X "$1") [0-9A-F:]+ 0A " /proc/net/tcp /proc/net/tcp6
+}
+
+# spawn LOG COMMAND...: starts a process in the background, with its output in a new log. $! is its id.
+spawn() {
+  # Emptied here, so that nobody reads the log of an earlier process.
+  : > "$1"
+  "${@:2}" >> "$1" 2>&1 < /dev/null &
+}
+
+# spawn_node LOG COMMAND...: as spawn, and waits until the node listens. A node that does not is ended.
+spawn_node() {
+  spawn "$@"
+  await_node "$!" "$1" || { kill "$!" 2> /dev/null; return 1; }
+}
+
+# call_node PROGRAM URL METHOD PATH [BODY [OPTION...]]: sends a request with `tandem req`, and prints the response. Fails on a status
+# from 400 on. A BODY of - is standard input.
+call_node() {
+  if [[ ${5:-} == - ]]; then
+    "$1" req "$3" "$4" - --url "$2" "${@:6}"
+  else
+    "$1" req "$3" "$4" --url "$2" ${5:+--body "$5"} "${@:6}" < /dev/null
+  fi
 }
 
 # await_node PID LOG: waits for the banner that a node prints once it holds its ports; shows the log and fails if none comes.

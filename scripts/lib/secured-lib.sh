@@ -14,9 +14,9 @@ start_node() {
   for setting in "path.data=$scratch/$name" "http.port=$http" "transport.port=$transport" discovery.type=single-node "${@:2}"; do
     options+=(-E "$setting")
   done
-  TANDEM_INITIAL_ADMIN_PASSWORD=$TANDEM_PASSWORD "${binary:?}" "${options[@]}" >"$scratch/$name.log" 2>&1 &
+  TANDEM_INITIAL_ADMIN_PASSWORD=$TANDEM_PASSWORD spawn_node "$scratch/$name.log" "${binary:?}" "${options[@]}" ||
+    die "the node $name did not start"
   pid=$!
   pids+=("$pid")
-  await_node "$pid" "$scratch/$name.log" || die "the node $name did not start"
   url=$(grep -Eom1 'https?://127\.0\.0\.1:[0-9]+' "$scratch/$name.log")
 }

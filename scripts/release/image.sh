@@ -3,7 +3,7 @@
 #
 # It also holds the dictionaries that scripts/release/dictionaries.sh has put into dist/dictionaries.
 # It is for this machine's architecture, and is made by a container engine's `docker build`.
-# $STATIC_TANDEM names a static binary to use instead of building one; $TANDEM_PROFILE another Cargo profile than dist.
+# $STATIC_TANDEM names a static binary to use instead of building one.
 # $CA_BUNDLE names the authorities to trust instead of this machine's.
 # A dynamically linked binary works too: its shared libraries are copied into the image.
 set -euo pipefail
@@ -35,4 +35,4 @@ EXPOSE 9200 9300
 ENTRYPOINT ["/tandem"]
 DOCKERFILE
 docker build --tag "$name" "$context"
-echo "$name: $(stat -c %s dist/tandem) bytes"
+echo "$name"

@@ -9,8 +9,9 @@ import pathlib
 import random
 import re
 import sys
-import urllib.error
-import urllib.request
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
+from lib import client
 
 sys.dont_write_bytecode = True
 MODULES = [path.stem for path in sorted(pathlib.Path(__file__).parent.glob("[a-z]*.py"))]
@@ -19,13 +20,10 @@ TOLERANCE = 1e-4
 
 
 def call(url, method, path, body=None):
-    data = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
-    request = urllib.request.Request(url + path, data, {"Content-Type": "application/json"}, method=method)
     try:
-        with urllib.request.urlopen(request) as answer:
-            return json.load(answer)
-    except urllib.error.HTTPError as answer:
-        return {**json.load(answer), "status": answer.code}
+        return client.call(url, method, path, body)
+    except client.Refused as refusal:
+        return {**json.loads(refusal.text), "status": refusal.status}
 
 
 def search(call, index, body):

@@ -1,8 +1,8 @@
 """Records what OpenSearch answers to a folder of requests, and compares Tandem's answers with the recording.
 
-    cd scripts/compare
-    python3 -m compare_requests record PAGES RECORDING --url OPENSEARCH [--samples FOLDER]
-    python3 -m compare_requests replay RECORDING --url TANDEM [--only PATTERN]
+    cd scripts
+    python3 -m compare.compare_requests record PAGES RECORDING --url OPENSEARCH [--samples FOLDER]
+    python3 -m compare.compare_requests replay RECORDING --url TANDEM [--only PATTERN]
 
 PAGES holds Markdown files whose fenced blocks have requests as Dev Tools take them. Each page starts on an empty cluster, so both commands
 DELETE EVERYTHING on their server. If a page reads an index that it has not made, the page `INDEX.md` of the samples runs first; without

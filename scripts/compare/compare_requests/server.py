@@ -1,9 +1,10 @@
 """A server that is asked, and emptied between pages."""
-import http.client
 import json
 import re
 from typing import Any, NamedTuple
-from urllib.parse import quote, urlsplit
+from urllib.parse import quote
+
+from lib.client import PROBLEMS, Connection
 
 TIMEOUT_SECONDS = 10
 NO_ANSWER = 0
@@ -32,15 +33,13 @@ class Answer(NamedTuple):
 
 class Server:
     def __init__(self, url: str) -> None:
-        self.connection = http.client.HTTPConnection(urlsplit(url).netloc, timeout=TIMEOUT_SECONDS)
+        self.connection = Connection(url, TIMEOUT_SECONDS)
 
     def ask(self, request: Request) -> Answer:
-        headers = {"Content-Type": "application/json"} if request.body else {}
         try:
-            self.connection.request(request.method, request.path, request.body.encode() or None, headers)
-            response = self.connection.getresponse()
-            return Answer(response.status, response.read().decode(errors="replace"))
-        except (OSError, http.client.HTTPException) as error:
+            status, text = self.connection.raw(request.method, request.path, request.body.encode() or None)
+            return Answer(status, text.decode(errors="replace"))
+        except PROBLEMS as error:
             self.connection.close()
             return Answer(NO_ANSWER, str(error))
 
