@@ -4,6 +4,7 @@
 # It runs only a share of the long tests, which scripts/check/share.sh selects. TANDEM_ROUNDS=full runs all of them.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
+source scripts/lib/lib.sh
 
 if [[ ${1:-} == --fix ]]; then
   cargo fmt --all
@@ -17,51 +18,77 @@ step() {
   echo "check: $1 took $((SECONDS - began)) s"
 }
 
+# These mostly wait for their registries, so they run beside the build.
+check_scripts_and_console() {
+  step scripts scripts/check/lint-scripts.sh
+  step console scripts/check/console-check.sh
+}
+
+build() {
+  cargo test --workspace --locked --no-run
+  # Chaos runs beside the lints, which hold Cargo's lock on the build directory.
+  CHAOS_PROGRAM=$(test_program chaos)
+  REPLICATION_PROGRAM=$(test_program replication)
+  export CHAOS_PROGRAM REPLICATION_PROGRAM
+}
+
 # The tests of clusters mostly wait, so these steps run beside them at the lowest priority.
 lint() {
   # Lets `cargo test` take and release the lock on the build directory first. The other order only takes longer.
   sleep 5
-  step lints nice -n 19 cargo clippy --workspace --all-targets --locked --quiet -- -D warnings
-  step documentation nice -n 19 env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --locked --quiet
+  step lints nice -n 19 cargo clippy --workspace --all-targets --locked --quiet -- -Dwarnings
+  # With the two variables that `cargo clippy` sets, Cargo reuses what that has checked, and does not check every crate once more.
+  step documentation nice -n 19 env RUSTC_WORKSPACE_WRAPPER="$(rustc --print sysroot)/bin/clippy-driver" \
+    CLIPPY_ARGS=-Dwarnings__CLIPPY_HACKERY__ RUSTDOCFLAGS=-Dwarnings cargo doc --workspace --no-deps --locked --quiet
 }
 
-# The longest process tests, each of about half a minute or more. A check runs a sixth of them.
-long_tests=(
-  ccr::a_copy_that_is_made_while_eight_write
-  ccr::documents_written_while_the_copy_is_made
-  ccr_cluster::any_node_of_either_cluster_may_die
-  ccr_cluster::the_primaries_of_both_sides_move
-  ccr_cluster::a_follower_with_replicas_opens
-  demo::the_failover_runbook
-  delta::a_follower_whose_history_is_gone
-  demo::the_demo_shows_its_build
-  failover::a_node_without_a_quorum
-  rolling::no_request_fails
-  delta::the_primary_of_a_shard_may_die
-  scenarios::replication_is_the_same
-)
-part=$(scripts/check/share.sh process 6)
-skipped=()
-for number in "${!long_tests[@]}"; do
-  [[ $part == all || $part -eq $((number % 6)) ]] || skipped+=(--skip "${long_tests[number]}")
-done
+ignored_tests() { cargo test --quiet --workspace --locked "$@" -- --list --ignored | test_names; }
 
-step format cargo fmt --all --check
-step scripts scripts/check/lint-scripts.sh
-step build cargo test --workspace --locked --no-run
-lint &
-linting=$!
+# Sets $skipped to the options that leave out the ignored tests, except for this check's share.
+draw_tests() {
+  local turn ignored processes simulations drawn name
+  turn=$(scripts/check/share.sh tests 1000000)
+  ignored=$(ignored_tests)
+  if [[ $turn == all ]]; then
+    # These three are the child processes of the other simulations.
+    drawn=$(grep -Ev '(^|::)(one_seed|a_single_seed|one_model_seed)$' <<< "$ignored")
+  else
+    processes=$(ignored_tests --test it | in_turn "$turn" 3)
+    simulations=$(ignored_tests --test sim | grep '_is_found$' | in_turn "$turn" 2)
+    drawn=$processes$'\n'$simulations
+  fi
+  skipped=()
+  for name in $ignored; do
+    if grep -qxF "$name" <<< "$drawn"; then
+      echo "check: runs the long test $name"
+    else
+      echo "check: ignores $name"
+      skipped+=(--skip "$name")
+    fi
+  done
+}
+
 trap wait EXIT
-step tests cargo test --workspace --locked -- "${skipped[@]}"
+step format cargo fmt --all --check
+check_scripts_and_console &
+beside=$!
+step build build
+wait "$beside" || die "the scripts or the console failed their checks, see above"
+draw_tests
+lint &
+beside=$!
+step tests cargo test --workspace --locked -- --include-ignored --exact "${skipped[@]}"
 binary=${CARGO_TARGET_DIR:-target}/debug/tandem
 step manual scripts/check/manual-check.py "$binary"
-step console scripts/check/console-check.sh "$binary"
-wait "$linting" || { echo "check: the lints or the documentation failed, see above" >&2; exit 1; }
+step chaos scripts/check/chaos.sh --share
+wait "$beside" || die "the lints or the documentation failed, see above"
 part=$(scripts/check/share.sh power-cuts 4)
 if [[ $part == all ]]; then cuts=(100); else cuts=(25 $((20 + part))); fi
 step "power cuts" scripts/check/power-cuts.sh "${cuts[@]}"
-step chaos scripts/check/chaos.sh --share
 if [[ ${TANDEM_ROUNDS:-} == full ]]; then
+  need cargo-deny "it with: cargo install --locked cargo-deny"
+  step dependencies cargo deny --locked check licenses bans
+  step browser scripts/check/console-check.sh --browser "$binary"
   step upgrade scripts/check/upgrade-check.sh
   step "runbook of groups" scripts/demo/failover-demo.sh --binary "$binary" --groups
   step OpenAPI scripts/check/openapi-check.sh "$binary"

@@ -83,7 +83,7 @@ def elasticdump(way):
 def rsyslog(way):
     program = shutil.which("rsyslogd", path=os.environ["PATH"] + ":/usr/sbin")
     if not program:
-        return "rsyslogd is not installed"
+        raise RuntimeError("rsyslogd is missing; install the packages rsyslog and rsyslog-elasticsearch")
     lines, config, index = FOLDER / f"{way}.log", FOLDER / f"{way}.conf", f"logs-rsyslog-{way}"
     lines.write_text("".join(f"line {number}\n" for number in range(DOCUMENTS)))
     credentials = f'uid="{USER}" pwd="{PASSWORD}"' if way == "password" else f'tls.mycert="{CERTIFICATE}" tls.myprivkey="{KEY}"'
@@ -111,8 +111,8 @@ def main():
     for check in [python, javascript, elasticdump, rsyslog]:
         for way in ["password", "certificate"]:
             try:
-                skipped = check(way)
-                print(f"skip {check.__name__}: {skipped}" if skipped else f"ok   {check.__name__} with a {way}", flush=True)
+                check(way)
+                print(f"ok   {check.__name__} with a {way}", flush=True)
             except Exception:
                 failed = True
                 print(f"FAIL {check.__name__} with a {way}\n{traceback.format_exc()}", flush=True)

@@ -6,14 +6,15 @@
 #   scripts/check/chaos.sh [--rounds | --share] [--cluster | --replication] [filter]
 #
 #   --rounds        only the rounds, without planted bugs: ten minutes
-#   --share         a share of the rounds and planted bugs, for one cluster or for two, selected by scripts/check/share.sh: two minutes
+#   --share         one test of each module, for one cluster or for two, selected by scripts/check/share.sh: two minutes
 #   --cluster       only the one cluster
 #   --replication   only the two clusters
 #
-# Each node gets its own network namespace, so this needs root, ip and iptables. Without them it prints what is missing, and fails unless
-# --rounds or --share is given.
+# Each node gets its own network namespace, so this needs root, ip and iptables.
+# CHAOS_PROGRAM and REPLICATION_PROGRAM name test programs that are built already.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+source scripts/lib/lib.sh
 
 targets=(chaos replication)
 rounds=
@@ -24,7 +25,7 @@ while [[ ${1:-} == --* ]]; do
     --share) share=yes ;;
     --cluster) targets=(chaos) ;;
     --replication) targets=(replication) ;;
-    *) sed -n '2,14p' "$0" >&2; exit 2 ;;
+    *) usage scripts/check/chaos.sh ;;
   esac
   shift
 done
@@ -44,33 +45,33 @@ if [[ ${#missing[@]} -eq 0 ]]; then
   fi
 fi
 if [[ ${#missing[@]} -gt 0 ]]; then
-  printf 'chaos DID NOT RUN: networks cannot be cut here, for want of %s\n' "${missing[@]}" >&2
-  [[ -n $rounds$share ]]
-  exit
+  printf 'chaos: cutting networks needs %s\n' "${missing[@]}" >&2
+  exit 1
 fi
-# --workspace reuses the build of the other tests.
-run() { cargo test --workspace --locked "$@" --test-threads=1 --nocapture; }
-if [[ -z $share ]]; then
-  run "${targets[@]/#/--test=}" -- ${rounds:+"$rounds"} "$@"
-  exit
+
+turn=all
+# One number decides everything. With a draw for each choice, TANDEM_ROUNDS=N would give each target only the even or the odd tests.
+[[ -z $share ]] || turn=$(scripts/check/share.sh chaos 1000000)
+if [[ $turn != all ]]; then
+  count=${#targets[@]}
+  targets=("${targets[turn % count]}")
+  turn=$((turn / count))
 fi
-# The number of shares of each kind of test.
-declare -A parts=([chaos rounds]=4 [chaos planted]=8 [replication rounds]=5 [replication planted]=11)
-part=$(scripts/check/share.sh "chaos target" "${#targets[@]}")
-[[ $part == all ]] || targets=("${targets[part]}")
 for target in "${targets[@]}"; do
-  names=$(cargo test --quiet --workspace --locked --test "$target" -- --list | sed -n 's/: test$//p')
-  chosen=()
-  for kind in rounds planted; do
-    of=${parts[$target $kind]}
-    part=$(scripts/check/share.sh "$target $kind" "$of")
-    mapfile -t -O "${#chosen[@]}" chosen < <(grep "^$kind::" <<< "$names" | awk -v part="$part" -v of="$of" 'part == "all" || NR % of == part')
-  done
-  if [[ $target == replication ]]; then
-    regions='^regions::a_lost_region\|^model::a_promoted_region'
-    [[ ${TANDEM_ROUNDS:-} != full ]] || regions='^regions::\|^model::'
-    mapfile -t -O "${#chosen[@]}" chosen < <(grep "$regions" <<< "$names")
+  built=${target^^}_PROGRAM
+  program=${!built:-$(test_program "$target")}
+  if [[ $turn == all ]]; then
+    chosen=(--include-ignored ${rounds:+"$rounds"} "$@")
+  else
+    # The ignored tests take minutes each.
+    ignored=$("$program" --list --ignored | test_names)
+    names=$("$program" --list | test_names | grep -vxF -- "$ignored")
+    chosen=()
+    for module in $(cut -d: -f1 <<< "$names" | uniq); do
+      chosen+=("$(grep "^$module::" <<< "$names" | in_turn "$turn" 1)")
+    done
+    printf 'chaos runs %s\n' "${chosen[@]}"
+    chosen+=(--exact)
   fi
-  printf 'chaos runs %s\n' "${chosen[@]}"
-  run --test "$target" -- --exact "${chosen[@]}"
+  (cd cluster-tests && "$program" "${chosen[@]}" --test-threads=1 --nocapture)
 done

@@ -9,8 +9,8 @@
 # LEADER_SEED is the leader's transport address as the follower reaches it. Without a follower, the replication checks are reported as
 # skipped. The clients are installed once, into target/clients. Exit status: 0 all passed, 1 some failed, 2 nothing could be run.
 #
-# With --secured it starts a node with security, and signs the clients in with passwords and with certificates. rsyslog is among them if
-# it is installed, with its module omelasticsearch.
+# With --secured it starts a node with security, and signs the clients in with passwords and with certificates. rsyslog is among them,
+# and must be installed with its module omelasticsearch.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 if [[ $# -ne 1 && $# -ne 3 && ($# -ne 2 || $1 != --secured) ]]; then

@@ -1,16 +1,14 @@
 #!/usr/bin/env bash
 # Tests the containers as a user runs them: builds the image, starts both clusters, runs the demo and the failover runbook against them,
 # and removes everything. $STATIC_TANDEM names a binary to use instead of building one.
-# This is slow, so only one check in three runs it; see scripts/check/share.sh.
-# As root, starts an installed container engine if none is running. Without an engine it prints a notice and exits with 0.
+# As root, starts an installed container engine if none is running. The exit status is 69 where no engine can run containers.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+source scripts/lib/lib.sh
 
-part=$(scripts/check/share.sh compose 3)
-if [[ $part != all && $part != 0 ]]; then
-  echo "compose: another check tries the containers"
-  exit 0
-fi
+need docker "the package docker.io"
+docker compose version > /dev/null 2>&1 || need docker-compose "the package docker-compose"
+unavailable() { echo "compose: $1" >&2; exit 69; }
 engine=
 finish() {
   [[ -z $compose ]] || $compose down --volumes --timeout 10 || true
@@ -20,8 +18,7 @@ compose=
 trap finish EXIT
 
 if ! docker info > /dev/null 2>&1 && [[ $(id -u) -eq 0 ]] && command -v dockerd > /dev/null; then
-  log=$(mktemp)
-  dockerd > "$log" 2>&1 &
+  spawn "$(mktemp)" dockerd
   engine=$!
   for _ in $(seq 100); do
     docker info > /dev/null 2>&1 && break
@@ -29,15 +26,11 @@ if ! docker info > /dev/null 2>&1 && [[ $(id -u) -eq 0 ]] && command -v dockerd 
     sleep 0.2
   done
 fi
-if ! docker info > /dev/null 2>&1; then
-  echo "compose: no container engine can be used here, so the containers were not tried"
-  exit 0
-fi
-skip() { echo "compose: $1, so the containers were not tried"; exit 0; }
-docker network create tandem-compose-check > /dev/null 2>&1 || skip "the container engine here has no networks"
+docker info > /dev/null 2>&1 || unavailable "no container engine can be used here"
+docker network create tandem-compose-check > /dev/null 2>&1 || unavailable "the container engine here has no networks"
 docker network rm tandem-compose-check > /dev/null
 # A static binary needs a build of its own, so only a full check pays for it. Others use the binary that the tests have built.
-if [[ $part == all || -n ${STATIC_TANDEM:-} ]]; then
+if [[ ${TANDEM_ROUNDS:-} == full || -n ${STATIC_TANDEM:-} ]]; then
   scripts/release/image.sh
 else
   cargo test --quiet --workspace --locked --no-run
@@ -45,7 +38,7 @@ else
 fi
 # The binary itself must work. An engine that cannot run it is not a failure of this project.
 dist/tandem --version
-docker run --rm tandem:latest --version || skip "the container engine here cannot run containers"
+docker run --rm tandem:latest --version || unavailable "the container engine here cannot run containers"
 scripts/check/container-check.sh
 if docker compose version > /dev/null 2>&1; then compose="docker compose"; else compose=docker-compose; fi
 $compose up -d

@@ -3,14 +3,13 @@
 #
 #   scripts/check/console-check.sh [--browser] [BINARY]
 #
-# With --browser or TANDEM_ROUNDS=full it also runs the browser tests, against `tandem demo`. It needs Node 20 with npm and its registry,
-# and Chromium, and says what it skips without them.
+# It needs Node 20 with npm and its registry. With --browser it also runs the browser tests, in Chromium and against `tandem demo`.
 #   CHROMIUM=FILE         the browser, if it is not on the PATH
 #   CONSOLE_SHOTS=FOLDER  keeps screenshots there
 #   CONSOLE_DIST=yes      tests server/web/dist, and not the bundle that BINARY embeds
 #   CONSOLE_PORT=PORT     the first port of the demos, which otherwise take free ones
 set -euo pipefail
-[[ ${TANDEM_ROUNDS:-} == full ]] && browser=yes || browser=
+browser=
 if [[ ${1:-} == --browser ]]; then
   browser=yes
   shift
@@ -20,29 +19,28 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 source scripts/lib/lib.sh
 [[ -v tandem ]] || usage scripts/check/console-check.sh
 
-skip() {
-  echo "console-check: SKIPPED $*"
-  exit 0
-}
-
-if ! command -v npm >/dev/null || ! node -e 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)' 2>/dev/null; then
-  skip "everything: Node 20 or newer with npm is not installed"
-fi
+need node "Node 20 or newer"
+need npm "npm, which comes with Node"
+node -e 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)' || die "Node is too old; install Node 20 or newer"
+# tsc checks the files that ask for it, so every file must ask that is not exempt.
+for file in $(git ls-files --cached --others --exclude-standard -- server/web/{src,test}/'*'.js{,x} | grep -vxFf scripts/check/lint-exempt.txt); do
+  [[ $(head -n 1 "$file") == '// @ts-check' ]] || die "$file must begin with // @ts-check"
+done
 cd server/web
 if [[ ! node_modules/.package-lock.json -nt package-lock.json ]]; then
-  if ! installed=$(npm ci --ignore-scripts --prefer-offline --fetch-retries=1 2>&1); then
-    if grep -Eq 'ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ENETUNREACH|ETIMEDOUT' <<<"$installed"; then skip "everything: npm's registry does not answer"; fi
-    die "npm ci failed: $installed"
-  fi
+  installed=$(npm ci --ignore-scripts --prefer-offline 2>&1) || die "npm ci failed: $installed"
 fi
 node build.js --check
 npm run --silent lint
 npm run --silent types
 node --test --test-reporter=dot test/*.unit.js
 
-[[ -n $browser ]] || skip "the browser tests: they run with --browser or TANDEM_ROUNDS=full"
+if [[ -z $browser ]]; then
+  echo "console-check: all is well; the browser tests run with --browser"
+  exit
+fi
 CHROMIUM=${CHROMIUM:-$(command -v chromium || command -v chromium-browser || command -v google-chrome || true)}
-[[ -n $CHROMIUM ]] || skip "the browser tests: Chromium is not installed"
+[[ -n $CHROMIUM ]] || die "Chromium is missing; install the package chromium, or set CHROMIUM"
 [[ -n $tandem ]] || tandem=$(cargo_binary build)
 export CHROMIUM CONSOLE_BINARY=$tandem
 

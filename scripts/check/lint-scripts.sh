@@ -15,8 +15,8 @@ files() {
   git ls-files --cached --others --exclude-standard -- "$1" | grep -vxFf scripts/check/lint-exempt.txt
 }
 
-command -v shellcheck > /dev/null || die "shellcheck is missing; on Debian, install the package shellcheck"
-command -v python3 > /dev/null || die "python3 is missing"
+need shellcheck "the package shellcheck"
+need python3 "the package python3"
 git rev-parse --git-dir > /dev/null || die "the files are listed with git, so this must be a git checkout"
 # A virtual environment works only where it was made.
 wanted="${tools[*]} $(realpath -m "$venv")"
@@ -30,4 +30,4 @@ mapfile -t python < <(files '*.py')
 mapfile -t shell < <(files '*.sh')
 "$venv/bin/ruff" check --no-cache --quiet "${python[@]}"
 "$venv/bin/mypy" --strict --no-error-summary "${python[@]}"
-shellcheck --external-sources "${shell[@]}"
+shellcheck --external-sources .ci/run "${shell[@]}"

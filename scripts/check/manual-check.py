@@ -77,8 +77,7 @@ def main():
     if len(sys.argv) < 2 or sys.argv[1].startswith("-"):
         sys.exit(__doc__)
     if subprocess.run([*NAMESPACES, "ip", "link", "set", "lo", "up"], capture_output=True, check=False).returncode:
-        print("manual: it needs user namespaces and `ip`, so the commands of the manual were not run")
-        return
+        sys.exit("manual: this needs user namespaces and `ip`; install the package iproute2")
     binary = str(Path(sys.argv[1]).resolve())
     names = sys.argv[2:] or drawn_pages()
     for page in filter(LEFT_OUT.get, names):

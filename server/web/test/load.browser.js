@@ -1,3 +1,4 @@
+// @ts-check
 // The Load page against a real node.
 
 import assert from "node:assert/strict";
@@ -5,7 +6,9 @@ import { readFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
 import { api, browserTest, checkLooks, MARKUP, open } from "./harness.js";
 
-browserTest("a dropped file shows its mapping, asks about its dates, and is loaded", async (page) => {
+/** @typedef {import("playwright-core").Page} Page */
+
+browserTest("a dropped file shows its mapping, asks about its dates, and is loaded", async (/** @type {Page} */ page) => {
   await api.delete("/load-orders?ignore_unavailable");
   const rows = Array.from({ length: 3000 }, (_, n) => `${"Zoë ".repeat(100)};${n},5;01/02/2024`);
   const file = gzipSync(Buffer.from(["name;total;day", ...rows, `x;${MARKUP};01/02/2024`].join("\r\n"), "latin1"));
