@@ -3,8 +3,7 @@
 //! OpenSearch uses a separate round of requests for this. A query without matches is cheap here, so it runs anyway and is classified
 //! afterwards.
 
-use serde_json::{Map, Value};
-use tandem_query::SearchSource;
+use tandem_query::{Aggregations, SearchSource};
 
 /// The default of `pre_filter_shard_size`, unless the search is sorted by a field.
 const PRE_FILTER_SHARDS: usize = 128;
@@ -15,11 +14,5 @@ pub(super) fn applies(source: &SearchSource, shards: usize, pre_filter_shard_siz
     shards > pre_filter_shard_size.unwrap_or(if is_sorted { 1 } else { PRE_FILTER_SHARDS })
         && source.suggest.is_empty()
         && source.resolved.statistics.is_none()
-        && !source.aggregations.as_ref().is_some_and(|aggregations| sees_all_documents(&aggregations.to_json()))
-}
-
-/// Whether an aggregation also reads the documents that do not match.
-fn sees_all_documents(aggregations: &Value) -> bool {
-    let mut each = aggregations.as_object().into_iter().flat_map(Map::values);
-    each.any(|aggregation| aggregation.get("global").is_some() || aggregation["terms"]["min_doc_count"] == 0)
+        && !source.aggregations.as_ref().is_some_and(Aggregations::sees_all_documents)
 }

@@ -1,11 +1,10 @@
 //! Predicts which searches take less time than a hand-off to another thread. These light searches run on the thread that read the request.
 
-use serde_json::Value;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::Duration;
+use tandem_query::{Aggregations, Query, SearchSource};
 use tandem_common::ShardId;
-use tandem_query::SearchSource;
 
 /// The time limit of a search on a network thread. After it, the search restarts on another thread.
 pub(super) const LIMIT: Duration = Duration::from_millis(2);
@@ -36,22 +35,13 @@ const UNBOUNDED: &[&str] = &[
 /// Whether a search has no part that could keep a network thread for long, such as a script.
 pub(super) fn is_bounded(source: &SearchSource) -> bool {
     let mut is_bounded = source.has_light_fetch() && source.resolved.documents.is_empty();
-    source.visit_queries(&mut |query| is_bounded &= !query.contains_any(UNBOUNDED) && query.scripts().is_empty());
+    let mut check = |query: &Query| is_bounded &= !query.contains_any(UNBOUNDED) && query.scripts().is_empty();
+    source.visit_queries(&mut check);
+    source.aggregations.iter().for_each(|aggregations| aggregations.visit_queries(&mut check));
     is_bounded
         && source.sort.iter().all(|sort| sort.field != "_script")
         && source.suggest.iter().all(|suggest| suggest.type_name() == "completion")
-        && !source.aggregations.as_ref().is_some_and(|aggregations| has_unbounded(&aggregations.to_json()))
-}
-
-/// Looks through aggregations, which keep their filters and scripts as JSON.
-fn has_unbounded(json: &Value) -> bool {
-    match json {
-        Value::Object(fields) => {
-            fields.iter().any(|(key, value)| key.ends_with("script") || UNBOUNDED.contains(&key.as_str()) || has_unbounded(value))
-        }
-        Value::Array(items) => items.iter().any(has_unbounded),
-        _ => false,
-    }
+        && !source.aggregations.as_ref().is_some_and(Aggregations::has_scripts)
 }
 
 /// Returns the hash that identifies the kind of a search on a shard.

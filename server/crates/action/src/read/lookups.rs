@@ -44,7 +44,8 @@ pub(super) async fn resolve_in(
     source.visit_queries(&mut |query: &Query| lookups.extend(query.lookups()));
     filters.iter().chain(source.sort_filters()).for_each(|filter| of_query(filter, &mut lookups));
     if let Some(aggregations) = &source.aggregations {
-        of_aggregations(&aggregations.to_json(), &mut lookups);
+        aggregations.visit_queries(&mut |query| lookups.extend(query.lookups()));
+        aggregations.searches().flat_map(SearchSource::sort_filters).for_each(|filter| of_query(filter, &mut lookups));
     }
     let mut scripts = StoredScripts::new();
     let stored = Arc::clone(&services.cluster.state().scripts);
@@ -101,20 +102,6 @@ async fn document(services: &Services, context: &Context, searched: &[&str], loo
 /// Adds the lookups of `value` if it is a query.
 fn of_query(value: &Value, lookups: &mut Vec<Lookup>) {
     lookups.extend(Query::parse(value).iter().flat_map(Query::lookups));
-}
-
-/// Adds the lookups of the queries in the JSON of aggregations. A query is always found under one of a few keys.
-fn of_aggregations(value: &Value, lookups: &mut Vec<Lookup>) {
-    value.as_array().into_iter().flatten().for_each(|item| of_aggregations(item, lookups));
-    for (key, inner) in value.as_object().into_iter().flatten() {
-        match (key.as_str(), inner) {
-            ("filter" | "background_filter" | "highlight_query", _) => of_query(inner, lookups),
-            ("filters", Value::Array(filters)) => filters.iter().for_each(|filter| of_query(filter, lookups)),
-            ("filters", Value::Object(filters)) => filters.values().for_each(|filter| of_query(filter, lookups)),
-            _ => {}
-        }
-        of_aggregations(inner, lookups);
-    }
 }
 
 /// Adds the stored scripts whose ids occur anywhere in `value`. Extra scripts are harmless, so this need not know where a script can

@@ -1,5 +1,11 @@
 //! The parsed `aggs` tree of a search request.
 
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::fmt::Debug;
+use std::sync::Arc;
+use crate::query::{Query, parsing_at};
+use crate::source::SearchSource;
 use super::answer::{AggregationResult, Body};
 use super::catalogue;
 use super::collector::{Collector, CollectorContext};
@@ -7,11 +13,6 @@ use super::memory::{Held, Limits, Memory};
 use super::order::invalid_path;
 use super::partial::{Partial, different_types};
 use super::pipeline::{Pipeline, in_order};
-use crate::query::parsing_at;
-use serde::{Deserialize, Serialize};
-use serde_json::Value;
-use std::fmt::Debug;
-use std::sync::Arc;
 use tandem_common::json::{Node, parse_tree};
 use tandem_common::script::StoredScripts;
 use tandem_common::{Error, Result, budget};
@@ -81,6 +82,21 @@ pub(crate) trait Aggregation: Debug + Send + Sync {
     /// Whether this aggregation collects all documents, regardless of the query.
     fn is_global(&self) -> bool {
         false
+    }
+
+    /// Whether its result depends on documents that do not match the query.
+    fn sees_all_documents(&self) -> bool {
+        self.is_global()
+    }
+
+    /// Returns the queries among its parameters.
+    fn queries(&self) -> Vec<&Query> {
+        Vec::new()
+    }
+
+    /// Returns the search whose hits it collects, if any.
+    fn search(&self) -> Option<&SearchSource> {
+        None
     }
 
     /// Whether this aggregation accepts sub-aggregations.
@@ -195,6 +211,7 @@ pub(crate) struct Tree {
 pub struct Aggregations {
     pub(super) tree: Arc<Tree>,
     json: Arc<Value>,
+    has_scripts: bool,
 }
 
 impl From<Aggregations> for Value {
@@ -219,7 +236,7 @@ impl Aggregations {
     pub(crate) fn read(node: &Node<'_>) -> Result<Self> {
         let tree = Tree::read(node, 0)?;
         tree.check(None)?;
-        Ok(Aggregations { tree: Arc::new(tree), json: Arc::new(node.to_value()?) })
+        Ok(Aggregations { tree: Arc::new(tree), json: Arc::new(node.to_value()?), has_scripts: names_script(node) })
     }
 
     /// Whether the request has no aggregations.
@@ -237,8 +254,35 @@ impl Aggregations {
         self.tree.reduce_cost() <= QUICK_AGGREGATIONS_MAX
     }
 
+    /// Whether any of them may run a script.
+    pub fn has_scripts(&self) -> bool {
+        self.has_scripts
+    }
+
+    /// Whether a shard without matches still contributes to the result.
+    pub fn sees_all_documents(&self) -> bool {
+        self.tree.entries.iter().any(|entry| entry.aggregation.sees_all_documents())
+    }
+
+    /// Returns the aggregations of all levels.
+    fn all(&self) -> impl Iterator<Item = &dyn Aggregation> {
+        let mut left: Vec<&Entry> = self.tree.entries.iter().collect();
+        std::iter::from_fn(move || left.pop().inspect(|entry| left.extend(&entry.subs.entries)).map(|entry| &*entry.aggregation as _))
+    }
+
+    /// Calls `visitor` with each outermost query in them.
+    pub fn visit_queries<'q>(&'q self, visitor: &mut dyn FnMut(&'q Query)) {
+        self.all().flat_map(Aggregation::queries).for_each(&mut *visitor);
+        self.searches().for_each(|search| search.visit_queries(visitor));
+    }
+
+    /// Returns the searches of `top_hits`.
+    pub fn searches(&self) -> impl Iterator<Item = &SearchSource> {
+        self.all().filter_map(Aggregation::search)
+    }
+
     /// Returns the original JSON.
-    pub fn to_json(&self) -> Value {
+    pub(crate) fn to_json(&self) -> Value {
         Value::clone(&self.json)
     }
 
@@ -533,4 +577,9 @@ fn check_name(name: &str, node: &Node<'_>) -> Result<()> {
     }
     let reason = format!("Invalid aggregation name [{name}]. Aggregation names can contain any character except '[', ']', and '>'");
     Err(parsing_at(node.key_place, reason))
+}
+
+/// Whether a parameter at any depth is a script: `script`, `map_script` and their like.
+fn names_script(node: &Node<'_>) -> bool {
+    node.fields().flatten().any(|(key, value)| key.ends_with("script") || names_script(value)) || node.items().flatten().any(names_script)
 }

@@ -121,7 +121,8 @@ const DEPTH_MAX: usize = 100;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(into = "Value", try_from = "Value")]
 pub struct Query {
-    /// Its name in the query DSL.
+    /// Its name in the query DSL. Without `skip`, serde would want to borrow it from the input.
+    #[serde(skip)]
     type_name: &'static str,
     builder: Arc<dyn QueryBuilder>,
     boost: f32,

@@ -63,6 +63,10 @@ impl AdjacencyMatrixAggregation {
 }
 
 impl Aggregation for AdjacencyMatrixAggregation {
+    fn queries(&self) -> Vec<&Query> {
+        self.filters.iter().map(|(_, query)| query).collect()
+    }
+
     fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let count = self.filters.len();
         if count > FILTERS_MAX {

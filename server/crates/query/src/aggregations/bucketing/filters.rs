@@ -70,6 +70,10 @@ impl FiltersAggregation {
 }
 
 impl Aggregation for FiltersAggregation {
+    fn queries(&self) -> Vec<&Query> {
+        self.filters.iter().map(|(_, query)| query).collect()
+    }
+
     fn fixed_buckets(&self) -> usize {
         self.names().count()
     }

@@ -191,6 +191,10 @@ impl SignificantTermsAggregation {
 }
 
 impl Aggregation for SignificantTermsAggregation {
+    fn queries(&self) -> Vec<&Query> {
+        self.significance.background.iter().collect()
+    }
+
     fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let now_millis = building.query.now_millis;
         let field = self.values.resolve("significant_terms", Accepts::Anything, building)?;

@@ -7,6 +7,7 @@ use serde_json::Value;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use tantivy::DocAddress;
+use crate::query::{Query, QueryContext, normalized_by};
 use super::background::Background;
 use super::include::Include;
 use super::significant_terms::{Found, Significance};
@@ -21,7 +22,6 @@ use crate::aggregations::partial::{Bucket, Key, Partial};
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::{ValuesField, ValuesKind};
 use crate::filter::SegmentContext;
-use crate::query::{QueryContext, normalized_by};
 use tandem_analysis::AnalyzerRegistry;
 use tandem_common::{Error, Result};
 use tandem_mapping::{FieldType, LeafField};
@@ -53,6 +53,10 @@ impl SignificantTextAggregation {
 }
 
 impl Aggregation for SignificantTextAggregation {
+    fn queries(&self) -> Vec<&Query> {
+        self.significance.background.iter().collect()
+    }
+
     fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let context = &building.query;
         let Some((_, leaf)) = context.shard.schema.mapping().field(&self.field) else {

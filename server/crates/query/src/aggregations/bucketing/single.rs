@@ -66,6 +66,10 @@ pub(super) fn finish_single(typed: &'static str, partial: Partial, subs: &Tree, 
 }
 
 impl Aggregation for SingleAggregation {
+    fn queries(&self) -> Vec<&Query> {
+        if let Self::Filter(query) = self { vec![query] } else { Vec::new() }
+    }
+
     fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let accepts = match self {
             SingleAggregation::Filter(query) => Accepting::Filter(Filter::new(query, &building.query)?),

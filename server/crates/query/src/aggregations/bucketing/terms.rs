@@ -119,6 +119,10 @@ impl TermsAggregation {
 }
 
 impl Aggregation for TermsAggregation {
+    fn sees_all_documents(&self) -> bool {
+        self.thresholds.min_doc_count == 0
+    }
+
     fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         self.order.check(subs)?;
         let field = self.values.resolve("terms", Accepts::Anything, building)?;

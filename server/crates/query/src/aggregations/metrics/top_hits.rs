@@ -101,6 +101,10 @@ impl TopHitsAggregation {
 }
 
 impl Aggregation for TopHitsAggregation {
+    fn search(&self) -> Option<&SearchSource> {
+        Some(&self.source)
+    }
+
     fn takes_subs(&self) -> bool {
         false
     }
