@@ -28,7 +28,7 @@ type RpcResult<T> = Result<Response<T>, Status>;
 impl Enrolment for EnrolmentHandlers {
     async fn enrol(&self, request: Request<wire::EnrolRequest>) -> RpcResult<wire::EnrolResponse> {
         let (_context, address) = (context_of(&request, Action("internal:security/enrol"))?, address_of(&request));
-        audited(address, certificates::answer_enrol(&self.services, request.into_inner()).await)
+        audited(address, certificates::answer_enrol(&self.services.cluster, request.into_inner()).await)
     }
 
     async fn invite(&self, request: Request<wire::InviteRequest>) -> RpcResult<wire::InviteResponse> {

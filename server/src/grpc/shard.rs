@@ -1,10 +1,10 @@
 //! The `Shard` service: shard-level requests between the nodes of a cluster.
 
+use tonic::{Request, Response, Status};
+use tandem_action::{Services, ask, requests};
 use super::{answer, answer_within, budget_of, context_of};
-use tandem_action::ask;
-use tandem_action::questions::{self, NodeQuestion};
-use tandem_action::read::contexts::ContextQuestion;
-use tandem_action::read::shard_read::ReadQuestion;
+use tandem_action::read::contexts::ContextRequest;
+use tandem_action::read::shard_read::ReadRequest;
 use tandem_action::read::{get, phases};
 use tandem_action::write::route;
 use tandem_common::Action;
@@ -12,8 +12,6 @@ use tandem_indices::{copies, recovery};
 use tandem_proto::shard as wire;
 use tandem_proto::shard::shard_server::Shard;
 use tandem_replication::CcrServices;
-use tandem_replication::questions::CcrQuestion;
-use tonic::{Request, Response, Status};
 
 /// Serves the shard copies of this node.
 pub(super) struct ShardHandlers {
@@ -47,7 +45,7 @@ impl Shard for ShardHandlers {
 
     async fn refresh(&self, request: Request<wire::RefreshRequest>) -> RpcResult<wire::RefreshResponse> {
         let context = context_of(&request, Action("indices:admin/refresh[s][r]"))?;
-        answer(questions::answer_refresh(&self.services, &context, request.into_inner()).await)
+        answer(requests::answer_refresh(&self.services, &context, request.into_inner()).await)
     }
 
     async fn get(&self, request: Request<wire::GetRequest>) -> RpcResult<wire::GetResponse> {
@@ -69,7 +67,7 @@ impl Shard for ShardHandlers {
         let context = context_of(&request, Action("indices:data/read/shard[s]"))?;
         answer_within(
             budget_of(&request, &self.services),
-            Box::pin(ask::answer_wire::<ReadQuestion>(&self.services, &context, request.into_inner())),
+            Box::pin(ask::serve::<Services>(&[&[ask::handler::<ReadRequest>]], &self.services, &context, request.into_inner())),
         )
         .await
     }
@@ -78,18 +76,18 @@ impl Shard for ShardHandlers {
         let context = context_of(&request, Action("indices:data/read/search[context]"))?;
         answer_within(
             budget_of(&request, &self.services),
-            Box::pin(ask::answer_wire::<ContextQuestion>(&self.services, &context, request.into_inner())),
+            Box::pin(ask::serve::<Services>(&[&[ask::handler::<ContextRequest>]], &self.services, &context, request.into_inner())),
         )
         .await
     }
 
     async fn ask_replication(&self, request: Request<wire::AskRequest>) -> RpcResult<wire::AskResponse> {
         let context = context_of(&request, Action("internal:cluster/node/ask_replication"))?;
-        answer(ask::answer_wire::<CcrQuestion>(&self.services, &context, request.into_inner()).await)
+        answer(ask::serve(tandem_replication::requests::ALL, &self.services, &context, request.into_inner()).await)
     }
 
     async fn ask(&self, request: Request<wire::AskRequest>) -> RpcResult<wire::AskResponse> {
         let context = context_of(&request, Action("internal:cluster/node/ask"))?;
-        answer(ask::answer_wire::<NodeQuestion>(&self.services, &context, request.into_inner()).await)
+        answer(ask::serve::<Services>(requests::ALL, &self.services, &context, request.into_inner()).await)
     }
 }

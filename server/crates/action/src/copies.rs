@@ -1,78 +1,39 @@
 //! Requests about one shard copy that return nothing.
 
-use super::ask::ask;
-use super::questions::NodeQuestion;
+use std::sync::Arc;
+use super::ask::{Request, ask};
 use super::vectors::VectorOrder;
 use super::{Services, ShardsHeader};
 use crate::admin::{block, clear_cache};
-use serde::{Deserialize, Serialize};
-use std::sync::Arc;
 use tandem_common::error::ShardFailure;
-use tandem_common::{Context, IndexUuid, NodeId, Result};
+use tandem_common::{Context, IndexUuid};
 use tandem_state::{ClusterState, IndexMetadata};
 
-/// A request to one node, sent as `NodeQuestion::Stream`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum StreamQuestion {
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
     /// Waits until the node has applied a version of the cluster state, and then for the writes in flight on one primary.
-    DrainWrites {
-        /// The index.
-        uuid: IndexUuid,
-        /// The shard.
-        shard: u32,
-        /// The version.
-        version: u64,
-    },
-    /// Clears caches of one copy.
-    ClearCache {
-        /// The index.
-        uuid: IndexUuid,
-        /// The shard.
-        shard: u32,
-        /// Which caches.
-        caches: clear_cache::Caches,
-    },
-    /// Opens or closes the vectors of one copy. Needs feature level 8.
-    Vectors {
-        /// The index.
-        uuid: IndexUuid,
-        /// The shard.
-        shard: u32,
-        /// Which of the two.
-        order: VectorOrder,
-    },
-}
-
-/// The response to a `StreamQuestion`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum StreamAnswer {
-    /// Success, with no payload.
-    Done,
-}
-
-pub(crate) async fn answer(services: &Services, context: &Context, question: StreamQuestion) -> Result<StreamAnswer> {
-    match question {
-        StreamQuestion::DrainWrites { uuid, shard, version } => block::drain_here(services, context, &(uuid, shard), version).await?,
-        StreamQuestion::ClearCache { uuid, shard, caches } => caches.clear(&*services.indices.serving(context, &(uuid, shard)).await?),
-        StreamQuestion::Vectors { uuid, shard, order } => {
-            order.carry_out(&*services.indices.serving(context, &(uuid, shard)).await?).await?
-        }
+    DrainWrites { uuid: IndexUuid, shard: u32, version: u64 } -> (), "Stream/DrainWrites" => "Stream/Done" {
+        block::drain_here(services, context, &(uuid, shard), version).await
     }
-    Ok(StreamAnswer::Done)
-}
-
-/// Sends a request to a node and waits until it is done.
-pub(crate) async fn tell(services: &Services, context: &Context, node: &NodeId, question: StreamQuestion) -> Result<()> {
-    ask(services, context, node, NodeQuestion::Stream(Box::new(question)), context.remaining()).await.map(drop)
+    /// Clears caches of one copy.
+    ClearCache { uuid: IndexUuid, shard: u32, caches: clear_cache::Caches } -> (), "Stream/ClearCache" => "Stream/Done" {
+        caches.clear(&*services.indices.serving(context, &(uuid, shard)).await?);
+        Ok(())
+    }
+    /// Opens or closes the vectors of one copy.
+    PrepareVectors { uuid: IndexUuid, shard: u32, order: VectorOrder } -> (), "Stream/Vectors" => "Stream/Done" {
+        order.carry_out(&*services.indices.serving(context, &(uuid, shard)).await?).await
+    }
 }
 
 /// Sends a request about each started copy of these indices to its node. The header counts copies.
-pub(crate) async fn tell_copies(
+pub(crate) async fn tell_copies<R: Request<Services = Services, Response = ()>>(
     services: &Services,
     context: &Context,
     state: &ClusterState,
     indices: &[Arc<IndexMetadata>],
-    question: &(dyn Fn(IndexUuid, u32) -> StreamQuestion + Sync),
+    request: &(dyn Fn(IndexUuid, u32) -> R + Sync),
 ) -> ShardsHeader {
     let (mut total, mut copies, mut asked) = (0, Vec::new(), Vec::new());
     for index in indices {
@@ -81,7 +42,7 @@ pub(crate) async fn tell_copies(
                 total += 1;
                 let Some(node) = copy.node.as_ref().filter(|_| copy.is_started()) else { continue };
                 copies.push((&index.name, shard, node));
-                asked.push(tell(services, context, node, question(index.uuid.clone(), shard)));
+                asked.push(ask(services, context, node, request(index.uuid.clone(), shard), context.remaining()));
             }
         }
     }

@@ -17,7 +17,7 @@ pub mod ingest;
 pub mod memory;
 pub mod monitor;
 pub mod notifications;
-pub mod questions;
+pub mod requests;
 pub mod read;
 pub mod reindex;
 pub mod saved_objects;

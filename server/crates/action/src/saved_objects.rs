@@ -3,21 +3,21 @@
 //! All objects of one owner and kind are one document of a hidden index. A change rewrites that document with compare-and-set, which
 //! makes the limits exact and needs no refresh. The node reads and writes the index on the owner's behalf, so a user needs no permission.
 
-use super::admin::create_index::NewIndex;
-use super::read::get::{self, GetRequest};
-use super::write::single::{self, SingleWriteRequest};
-use super::write::versioning::Versioning;
-use super::write::{DocumentAction, DocumentWrite};
-use super::{RefreshPolicy, Services};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ring::digest::{SHA256, digest};
 use serde_json::{Map, Value, json};
 use std::time::Duration;
+use tandem_cluster::ClusterService;
+use super::admin::create_index::NewIndex;
+use super::read::get::{self, GetRequest};
+use super::write::{DocumentAction, DocumentWrite};
+use super::write::single::{self, SingleWriteRequest};
+use super::write::versioning::Versioning;
+use super::{RefreshPolicy, Services};
 use tandem_common::env::{clock, rng};
-use tandem_common::feature_level;
+use tandem_common::{feature_level, Context, Error, Result, Subject};
 use tandem_common::security::UserKind;
-use tandem_common::{Context, Error, Result, Subject};
 use tandem_state::command::Command;
 use tandem_state::standby::SAVED_OBJECTS_INDEX;
 use tandem_state::{Layers, resolve};
@@ -78,7 +78,7 @@ pub async fn put(services: &Services, context: &Context, kind: &str, name: &str,
     let collection = Collection::of(services, context, kind)?;
     validate(name, &content)?;
     services.cluster.state().refuse_on_standby("saved objects")?;
-    create_index(services, &collection.context).await?;
+    create_index(&services.cluster, &collection.context).await?;
     let object = json!({"name": name, "updated_at_millis": clock::wall_millis(), "content": content});
     let insert = |objects: &mut Objects| {
         let is_new = objects.insert(name.to_owned(), object.clone()).is_none();
@@ -191,8 +191,8 @@ fn owner(subject: &Subject) -> Result<String> {
 }
 
 /// Creates the index unless it exists. No template applies to it, since one could give it aliases or a pipeline.
-async fn create_index(services: &Services, context: &Context) -> Result<()> {
-    let state = services.cluster.state();
+async fn create_index(cluster: &ClusterService, context: &Context) -> Result<()> {
+    let state = cluster.state();
     if state.indices.contains_key(SAVED_OBJECTS_INDEX) {
         return Ok(());
     }
@@ -207,11 +207,11 @@ async fn create_index(services: &Services, context: &Context) -> Result<()> {
         "mappings": {"dynamic": false, "properties": {"owner": {"type": "keyword"}, "objects": {"type": "object", "enabled": false}}},
     });
     let command = NewIndex { name: SAVED_OBJECTS_INDEX, provided_name: SAVED_OBJECTS_INDEX, body: &body }.on_layers(Layers::default())?;
-    match services.cluster.submit(context, Command::CreateIndex(command)).await {
+    match cluster.submit(context, Command::CreateIndex(command)).await {
         Ok(_) => Ok(()),
         // A concurrent request has created it, which this node may not have applied yet.
         Err(error @ Error::ResourceAlreadyExists { .. }) => {
-            services.cluster.wait_for(context, |state| state.indices.contains_key(SAVED_OBJECTS_INDEX).then_some(())).await.ok_or(error)
+            cluster.wait_for(context, |state| state.indices.contains_key(SAVED_OBJECTS_INDEX).then_some(())).await.ok_or(error)
         }
         Err(error) => Err(error),
     }
@@ -257,8 +257,8 @@ fn not_found(kind: &str, name: &str) -> Error {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::sync::Arc;
+    use super::*;
     use tandem_common::security::User;
 
     #[test]

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::ServiceParts;
 use tandem_action::memory::RequestMemory;
-use tandem_cluster::transport::{RemoteClusters, check_remotes};
+use tandem_cluster::transport::{RemoteClusters, check_remotes, check_rest_remotes};
 use tandem_cluster::{ClusterConfig, ClusterService, DiscoveryConfig};
 use tandem_common::env::fs::File;
 use tandem_common::env::memory;
@@ -80,6 +80,7 @@ impl Node {
             accept_old_metadata: config.accepts_old_metadata(),
         };
         let settings = Arc::new(config.settings());
+        check_rest_remotes(&settings, &settings)?;
         check_remotes(&settings)?;
         let cluster_config = ClusterConfig {
             cluster_name: config.cluster_name(),

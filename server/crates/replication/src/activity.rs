@@ -1,9 +1,9 @@
 //! Tells whether anything was written in the cluster between two times, at a cost that does not grow with the number of shards.
 
-use super::CcrServices;
-use super::questions::{CcrAnswer, CcrQuestion};
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
 use std::time::Duration;
+use crate::requests::GetActivity;
+use super::CcrServices;
 use tandem_action::ask::ask;
 use tandem_common::{Action, Context, Subject};
 use tandem_state::ClusterState;
@@ -21,13 +21,9 @@ pub(crate) async fn of_cluster(services: &CcrServices, state: &ClusterState) -> 
     let context = Context::with_timeout(Subject::Node, ACTION, ASK_LIMIT);
     let mut asked = Vec::new();
     for node in state.nodes.values().filter(|node| node.is_data()) {
-        asked.push(ask::<CcrQuestion>(services, &context, &node.id, CcrQuestion::Activity, ASK_LIMIT));
+        asked.push(ask(services, &context, &node.id, GetActivity, ASK_LIMIT));
     }
-    let mut of_nodes = Vec::with_capacity(asked.len());
-    for answer in futures::future::try_join_all(asked).await.ok()? {
-        let CcrAnswer::Activity(of_node) = answer else { return None };
-        of_nodes.push(of_node);
-    }
+    let of_nodes = futures::future::try_join_all(asked).await.ok()?;
     Some(fingerprint((state.version, of_nodes)))
 }
 

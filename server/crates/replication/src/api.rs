@@ -1,5 +1,6 @@
 //! The replication API for one index: start, stop, pause, resume, update, status.
 
+use tandem_cluster::ClusterService;
 use tandem_action::requests::AwaitActive;
 use super::follower::metadata;
 use super::groups::refuse_member;
@@ -12,9 +13,7 @@ use tandem_action::ask::ask;
 use tandem_action::requests::copy_stats;
 use tandem_analysis::AnalyzerRegistry;
 use tandem_common::env::{clock, rng};
-use tandem_common::feature_level;
-use tandem_common::planted;
-use tandem_common::{log, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SeqNo, Settings};
+use tandem_common::{feature_level, planted, log, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SeqNo, Settings};
 use tandem_common::settings::catalogue::{BLOCK_START, LEADER_INDEX, warnings};
 use tandem_proto::history as wire;
 use tandem_state::command::{ChangeOverrides, Command, CreateIndex, PauseReplication, ResumeReplication, StartReplication, StopReplication};
@@ -80,7 +79,7 @@ pub async fn start(services: &CcrServices, context: &Context, mut request: Start
     let restored = if state.indices.contains_key(&request.follower_index) {
         let leader = resync::Leader { alias: &alias, answer: &answer, index: &described, roles: request.roles.as_ref() };
         resync::start(services, context, &request, &leader).await?;
-        !request.wait_for_restore || resync::wait_for_deltas(services, &starting, &request.follower_index).await
+        !request.wait_for_restore || resync::wait_for_deltas(&services.cluster, &starting, &request.follower_index).await
     } else {
         overrides::check(&request.settings)?;
         let command = new_follower(&state, &request, alias, leader, answer, &described);
@@ -125,6 +124,7 @@ pub(crate) fn new_follower(
     StartReplication {
         roles: request.roles.clone(),
         leader_policy: leader_policy(state, &answer),
+        rest: None,
         follower_index: request.follower_index.clone(),
         leader_alias: alias,
         leader_index: leader,
@@ -302,7 +302,7 @@ async fn is_open(services: &CcrServices, context: &Context, uuid: &IndexUuid, nu
         let state = services.cluster.state();
         let Some(node) = primary(&state) else { return true };
         let request = AwaitActive(uuid.clone(), number, primary_term);
-        let asked = ask(services, context, &node, request, context.remaining());
+        let asked = ask::<AwaitActive>(services, context, &node, request, context.remaining());
         let moved = || Error::ShardNotReady { reason: format!("[{uuid}][{number}] primary shard has moved") };
         if services.cluster.while_holds(asked, |now| primary(now).as_ref() == Some(&node), moved).await.is_ok() {
             return true;
@@ -352,14 +352,14 @@ async fn release_leases(services: &CcrServices, state: &ClusterState, entry: &Re
 /// # Errors
 /// Replication is not in progress, is already paused or has failed; the bootstrap does not complete within [`BOOTSTRAP_WAIT`].
 #[tandem_common::boxed]
-pub async fn pause(services: &CcrServices, context: &Context, index: &str, reason: Option<String>) -> Result<()> {
-    let state = services.cluster.state();
+pub async fn pause(cluster: &ClusterService, context: &Context, index: &str, reason: Option<String>) -> Result<()> {
+    let state = cluster.state();
     resolve::refuse_read_only(&state)?;
     entry_of(&state, index)?;
     refuse_member(&state, context, index, "_pause")?;
     let waiting = Context::with_timeout(context.subject.clone(), context.action, BOOTSTRAP_WAIT);
     let bootstrapped = |state: &ClusterState| state.indices.get(index).is_none_or(|found| found.all_shards_have_started()).then_some(());
-    if services.cluster.wait_for(&waiting, bootstrapped).await.is_none() {
+    if cluster.wait_for(&waiting, bootstrapped).await.is_none() {
         return Err(Error::illegal_argument(format!(
             "Index is in restore phase currently for index: {index}. You can pause after restore completes."
         )));
@@ -370,7 +370,7 @@ pub async fn pause(services: &CcrServices, context: &Context, index: &str, reaso
         reason: reason.unwrap_or_else(|| "User initiated".into()),
         epoch: None,
     };
-    services.cluster.submit(context, Command::PauseReplication(command)).await.map(|_| ())
+    cluster.submit(context, Command::PauseReplication(command)).await.map(|_| ())
 }
 
 /// Resumes replication by replaying operations. An expired retention lease is reacquired if the leader still has the operations. Otherwise
@@ -504,10 +504,10 @@ pub(crate) async fn rebootstrap_command(
 /// # Errors
 /// A setting is unknown or invalid; replication is not in progress or has failed.
 #[tandem_common::boxed]
-pub async fn update(services: &CcrServices, context: &Context, index: &str, overrides: Settings) -> Result<()> {
+pub async fn update(cluster: &ClusterService, context: &Context, index: &str, overrides: Settings) -> Result<()> {
     index_settings::check_overrides(&overrides)?;
     context.warnings.extend(warnings(&overrides));
-    let state = services.cluster.state();
+    let state = cluster.state();
     resolve::refuse_read_only(&state)?;
     entry_of(&state, index)?;
     refuse_member(&state, context, index, "")?;
@@ -518,7 +518,7 @@ pub async fn update(services: &CcrServices, context: &Context, index: &str, over
         AnalyzerRegistry::new(&changed)?;
     }
     let command = ChangeOverrides { follower_index: index.to_owned(), overrides };
-    services.cluster.submit(context, Command::ChangeOverrides(command)).await.map(|_| ())
+    cluster.submit(context, Command::ChangeOverrides(command)).await.map(|_| ())
 }
 
 pub(crate) fn history_gone(index: &str) -> Error {

@@ -3,6 +3,7 @@
 //! Only the node that runs a task tracks it. The task id names that node, so any node can forward a request for it. A task does not survive
 //! a restart, but its completed changes do. A cluster runs one bulk task at a time.
 
+use tandem_cluster::ClusterService;
 use crate::requests::{CancelBulk, GetBulkStatus};
 use super::{CcrServices, groups, names, roles, stats, status};
 use super::api::{self, StartRequest};
@@ -317,7 +318,7 @@ async fn apply_to_index(services: &CcrServices, order: &Order, index: &str, task
                 api::start(services, &context, request).await
             }
             Verb::Stop => api::stop(services, &context, index).await,
-            Verb::Pause => api::pause(services, &context, index, Some("bulk_pause".into())).await,
+            Verb::Pause => api::pause(&services.cluster, &context, index, Some("bulk_pause".into())).await,
             Verb::Resume => api::resume(services, &context, index, false).await,
         };
         match outcome {
@@ -337,7 +338,7 @@ async fn apply_to_index(services: &CcrServices, order: &Order, index: &str, task
 /// `resource_not_found_exception`.
 #[tandem_common::boxed]
 pub async fn task_status(services: &CcrServices, context: &Context, id: &str) -> Result<BulkStatus> {
-    let task = task_id(services, id)?;
+    let task = task_id(&services.cluster, id)?;
     let mut status = ask(services, context, &task.node, GetBulkStatus(task.id), STATS_TIMEOUT).await?.ok_or_else(|| unknown(id))?;
     let is_shown = roles::shown(services, context);
     status.failed.retain(|(index, _)| is_shown(index));
@@ -350,12 +351,12 @@ pub async fn task_status(services: &CcrServices, context: &Context, id: &str) ->
 /// `resource_not_found_exception`.
 #[tandem_common::boxed]
 pub async fn cancel(services: &CcrServices, context: &Context, id: &str) -> Result<()> {
-    let task = task_id(services, id)?;
+    let task = task_id(&services.cluster, id)?;
     if ask(services, context, &task.node, CancelBulk(task.id), STATS_TIMEOUT).await? { Ok(()) } else { Err(unknown(id)) }
 }
 
-fn task_id(services: &CcrServices, id: &str) -> Result<TaskId> {
-    TaskId::parse(id).ok().filter(|task| services.cluster.state().nodes.contains_key(&task.node)).ok_or_else(|| unknown(id))
+fn task_id(cluster: &ClusterService, id: &str) -> Result<TaskId> {
+    TaskId::parse(id).ok().filter(|task| cluster.state().nodes.contains_key(&task.node)).ok_or_else(|| unknown(id))
 }
 
 fn unknown(id: &str) -> Error {

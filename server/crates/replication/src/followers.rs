@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::Services;
-use tandem_action::questions::{CopyStats, figures};
+use tandem_action::requests::{CopyStats, copy_stats};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::RETENTION_LEASE_PERIOD;
 use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, log};
@@ -122,7 +122,7 @@ fn add_part(followers: &mut Vec<Follower>, status: PartStatus) {
 
 async fn of(services: &Services, context: &Context, indices: &[Arc<IndexMetadata>]) -> BTreeMap<String, Vec<Follower>> {
     let uuids: Vec<IndexUuid> = indices.iter().map(|index| index.uuid.clone()).collect();
-    let stats = figures(services, context, uuids).await;
+    let stats = copy_stats(services, context, uuids).await;
     let state = services.cluster.state();
     let mut found = BTreeMap::new();
     for index in indices {

@@ -1,11 +1,12 @@
 //! Serves the metadata requests of follower clusters: the cluster's nodes, its indices, and the upstream leaders of an index.
 
-use super::definitions::Definitions;
-use super::status::describe_request;
 use bytes::Bytes;
 use std::hash::{Hash as _, Hasher as _};
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_cluster::ClusterService;
+use super::definitions::Definitions;
+use super::status::describe_request;
 use tandem_action::Services;
 use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, Result};
@@ -19,8 +20,8 @@ const CHAIN_LIMIT: Duration = Duration::from_secs(5);
 const WATCH_MAX: Duration = Duration::from_secs(60);
 
 /// Returns this cluster's UUID, name and transport addresses.
-pub fn describe_cluster(services: &Services, _context: &Context) -> wire::DescribeClusterResponse {
-    let state = services.cluster.state();
+pub fn describe_cluster(cluster: &ClusterService, _context: &Context) -> wire::DescribeClusterResponse {
+    let state = cluster.state();
     wire::DescribeClusterResponse {
         cluster_uuid: state.cluster_uuid.clone(),
         cluster_name: state.cluster_name.clone(),

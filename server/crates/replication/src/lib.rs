@@ -11,6 +11,7 @@
 mod activity;
 mod analysis;
 pub mod api;
+pub mod bridge;
 pub mod bulk;
 mod bulk_tasks;
 pub mod definitions;
@@ -25,7 +26,7 @@ mod names;
 pub mod operations;
 mod overrides;
 pub mod promote;
-pub mod questions;
+pub mod requests;
 pub mod readiness;
 mod resync;
 pub mod retired;

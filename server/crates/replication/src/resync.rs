@@ -4,15 +4,15 @@
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_cluster::ClusterService;
 use crate::requests::CompareHistory;
 use super::api::{StartRequest, ask_leader, history_gone, leader_policy};
 use super::follower::metadata;
 use super::{CcrServices, overrides, roles};
 use tandem_action::ask::ask;
 use tandem_common::env::rng;
-use tandem_common::feature_level;
+use tandem_common::{feature_level, Context, Error, IndexUuid, Result};
 use tandem_common::json::to_bytes;
-use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_mapping::{Mapping, MappingRules};
 use tandem_proto::history as wire;
 use tandem_shard::HistoryState;
@@ -264,12 +264,12 @@ pub(crate) fn check_mappings(here: &IndexMetadata, leader: &IndexMetadata) -> Re
 }
 
 /// Waits until a follower has no pending delta resync. Returns `false` on timeout.
-pub(crate) async fn wait_for_deltas(services: &CcrServices, context: &Context, name: &str) -> bool {
+pub(crate) async fn wait_for_deltas(cluster: &ClusterService, context: &Context, name: &str) -> bool {
     let done = |state: &ClusterState| {
         let entry = state.replications.get(name);
         entry.is_none_or(|entry| entry.deltas.values().all(|delta| delta.wanted().is_none())).then_some(())
     };
-    services.cluster.wait_for(context, done).await.is_some()
+    cluster.wait_for(context, done).await.is_some()
 }
 
 /// Decides which shards of a paused follower need a delta resync. `gone` lists the shards whose missing operations the leader no longer

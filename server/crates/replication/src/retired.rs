@@ -1,10 +1,10 @@
 //! Lists, restores and purges retired indices. Permissions are those on the name that an index had.
 
-use super::questions::{CcrAnswer, CcrQuestion};
-use super::{CcrServices, roles};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
+use crate::requests::GetSizes;
+use super::{CcrServices, roles};
 use tandem_action::admin::{create_index, publish};
 use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_common::env::fs;
@@ -40,7 +40,7 @@ pub async fn list(services: &CcrServices, context: &Context, group: Option<&str>
     }
     let mut sizes = BTreeMap::new();
     for (node, shards) in by_node {
-        if let Ok(CcrAnswer::Sizes(found)) = ask(services, context, node, CcrQuestion::Sizes(shards.clone()), STATS_TIMEOUT).await {
+        if let Ok(found) = ask(services, context, node, GetSizes(shards.clone()), STATS_TIMEOUT).await {
             sizes.extend(shards.into_iter().zip(found));
         }
     }

@@ -1,12 +1,12 @@
 //! Creates, pauses, deletes and lists auto-follow rules.
 
+use std::time::Duration;
+use tandem_cluster::ClusterService;
 use super::follower::definitions;
 use super::{names, overrides, roles, synchronous};
-use std::time::Duration;
 use tandem_action::Services;
-use tandem_common::feature_level;
+use tandem_common::{feature_level, Context, Error, Result, Settings, Subject};
 use tandem_common::settings::catalogue::warnings;
-use tandem_common::{Context, Error, Result, Settings, Subject};
 use tandem_proto::history as wire;
 use tandem_security::access;
 use tandem_state::command::{Command, DeleteFollowRule, PauseFollowRule, PutFollowRule};
@@ -110,11 +110,11 @@ pub(crate) fn watch_request(rule: &FollowRule) -> wire::WatchIndicesRequest {
 /// # Errors
 /// Missing or unexpected request fields; `resource_not_found_exception`.
 #[tandem_common::boxed]
-pub async fn pause(services: &Services, context: &Context, request: RuleRequest, paused: bool) -> Result<()> {
+pub async fn pause(cluster: &ClusterService, context: &Context, request: RuleRequest, paused: bool) -> Result<()> {
     let (leader_alias, name) = named(request)?;
-    resolve::refuse_read_only(&services.cluster.state())?;
+    resolve::refuse_read_only(&cluster.state())?;
     let command = PauseFollowRule { leader_alias, name, paused };
-    services.cluster.submit(context, Command::PauseFollowRule(command)).await.map(|_| ())
+    cluster.submit(context, Command::PauseFollowRule(command)).await.map(|_| ())
 }
 
 /// Deletes a rule. A missing rule is not an error.

@@ -35,6 +35,10 @@ pub struct CcrServices {
     pub(crate) lead: Arc<super::lead::LeadMemory>,
     /// The in-memory state of switchovers, failbacks and rejoins.
     pub(crate) operations: Arc<super::operations::OperationMemory>,
+    /// The open connections in `rest` mode.
+    pub(crate) connections: Arc<super::bridge::Connections>,
+    /// The in-memory state of followers of REST leaders.
+    pub(crate) rest_followers: Arc<super::bridge::follower::Memory>,
     progress: Arc<Mutex<ProgressByCopy>>,
     /// The turns of delta resyncs, by the alias of the leader.
     delta_turns: Arc<Mutex<BTreeMap<String, Arc<Semaphore>>>>,
@@ -55,6 +59,8 @@ impl CcrServices {
             delay: Arc::default(),
             lead: Arc::default(),
             operations: Arc::default(),
+            connections: Arc::default(),
+            rest_followers: Arc::default(),
             progress: Arc::default(),
             delta_turns: Arc::default(),
         }

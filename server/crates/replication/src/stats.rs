@@ -1,12 +1,12 @@
 //! Cross-cluster replication statistics, collected per node and summed over the cluster.
 
-use super::questions::{CcrAnswer, CcrQuestion};
-use super::rule_progress::{Attempt, RuleStats};
-use super::{CcrServices, roles};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ops::AddAssign;
 use std::sync::Arc;
+use crate::requests::GetStats;
+use super::rule_progress::{Attempt, RuleStats};
+use super::{CcrServices, roles};
 use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_common::env::clock;
 use tandem_common::{Context, NodeId, log};
@@ -210,14 +210,8 @@ fn followers(services: &CcrServices, state: &ClusterState) -> Vec<(String, Follo
 async fn everywhere(services: &CcrServices, context: &Context) -> Vec<ReplicationStats> {
     let nodes: Vec<NodeId> = services.cluster.state().nodes.keys().cloned().collect();
     let asked = nodes.iter().map(|node| async move {
-        match ask(services, context, node, CcrQuestion::Figures, STATS_TIMEOUT).await {
-            Ok(CcrAnswer::Figures(stats)) => Some(*stats),
-            Ok(_) => None,
-            Err(error) => {
-                log::debug!(%node, %error, "a node did not tell its figures");
-                None
-            }
-        }
+        let response = ask(services, context, node, GetStats, STATS_TIMEOUT).await;
+        response.inspect_err(|error| log::debug!(%node, %error, "a node did not send its statistics")).ok()
     });
     futures::future::join_all(asked).await.into_iter().flatten().collect()
 }
@@ -303,7 +297,7 @@ pub async fn follower_stats(services: &CcrServices, context: &Context) -> Follow
 
 /// Returns the statistics of every follower index that has an active primary, whoever asks.
 #[tandem_common::boxed]
-pub(crate) async fn follower_stats(services: &CcrServices, context: &Context) -> BTreeMap<String, FollowerStats> {
+pub(crate) async fn stats_by_follower(services: &CcrServices, context: &Context) -> BTreeMap<String, FollowerStats> {
     by_index(everywhere(services, context).await.into_iter().flat_map(|node| node.followers))
 }
 

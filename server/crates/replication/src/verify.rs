@@ -4,12 +4,12 @@
 //! same operations. Then replication resumes, and the digests of the two searchers are compared. If they differ, the range of sequence
 //! numbers is bisected until it is small enough to report.
 
-use super::CcrServices;
-use super::follow_progress::FollowProgress;
-use super::questions::{CcrAnswer, CcrQuestion};
-use super::status::shard_ref;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
+use crate::requests::VerifyShard;
+use super::CcrServices;
+use super::follow_progress::FollowProgress;
+use super::status::shard_ref;
 use tandem_action::ask::ask;
 use tandem_cluster::transport::RemoteCluster;
 use tandem_common::env::clock::{self, Instant};
@@ -81,11 +81,7 @@ pub(crate) async fn verify_index(services: &CcrServices, context: &Context, inde
         let primary = state.primary(&follower.uuid, shard).filter(|copy| copy.is_started());
         let inactive = || Error::UnavailableShards { reason: format!("[{index}][{shard}] primary shard is not active") };
         let node = primary.and_then(|copy| copy.node.clone()).ok_or_else(inactive)?;
-        let question = CcrQuestion::Verify(index.to_owned(), shard);
-        match ask(services, context, &node, question, context.remaining()).await? {
-            CcrAnswer::Verified(answer) => verified.push(answer),
-            _ => return Err(Error::internal("a node answered another question")),
-        }
+        verified.push(ask(services, context, &node, VerifyShard(index.to_owned(), shard), context.remaining()).await?);
     }
     Ok(verified)
 }

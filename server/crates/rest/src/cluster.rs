@@ -289,13 +289,13 @@ async fn pending_tasks(app: App, call: Call) -> Result<Answer> {
 
 async fn exclude_voters(app: App, call: Call) -> Result<Answer> {
     let context = with_wait(&call, EXCLUSION_TIMEOUT);
-    voting::add(&app.services, &context, &call.params.list("node_ids"), &call.params.list("node_names")).await?;
+    voting::add(&app.services.cluster, &context, &call.params.list("node_ids"), &call.params.list("node_names")).await?;
     Ok(Answer::text(""))
 }
 
 async fn clear_excluded_voters(app: App, call: Call) -> Result<Answer> {
     let wait = call.params.bool("wait_for_removal", true)?;
-    voting::clear(&app.services, &with_wait(&call, EXCLUSION_TIMEOUT), wait).await?;
+    voting::clear(&app.services.cluster, &with_wait(&call, EXCLUSION_TIMEOUT), wait).await?;
     Ok(Answer::text(""))
 }
 

@@ -92,7 +92,7 @@ fn ids_of(call: &Call) -> Vec<String> {
 async fn list(app: App, call: Call) -> Result<Answer> {
     let mut found: Vec<(String, Arc<Channel>)> = match ids_of(&call) {
         ids if ids.is_empty() => app.services.cluster.state().notification_channels.clone().into_iter().collect(),
-        ids => ids.into_iter().map(|id| channels::get(&app.services, &id).map(|channel| (id, channel))).collect::<Result<_>>()?,
+        ids => ids.into_iter().map(|id| channels::get(&app.services.cluster, &id).map(|channel| (id, channel))).collect::<Result<_>>()?,
     };
     for (name, wanted) in FILTERS.iter().filter_map(|name| Some((*name, call.params.text(name)?))) {
         found.retain(|(_, channel)| passes(channel, name, wanted));
@@ -182,7 +182,7 @@ async fn features(_app: App, _call: Call) -> Result<Answer> {
 
 async fn test(app: App, call: Call) -> Result<Answer> {
     let id = call.value("config_id");
-    let channel = channels::get(&app.services, id)?;
+    let channel = channels::get(&app.services.cluster, id)?;
     let (status, text) = channels::test(&app.services, id).await?;
     Answer::ok(&json!({
         "event_source": {"title": channels::test_title(id), "reference_id": id, "severity": "info", "tags": []},

@@ -3,15 +3,15 @@
 //! The coordinating node checks the blocks, possibly long before the write reaches the primary. So the primary checks again while it holds
 //! a permit, and adding a block waits until all permits are released.
 
-use tandem_common::feature_level;
 use tokio::sync::OwnedRwLockReadGuard;
+use tandem_cluster::ClusterService;
+use tandem_common::{feature_level, Context, Error, Result, Settings};
 use crate::copies::DrainWrites;
 use crate::ask::ask;
 use crate::Services;
 use crate::admin::delete_index;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{BLOCKS_METADATA, BLOCKS_READ, BLOCKS_READ_ONLY, BLOCKS_WRITE};
-use tandem_common::{Context, Error, Result, Settings};
 use tandem_indices::ShardKey;
 use tandem_shard::IndexShard;
 use tandem_state::command::{Command, UpdateIndexSettings};
@@ -83,9 +83,9 @@ pub(crate) async fn drain_here(services: &Services, context: &Context, key: &Sha
 ///
 /// # Errors
 /// A write block was added to the index after the request was routed, or the index is being handed over.
-pub(crate) async fn admit_write(services: &Services, shard: &IndexShard) -> Result<OwnedRwLockReadGuard<()>> {
+pub(crate) async fn admit_write(cluster: &ClusterService, shard: &IndexShard) -> Result<OwnedRwLockReadGuard<()>> {
     let permit = shard.write_permit().await;
-    let state = services.cluster.state();
+    let state = cluster.state();
     let Some(index) = state.index_by_uuid(&shard.shard_id().index_uuid) else { return Ok(permit) };
     // An index that has just become a follower is no longer fenced, and this copy may not have changed its role yet.
     if BLOCKS_WRITE.get(&index.settings) || BLOCKS_READ_ONLY.get(&index.settings) || !state.is_leader_index(index) {

@@ -1,13 +1,14 @@
 //! `indices:admin/{refresh,flush,forcemerge}`: broadcasts one request to every shard copy of the given indices.
 
-use crate::ask::ask;
-use crate::questions::NodeQuestion;
-use crate::{Services, ShardsHeader};
 use std::sync::Arc;
+use tandem_cluster::ClusterService;
+use crate::requests::{Flush, ForceMerge, Refresh};
+use crate::ask::ask;
+use crate::{Services, ShardsHeader};
 use tandem_common::error::ShardFailure;
 use tandem_common::{Context, Error, NodeId, Result};
-use tandem_state::resolve::{self, IndexNames, Purpose};
 use tandem_state::{IndexMetadata, IndexState, ShardRouting};
+use tandem_state::resolve::{self, IndexNames, Purpose};
 
 /// The action to run on every copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,21 +75,21 @@ async fn send_to_copy(
     order: BroadcastAction,
 ) -> Result<(), ShardFailure> {
     let uuid = index.uuid.clone();
-    let question = match order {
-        BroadcastAction::Refresh => NodeQuestion::Refresh(uuid.clone(), number),
-        BroadcastAction::Flush => NodeQuestion::Flush(uuid.clone(), number),
-        BroadcastAction::ForceMerge { max_segments, .. } => {
-            NodeQuestion::ForceMerge(uuid.clone(), number, max_segments.unwrap_or(1).max(1))
-        }
-    };
     let told = async {
         let node = match (copy.is_started(), copy.node.clone()) {
             (true, Some(node)) => node,
-            _ => started_primary(services, context, &index, number).await?,
+            _ => started_primary(&services.cluster, context, &index, number).await?,
         };
-        ask(services, context, &node, question, context.remaining()).await
+        let limit = context.remaining();
+        match order {
+            BroadcastAction::Refresh => ask(services, context, &node, Refresh(uuid, number), limit).await,
+            BroadcastAction::Flush => ask(services, context, &node, Flush(uuid, number), limit).await,
+            BroadcastAction::ForceMerge { max_segments, .. } => {
+                ask(services, context, &node, ForceMerge(uuid, number, max_segments.unwrap_or(1).max(1)), limit).await
+            }
+        }
     };
-    told.await.map(|_| ()).map_err(|error| ShardFailure {
+    told.await.map_err(|error| ShardFailure {
         shard: number,
         index: index.name.clone(),
         node: copy.node.map(|node| node.to_string()),
@@ -97,8 +98,8 @@ async fn send_to_copy(
 }
 
 /// Waits until the primary has started and returns its node. An index that is deleted or closed meanwhile ends the wait.
-async fn started_primary(services: &Services, context: &Context, index: &IndexMetadata, number: u32) -> Result<NodeId> {
-    let started = services.cluster.wait_for(context, |state| match state.index_by_uuid(&index.uuid) {
+async fn started_primary(cluster: &ClusterService, context: &Context, index: &IndexMetadata, number: u32) -> Result<NodeId> {
+    let started = cluster.wait_for(context, |state| match state.index_by_uuid(&index.uuid) {
         None => Some(Err(Error::IndexNotFound { index: index.name.clone() })),
         Some(now) if now.state == IndexState::Close => {
             Some(Err(Error::IndexClosed { index: index.name.clone(), uuid: index.uuid.clone() }))

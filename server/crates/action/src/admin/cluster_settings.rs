@@ -4,7 +4,7 @@ use crate::monitor::nodes::without_secrets;
 use crate::security::caller::require_full_admin;
 use crate::{Services, certificates};
 use serde_json::Value;
-use tandem_cluster::transport::check_remotes;
+use tandem_cluster::transport::{check_remotes, check_rest_remotes};
 use tandem_common::feature_level;
 use tandem_common::settings::catalogue::{
     CLUSTER_READ_ONLY, CLUSTER_READ_ONLY_ALLOW_DELETE, DEFAULT_KEEP_ALIVE, MAX_KEEP_ALIVE, STANDBY_ALLOWED_CLUSTERS, all, scope_of,
@@ -76,6 +76,7 @@ pub async fn update(services: &Services, context: &Context, body: Value) -> Resu
     for (changes, now) in [(&persistent, &state.persistent), (&transient, &state.transient)] {
         let mut settings = Settings::clone(now);
         settings.apply(changes);
+        check_rest_remotes(changes, &services.settings)?;
         check_remotes(&settings)?;
         proposed.apply(&settings.under("cluster.remote."));
         effective.apply(&settings);

@@ -1,11 +1,12 @@
 //! `indices:admin/get`, `indices:admin/mappings/get`, `indices:monitor/settings/get`: reads index metadata.
 
-use crate::Services;
 use serde_json::{Map, Value};
+use tandem_cluster::ClusterService;
+use crate::Services;
 use tandem_common::settings::catalogue::of_index;
 use tandem_common::{Context, Error, Result, Settings};
-use tandem_state::resolve::{self, IndexNames, Purpose};
 use tandem_state::{ClusterState, IndexMetadata};
+use tandem_state::resolve::{self, IndexNames, Purpose};
 
 /// The aliases, mappings and settings of one index.
 #[derive(Clone, Debug)]
@@ -56,13 +57,13 @@ fn describe(state: &ClusterState, index: &IndexMetadata) -> IndexDescription {
 /// `index_not_found_exception`.
 #[tandem_common::boxed]
 pub async fn field_mappings(
-    services: &Services,
+    cluster: &ClusterService,
     _context: &Context,
     indices: IndexNames,
     fields: &[String],
     with_defaults: bool,
 ) -> Result<Vec<(String, Map<String, Value>)>> {
-    let found = resolve::indices(&services.cluster.state(), &indices, Purpose::Metadata)?;
+    let found = resolve::indices(&cluster.state(), &indices, Purpose::Metadata)?;
     Ok(found.iter().map(|index| (index.name.clone(), index.mapping.field_mappings(fields, with_defaults))).collect())
 }
 
@@ -71,8 +72,8 @@ pub async fn field_mappings(
 /// # Errors
 /// The index expression is invalid.
 #[tandem_common::boxed]
-pub async fn exists(services: &Services, _context: &Context, indices: IndexNames) -> Result<bool> {
-    match resolve::indices(&services.cluster.state(), &indices, Purpose::Metadata) {
+pub async fn exists(cluster: &ClusterService, _context: &Context, indices: IndexNames) -> Result<bool> {
+    match resolve::indices(&cluster.state(), &indices, Purpose::Metadata) {
         Ok(_) => Ok(true),
         Err(Error::IndexNotFound { .. }) => Ok(false),
         Err(error) => Err(error),

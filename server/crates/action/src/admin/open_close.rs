@@ -1,12 +1,13 @@
 //! `indices:admin/open`, `indices:admin/close`.
 
+use std::sync::Arc;
+use tandem_cluster::ClusterService;
 use super::create_index::{wait_for_copies, wanted_copies};
 use crate::Services;
-use std::sync::Arc;
 use tandem_common::{Context, Result};
 use tandem_state::command::{Command, SetIndexState};
-use tandem_state::resolve::{self, IndexNames, Purpose};
 use tandem_state::{IndexMetadata, IndexState};
+use tandem_state::resolve::{self, IndexNames, Purpose};
 
 /// The outcome of opening or closing indices.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,7 +24,7 @@ pub struct OpenCloseResponse {
 /// No such index; an invalid `wait_for_active_shards`.
 #[tandem_common::boxed]
 pub async fn open(services: &Services, context: &Context, indices: IndexNames, wait_for: Option<&str>) -> Result<OpenCloseResponse> {
-    let changed = change(services, context, &indices, IndexState::Open).await?;
+    let changed = change(&services.cluster, context, &indices, IndexState::Open).await?;
     let mut shards_acknowledged = true;
     for index in &changed {
         let wanted = wanted_copies(wait_for, index.number_of_replicas())?;
@@ -37,8 +38,8 @@ pub async fn open(services: &Services, context: &Context, indices: IndexNames, w
 /// # Errors
 /// No such index; a block.
 #[tandem_common::boxed]
-pub async fn close(services: &Services, context: &Context, indices: IndexNames) -> Result<OpenCloseResponse> {
-    let changed = change(services, context, &indices, IndexState::Close).await?;
+pub async fn close(cluster: &ClusterService, context: &Context, indices: IndexNames) -> Result<OpenCloseResponse> {
+    let changed = change(cluster, context, &indices, IndexState::Close).await?;
     Ok(OpenCloseResponse { shards_acknowledged: !changed.is_empty(), changed: names(&changed) })
 }
 
@@ -46,8 +47,8 @@ fn names(indices: &[Arc<IndexMetadata>]) -> Vec<String> {
     indices.iter().map(|index| index.name.clone()).collect()
 }
 
-async fn change(services: &Services, context: &Context, indices: &IndexNames, to: IndexState) -> Result<Vec<Arc<IndexMetadata>>> {
-    let state = services.cluster.state();
+async fn change(cluster: &ClusterService, context: &Context, indices: &IndexNames, to: IndexState) -> Result<Vec<Arc<IndexMetadata>>> {
+    let state = cluster.state();
     let purpose = if to == IndexState::Close { Purpose::WithoutStreams } else { Purpose::Metadata };
     let mut found = resolve::indices(&state, indices, purpose)?;
     for index in &found {
@@ -56,10 +57,10 @@ async fn change(services: &Services, context: &Context, indices: &IndexNames, to
     let asked = names(&found);
     found.retain(|index| index.state != to);
     if found.is_empty() {
-        services.cluster.wait_until_confirmed(context, asked).await?;
+        cluster.wait_until_confirmed(context, asked).await?;
     } else {
         let uuids = found.iter().map(|index| index.uuid.clone()).collect();
-        services.cluster.submit(context, Command::SetIndexState(SetIndexState { uuids, state: to })).await?;
+        cluster.submit(context, Command::SetIndexState(SetIndexState { uuids, state: to })).await?;
     }
     Ok(found)
 }

@@ -1,9 +1,9 @@
 //! Commits a change that the client's next request must see, whichever nodes serve that request.
 
+use crate::requests::AwaitApplied;
 use super::Acknowledged;
 use crate::Services;
 use crate::ask::ask;
-use crate::questions::{NodeAnswer, NodeQuestion};
 use tandem_common::{Context, Result};
 use tandem_state::command::Command;
 use tandem_state::resolve;
@@ -13,7 +13,7 @@ pub async fn publish(services: &Services, context: &Context, command: Command) -
     resolve::refuse_read_only(&services.cluster.state())?;
     let state = services.cluster.submit(context, command).await?;
     let asked: Vec<_> =
-        state.nodes.keys().map(|node| ask(services, context, node, NodeQuestion::Applied(state.version), context.remaining())).collect();
+        state.nodes.keys().map(|node| ask(services, context, node, AwaitApplied(state.version), context.remaining())).collect();
     let answers = futures::future::join_all(asked).await;
-    Ok(Acknowledged { acknowledged: answers.iter().all(|answer| matches!(answer, Ok(NodeAnswer::Flag(true)))) })
+    Ok(Acknowledged { acknowledged: answers.iter().all(|answer| matches!(answer, Ok(true))) })
 }

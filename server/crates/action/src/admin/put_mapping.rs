@@ -1,18 +1,19 @@
 //! `indices:admin/mapping/put`.
 
+use serde_json::Value;
+use std::sync::Arc;
+use tandem_cluster::ClusterService;
 use super::Acknowledged;
 use crate::Services;
 use crate::memory::require_room_for_metadata;
-use serde_json::Value;
-use std::sync::Arc;
 use tandem_analysis::AnalyzerRegistry;
 use tandem_common::settings::analysis::PLUGIN_ANALYZERS;
 use tandem_common::{Context, Error, IndexUuid, Result, json};
 use tandem_mapping::field_types::COLLATION_TYPE;
 use tandem_mapping::{ANALYZERS_ADDED, Mapping, MappingRules};
 use tandem_state::command::{Command, PutMapping, ReplaceMapping};
-use tandem_state::resolve::{self, IndexNames, Purpose};
 use tandem_state::{IndexMetadata, index_names};
+use tandem_state::resolve::{self, IndexNames, Purpose};
 
 /// The attempt limit of `merge_and_replace`, which retries after a concurrent mapping change.
 const MERGE_TRIES_MAX: usize = 50;
@@ -34,7 +35,7 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
         }
     }
     let uuids = found.iter().map(|index| index.uuid.clone()).collect();
-    submit(services, context, uuids, &body).await?;
+    submit(&services.cluster, context, uuids, &body).await?;
     Ok(Acknowledged { acknowledged: true })
 }
 
@@ -42,8 +43,8 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
 ///
 /// # Errors
 /// No such index; an alias without a write index.
-pub fn write_indices(services: &Services, indices: IndexNames) -> Result<IndexNames> {
-    let state = services.cluster.state();
+pub fn write_indices(cluster: &ClusterService, indices: IndexNames) -> Result<IndexNames> {
+    let state = cluster.state();
     let written = |name: &String| index_names::write_index(&state, name).map(|index| index.name.clone());
     Ok(IndexNames { names: indices.names.iter().map(written).collect::<Result<_>>()?, ..indices })
 }
@@ -54,7 +55,7 @@ pub(crate) async fn add_fields(services: &Services, context: &Context, index: &I
     if is_beyond_commands(body) {
         check_analysis(services, context, index, body).await?;
     }
-    submit(services, context, vec![index.uuid.clone()], body).await
+    submit(&services.cluster, context, vec![index.uuid.clone()], body).await
 }
 
 /// Checks that the copies of an index could go on with the analyzers and collations of a body. Returns the analyzers and the merged
@@ -76,12 +77,12 @@ async fn check_analysis(
     Ok(Some((analyzers, merged)))
 }
 
-async fn submit(services: &Services, context: &Context, uuids: Vec<IndexUuid>, body: &Value) -> Result<()> {
+async fn submit(cluster: &ClusterService, context: &Context, uuids: Vec<IndexUuid>, body: &Value) -> Result<()> {
     if ["_source", "_routing"].iter().any(|key| body.get(key).is_some()) || is_beyond_commands(body) {
-        return merge_and_replace(services, context, &uuids, body).await;
+        return merge_and_replace(cluster, context, &uuids, body).await;
     }
     let body = serde_json::to_string(body).map_err(|error| Error::internal(error.to_string()))?;
-    services.cluster.submit(context, Command::PutMapping(PutMapping { uuids, body })).await.map(|_| ())
+    cluster.submit(context, Command::PutMapping(PutMapping { uuids, body })).await.map(|_| ())
 }
 
 /// Whether a body has a blank field name, or an analyzer or field type that earlier releases lack.
@@ -104,8 +105,8 @@ fn has_entry(body: &Value, is_wanted: &dyn Fn(&str, &Value) -> bool) -> bool {
 /// Merges a body that [`MappingRules::of_command`] would refuse, and submits the result as a replacement mapping. A replacement is applied
 /// only if its version is above the current one, and a merge increments the version by one. This is therefore a compare-and-set, and nodes
 /// of every release apply it the same way.
-async fn merge_and_replace(services: &Services, context: &Context, uuids: &[IndexUuid], body: &Value) -> Result<()> {
-    let mut state = services.cluster.state();
+async fn merge_and_replace(cluster: &ClusterService, context: &Context, uuids: &[IndexUuid], body: &Value) -> Result<()> {
+    let mut state = cluster.state();
     for _ in 0..MERGE_TRIES_MAX {
         let mut replacements = Vec::new();
         for uuid in uuids {
@@ -119,7 +120,7 @@ async fn merge_and_replace(services: &Services, context: &Context, uuids: &[Inde
             return Ok(());
         }
         for replacement in replacements {
-            state = services.cluster.submit(context, Command::ReplaceMapping(replacement)).await?;
+            state = cluster.submit(context, Command::ReplaceMapping(replacement)).await?;
         }
     }
     Err(Error::Timeout { reason: "the mapping kept changing while it was updated".to_owned() })

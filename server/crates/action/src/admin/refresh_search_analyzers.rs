@@ -29,7 +29,7 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
     state.require_feature_level(feature_level::ANALYZER_REFRESH, "refreshing search analyzers")?;
     let mut refreshed = Refreshed::default();
     for index in resolve::indices(&state, &indices, Purpose::Open)? {
-        let nodes = nodes_of(services, std::slice::from_ref(&index.uuid));
+        let nodes = nodes_of(&services.cluster, std::slice::from_ref(&index.uuid));
         let asked =
             nodes.iter().map(|node| ask(services, context, node, ReloadAnalyzers(index.uuid.clone()), context.remaining()));
         let answers = futures::future::join_all(asked).await;

@@ -1,10 +1,11 @@
 //! `indices:admin/index_template/*`, `cluster:admin/component_template/*`, `indices:admin/template/*`: index templates.
 
-use super::{Acknowledged, template_body};
-use crate::Services;
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use tandem_cluster::ClusterService;
+use super::{Acknowledged, template_body};
+use crate::Services;
 use tandem_analysis::AnalyzerRegistry;
 use tandem_common::settings::catalogue::{INDEX_HIDDEN, warnings};
 use tandem_common::{Context, Error, Result, Settings, pattern};
@@ -27,8 +28,8 @@ pub struct Simulated {
 }
 
 /// Returns the current templates.
-pub fn get(services: &Services) -> Arc<Templates> {
-    Arc::clone(&services.cluster.state().templates)
+pub fn get(cluster: &ClusterService) -> Arc<Templates> {
+    Arc::clone(&cluster.state().templates)
 }
 
 /// Stores a component template.
@@ -169,7 +170,7 @@ fn overlap_warning(present: &Templates, PutTemplate { name, template, .. }: &Put
 }
 
 async fn put(services: &Services, context: &Context, command: PutTemplate) -> Result<Acknowledged> {
-    let present = get(services);
+    let present = get(&services.cluster);
     alias_names(&present, &command).iter().try_for_each(|alias| access::require_alias_name(&services.access, context, alias))?;
     review_settings(context, &present, &command)?;
     context.warnings.extend(overlap_warning(&present, &command));
@@ -325,8 +326,8 @@ fn refuse_bad_names(name: &str, patterns: &[String]) -> Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+    use super::*;
 
     fn layers(legacy: bool, mappings: Vec<Value>) -> Layers {
         Layers { legacy, mappings, ..Layers::default() }

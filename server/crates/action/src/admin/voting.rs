@@ -3,8 +3,8 @@
 //! The name of an absent node is only recorded. A member loses its vote, and the request waits for that: the cluster manager picks another
 //! voter, or shrinks the voting configuration.
 
+use tandem_cluster::ClusterService;
 use super::Acknowledged;
-use crate::Services;
 use tandem_common::{Context, Error, NodeId, Result};
 use tandem_state::command::{ChangeVotingExclusions, Command};
 use tandem_state::{ClusterState, VotingExclusion};
@@ -17,13 +17,13 @@ const ABSENT: &str = "_absent_";
 /// # Errors
 /// Both or neither of `ids` and `names` are given; too many exclusions; [`Error::Timeout`] if a node still votes at the deadline.
 #[tandem_common::boxed]
-pub async fn add(services: &Services, context: &Context, ids: &[String], names: &[String]) -> Result<Acknowledged> {
+pub async fn add(cluster: &ClusterService, context: &Context, ids: &[String], names: &[String]) -> Result<Acknowledged> {
     if ids.is_empty() == names.is_empty() {
         return Err(Error::illegal_argument(
             "Please set node identifiers correctly. One and only one of [node_name], [node_names] and [node_ids] has to be set",
         ));
     }
-    let state = services.cluster.state();
+    let state = cluster.state();
     let member = |wanted: &String, by_id: bool| {
         let node = state.nodes.values().find(|node| if by_id { node.id.as_str() == wanted } else { node.name == *wanted });
         match (node, by_id) {
@@ -35,8 +35,8 @@ pub async fn add(services: &Services, context: &Context, ids: &[String], names: 
     let exclusions: Vec<VotingExclusion> =
         ids.iter().map(|id| member(id, true)).chain(names.iter().map(|name| member(name, false))).collect();
     let nodes: Vec<NodeId> = exclusions.iter().map(|exclusion| NodeId(exclusion.node_id.clone())).collect();
-    let done = submit(services, context, ChangeVotingExclusions::Add(exclusions.clone())).await?;
-    services.cluster.wait_until_not_voters(context, &nodes).await.map_err(|error| match error {
+    let done = submit(cluster, context, ChangeVotingExclusions::Add(exclusions.clone())).await?;
+    cluster.wait_until_not_voters(context, &nodes).await.map_err(|error| match error {
         Error::Timeout { .. } => {
             let shown: Vec<String> = exclusions.iter().map(|e| format!("{{{}}}{{{}}}", e.node_name, e.node_id)).collect();
             Error::Timeout { reason: format!("timed out waiting for voting config exclusions [{}] to take effect", shown.join(", ")) }
@@ -51,15 +51,15 @@ pub async fn add(services: &Services, context: &Context, ids: &[String], names: 
 /// # Errors
 /// No cluster manager; [`Error::Timeout`] while a node is still a member.
 #[tandem_common::boxed]
-pub async fn clear(services: &Services, context: &Context, wait_for_removal: bool) -> Result<Acknowledged> {
+pub async fn clear(cluster: &ClusterService, context: &Context, wait_for_removal: bool) -> Result<Acknowledged> {
     let listed = |state: &ClusterState| -> Vec<VotingExclusion> {
         let there = |exclusion: &&VotingExclusion| state.nodes.contains_key(&NodeId(exclusion.node_id.clone()));
         state.voting_exclusions.iter().filter(there).cloned().collect()
     };
     if wait_for_removal {
-        let gone = services.cluster.wait_for(context, |state| listed(state).is_empty().then_some(())).await;
+        let gone = cluster.wait_for(context, |state| listed(state).is_empty().then_some(())).await;
         if gone.is_none() {
-            let state = services.cluster.state();
+            let state = cluster.state();
             let shown: Vec<String> = listed(&state).iter().map(|e| format!("{{{}}}{{{}}}", e.node_name, e.node_id)).collect();
             return Err(Error::Timeout {
                 reason: format!(
@@ -69,10 +69,10 @@ pub async fn clear(services: &Services, context: &Context, wait_for_removal: boo
             });
         }
     }
-    submit(services, context, ChangeVotingExclusions::Clear).await
+    submit(cluster, context, ChangeVotingExclusions::Clear).await
 }
 
-async fn submit(services: &Services, context: &Context, change: ChangeVotingExclusions) -> Result<Acknowledged> {
-    services.cluster.submit(context, Command::ChangeVotingExclusions(change)).await?;
+async fn submit(cluster: &ClusterService, context: &Context, change: ChangeVotingExclusions) -> Result<Acknowledged> {
+    cluster.submit(context, Command::ChangeVotingExclusions(change)).await?;
     Ok(Acknowledged { acknowledged: true })
 }

@@ -1,9 +1,10 @@
 //! `cluster:admin/opensearch/wlm/workload_group/*`: stores workload groups for the tools that manage them. Their limits are not enforced.
 
-use crate::Services;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use tandem_cluster::ClusterService;
+use crate::Services;
 use tandem_common::{Context, Error, Result, ids};
 use tandem_state::command::Command;
 use tandem_state::command::workload::WorkloadCommand;
@@ -66,7 +67,7 @@ pub async fn create(services: &Services, context: &Context, body: &Value) -> Res
         return Err(Error::illegal_argument("WorkloadGroup.resourceLimits should at least have 1 resource limit"));
     }
     let group = WorkloadGroup { id: ids::random_text_id(), resiliency_mode, resource_limits, updated_at: 0 };
-    let stored = store(services, context, &name, WorkloadCommand::Create { name: name.clone(), group }).await?;
+    let stored = store(&services.cluster, context, &name, WorkloadCommand::Create { name: name.clone(), group }).await?;
     Ok((name, stored))
 }
 
@@ -80,12 +81,12 @@ pub async fn update(services: &Services, context: &Context, name: &str, body: &V
     if renamed.is_some_and(|renamed| renamed != name) {
         return Err(Error::illegal_argument("a WorkloadGroup cannot be renamed"));
     }
-    store(services, context, name, WorkloadCommand::Update { name: name.to_owned(), resiliency_mode, resource_limits }).await
+    store(&services.cluster, context, name, WorkloadCommand::Update { name: name.to_owned(), resiliency_mode, resource_limits }).await
 }
 
-async fn store(services: &Services, context: &Context, name: &str, command: WorkloadCommand) -> Result<Arc<WorkloadGroup>> {
-    resolve::refuse_read_only(&services.cluster.state())?;
-    let state = services.cluster.submit(context, Command::Workload(Box::new(command))).await?;
+async fn store(cluster: &ClusterService, context: &Context, name: &str, command: WorkloadCommand) -> Result<Arc<WorkloadGroup>> {
+    resolve::refuse_read_only(&cluster.state())?;
+    let state = cluster.submit(context, Command::Workload(Box::new(command))).await?;
     context.warnings.extend(["workload groups are stored but limit no search".to_owned()]);
     state.workload_groups.get(name).cloned().ok_or_else(|| missing(name))
 }

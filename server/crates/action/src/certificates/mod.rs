@@ -10,11 +10,11 @@ pub use dual_mode::start;
 
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use tandem_cluster::ClusterService;
 use crate::requests::GetCertificates;
 use super::Services;
 use super::ask::{STATS_TIMEOUT, ask};
-use tandem_common::feature_level;
-use tandem_common::{Context, Error, NodeId, Result, blocking, log};
+use tandem_common::{feature_level, Context, Error, NodeId, Result, blocking, log};
 use tandem_proto::cluster as wire;
 use tandem_tls::{Description, Port, Tls};
 
@@ -31,8 +31,8 @@ pub struct NodeCertificates {
 }
 
 /// Returns the certificates of this node.
-pub fn local(services: &Services) -> NodeCertificates {
-    services.cluster.tls().map_or_else(NodeCertificates::default, |tls| NodeCertificates {
+pub fn local(cluster: &ClusterService) -> NodeCertificates {
+    cluster.tls().map_or_else(NodeCertificates::default, |tls| NodeCertificates {
         http: tls.certificates(Port::Http),
         transport: tls.certificates(Port::Transport),
         is_dual_mode: tls.is_dual_mode(),
@@ -56,7 +56,7 @@ pub async fn list(services: &Services, context: &Context, nodes: &[NodeId]) -> R
 /// The new certificate cannot be used; the old one then stays.
 #[tandem_common::boxed]
 pub async fn reload(services: &Services, port: Port) -> Result<()> {
-    let tls = tls_of(services)?;
+    let tls = tls_of(&services.cluster)?;
     blocking::run(move || tls.reload(port)).await
 }
 
@@ -65,8 +65,8 @@ pub async fn reload(services: &Services, port: Port) -> Result<()> {
 /// # Errors
 /// `security_exception` for a token that is not valid.
 #[tandem_common::boxed]
-pub async fn answer_enrol(services: &Services, request: wire::EnrolRequest) -> Result<wire::EnrolResponse> {
-    let tls = tls_of(services)?;
+pub async fn answer_enrol(cluster: &ClusterService, request: wire::EnrolRequest) -> Result<wire::EnrolResponse> {
+    let tls = tls_of(cluster)?;
     let authority = blocking::run(move || Ok(tls.redeem(&request.secret)?.map(|authority| authority.own().clone()))).await?;
     let refused = || Error::named("security_exception", 403, "the join token is used, expired, or was made on another node");
     let authority = authority.ok_or_else(refused)?;
@@ -74,6 +74,6 @@ pub async fn answer_enrol(services: &Services, request: wire::EnrolRequest) -> R
     Ok(wire::EnrolResponse { certificate: authority.certificate, key: authority.key })
 }
 
-fn tls_of(services: &Services) -> Result<Arc<Tls>> {
-    services.cluster.tls().cloned().ok_or_else(|| Error::illegal_argument("this node has no TLS"))
+fn tls_of(cluster: &ClusterService) -> Result<Arc<Tls>> {
+    cluster.tls().cloned().ok_or_else(|| Error::illegal_argument("this node has no TLS"))
 }

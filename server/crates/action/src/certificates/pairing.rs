@@ -45,7 +45,7 @@ pub async fn invite(
     lifetime: Option<Duration>,
     roles: Option<BTreeSet<String>>,
 ) -> Result<(String, i64)> {
-    tls_of(services)?;
+    tls_of(&services.cluster)?;
     let lifetime = lifetime.unwrap_or(LIFETIME);
     if lifetime > LIFETIME_MAX {
         return Err(Error::illegal_argument("a pairing code is valid for at most [24h]"));
@@ -105,7 +105,7 @@ pub(super) async fn redeem(
 }
 
 fn own_offer(services: &Services) -> Result<bytes::Bytes> {
-    let (tls, state) = (tls_of(services)?, services.cluster.state());
+    let (tls, state) = (tls_of(&services.cluster)?, services.cluster.state());
     to_bytes(&Offer { uuid: state.cluster_uuid.clone(), name: state.cluster_name.clone(), certificates: tls.own_certificates() })
 }
 

@@ -1,12 +1,13 @@
 //! Adds a remote cluster in one step: pairs with it if there is a code, tests the connection, and only then stores the settings.
 
-use super::{pairing, trusted};
-use crate::Services;
-use crate::admin::cluster_settings;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 use std::time::Duration;
+use tandem_cluster::ClusterService;
+use super::{pairing, trusted};
+use crate::Services;
+use crate::admin::cluster_settings;
 use tandem_cluster::transport::{check_remotes, with_port};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{REMOTE_FINGERPRINTS, REMOTE_MODE, REMOTE_PROXY_ADDRESS, REMOTE_SEEDS, REMOTE_SERVER_NAME};
@@ -69,14 +70,14 @@ pub async fn add(services: &Services, context: &Context, request: AddRemote) -> 
     changes.insert(REMOTE_PROXY_ADDRESS.key_for(alias), json!(addresses.first().filter(|_| is_proxy)));
     changes.insert(REMOTE_SERVER_NAME.key_for(alias), json!(request.server_name));
     // Validate before the code is consumed.
-    proposed(services, &changes)?;
+    proposed(&services.cluster, &changes)?;
     let server_name = request.server_name.clone().unwrap_or_default();
     if let Some(code) = &request.code {
         let certificates =
             pairing::redeem(services, context, (addresses.as_slice(), server_name.as_str()), code, request.roles.clone()).await?;
         changes.insert(REMOTE_FINGERPRINTS.key_for(alias), json!(trusted::fingerprints(&certificates)));
     }
-    let (state, settings) = (services.cluster.state(), proposed(services, &changes)?);
+    let (state, settings) = (services.cluster.state(), proposed(&services.cluster, &changes)?);
     let described = match services.remotes.try_out(&state, &settings, alias).await {
         Ok(described) => described,
         Err(error) => {
@@ -93,8 +94,8 @@ pub async fn add(services: &Services, context: &Context, request: AddRemote) -> 
 }
 
 /// Returns the validated remote cluster settings after `changes`.
-fn proposed(services: &Services, changes: &Map<String, Value>) -> Result<Settings> {
-    let mut settings = services.cluster.state().persistent.under("cluster.remote.");
+fn proposed(cluster: &ClusterService, changes: &Map<String, Value>) -> Result<Settings> {
+    let mut settings = cluster.state().persistent.under("cluster.remote.");
     settings.apply(&Settings::from_json(&Value::Object(changes.clone()))?);
     check_remotes(&settings)?;
     Ok(settings)

@@ -1,8 +1,9 @@
 //! Lists, describes and removes the clusters that may call this one.
 
-use crate::Services;
 use serde::Deserialize;
 use std::collections::BTreeSet;
+use tandem_cluster::ClusterService;
+use crate::Services;
 use tandem_common::{Context, Error, Result};
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
@@ -74,9 +75,9 @@ pub async fn put(services: &Services, context: &Context, id: &str, change: Chang
 /// # Errors
 /// Several clusters have that name.
 #[tandem_common::boxed]
-pub async fn remove(services: &Services, context: &Context, id: &str) -> Result<bool> {
-    let Some(uuid) = find(&services.cluster.state(), id)? else { return Ok(false) };
-    services.cluster.submit(context, Command::Trust(Box::new(TrustCommand::Remove { uuid }))).await?;
+pub async fn remove(cluster: &ClusterService, context: &Context, id: &str) -> Result<bool> {
+    let Some(uuid) = find(&cluster.state(), id)? else { return Ok(false) };
+    cluster.submit(context, Command::Trust(Box::new(TrustCommand::Remove { uuid }))).await?;
     Ok(true)
 }
 

@@ -1,9 +1,10 @@
 //! The cluster manager polls the disk usage of the data nodes and updates the cluster state when a disk crosses a watermark.
 
-use super::node_stats::{self};
-use crate::Services;
 use std::collections::BTreeMap;
 use std::time::Duration;
+use tandem_cluster::ClusterService;
+use super::node_stats;
+use crate::Services;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{BLOCKS_READ_ONLY_ALLOW_DELETE, DISK_CHECK_INTERVAL, DISK_THRESHOLD};
 use tandem_common::{Action, Context, NodeId, Result, Settings, log};
@@ -52,7 +53,7 @@ async fn poll_disks(services: &Services) -> Result<()> {
     if levels(&disks) != levels(&known) {
         log::info!(full = disks.len(), "disks have passed a watermark");
         if known.values().any(|disk| disk.level == DiskLevel::High) {
-            release_blocks(services, &context, &disks).await?;
+            release_blocks(&services.cluster, &context, &disks).await?;
         }
         services.cluster.submit(&context, Command::UpdateDisks(UpdateDisks { disks })).await?;
     }
@@ -63,16 +64,15 @@ async fn poll_disks(services: &Services) -> Result<()> {
 ///
 /// [`UpdateDisks`] releases it only when a disk drops there directly from flood stage. That command cannot change, because older nodes
 /// apply it too.
-async fn release_blocks(services: &Services, context: &Context, disks: &BTreeMap<NodeId, DiskPressure>) -> Result<()> {
-    let state = services.cluster.state();
+async fn release_blocks(cluster: &ClusterService, context: &Context, disks: &BTreeMap<NodeId, DiskPressure>) -> Result<()> {
+    let state = cluster.state();
     let is_full = |node: &NodeId| disks.get(node).is_some_and(|disk| disk.level >= DiskLevel::High);
     let blocked = state.indices.values().filter(|index| BLOCKS_READ_ONLY_ALLOW_DELETE.get(&index.settings));
     let relieved = blocked.filter(|index| !state.shards(&index.uuid).iter().flatten().filter_map(|copy| copy.node.as_ref()).any(is_full));
     let uuids: Vec<_> = relieved.map(|index| index.uuid.clone()).collect();
     if !uuids.is_empty() {
         let changes = Settings::from_json(&serde_json::json!({BLOCKS_READ_ONLY_ALLOW_DELETE.key: null}))?;
-        services
-            .cluster
+        cluster
             .submit(context, Command::UpdateIndexSettings(UpdateIndexSettings { uuids, changes, preserve_existing: false }))
             .await?;
     }

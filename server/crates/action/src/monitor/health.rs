@@ -1,14 +1,15 @@
 //! `cluster:monitor/health`, including the `wait_for_*` conditions.
 
-use super::pending_tasks;
-use crate::Services;
 use std::collections::BTreeMap;
 use std::time::Duration;
+use tandem_cluster::ClusterService;
+use super::pending_tasks;
+use crate::Services;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result};
+use tandem_state::{ClusterState, IndexMetadata, IndexState};
 use tandem_state::health::{self, Health as HealthStatus, NodesOfValue};
 use tandem_state::resolve::{self, IndexNames, IndicesOptions, Purpose};
-use tandem_state::{ClusterState, IndexMetadata, IndexState};
 
 /// How long the cluster manager may take to report its pending tasks.
 const PENDING_LIMIT: Duration = Duration::from_millis(500);
@@ -153,7 +154,7 @@ pub async fn execute(services: &Services, context: &Context, request: HealthRequ
     let answer = match clock::timeout(context.remaining(), answer).await.flatten() {
         Some(answer) => answer,
         None => {
-            let answer = describe(services, &services.cluster.state(), &request).unwrap_or_else(|| missing(services));
+            let answer = describe(services, &services.cluster.state(), &request).unwrap_or_else(|| missing(&services.cluster));
             return Ok(HealthResponse { timed_out: true, ..answer });
         }
     };
@@ -274,15 +275,15 @@ fn parse_nodes(text: &str) -> Result<(Comparison, u32)> {
     number.trim().parse().map(|number| (comparison, number)).map_err(|_| Error::NumberFormat { input: number.to_owned() })
 }
 
-fn missing(services: &Services) -> HealthResponse {
-    let state = services.cluster.state();
+fn missing(cluster: &ClusterService) -> HealthResponse {
+    let state = cluster.state();
     HealthResponse {
         cluster_name: state.cluster_name.clone(),
         status: HealthStatus::Red,
         timed_out: true,
         number_of_nodes: u32::try_from(state.nodes.len()).unwrap_or(u32::MAX),
         number_of_data_nodes: data_nodes(&state),
-        discovered_cluster_manager: services.cluster.manager_known(),
+        discovered_cluster_manager: cluster.manager_known(),
         shards: ShardCounts::default(),
         indices: BTreeMap::new(),
         attributes: Vec::new(),
@@ -299,7 +300,7 @@ fn data_nodes(state: &ClusterState) -> u32 {
 /// Returns the health of the requested indices, or `None` while a named index is missing.
 fn describe(services: &Services, state: &ClusterState, request: &HealthRequest) -> Option<HealthResponse> {
     let found = resolve::indices(state, &request.indices, Purpose::Metadata).ok()?;
-    let mut answer = HealthResponse { status: HealthStatus::Green, timed_out: false, ..missing(services) };
+    let mut answer = HealthResponse { status: HealthStatus::Green, timed_out: false, ..missing(&services.cluster) };
     for index in found {
         let health = index_health(services, state, &index);
         answer.status = answer.status.min(health.status);

@@ -1,13 +1,13 @@
 //! `cluster:monitor/nodes/hot_threads`: which threads keep the nodes busy.
 
+use std::collections::BTreeMap;
+use std::time::Duration;
+use crate::requests::GetHotThreads;
 use super::nodes::{self, NodeDescription};
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
-use crate::questions::{NodeAnswer, NodeQuestion};
-use std::collections::BTreeMap;
-use std::time::Duration;
 use tandem_common::env::{clock, machine};
-use tandem_common::{Context, Error, Result, blocking};
+use tandem_common::{Context, Result, blocking};
 
 /// The maximum sampling interval.
 const INTERVAL_MAX: Duration = Duration::from_secs(10);
@@ -24,12 +24,8 @@ pub async fn execute(
     interval: Duration,
 ) -> Vec<(NodeDescription, Result<BusyThreads>)> {
     let interval = interval.min(INTERVAL_MAX);
-    let asked = nodes::pick(services, filter).into_iter().map(async |node| {
-        let threads = match ask(services, context, &node.id, NodeQuestion::HotThreads(interval), STATS_TIMEOUT + interval).await {
-            Ok(NodeAnswer::HotThreads(threads)) => Ok(threads),
-            Ok(_) => Err(Error::internal("a node told something else")),
-            Err(error) => Err(error),
-        };
+    let asked = nodes::pick(&services.cluster, filter).into_iter().map(async |node| {
+        let threads = ask(services, context, &node.id, GetHotThreads(interval), STATS_TIMEOUT + interval).await;
         (node, threads)
     });
     futures::future::join_all(asked).await

@@ -2,8 +2,9 @@
 //!
 //! A page begins after a position, not at an offset, so indices that are created or deleted between two pages shift nothing.
 
-use crate::Services;
 use std::ops::Range;
+use tandem_cluster::ClusterService;
+use crate::Services;
 use tandem_common::Result;
 use tandem_state::resolve::{self, IndexNames, Purpose};
 
@@ -57,8 +58,8 @@ struct Listed {
     copies_per_shard: usize,
 }
 
-fn listed(services: &Services, names: &IndexNames) -> Result<Vec<Listed>> {
-    let found = resolve::indices(&services.cluster.state(), names, Purpose::Metadata)?;
+fn listed(cluster: &ClusterService, names: &IndexNames) -> Result<Vec<Listed>> {
+    let found = resolve::indices(&cluster.state(), names, Purpose::Metadata)?;
     let each = found.iter().map(|index| Listed {
         creation_date: index.creation_date,
         name: index.name.clone(),
@@ -74,7 +75,7 @@ fn listed(services: &Services, names: &IndexNames) -> Result<Vec<Listed>> {
 /// No such index.
 pub fn count(services: &Services, names: &IndexNames, unit: Unit) -> Result<usize> {
     let size = |index: &Listed| if unit == Unit::Shard { index.shards as usize * index.copies_per_shard } else { 1 };
-    Ok(listed(services, names)?.iter().map(size).sum())
+    Ok(listed(&services.cluster, names)?.iter().map(size).sum())
 }
 
 /// Returns a page of the matching indices.
@@ -82,7 +83,7 @@ pub fn count(services: &Services, names: &IndexNames, unit: Unit) -> Result<usiz
 /// # Errors
 /// No such index.
 pub fn page(services: &Services, names: &IndexNames, request: &PageRequest) -> Result<Page> {
-    Ok(page_of(listed(services, names)?, request))
+    Ok(page_of(listed(&services.cluster, names)?, request))
 }
 
 fn page_of(mut indices: Vec<Listed>, request: &PageRequest) -> Page {

@@ -1,5 +1,12 @@
 //! `cluster:monitor/nodes/stats`: node statistics.
 
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::atomic::Ordering;
+use tandem_common::build::Build;
+use crate::requests::GetNodeStats;
 use super::nodes::{self, NodeDescription};
 use super::request_stats::RequestStats;
 use super::stats::{self, IndexStats};
@@ -7,19 +14,13 @@ use super::volume::{self, Volume};
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
 use crate::memory::MemoryUse;
-use crate::questions::{NodeAnswer, NodeQuestion};
 use crate::read::replica_selection::ResponseStats;
 use crate::task_manager::Usage;
 use crate::vectors::VectorStats;
-use serde::{Deserialize, Serialize};
-use serde_json::Value;
-use std::collections::BTreeMap;
-use std::path::Path;
-use std::sync::atomic::Ordering;
 use tandem_common::env::machine::MachineStats;
 use tandem_common::env::{clock, fs, memory, net};
 use tandem_common::settings::catalogue::{DATA_PATH, INDEX_BUFFER_SIZE};
-use tandem_common::{Context, Error, Result, blocking};
+use tandem_common::{Context, Result, blocking};
 use tandem_indices::history::reads::Readers;
 use tandem_state::resolve::{IndexNames, IndicesOptions};
 
@@ -30,6 +31,9 @@ pub struct NodeStats {
     pub timestamp: i64,
     /// The time since the node started.
     pub uptime_millis: u64,
+    /// The version and the commit of its program.
+    #[serde(default)]
+    pub build: Build,
     /// The process id.
     pub process_id: u32,
     /// Operating system and process statistics.
@@ -129,17 +133,13 @@ pub type NodeStatsResult = (NodeDescription, Result<NodeStats>);
 /// Never fails: a node that does not respond has an error in its own entry.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, filter: &str) -> Result<Vec<NodeStatsResult>> {
-    Ok(collect_from_nodes(services, context, nodes::pick(services, filter)).await)
+    Ok(collect_from_nodes(services, context, nodes::pick(&services.cluster, filter)).await)
 }
 
 /// Fetches the statistics of the nodes concurrently.
 pub(crate) async fn collect_from_nodes(services: &Services, context: &Context, nodes: Vec<NodeDescription>) -> Vec<NodeStatsResult> {
     let asked = nodes.into_iter().map(async |node| {
-        let stats = match ask(services, context, &node.id, NodeQuestion::NodeStats, STATS_TIMEOUT).await {
-            Ok(NodeAnswer::NodeStats(stats)) => Ok(*stats),
-            Ok(_) => Err(Error::internal("a node told something else")),
-            Err(error) => Err(error),
-        };
+        let stats = ask(services, context, &node.id, GetNodeStats, STATS_TIMEOUT).await;
         (node, stats)
     });
     futures::future::join_all(asked).await
@@ -179,6 +179,7 @@ pub async fn local_stats(services: &Services) -> Result<NodeStats> {
         vectors: VectorStats::of_node(services),
         timestamp: clock::wall_millis(),
         uptime_millis: u64::try_from(services.machine.uptime().as_millis()).unwrap_or(u64::MAX),
+        build: Build::current(),
         process_id: std::process::id(),
         machine: stats,
         memory_max: total,

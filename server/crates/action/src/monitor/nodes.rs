@@ -1,5 +1,6 @@
 //! `cluster:monitor/nodes/info`, `cluster:monitor/main`: descriptions of the nodes.
 
+use tandem_cluster::ClusterService;
 use crate::Services;
 use tandem_common::{Context, NodeId, Result, SessionId, pattern};
 use tandem_state::DiscoveryNode;
@@ -42,12 +43,12 @@ pub struct ClusterDescription {
 /// Never fails.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, _context: &Context) -> Result<Vec<NodeDescription>> {
-    Ok(all(services))
+    Ok(all(&services.cluster))
 }
 
 /// Every node, in the order of their ids.
-pub(crate) fn all(services: &Services) -> Vec<NodeDescription> {
-    let manager = services.cluster.manager().map(|manager| manager.id);
+pub(crate) fn all(cluster: &ClusterService) -> Vec<NodeDescription> {
+    let manager = cluster.manager().map(|manager| manager.id);
     let describe = |node: &DiscoveryNode| NodeDescription {
         id: node.id.clone(),
         name: node.name.clone(),
@@ -58,14 +59,14 @@ pub(crate) fn all(services: &Services) -> Vec<NodeDescription> {
         transport_address: node.transport_address.clone(),
         is_cluster_manager: manager.as_ref() == Some(&node.id),
     };
-    services.cluster.state().nodes.values().map(describe).collect()
+    cluster.state().nodes.values().map(describe).collect()
 }
 
 /// Returns the nodes that match a filter, sorted by id. The parts of the filter apply in order. Each is `_all`, `_local`,
 /// `_cluster_manager`, a role with `:true` or `:false`, an attribute with its value, or a pattern of ids, names, hosts and addresses. A
 /// role with `:false` removes nodes from the selection. An empty filter selects all nodes.
-pub fn pick(services: &Services, filter: &str) -> Vec<NodeDescription> {
-    chosen(all(services), filter, &services.cluster.local_node().id)
+pub fn pick(cluster: &ClusterService, filter: &str) -> Vec<NodeDescription> {
+    chosen(all(cluster), filter, &cluster.local_node().id)
 }
 
 fn chosen(nodes: Vec<NodeDescription>, filter: &str, local: &NodeId) -> Vec<NodeDescription> {
@@ -127,11 +128,11 @@ pub fn host_of(address: &str) -> String {
 }
 
 /// Returns the names and the cluster UUID. Works even before a cluster manager is known.
-pub fn main(services: &Services) -> ClusterDescription {
-    let state = services.cluster.state();
+pub fn main(cluster: &ClusterService) -> ClusterDescription {
+    let state = cluster.state();
     let uuid = if state.cluster_uuid.is_empty() { "_na_".to_owned() } else { state.cluster_uuid.clone() };
     ClusterDescription {
-        node_name: services.cluster.local_node().name.clone(),
+        node_name: cluster.local_node().name.clone(),
         cluster_name: state.cluster_name.clone(),
         cluster_uuid: uuid,
     }

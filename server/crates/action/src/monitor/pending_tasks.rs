@@ -1,8 +1,8 @@
 //! `cluster:monitor/task`: the cluster state changes queued on the cluster manager.
 
+use crate::requests::GetPendingChanges;
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
-use crate::questions::{NodeAnswer, NodeQuestion};
 pub use tandem_cluster::service::PendingChange;
 use tandem_common::{Context, Error, Result};
 use tandem_security::access;
@@ -15,13 +15,11 @@ use tandem_security::access;
 pub async fn execute(services: &Services, context: &Context) -> Result<Vec<PendingChange>> {
     let manager = services.cluster.manager();
     let manager = manager.ok_or_else(|| Error::ClusterManagerNotDiscovered { reason: "the cluster manager is not known".into() })?;
-    match ask(services, context, &manager.id, NodeQuestion::PendingChanges, STATS_TIMEOUT).await? {
-        NodeAnswer::PendingChanges(changes) if access::sees_all(&services.access, context) => Ok(changes),
-        // Keep only the first word of each source, because the rest may name indices that the user may not see.
-        NodeAnswer::PendingChanges(changes) => {
-            let kind = |change: &PendingChange| change.source.split([' ', '[']).next().unwrap_or_default().to_owned();
-            Ok(changes.into_iter().map(|change| PendingChange { source: kind(&change), ..change }).collect())
-        }
-        _ => Err(Error::internal("the cluster manager told something else")),
+    let changes = ask(services, context, &manager.id, GetPendingChanges, STATS_TIMEOUT).await?;
+    if access::sees_all(&services.access, context) {
+        return Ok(changes);
     }
+    // Keep only the first word of each source, because the rest may name indices that the user may not see.
+    let kind = |change: &PendingChange| change.source.split([' ', '[']).next().unwrap_or_default().to_owned();
+    Ok(changes.into_iter().map(|change| PendingChange { source: kind(&change), ..change }).collect())
 }

@@ -1,20 +1,21 @@
 //! `indices:monitor/recovery`, `indices:monitor/shard_stores`: how shard copies were recovered, and which nodes store them.
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tandem_cluster::ClusterService;
+use crate::requests::{GetRecoveries, nodes_of};
 use super::nodes::{self, NodeDescription};
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
-use crate::questions::{NodeAnswer, NodeQuestion, nodes_of};
 use crate::snapshots::origin_of;
-use std::collections::BTreeMap;
-use std::sync::Arc;
 use tandem_common::env::clock;
 use tandem_common::{Context, IndexUuid, NodeId, Result, log};
 use tandem_indices::ShardKey;
 use tandem_indices::recovery::progress::RecoveryCounters;
 use tandem_state::health::Health;
+use tandem_state::{DiscoveryNode, IndexMetadata, IndexOrigin, IndexState, ShardRouting};
 use tandem_state::resolve::{self, IndexNames, Purpose};
 use tandem_state::snapshots::SnapshotSource;
-use tandem_state::{DiscoveryNode, IndexMetadata, IndexOrigin, IndexState, ShardRouting};
 
 /// The recovery source of a shard copy, as OpenSearch reports it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -100,7 +101,7 @@ pub struct ShardRecovery {
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, indices: IndexNames) -> Result<Vec<(String, Vec<ShardRecovery>)>> {
     let state = services.cluster.state();
-    let nodes = nodes::all(services);
+    let nodes = nodes::all(&services.cluster);
     let wanted = resolve::indices(&state, &indices, Purpose::Metadata)?;
     let numbers = numbers(services, context, wanted.iter().map(|index| index.uuid.clone()).collect()).await;
     let mut found = Vec::new();
@@ -142,16 +143,15 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
 
 /// Fetches the recovery progress of these indices, by node and shard. Omits nodes that do not respond.
 async fn numbers(services: &Services, context: &Context, uuids: Vec<IndexUuid>) -> BTreeMap<(NodeId, ShardKey), RecoveryCounters> {
-    let nodes = nodes_of(services, &uuids);
+    let nodes = nodes_of(&services.cluster, &uuids);
     let asked = nodes.iter().map(async |node| {
-        let answer = ask(services, context, node, NodeQuestion::Recoveries(uuids.clone()), STATS_TIMEOUT).await;
+        let answer = ask(services, context, node, GetRecoveries(uuids.clone()), STATS_TIMEOUT).await;
         (node.clone(), answer)
     });
     let mut found = BTreeMap::new();
     for (node, answer) in futures::future::join_all(asked).await {
         match answer {
-            Ok(NodeAnswer::Recoveries(numbers)) => found.extend(numbers.into_iter().map(|(key, numbers)| ((node.clone(), key), numbers))),
-            Ok(_) => {}
+            Ok(numbers) => found.extend(numbers.into_iter().map(|(key, numbers)| ((node.clone(), key), numbers))),
             Err(error) => log::debug!(%node, %error, "a node did not tell how its copies get on"),
         }
     }
@@ -201,8 +201,8 @@ pub type IndexStores = (String, Vec<(u32, Vec<ShardStore>)>);
 /// # Errors
 /// No such index.
 #[tandem_common::boxed]
-pub async fn shard_stores(services: &Services, _context: &Context, indices: IndexNames, wanted: &[Health]) -> Result<Vec<IndexStores>> {
-    let state = services.cluster.state();
+pub async fn shard_stores(cluster: &ClusterService, _context: &Context, indices: IndexNames, wanted: &[Health]) -> Result<Vec<IndexStores>> {
+    let state = cluster.state();
     let mut found = Vec::new();
     for index in resolve::indices(&state, &indices, Purpose::Metadata)? {
         let index: Arc<IndexMetadata> = index;

@@ -1,9 +1,10 @@
 //! `indices:monitor/segments`: the segments of each shard copy.
 
-use crate::ask::ask;
-use crate::questions::{NodeAnswer, NodeQuestion, nodes_of};
-use crate::{Services, ShardsHeader};
 use std::collections::BTreeMap;
+use crate::requests::GetSegments;
+use crate::ask::ask;
+use crate::requests::nodes_of;
+use crate::{Services, ShardsHeader};
 use tandem_common::{Context, IndexUuid, NodeId, Result};
 use tandem_indices::ShardKey;
 use tandem_shard::SegmentStats;
@@ -33,13 +34,11 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
     let state = services.cluster.state();
     let found = resolve::indices(&state, &indices, Purpose::Open)?;
     let uuids: Vec<IndexUuid> = found.iter().map(|index| index.uuid.clone()).collect();
-    let nodes = nodes_of(services, &uuids);
-    let asked = nodes.iter().map(|node| ask(services, context, node, NodeQuestion::Segments(uuids.clone()), context.remaining()));
+    let nodes = nodes_of(&services.cluster, &uuids);
+    let asked = nodes.iter().map(|node| ask(services, context, node, GetSegments(uuids.clone()), context.remaining()));
     let mut answers: BTreeMap<(&NodeId, ShardKey), Vec<SegmentStats>> = BTreeMap::new();
     for (node, answer) in nodes.iter().zip(futures::future::join_all(asked).await) {
-        if let NodeAnswer::Segments(copies) = answer? {
-            answers.extend(copies.into_iter().map(|copy| ((node, (copy.uuid, copy.shard)), copy.segments)));
-        }
+        answers.extend(answer?.into_iter().map(|copy| ((node, (copy.uuid, copy.shard)), copy.segments)));
     }
     let mut all = Vec::new();
     let mut header = ShardsHeader::default();

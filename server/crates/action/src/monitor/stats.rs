@@ -1,7 +1,7 @@
 //! `indices:monitor/stats`: index and shard statistics.
 
 use super::health;
-use crate::questions::{CopyStats, figures};
+use crate::requests::{CopyStats, copy_stats};
 use crate::{Services, ShardsHeader};
 use std::collections::BTreeMap;
 use tandem_common::{Context, IndexUuid, NodeId, Result, blocking};
@@ -102,7 +102,7 @@ pub async fn execute(
     let found = resolve::indices(&state, &indices, if forbid_closed { Purpose::Open } else { Purpose::Metadata })?;
     // Skip closed indices: their copies may still be shutting down.
     let open = found.iter().filter(|index| index.state == IndexState::Open);
-    let stats = figures(services, context, open.map(|index| index.uuid.clone()).collect()).await;
+    let stats = copy_stats(services, context, open.map(|index| index.uuid.clone()).collect()).await;
     let mut all: Vec<IndexStats> = found.iter().map(|index| index_stats(services, &state, index, &stats)).collect();
     if with_unloaded {
         all = count_unloaded(services, all).await?;
@@ -143,7 +143,7 @@ fn index_stats(services: &Services, state: &ClusterState, index: &IndexMetadata,
         copies.extend(counted.map(|copy| ShardCopy {
             relocating_to: copy.target_in(shard).and_then(|target| target.node.clone()),
             state: if copy.target_in(shard).is_some() { "RELOCATING" } else { copy.state.as_str() },
-            ..copy_stats(stats, state, index, number, copy, primary_term)
+            ..shard_copy(stats, state, index, number, copy, primary_term)
         }));
     }
     IndexStats {
@@ -158,7 +158,7 @@ fn index_stats(services: &Services, state: &ClusterState, index: &IndexMetadata,
     }
 }
 
-fn copy_stats(
+fn shard_copy(
     figures: &StatsByCopy,
     state: &ClusterState,
     index: &IndexMetadata,

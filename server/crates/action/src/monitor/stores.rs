@@ -1,12 +1,12 @@
 //! The data path and last commit of shard copies. Costs a file read per copy, so only shard-level responses include them.
 
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use crate::requests::GetStores;
 use super::node_stats::data_path;
 use super::stats::IndexStats;
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
-use crate::questions::{NodeAnswer, NodeQuestion};
-use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::{Context, IndexUuid, NodeId, Result, blocking};
 use tandem_indices::ShardKey;
 use tandem_shard::CommitStats;
@@ -26,10 +26,10 @@ pub async fn describe(services: &Services, context: &Context, indices: &mut [Ind
     let uuids: Vec<IndexUuid> = indices.iter().map(|index| index.uuid.clone()).collect();
     let answering = indices.iter().flat_map(|index| &index.copies).filter(|copy| copy.stats.is_some());
     let nodes: BTreeSet<NodeId> = answering.filter_map(|copy| copy.node.clone()).collect();
-    let asked = nodes.iter().map(|node| ask(services, context, node, NodeQuestion::Stores(uuids.clone()), STATS_TIMEOUT));
+    let asked = nodes.iter().map(|node| ask(services, context, node, GetStores(uuids.clone()), STATS_TIMEOUT));
     let mut found = BTreeMap::new();
     for (node, answer) in nodes.iter().zip(futures::future::join_all(asked).await) {
-        if let Ok(NodeAnswer::Stores(stores)) = answer {
+        if let Ok(stores) = answer {
             found.extend(stores.into_iter().map(|(key, store)| ((node.clone(), key), store)));
         }
     }

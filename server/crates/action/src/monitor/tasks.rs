@@ -3,10 +3,11 @@
 //! Each node tracks its own tasks. Requests have no child tasks; only persistent tasks have a parent. Descriptions and results contain
 //! index names and queries, so they are shown only to the task's user and to users who may see every index.
 
+use tandem_cluster::ClusterService;
+use crate::requests::{GetTask, ListTasks};
 use super::nodes::{self, NodeDescription};
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
-use crate::questions::{NodeAnswer, NodeQuestion};
 use crate::task_manager::{BY_USER, CLUSTER};
 pub use crate::task_manager::{Finished, Task, TaskFilter, TaskInfo};
 use serde::{Deserialize, Serialize};
@@ -89,8 +90,8 @@ async fn send_to_nodes(services: &Services, context: &Context, request: TasksReq
         return Vec::new();
     }
     let filter = TaskFilter { id: None, actions: request.actions, parent: request.parent.map(|parent| parent.id) };
-    let order = NodeTasksRequest { filter, cancel, wait: request.wait, asker: asker(services, context) };
-    let asked = nodes::pick(services, &request.nodes).into_iter().map(async |node| {
+    let order = NodeTasksRequest { filter, cancel, wait: request.wait, asker: asker(&services.cluster, context) };
+    let asked = nodes::pick(&services.cluster, &request.nodes).into_iter().map(async |node| {
         let tasks = send_to_node(services, context, &node.id, &order).await;
         NodeTasks { node: Ok(node), tasks }
     });
@@ -100,26 +101,24 @@ async fn send_to_nodes(services: &Services, context: &Context, request: TasksReq
 /// Cancels one task.
 #[tandem_common::boxed]
 pub async fn cancel_one(services: &Services, context: &Context, task: &TaskId, wait: Option<Duration>) -> NodeTasks {
-    let Some(node) = nodes::all(services).into_iter().find(|node| node.id == task.node) else {
+    let Some(node) = nodes::all(&services.cluster).into_iter().find(|node| node.id == task.node) else {
         let failure = Error::NoSuchNode { node: task.node.to_string() };
         return NodeTasks { node: Err(task.node.clone()), tasks: Err(failure) };
     };
     let filter = TaskFilter { id: Some(task.id), ..TaskFilter::default() };
-    let order = NodeTasksRequest { filter, cancel: true, wait, asker: asker(services, context) };
+    let order = NodeTasksRequest { filter, cancel: true, wait, asker: asker(&services.cluster, context) };
     let tasks = send_to_node(services, context, &node.id, &order).await;
     NodeTasks { node: Ok(node), tasks }
 }
 
-fn asker(services: &Services, context: &Context) -> (NodeId, u64) {
-    (services.cluster.local_node().id.clone(), context.task)
+fn asker(cluster: &ClusterService, context: &Context) -> (NodeId, u64) {
+    (cluster.local_node().id.clone(), context.task)
 }
 
 async fn send_to_node(services: &Services, context: &Context, node: &NodeId, order: &NodeTasksRequest) -> Result<Vec<TaskInfo>> {
     let limit = STATS_TIMEOUT + order.wait.unwrap_or_default();
-    match ask(services, context, node, NodeQuestion::Tasks(order.clone()), limit).await? {
-        NodeAnswer::Tasks(tasks) => Ok(tasks.into_iter().map(|task| as_seen(services, context, task)).collect()),
-        _ => Err(Error::internal("a node told something else")),
-    }
+    let tasks = ask(services, context, node, ListTasks(order.clone()), limit).await?;
+    Ok(tasks.into_iter().map(|task| as_seen(services, context, task)).collect())
 }
 
 fn may_see(services: &Services, context: &Context, task: &TaskInfo) -> bool {
@@ -173,14 +172,11 @@ pub async fn get(services: &Services, context: &Context, task: &TaskId, wait: Op
             format!("task [{node}:{id}] belongs to the node [{node}] which isn't part of the cluster and there is no record of the task");
         return Err(Error::ResourceNotFound { reason });
     }
-    match ask(services, context, node, NodeQuestion::Task(id, wait), STATS_TIMEOUT + wait.unwrap_or_default()).await? {
-        NodeAnswer::Task(task) => match *task {
+    match ask(services, context, node, GetTask(id, wait), STATS_TIMEOUT + wait.unwrap_or_default()).await? {
             Task::Running(info) => Ok(Task::Running(as_seen(services, context, info))),
             Task::Finished(finished) if may_see(services, context, &finished.info) => Ok(Task::Finished(finished)),
             // Without its result, a task that failed would look like one that succeeded.
             Task::Finished(_) => Err(access::refusal(&services.access, context, &[context.action.0], &[])),
-        },
-        _ => Err(Error::internal("a node told something else")),
     }
 }
 

@@ -1,11 +1,12 @@
 //! `cluster:admin/opensearch/notifications/*`: stores and tests channels.
 
+use serde_json::{Value, json};
+use std::sync::Arc;
+use tandem_cluster::ClusterService;
 use super::webhook::{Format, text};
 use super::{Message, Webhook};
 use crate::Services;
 use crate::admin::publish::publish;
-use serde_json::{Value, json};
-use std::sync::Arc;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result, ids};
 use tandem_state::command::Command;
@@ -61,8 +62,8 @@ async fn commit(services: &Services, context: &Context, command: ChannelCommand)
 ///
 /// # Errors
 /// There is none with this id.
-pub fn get(services: &Services, id: &str) -> Result<Arc<Channel>> {
-    services.cluster.state().notification_channels.get(id).cloned().ok_or_else(|| not_found(id))
+pub fn get(cluster: &ClusterService, id: &str) -> Result<Arc<Channel>> {
+    cluster.state().notification_channels.get(id).cloned().ok_or_else(|| not_found(id))
 }
 
 /// The title of a test message.
@@ -76,13 +77,13 @@ pub fn test_title(id: &str) -> String {
 /// No such channel; it is muted or not allowed; the receiver has not taken the message.
 #[tandem_common::boxed]
 pub async fn test(services: &Services, id: &str) -> Result<(u16, String)> {
-    let webhook = webhook_of(services, id)?.ok_or_else(|| Error::named("status_exception", 423, "The channel is muted"))?;
+    let webhook = webhook_of(&services.cluster, id)?.ok_or_else(|| Error::named("status_exception", 423, "The channel is muted"))?;
     webhook.send(services, &Message::Text { title: test_title(id), text: format!("Test message content body for config id {id}") }).await
 }
 
 /// Returns the receiver of a channel; `None` while it is muted.
-pub(super) fn webhook_of(services: &Services, id: &str) -> Result<Option<Webhook>> {
-    let channel = get(services, id)?;
+pub(super) fn webhook_of(cluster: &ClusterService, id: &str) -> Result<Option<Webhook>> {
+    let channel = get(cluster, id)?;
     (channel.config["is_enabled"] == true).then(|| receiver(&channel.config).map(|(_, webhook)| webhook)).transpose()
 }
 

@@ -46,7 +46,7 @@ impl Recipient {
     pub async fn send(&self, services: &Services, context: &Context, message: &Message) -> Result<Option<(u16, String)>> {
         access::require_cluster(&services.access, context, &[PUBLISH])?;
         let webhook = match self {
-            Self::Channel(id) => channels::webhook_of(services, id)?,
+            Self::Channel(id) => channels::webhook_of(&services.cluster, id)?,
             Self::Destination(webhook) => Some(Webhook::clone(webhook)),
         };
         let Some(webhook) = webhook else { return Ok(None) };

@@ -1,10 +1,11 @@
 //! `indices:admin/analyze`: runs text through an analyzer.
 
+use tandem_cluster::ClusterService;
 use crate::Services;
 use tandem_analysis::{AnalyzeOutcome, AnalyzeRequest, AnalyzerRegistry, FieldAnalysis};
+use tandem_common::{Context, Error, Result};
 use tandem_common::blocking::{self, Lane};
 use tandem_common::settings::catalogue::MAX_TOKEN_COUNT;
-use tandem_common::{Context, Error, Result};
 use tandem_mapping::FieldType;
 use tandem_state::IndexMetadata;
 use tandem_state::resolve::{self, IndexNames, IndicesOptions, Purpose};
@@ -37,7 +38,7 @@ pub async fn execute(services: &Services, _context: &Context, request: AnalyzeTe
         }
         return blocking::run_in(Lane::Requests, move || AnalyzerRegistry::default().answer(&analyze)).await;
     };
-    let index = index_named(services, name)?;
+    let index = index_named(&services.cluster, name)?;
     analyze.token_count_max = MAX_TOKEN_COUNT.get(&index.settings);
     analyze.of_index = true;
     if analyze.analyzer.is_none() && analyze.normalizer.is_none() {
@@ -48,13 +49,13 @@ pub async fn execute(services: &Services, _context: &Context, request: AnalyzeTe
 }
 
 /// Resolves an index name or alias to exactly one index. Wildcards are not expanded.
-fn index_named(services: &Services, name: String) -> Result<std::sync::Arc<IndexMetadata>> {
+fn index_named(cluster: &ClusterService, name: String) -> Result<std::sync::Arc<IndexMetadata>> {
     if name == "_all" {
         return Err(Error::IndexNotFoundForWrite { index: name });
     }
     let options = IndicesOptions { expand_open: false, allow_no_indices: false, ..IndicesOptions::default() };
     let names = IndexNames { names: vec![name.clone()], options };
-    let found = resolve::indices(&services.cluster.state(), &names, Purpose::Open).map_err(|error| match error {
+    let found = resolve::indices(&cluster.state(), &names, Purpose::Open).map_err(|error| match error {
         Error::IndexNotFound { index } => Error::IndexNotFoundForWrite { index },
         other => other,
     })?;

@@ -59,7 +59,7 @@ fn run_alone(script: &Script) -> Result<Value> {
 impl ShardRead for ScriptTrial {
     const NAME: &'static str = "_execute";
     const ACTION: &'static str = permission::SEARCH;
-    type Answer = Value;
+    type Response = Value;
 
     fn run(self, searcher: &ShardSearcher, settings: &Settings) -> Result<Value> {
         self.evaluate(searcher, settings)

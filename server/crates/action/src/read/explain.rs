@@ -79,9 +79,9 @@ pub(super) struct Explain {
 impl ShardRead for Explain {
     const NAME: &'static str = "_explain";
     const ACTION: &'static str = "indices:data/read/explain";
-    type Answer = Option<(bool, Box<RawValue>)>;
+    type Response = Option<(bool, Box<RawValue>)>;
 
-    fn run(self, searcher: &ShardSearcher, settings: &Settings) -> Result<Self::Answer> {
+    fn run(self, searcher: &ShardSearcher, settings: &Settings) -> Result<Self::Response> {
         explain_document(searcher, &self.source, &self.id, self.now_millis, settings)
     }
 }

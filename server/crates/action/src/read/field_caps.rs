@@ -102,7 +102,7 @@ pub(super) async fn in_cluster(services: &Services, context: &Context, request: 
     if let Some(query) = request.index_filter {
         let filter = IndexFilter { query, now_millis: clock::wall_millis() };
         let mut kept = Vec::new();
-        for batch in indices.chunks(msearch::concurrency(services, None)) {
+        for batch in indices.chunks(msearch::concurrency(&services.cluster, None)) {
             let asked: Vec<_> = batch.iter().map(|index| filter.keep(services, context, index)).collect();
             kept.extend(join_all(asked).await.into_iter().flatten());
         }

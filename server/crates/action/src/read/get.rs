@@ -1,24 +1,24 @@
 //! `indices:data/read/get`: one document by its id.
 
-use super::copies::{self, Preference};
-use super::replicated::Unconfirmed;
-use super::{permission, shards};
-use crate::Services;
 use bytes::Bytes;
 use serde_json::{Map, Value};
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_cluster::ClusterService;
+use super::{permission, shards};
+use super::copies::{self, Preference};
+use super::replicated::Unconfirmed;
+use crate::Services;
 use tandem_common::env::clock;
-use tandem_common::planted;
-use tandem_common::{Context, Error, IndexUuid, PrimaryTerm, Result, SeqNo, blocking, budget};
+use tandem_common::{planted, Context, Error, IndexUuid, PrimaryTerm, Result, SeqNo, blocking, budget};
 use tandem_index::stored_document::GetResult;
 use tandem_indices::ShardKey;
 use tandem_proto::shard as wire;
 use tandem_query::{Restriction, SourceFilter, StoredValues};
 use tandem_security::access;
 use tandem_shard::IndexShard;
-use tandem_state::resolve::{self, IndexNames, Purpose};
 use tandem_state::{ClusterState, IndexMetadata};
+use tandem_state::resolve::{self, IndexNames, Purpose};
 
 /// The permission to get a document.
 pub(super) const GET: &str = "indices:data/read/get";
@@ -160,7 +160,7 @@ async fn find(
     loop {
         let found = match copies.next().await?.address {
             None => get_local(services, context, &key, request, restriction).await,
-            Some(address) => get_remote(services, context, &key, &address, request, restriction).await,
+            Some(address) => get_remote(&services.cluster, context, &key, &address, request, restriction).await,
         };
         match found {
             Ok(found) => return Ok(found),
@@ -177,7 +177,7 @@ async fn get_local(
     restriction: Option<&Arc<Restriction>>,
 ) -> Result<Option<GetResult>> {
     match (get_whole(services, context, key, request).await?, restriction) {
-        ((shard, Some(found)), Some(restriction)) => visible_part(services, &shard, found, &request.id, Arc::clone(restriction)).await,
+        ((shard, Some(found)), Some(restriction)) => visible_part(&services.cluster, &shard, found, &request.id, Arc::clone(restriction)).await,
         ((_, found), _) => Ok(found),
     }
 }
@@ -186,7 +186,7 @@ async fn get_local(
 /// security a document that is not refreshed yet causes a refresh.
 #[tandem_common::boxed]
 async fn visible_part(
-    services: &Services,
+    cluster: &ClusterService,
     shard: &IndexShard,
     found: GetResult,
     id: &str,
@@ -202,8 +202,8 @@ async fn visible_part(
     if shard.searcher().checkpoint < found.seq_no {
         shard.refresh().await?;
     }
-    let (searcher, id) = (shards::searcher(&services.cluster.state(), shard), id.to_owned());
-    let settings = shards::index_settings(services, &searcher.shard.index_uuid)?;
+    let (searcher, id) = (shards::searcher(&cluster.state(), shard), id.to_owned());
+    let settings = shards::index_settings(cluster, &searcher.shard.index_uuid)?;
     blocking::run(move || restriction.apply(&searcher, &settings)?.get(&id)).await
 }
 
@@ -253,7 +253,7 @@ async fn get_without_confirmed_primary(services: &Services, context: &Context, k
 }
 
 async fn get_remote(
-    services: &Services,
+    cluster: &ClusterService,
     context: &Context,
     key: &ShardKey,
     address: &str,
@@ -269,8 +269,8 @@ async fn get_remote(
         linearizable: request.linearizable,
         restriction: permission::to_wire(restriction)?,
     };
-    let calls = services.cluster.peers().shards(address);
-    let answer = services.cluster.while_member(address, calls.get(message, context.remaining())).await?;
+    let calls = cluster.peers().shards(address);
+    let answer = cluster.while_member(address, calls.get(message, context.remaining())).await?;
     budget::adopt(answer.found.as_ref().and_then(|found| found.source.as_ref()).map_or(0, Bytes::len));
     Ok(answer.found.map(|found| GetResult {
         version: found.version,

@@ -1,9 +1,10 @@
 //! `indices:data/read/msearch`: several searches in one request.
 
-use super::search::{self, SearchRequest, SearchResponse};
-use crate::Services;
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
+use tandem_cluster::ClusterService;
+use super::search::{self, SearchRequest, SearchResponse};
+use crate::Services;
 use tandem_common::env::clock;
 use tandem_common::{Context, Result};
 
@@ -13,8 +14,8 @@ const CONCURRENT_PER_NODE: usize = 8;
 const CONCURRENT_MAX: usize = 256;
 
 /// Returns how many searches run at once, given the number that the request asks for.
-pub(super) fn concurrency(services: &Services, asked: Option<usize>) -> usize {
-    asked.unwrap_or_else(|| services.cluster.state().nodes.len() * CONCURRENT_PER_NODE).clamp(1, CONCURRENT_MAX)
+pub(super) fn concurrency(cluster: &ClusterService, asked: Option<usize>) -> usize {
+    asked.unwrap_or_else(|| cluster.state().nodes.len() * CONCURRENT_PER_NODE).clamp(1, CONCURRENT_MAX)
 }
 
 /// Yields the outcome of each search in the order of `requests`. Each has the full timeout, from its own start.
@@ -30,7 +31,7 @@ pub fn stream<'a>(
         let _counted = services.requests.begin_search();
         search::execute(services, &Context { deadline: clock::now() + context.timeout, ..context.clone() }, request?).await
     });
-    searches.buffered(concurrency(services, max_concurrent)).boxed()
+    searches.buffered(concurrency(&services.cluster, max_concurrent)).boxed()
 }
 
 /// Collects [`stream`].

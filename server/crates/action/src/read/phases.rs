@@ -1,20 +1,21 @@
 //! The two phases of a search on one copy, on this node or on another.
 
-use super::contexts::{ContextAnswer, Kind, Reader, ReaderContext, Step};
+use std::sync::Arc;
+use tandem_cluster::ClusterService;
+use super::contexts::{ContextResponse, Kind, Reader, ReaderContext, Step};
+use super::permission;
 use super::copies::{self, Copy, Preference};
 use super::local_query::{Answered, LocalQuery, QueriedHere};
-use super::permission;
 use super::shards::{self, Target};
 use crate::Services;
 use crate::monitor::slow_log;
 use crate::write::wire::decode;
-use std::sync::Arc;
 use tandem_cluster::transport::ShardCalls;
+use tandem_common::{Checkpoint, Context, Error, IndexUuid, NodeId, Result, budget, log};
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
 use tandem_common::json::to_bytes;
-use tandem_common::{Checkpoint, Context, Error, IndexUuid, NodeId, Result, budget, log};
 use tandem_index::searcher::ShardSearcher;
 use tandem_proto::shard as wire;
 use tandem_query::{Hit, QueryResult, Restriction, SearchSource, Suggested, TopDoc, fetch_phase, from_wire, to_wire};
@@ -83,7 +84,7 @@ pub(super) async fn query_any(
 ) -> Result<Found, ShardFailure> {
     let ShardRequestParams { services, context, preference, .. } = *asking;
     let shard = (&*target.index, target.shard);
-    let failure = |error| shards::failure(services, target.index.name.clone(), target.shard, error);
+    let failure = |error| shards::failure(&services.cluster, target.index.name.clone(), target.shard, error);
     let mut copies = copies::CopyIterator::new(services, context, shard, preference, copies::NO_COPY_WAIT);
     loop {
         let copy = copies.next().await.map_err(failure)?;
@@ -161,7 +162,7 @@ pub(super) async fn fetch(
     now_millis: i64,
 ) -> Result<Vec<Hit>> {
     match snapshot {
-        Snapshot::Here { shard, searcher } => fetch_here(services, shard, searcher, Arc::clone(source), top_docs, now_millis).await,
+        Snapshot::Here { shard, searcher } => fetch_here(&services.cluster, shard, searcher, Arc::clone(source), top_docs, now_millis).await,
         Snapshot::There { calls, context_id } => {
             let request = wire::FetchRequest { context_id, top_docs: to_bytes(&top_docs)?, source: to_bytes(&**source)?, now_millis };
             let fetched = services.cluster.while_member(calls.address(), calls.fetch(request, context.remaining())).await?;
@@ -170,8 +171,8 @@ pub(super) async fn fetch(
         }
         Snapshot::Reader(reader) => {
             match reader.run(services, context, Step::Fetch { source: Arc::clone(source), now_millis, top_docs, hits }).await? {
-                ContextAnswer::Hits(hits) => Ok(hits),
-                _ => Err(ContextAnswer::unexpected()),
+                ContextResponse::Hits(hits) => Ok(hits),
+                _ => Err(ContextResponse::unexpected()),
             }
         }
         Snapshot::Fetched(hits) => Ok(hits),
@@ -180,14 +181,14 @@ pub(super) async fn fetch(
 }
 
 pub(super) async fn fetch_here(
-    services: &Services,
+    cluster: &ClusterService,
     shard: Arc<IndexShard>,
     searcher: ShardSearcher,
     source: Arc<SearchSource>,
     top_docs: Vec<TopDoc>,
     now_millis: i64,
 ) -> Result<Vec<Hit>> {
-    let state = services.cluster.state();
+    let state = cluster.state();
     let settings = state.indices.get(&shard.shard_id().index).map(|index| Arc::clone(&index.settings)).unwrap_or_default();
     blocking::run_in(Lane::Requests, move || {
         let began = clock::now();
@@ -219,7 +220,7 @@ pub(super) fn release(services: &Services, snapshot: Snapshot) {
 #[tandem_common::boxed]
 pub async fn answer_query(services: &Services, context: &Context, request: wire::QueryRequest) -> Result<wire::QueryResponse> {
     let key = (IndexUuid(request.index_uuid), request.shard);
-    let settings = shards::index_settings(services, &key.0)?;
+    let settings = shards::index_settings(&services.cluster, &key.0)?;
     let shard = services.indices.serving(context, &key).await?;
     let query = LocalQuery::new(services, shard, Arc::new(decode(&request.source)?), request.now_millis, settings);
     let query = LocalQuery { pre_filter: request.pre_filter, restriction: permission::from_wire(&request.restriction)?, ..query };
@@ -242,6 +243,6 @@ pub async fn answer_fetch(services: &Services, _context: &Context, request: wire
     }
     let source: Arc<SearchSource> = Arc::new(decode(&request.source)?);
     let (shard, searcher) = (Arc::clone(&reader.shard), reader.searcher.clone());
-    let hits = fetch_here(services, shard, searcher, source, decode(&request.top_docs)?, request.now_millis).await?;
+    let hits = fetch_here(&services.cluster, shard, searcher, source, decode(&request.top_docs)?, request.now_millis).await?;
     Ok(wire::FetchResponse { hits: to_bytes(&hits)? })
 }

@@ -1,6 +1,6 @@
 //! `indices:data/read/point_in_time/*`: the lifecycle of a point in time. A search with `pit` reads it.
 
-use super::contexts::{self, ContextAnswer, ContextQuestion, Kind, OpenRequest, PitInfo, Reader, Step};
+use super::contexts::{self, ContextResponse, ContextRequest, Kind, OpenRequest, PitInfo, Reader, Step};
 use super::permission;
 use crate::monitor::segments::ShardSegments;
 use crate::{Services, ShardsHeader};
@@ -47,7 +47,7 @@ pub async fn create(services: &Services, context: &Context, request: CreatePitRe
     let pit = PitInfo { id: contexts::encode_id(&opened.readers)?.into(), creation_millis: clock::wall_millis(), keep_alive };
     // Other clusters do not list it: its id contains aliases that only this cluster knows.
     let local = contexts::by_node(&opened.readers).into_iter().filter(|(host, _)| host.cluster.is_none());
-    try_join_all(local.map(|(host, ids)| host.ask(services, context, ContextQuestion::Register(ids, pit.clone())))).await?;
+    try_join_all(local.map(|(host, ids)| host.ask(services, context, ContextRequest::Register(ids, pit.clone())))).await?;
     opened.keep();
     Ok((pit, shards))
 }
@@ -56,8 +56,8 @@ pub async fn create(services: &Services, context: &Context, request: CreatePitRe
 #[tandem_common::boxed]
 pub async fn list(services: &Services, context: &Context) -> Vec<PitInfo> {
     let mut found = BTreeMap::new();
-    for answer in contexts::ask_all(services, context, ContextQuestion::PointsInTime).await {
-        if let Ok(ContextAnswer::PointsInTime(pits)) = answer {
+    for answer in contexts::ask_all(services, context, ContextRequest::PointsInTime).await {
+        if let Ok(ContextResponse::PointsInTime(pits)) = answer {
             found.extend(pits.into_iter().map(|pit| ((pit.creation_millis, pit.id.to_string()), pit)));
         }
     }
@@ -79,7 +79,7 @@ pub async fn delete(services: &Services, context: &Context, ids: Vec<String>) ->
     }
     if is_all {
         // These were opened by other clusters.
-        contexts::ask_all(services, context, ContextQuestion::FreeAll(Kind::PointInTime)).await;
+        contexts::ask_all(services, context, ContextRequest::FreeAll(Kind::PointInTime)).await;
     }
     Ok(deleted)
 }
@@ -95,7 +95,7 @@ pub async fn segments(services: &Services, context: &Context, ids: Vec<String>) 
     for id in expanded(services, context, ids).await? {
         for reader in readers_of(&id)? {
             let segments = match reader.run(services, context, Step::Segments).await {
-                Ok(ContextAnswer::Segments(segments)) => segments,
+                Ok(ContextResponse::Segments(segments)) => segments,
                 Err(error) if permission::is_refusal(&error) => return Err(error),
                 _ => continue,
             };

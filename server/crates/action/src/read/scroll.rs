@@ -1,6 +1,6 @@
 //! `indices:data/read/scroll`: the later pages of a scroll, and its end. A search with `scroll` returns the first page.
 
-use super::contexts::{self, ContextAnswer, ContextQuestion, Kind, Reader, Step};
+use super::contexts::{self, ContextResponse, ContextRequest, Kind, Reader, Step};
 use super::permission;
 use super::search::{Merge, SearchResponse, query_reader};
 use crate::Services;
@@ -45,7 +45,7 @@ pub async fn clear(services: &Services, context: &Context, ids: Vec<String>) -> 
     let mut answers = Vec::new();
     match ids.as_slice() {
         [] => return Err(Error::invalid_request("no scroll ids specified")),
-        [all] if all == "_all" => answers = contexts::ask_all(services, context, ContextQuestion::FreeAll(Kind::Scroll)).await,
+        [all] if all == "_all" => answers = contexts::ask_all(services, context, ContextRequest::FreeAll(Kind::Scroll)).await,
         ids => {
             for id in ids.iter().filter(|id| !is_of_opensearch(id)) {
                 answers.extend(contexts::free(services, context, &readers_of(id)?).await);
@@ -53,7 +53,7 @@ pub async fn clear(services: &Services, context: &Context, ids: Vec<String>) -> 
         }
     }
     permission::none_refused(&answers)?;
-    let freed = answers.iter().map(|answer| if let Ok(ContextAnswer::Freed(count)) = answer { *count } else { 0 }).sum();
+    let freed = answers.iter().map(|answer| if let Ok(ContextResponse::Freed(count)) = answer { *count } else { 0 }).sum();
     Ok(Cleared { succeeded: answers.iter().all(Result::is_ok), freed })
 }
 

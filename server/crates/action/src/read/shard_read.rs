@@ -107,7 +107,7 @@ impl Request for ReadRequest {
         Box::pin(async move {
             let unknown = || Error::UnsupportedOperation { reason: format!("this node does not support [{}]", self.name) };
             let (_, handler) = READS.iter().find(|(name, _)| *name == self.name).ok_or_else(unknown)?;
-            let settings = super::shards::index_settings(services, &self.index)?;
+            let settings = super::shards::index_settings(&services.cluster, &self.index)?;
             let shard = services.indices.serving(context, &(self.index, self.shard)).await?;
             super::shards::begin_search(&services.cluster.state(), &shard).await;
             let searcher = super::shards::searcher(&services.cluster.state(), &shard);

@@ -1,17 +1,18 @@
 //! Resolves the target shards of a search from its index expression and routing values, and applies alias filters.
 
-use crate::Services;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use tandem_cluster::ClusterService;
+use crate::Services;
 use tandem_common::error::ShardFailure;
 use tandem_common::settings::catalogue::MAX_CLAUSE_COUNT;
 use tandem_common::{Error, IndexUuid, Result, Settings, pattern};
 use tandem_index::searcher::ShardSearcher;
 use tandem_query::{Query, SearchSource, Slice};
 use tandem_shard::IndexShard;
-use tandem_state::resolve::{self, IndexNames, Purpose};
 use tandem_state::{ClusterState, IndexMetadata};
+use tandem_state::resolve::{self, IndexNames, Purpose};
 
 /// A shard and the search to run on it.
 pub(super) struct Target {
@@ -127,8 +128,8 @@ pub(super) fn filtered(source: &SearchSource, filter: &Value) -> Result<SearchSo
 }
 
 /// Returns the settings of an index that another node has named.
-pub(super) fn index_settings(services: &Services, uuid: &IndexUuid) -> Result<Arc<Settings>> {
-    let settings = services.cluster.state().index_by_uuid(uuid).map(|index| Arc::clone(&index.settings));
+pub(super) fn index_settings(cluster: &ClusterService, uuid: &IndexUuid) -> Result<Arc<Settings>> {
+    let settings = cluster.state().index_by_uuid(uuid).map(|index| Arc::clone(&index.settings));
     settings.ok_or_else(|| Error::ShardNotReady { reason: format!("the index [{uuid}] is not known here") })
 }
 
@@ -158,6 +159,6 @@ pub(super) fn searcher(state: &ClusterState, shard: &IndexShard) -> ShardSearche
 }
 
 /// The failure of one shard.
-pub(super) fn failure(services: &Services, index: String, shard: u32, error: Error) -> ShardFailure {
-    ShardFailure { shard, index, node: Some(services.cluster.local_node().id.to_string()), reason: Box::new(error) }
+pub(super) fn failure(cluster: &ClusterService, index: String, shard: u32, error: Error) -> ShardFailure {
+    ShardFailure { shard, index, node: Some(cluster.local_node().id.to_string()), reason: Box::new(error) }
 }

@@ -50,9 +50,9 @@ pub(super) struct TermVectorsRead {
 impl ShardRead for TermVectorsRead {
     const NAME: &'static str = "_termvectors";
     const ACTION: &'static str = "indices:data/read/tv";
-    type Answer = Map<String, Value>;
+    type Response = Map<String, Value>;
 
-    fn run(self, searcher: &ShardSearcher, _: &Settings) -> Result<Self::Answer> {
+    fn run(self, searcher: &ShardSearcher, _: &Settings) -> Result<Self::Response> {
         term_vectors(searcher, self.source.as_bytes(), self.seq_no, &self.options)
     }
 }

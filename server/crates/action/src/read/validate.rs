@@ -74,7 +74,7 @@ pub async fn execute(services: &Services, context: &Context, mut request: Valida
             }
             Err(error) => {
                 response.shards.failed += 1;
-                response.shards.failures.push(shards::failure(services, index, shard, error));
+                response.shards.failures.push(shards::failure(&services.cluster, index, shard, error));
             }
         }
     }
@@ -90,9 +90,9 @@ pub(super) struct Validate {
 impl ShardRead for Validate {
     const NAME: &'static str = "_validate/query";
     const ACTION: &'static str = "indices:admin/validate/query";
-    type Answer = Result<String>;
+    type Response = Result<String>;
 
-    fn run(self, searcher: &ShardSearcher, settings: &Settings) -> Result<Self::Answer> {
+    fn run(self, searcher: &ShardSearcher, settings: &Settings) -> Result<Self::Response> {
         Ok(describe_query(searcher, &self.source, self.now_millis, settings))
     }
 }

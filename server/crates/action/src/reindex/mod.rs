@@ -21,7 +21,6 @@ pub use remote::Remote;
 pub use request::{ByScrollRequest, Destination, Operation, Routing, Slices};
 
 use progress::SliceProgress;
-use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -32,7 +31,7 @@ use super::Services;
 use super::admin::broadcast::{self, BroadcastAction};
 use super::ask::{STATS_TIMEOUT, ask};
 use super::monitor::nodes;
-use super::monitor::tasks::{self, NodeTasks, TaskId, TaskInfo};
+use super::monitor::tasks::{self, NodeTasks, TaskId};
 use super::task_manager::TaskGuard;
 use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
@@ -156,7 +155,7 @@ impl Job {
 /// Changes the documents per second of a running task; `None` for no limit.
 #[tandem_common::boxed]
 pub async fn rethrottle(services: &Services, context: &Context, task: &TaskId, rate: Option<f64>) -> NodeTasks {
-    let Some(node) = nodes::all(services).into_iter().find(|node| node.id == task.node) else {
+    let Some(node) = nodes::all(&services.cluster).into_iter().find(|node| node.id == task.node) else {
         return NodeTasks { node: Err(task.node.clone()), tasks: Err(Error::NoSuchNode { node: task.node.to_string() }) };
     };
     // A node of an earlier release has no such tasks.

@@ -1,8 +1,9 @@
 //! Decides which users may use the security API, and which have its admin level.
 
-use crate::Services;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use tandem_cluster::ClusterService;
+use crate::Services;
 use tandem_common::security::{User, UserKind};
 use tandem_common::settings::catalogue::{RESTAPI_ADMIN_ENABLED, RESTAPI_ENDPOINTS_DISABLED, RESTAPI_ROLES_ENABLED};
 use tandem_common::{Context, Error, Result, Settings, Subject};
@@ -98,7 +99,7 @@ impl Caller {
         } else {
             return None;
         };
-        audit_refusal(services, context);
+        audit_refusal(&services.cluster, context);
         let roles = self.roles.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
         Some(format!(
             "No permission to access REST API: User {} with Security roles [{roles}] does not have {lack}. No client TLS certificate found \
@@ -135,15 +136,15 @@ pub fn require_full_admin(services: &Services, context: &Context, what: &str) ->
     {
         return Ok(());
     }
-    audit_refusal(services, context);
+    audit_refusal(&services.cluster, context);
     let name = &caller.user.name;
     let reason = format!("{what} needs all permissions and [{ADMIN_PERMISSIONS}{CONFIG_UPDATE}], which user [{name}] does not have");
     Err(Error::named("security_exception", 403, reason))
 }
 
 /// Records in the audit log that the request was refused.
-pub fn audit_refusal(services: &Services, context: &Context) {
-    audit::missing_privileges(&services.cluster.state(), context, &[context.action.0], &[]);
+pub fn audit_refusal(cluster: &ClusterService, context: &Context) {
+    audit::missing_privileges(&cluster.state(), context, &[context.action.0], &[]);
 }
 
 /// Replaces the action groups among `permissions` with their actions.

@@ -21,7 +21,6 @@ pub use bootstrap::given_password;
 pub use bootstrap::open;
 pub use entries::Kind;
 
-use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::fmt;
 use std::sync::Arc;

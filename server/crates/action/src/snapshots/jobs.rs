@@ -2,10 +2,11 @@
 //!
 //! A job is idempotent, and ends by committing a command that removes it from the cluster state. A job that fails is restarted.
 
-use super::{copy_shard, finish, policies, submit};
-use crate::Services;
 use std::collections::BTreeSet;
 use std::time::Duration;
+use tandem_cluster::ClusterService;
+use super::{copy_shard, finish, policies, submit};
+use crate::Services;
 use tandem_common::env::clock;
 use tandem_common::{Action, AllocationId, Context, Reconciler, Result, log};
 use tandem_state::ClusterState;
@@ -52,7 +53,7 @@ pub fn start(services: &Services) {
         let mut running = Reconciler::restarting(&services.tasks, "snapshot-job");
         loop {
             let state = states.borrow_and_update().clone();
-            running.reconcile(wanted(&services, &state).into_iter().map(|job| (job, ())), |job, ()| run(services.clone(), job.clone()));
+            running.reconcile(wanted(&services.cluster, &state).into_iter().map(|job| (job, ())), |job, ()| run(services.clone(), job.clone()));
             drop(state);
             if let Some(Err(_)) = clock::timeout(LOOK_INTERVAL, states.changed()).await {
                 return;
@@ -61,8 +62,8 @@ pub fn start(services: &Services) {
     });
 }
 
-fn wanted(services: &Services, state: &ClusterState) -> BTreeSet<Job> {
-    let (all, me) = (&state.snapshots, &services.cluster.local_node().id);
+fn wanted(cluster: &ClusterService, state: &ClusterState) -> BTreeSet<Job> {
+    let (all, me) = (&state.snapshots, &cluster.local_node().id);
     let mut jobs = BTreeSet::new();
     for (uuid, snapshot) in all.running.iter().filter(|(_, snapshot)| snapshot.stopped.is_none()) {
         for (index, shard, _) in snapshot.shards().filter(|(_, _, outcome)| outcome.is_none()) {
@@ -73,7 +74,7 @@ fn wanted(services: &Services, state: &ClusterState) -> BTreeSet<Job> {
             }
         }
     }
-    if services.cluster.is_manager() {
+    if cluster.is_manager() {
         for (uuid, snapshot) in &all.running {
             jobs.insert(if snapshot.stopped.is_none() { Job::Complete(uuid.clone()) } else { Job::Discard(uuid.clone()) });
         }

@@ -22,8 +22,6 @@ pub use jobs::start;
 
 use super::Services;
 use super::ask::{STATS_TIMEOUT, ask};
-use super::questions::{NodeAnswer, NodeQuestion};
-use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::{Context, Error, NodeId, Result};
@@ -39,65 +37,31 @@ pub const VERSION_ID: u32 = super::admin::create_index::VERSION_CREATED;
 /// How long a request waits for the end of a snapshot, restore or deletion. The work goes on afterwards.
 const COMPLETION_LIMIT: Duration = Duration::from_secs(7 * 24 * 3_600);
 
-/// A request to one node, sent as `NodeQuestion::Snapshot`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum SnapshotQuestion {
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
     /// Opens a repository and, if it is writable, reads the probe at this key.
-    Verify(String, RepositoryMetadata, Option<String>),
-    /// The statistics of the shards that the node is copying.
-    Progress,
+    VerifyRepository(name: String, metadata: RepositoryMetadata, probe: Option<String>) -> (), "Snapshot/Verify" => "Snapshot/Done" {
+        let repository = services.repositories.open(&name, &metadata).await?;
+        if let Some(key) = probe {
+            Box::pin(repository.check_probe(&key)).await?;
+        }
+        Ok(())
+    }
+    /// The statistics of the shards that the node is copying, by snapshot UUID, index name and shard.
+    GetProgress -> Vec<((String, String, u32), ShardSnapshotStats)>, "Snapshot/Progress" => "Snapshot/Progress" {
+        Ok(services.repositories.copies.lock().iter().map(|(shard, progress)| (shard.clone(), *progress.lock())).collect())
+    }
     /// The snapshot or index from which the node's copy of a shard was recovered.
-    Origin(ShardKey),
-}
-
-/// The response to a `SnapshotQuestion`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum SnapshotAnswer {
-    /// Success, with no payload.
-    Done,
-    /// Statistics, by snapshot UUID, index name and shard.
-    Progress(Vec<((String, String, u32), ShardSnapshotStats)>),
-    /// The origin of a copy.
-    Origin(Option<IndexOrigin>),
-}
-
-pub(crate) async fn answer(services: &Services, _context: &Context, question: SnapshotQuestion) -> Result<SnapshotAnswer> {
-    Ok(match question {
-        SnapshotQuestion::Verify(name, metadata, probe) => {
-            let repository = services.repositories.open(&name, &metadata).await?;
-            if let Some(key) = probe {
-                Box::pin(repository.check_probe(&key)).await?;
-            }
-            SnapshotAnswer::Done
-        }
-        SnapshotQuestion::Progress => {
-            let copies = services.repositories.copies.lock();
-            SnapshotAnswer::Progress(copies.iter().map(|(shard, progress)| (shard.clone(), *progress.lock())).collect())
-        }
-        SnapshotQuestion::Origin(key) => SnapshotAnswer::Origin(services.indices.recovery_progress(&key).and_then(|found| found.origin())),
-    })
+    GetOrigin(key: ShardKey) -> Option<IndexOrigin>, "Snapshot/Origin" => "Snapshot/Origin" {
+        Ok(services.indices.recovery_progress(&key).and_then(|found| found.origin()))
+    }
 }
 
 /// Asks a node from which snapshot or index its copy of a shard was recovered.
 #[tandem_common::boxed]
 pub async fn origin_of(services: &Services, context: &Context, node: &NodeId, key: ShardKey) -> Option<IndexOrigin> {
-    match ask_node(services, context, node, SnapshotQuestion::Origin(key), STATS_TIMEOUT).await {
-        Ok(SnapshotAnswer::Origin(origin)) => origin,
-        _ => None,
-    }
-}
-
-async fn ask_node(
-    services: &Services,
-    context: &Context,
-    node: &NodeId,
-    question: SnapshotQuestion,
-    limit: Duration,
-) -> Result<SnapshotAnswer> {
-    match ask(services, context, node, NodeQuestion::Snapshot(Box::new(question)), limit).await? {
-        NodeAnswer::Snapshot(answer) => Ok(*answer),
-        _ => Err(Error::internal("a node answered another question")),
-    }
+    ask(services, context, node, GetOrigin(key), STATS_TIMEOUT).await.ok()?
 }
 
 /// Commits a command with a fresh timeout, because reading the repository may have used up the request's.

@@ -1,10 +1,10 @@
 //! `cluster:admin/snapshot/status`: the progress of each shard of a snapshot, in files and bytes.
 
-use super::get::{SnapshotInfo, SnapshotState, all};
-use super::{SnapshotAnswer, SnapshotQuestion, ask_node, missing};
-use crate::Services;
-use crate::ask::STATS_TIMEOUT;
 use std::collections::BTreeMap;
+use super::{GetProgress, missing};
+use crate::ask::{ask, STATS_TIMEOUT};
+use super::get::{SnapshotInfo, SnapshotState, all};
+use crate::Services;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::MAX_SNAPSHOT_STATUS_SHARDS;
 use tandem_common::{Context, Error, NodeId, Result};
@@ -161,11 +161,11 @@ fn keep_indices(repository: &str, info: &mut SnapshotInfo, request: &StatusReque
 /// Asks the data nodes for their running shard snapshots. Omits nodes that do not respond.
 async fn copies(services: &Services, context: &Context, state: &ClusterState) -> Copies {
     let nodes: Vec<&NodeId> = state.nodes.values().filter(|node| node.is_data()).map(|node| &node.id).collect();
-    let asked: Vec<_> = nodes.iter().map(|node| ask_node(services, context, node, SnapshotQuestion::Progress, STATS_TIMEOUT)).collect();
+    let asked: Vec<_> = nodes.iter().map(|node| ask(services, context, node, GetProgress, STATS_TIMEOUT)).collect();
     let answers = futures::future::join_all(asked).await;
     let mut found = Copies::new();
     for (node, answer) in nodes.into_iter().zip(answers) {
-        if let Ok(SnapshotAnswer::Progress(copies)) = answer {
+        if let Ok(copies) = answer {
             found.extend(copies.into_iter().map(|(shard, stats)| (shard, (node.clone(), stats))));
         }
     }

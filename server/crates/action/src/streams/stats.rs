@@ -2,7 +2,7 @@
 
 use super::data_streams;
 use crate::monitor::stats;
-use crate::questions::figures;
+use crate::requests::copy_stats;
 use crate::read::search::{self, SearchRequest};
 use crate::{Services, ShardsHeader};
 use serde_json::json;
@@ -73,7 +73,7 @@ pub(crate) struct Contents {
 /// Sums over the primaries of an index. Skips those that do not respond.
 pub(crate) async fn contents(services: &Services, context: &Context, state: &ClusterState, index: &IndexMetadata) -> Contents {
     let mut sum = Contents::default();
-    for ((node, (uuid, shard)), copy) in figures(services, context, vec![index.uuid.clone()]).await {
+    for ((node, (uuid, shard)), copy) in copy_stats(services, context, vec![index.uuid.clone()]).await {
         if state.primary(&uuid, shard).is_some_and(|primary| primary.node.as_ref() == Some(&node)) {
             let ShardStats { docs, store_bytes, history_bytes, .. } = copy.stats;
             sum.docs += docs;

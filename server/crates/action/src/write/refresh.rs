@@ -1,7 +1,8 @@
 //! Makes a write searchable on every started copy, by forcing a refresh or waiting for one.
 
-use crate::{RefreshPolicy, Services};
 use std::sync::Arc;
+use tandem_cluster::ClusterService;
+use crate::{RefreshPolicy, Services};
 use tandem_common::{Context, Error, Result, SeqNo};
 use tandem_proto::shard as wire;
 use tandem_shard::IndexShard;
@@ -9,7 +10,7 @@ use tandem_state::{IndexMetadata, ShardRouting};
 
 /// Makes operations up to `at_least` searchable on the primary `shard` and on every started or in-sync replica.
 pub(super) async fn everywhere(
-    services: &Services,
+    cluster: &ClusterService,
     context: &Context,
     index: &IndexMetadata,
     (number, shard): (u32, &Arc<IndexShard>),
@@ -21,7 +22,7 @@ pub(super) async fn everywhere(
         RefreshPolicy::Immediate => false,
         RefreshPolicy::WaitFor => true,
     };
-    let state = services.cluster.state();
+    let state = cluster.state();
     let copies = state.copies(&index.uuid, number);
     // Include in-sync copies that are still initializing: they are about to start, with no further check that this write is visible.
     let in_sync = shard.copies_in_sync();
@@ -30,10 +31,10 @@ pub(super) async fn everywhere(
     let placed = replicas.filter_map(|copy| Some((copy, state.nodes.get(copy.node.as_ref()?)?.transport_address.clone())));
     let elsewhere = placed.map(async |(copy, address)| {
         let request = wire::RefreshRequest { index_uuid: index.uuid.to_string(), shard: number, at_least: at_least.0, wait };
-        let calls = services.cluster.peers().shards(&address);
-        let outcome = services.cluster.while_member(&address, calls.refresh(request, context.remaining())).await;
+        let calls = cluster.peers().shards(&address);
+        let outcome = cluster.while_member(&address, calls.refresh(request, context.remaining())).await;
         // Ignore the failure of a copy that is not started now: it serves no searches.
-        let now = services.cluster.state();
+        let now = cluster.state();
         let copies = now.copies(&index.uuid, number);
         let serves = copies.iter().any(|other| other.is_started() && other.allocation_id == copy.allocation_id);
         outcome.map(|_| ()).or_else(|error| if serves { Err(error) } else { Ok(()) })

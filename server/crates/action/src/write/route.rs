@@ -3,11 +3,12 @@
 //! Every document keeps its operation id over all retries, so a write is not repeated even if its response was lost. A conflict is
 //! therefore always with another write.
 
-use super::shard_bulk::{self, Outcome, ShardBulk, ShardItem};
-use super::{followers, wire};
-use crate::Services;
 use std::collections::BTreeMap;
 use std::time::Duration;
+use tandem_cluster::ClusterService;
+use super::{followers, wire};
+use super::shard_bulk::{self, Outcome, ShardBulk, ShardItem};
+use crate::Services;
 use tandem_common::env::{clock, rng};
 use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_proto::shard as message;
@@ -24,11 +25,11 @@ enum Primary {
     Nowhere,
 }
 
-fn primary_of(services: &Services, state: &ClusterState, uuid: &IndexUuid, shard: u32) -> Primary {
+fn primary_of(cluster: &ClusterService, state: &ClusterState, uuid: &IndexUuid, shard: u32) -> Primary {
     let copy = state.primary(uuid, shard).filter(|copy| copy.is_started());
     match copy.and_then(|copy| copy.node.as_ref()) {
         None => Primary::Nowhere,
-        Some(node) if *node == services.cluster.local_node().id => Primary::Here,
+        Some(node) if *node == cluster.local_node().id => Primary::Here,
         Some(node) => state.nodes.get(node).map_or(Primary::Nowhere, |node| Primary::At(node.transport_address.clone())),
     }
 }
@@ -56,10 +57,10 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
         }
         let items = waiting.iter().map(|(position, item)| (*position, item.clone())).collect();
         let attempt = ShardBulk { items, ..bulk.clone() };
-        let outcomes = match primary_of(services, &state, &bulk.index.uuid, bulk.shard) {
+        let outcomes = match primary_of(&services.cluster, &state, &bulk.index.uuid, bulk.shard) {
             Primary::Here => shard_bulk::execute(services, context, attempt, wait_for).await,
             Primary::At(address) => {
-                match unless_primary_moves(services, &bulk, &address, send(services, context, &attempt, &address, wait_for)).await {
+                match unless_primary_moves(&services.cluster, &bulk, &address, send(&services.cluster, context, &attempt, &address, wait_for)).await {
                     Ok(outcomes) => outcomes,
                     Err(error) => attempt.items.into_iter().map(|(position, _)| (position, Err(error.clone()))).collect(),
                 }
@@ -77,7 +78,7 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
             }
             waiting.remove(&position);
             let outcome = if is_retry { outcome.map_err(followers::after_retry) } else { outcome };
-            done.push((position, outcome.map_err(|error| final_error(services, &bulk, context, error))));
+            done.push((position, outcome.map_err(|error| final_error(&services.cluster, &bulk, context, error))));
         }
         if waiting.is_empty() {
             return done;
@@ -97,12 +98,12 @@ pub(super) async fn newer_than(mut states: tokio::sync::watch::Receiver<std::syn
 }
 
 /// The error for the client once retries are exhausted.
-fn final_error(services: &Services, bulk: &ShardBulk, context: &Context, error: Error) -> Error {
+fn final_error(cluster: &ClusterService, bulk: &ShardBulk, context: &Context, error: Error) -> Error {
     if !matches!(error, Error::NoShardAvailable { .. } | Error::ConnectTransport { .. }) {
         return error;
     }
     // Without a cluster manager no replica can be promoted, so report that block instead.
-    let blocked = services.cluster.check_lease().err();
+    let blocked = cluster.check_lease().err();
     blocked.unwrap_or_else(|| Error::UnavailableShards {
         reason: format!(
             "[{}][{}] primary shard is not active Timeout: [{}]",
@@ -114,18 +115,18 @@ fn final_error(services: &Services, bulk: &ShardBulk, context: &Context, error: 
 }
 
 /// Calls the node of a primary, and aborts the call if the primary moves.
-async fn unless_primary_moves<T>(services: &Services, bulk: &ShardBulk, address: &str, call: impl Future<Output = Result<T>>) -> Result<T> {
+async fn unless_primary_moves<T>(cluster: &ClusterService, bulk: &ShardBulk, address: &str, call: impl Future<Output = Result<T>>) -> Result<T> {
     let there = |state: &ClusterState| {
-        let primary = primary_of(services, state, &bulk.index.uuid, bulk.shard);
+        let primary = primary_of(cluster, state, &bulk.index.uuid, bulk.shard);
         matches!(primary, Primary::At(now) if now == address)
     };
     let moved = || Error::ShardNotReady { reason: format!("[{}][{}] primary shard has moved", bulk.index.name, bulk.shard) };
-    services.cluster.while_holds(call, there, moved).await
+    cluster.while_holds(call, there, moved).await
 }
 
-async fn send(services: &Services, context: &Context, bulk: &ShardBulk, address: &str, wait_for: Option<&str>) -> Result<Vec<Outcome>> {
+async fn send(cluster: &ClusterService, context: &Context, bulk: &ShardBulk, address: &str, wait_for: Option<&str>) -> Result<Vec<Outcome>> {
     let request = wire::bulk_to_wire(context, bulk, wait_for)?;
-    let answer = services.cluster.peers().shards(address).write(request, context.remaining()).await?;
+    let answer = cluster.peers().shards(address).write(request, context.remaining()).await?;
     outcomes_of(context, bulk, answer)
 }
 
@@ -146,7 +147,7 @@ pub async fn answer(services: &Services, context: &Context, request: message::Wr
     // The sender may have a newer cluster state. This node will then catch up soon, and the sender retries.
     let index = state.index_by_uuid(&uuid).cloned();
     let index = index.ok_or_else(|| Error::ShardNotReady { reason: format!("the index [{uuid}] is not known here") })?;
-    if !matches!(primary_of(services, &state, &uuid, request.shard), Primary::Here) {
+    if !matches!(primary_of(&services.cluster, &state, &uuid, request.shard), Primary::Here) {
         return Err(Error::ShardNotReady { reason: format!("[{}][{}] primary shard is not on this node", index.name, request.shard) });
     }
     let (context, bulk, wait_for) = wire::bulk_from_wire(context, index, request)?;

@@ -4,6 +4,9 @@
 //! Items apply in order, in batches called runs. A run is sequenced together and waits for one translog sync. An update reads its document
 //! first, so it starts a new run if the current run already writes that document.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use tandem_cluster::ClusterService;
 use super::followers::FollowerWait;
 use super::update::{Planned, Planner};
 use super::update_script::UpdateScripts;
@@ -12,13 +15,10 @@ use crate::admin::{block, put_mapping};
 use crate::monitor::slow_log::SlowWrites;
 use crate::read::get::{FoundDocument, GetResponse};
 use crate::{RefreshPolicy, Services, ShardsHeader};
-use std::collections::BTreeSet;
-use std::sync::Arc;
+use tandem_common::{planted, Context, Error, Result, SeqNo, blocking, log, units};
 use tandem_common::budget::{self, Budget, Limits};
 use tandem_common::env::clock;
-use tandem_common::planted;
 use tandem_common::settings::catalogue::{MIN_IN_SYNC_COPIES, WAIT_FOR_ACTIVE_SHARDS};
-use tandem_common::{Context, Error, Result, SeqNo, blocking, log, units};
 use tandem_mapping::FieldType;
 use tandem_query::SourceFilter;
 use tandem_query::query::StoredQueryCheck;
@@ -76,7 +76,7 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
     if let Err(error) = services.cluster.wait_for_lead(context, &bulk.index.name).await {
         return refuse(error);
     }
-    if let Err(error) = enough_copies(services, context, &bulk, wait_for).await {
+    if let Err(error) = enough_copies(&services.cluster, context, &bulk, wait_for).await {
         return refuse(error);
     }
     let shard = match services.indices.primary(context, &bulk.index, bulk.shard).await {
@@ -89,7 +89,7 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
     {
         return refuse(error);
     }
-    let _permit = match block::admit_write(services, &shard).await {
+    let _permit = match block::admit_write(&services.cluster, &shard).await {
         Ok(permit) => permit,
         Err(error) => return refuse(error),
     };
@@ -145,7 +145,7 @@ fn enough_in_sync(shard: &IndexShard, index: &IndexMetadata, number: u32) -> Res
     })
 }
 
-async fn enough_copies(services: &Services, context: &Context, bulk: &ShardBulk, wait_for: Option<&str>) -> Result<()> {
+async fn enough_copies(cluster: &ClusterService, context: &Context, bulk: &ShardBulk, wait_for: Option<&str>) -> Result<()> {
     let configured = WAIT_FOR_ACTIVE_SHARDS.text(&bulk.index.settings);
     let wanted = match wait_for.unwrap_or(configured) {
         "all" => 1 + bulk.index.number_of_replicas(),
@@ -157,8 +157,8 @@ async fn enough_copies(services: &Services, context: &Context, bulk: &ShardBulk,
     }
     let count = |state: &ClusterState| state.copies(&bulk.index.uuid, bulk.shard).iter().filter(|copy| copy.is_started()).count();
     let waiting = Context { deadline: context.deadline.min(clock::now() + context.timeout), ..context.clone() };
-    services.cluster.wait_for(&waiting, |state| (count(state) >= wanted as usize).then_some(())).await;
-    let active = count(&services.cluster.state());
+    cluster.wait_for(&waiting, |state| (count(state) >= wanted as usize).then_some(())).await;
+    let active = count(&cluster.state());
     if active < wanted as usize {
         return Err(Error::UnavailableShards {
             reason: format!(
@@ -429,7 +429,7 @@ impl Writer<'_> {
             last.history = Some(self.shard.history().lineage.history_at(last.seq_no).clone());
         }
         let place = (self.number, &self.shard);
-        let refreshed = refresh::everywhere(self.services, self.context, &self.index, place, self.highest, policy).await;
+        let refreshed = refresh::everywhere(&self.services.cluster, self.context, &self.index, place, self.highest, policy).await;
         match refreshed {
             Ok(()) if policy == RefreshPolicy::Immediate => {
                 for response in self.done.iter_mut().filter_map(|(_, outcome)| outcome.as_mut().ok()) {
@@ -496,7 +496,7 @@ async fn map_fields(
             };
         }
     }
-    check_percolator_fields(services, shard, index, parsed)
+    check_percolator_fields(&services.cluster, shard, index, parsed)
         .await
         .into_iter()
         .map(|outcome| match outcome {
@@ -510,7 +510,7 @@ async fn map_fields(
 
 /// Fails the operations whose stored queries are invalid.
 async fn check_percolator_fields(
-    services: &Services,
+    cluster: &ClusterService,
     shard: &Arc<IndexShard>,
     index: &IndexMetadata,
     mut parsed: Vec<Result<ParsedOperation>>,
@@ -519,7 +519,7 @@ async fn check_percolator_fields(
         return parsed;
     }
     let (count, shard, settings) = (parsed.len(), Arc::clone(shard), index.settings.clone());
-    let scripts = Arc::clone(&services.cluster.state().scripts);
+    let scripts = Arc::clone(&cluster.state().scripts);
     let check = move || {
         let queries = StoredQueryCheck::new(&shard.searcher(), shard.mapping(), &settings, &scripts)?;
         for operation in &mut parsed {

@@ -102,7 +102,7 @@ impl Attempt<'_> {
                 "Successfully opened index"
             }
             ActionKind::Close => {
-                open_close::close(services, &self.permitted("indices:admin/close")?, self.names()).await?;
+                open_close::close(&services.cluster, &self.permitted("indices:admin/close")?, self.names()).await?;
                 "Successfully closed index"
             }
             ActionKind::StopReplication => {
@@ -159,7 +159,7 @@ impl Attempt<'_> {
         };
         let mut overrides = entry.overrides.clone();
         overrides.apply(changes);
-        tandem_replication::api::update(self.services, &context, &self.index.name, overrides).await
+        tandem_replication::api::update(&self.services.cluster, &context, &self.index.name, overrides).await
     }
 
     async fn force_merge(&self, segments: usize) -> Result<()> {

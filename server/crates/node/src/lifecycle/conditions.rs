@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use std::time::Duration;
 use tandem_action::Services;
-use tandem_action::questions::figures;
+use tandem_action::requests::copy_stats;
 use tandem_action::snapshots::policies::Schedule;
 use tandem_common::{Context, units};
 use tandem_state::IndexMetadata;
@@ -77,7 +77,7 @@ impl Primaries {
     pub(super) async fn fetch(services: &Services, context: &Context, index: &IndexMetadata) -> Self {
         let state = services.cluster.state();
         let mut sum = Self::default();
-        for ((node, _), copy) in figures(services, context, vec![index.uuid.clone()]).await {
+        for ((node, _), copy) in copy_stats(services, context, vec![index.uuid.clone()]).await {
             if state.primary(&index.uuid, copy.shard).is_some_and(|primary| primary.node.as_ref() == Some(&node)) {
                 sum.documents += copy.stats.docs;
                 sum.bytes += copy.stats.store_bytes;

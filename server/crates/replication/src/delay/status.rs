@@ -5,7 +5,7 @@ use crate::CcrServices;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_action::questions::figures;
+use tandem_action::requests::copy_stats;
 use tandem_common::units::{format_time, iso_time};
 use tandem_common::{Context, IndexUuid};
 use tandem_shard::ShardStats;
@@ -18,7 +18,7 @@ pub(super) type Primaries = BTreeMap<(IndexUuid, u32), ShardStats>;
 /// Asks the started primaries of these indices for their statistics. Those that do not answer are left out.
 pub(super) async fn primaries(services: &CcrServices, context: &Context, state: &ClusterState, uuids: Vec<IndexUuid>) -> Primaries {
     let mut found = Primaries::new();
-    for ((node, key), copy) in figures(services, context, uuids).await {
+    for ((node, key), copy) in copy_stats(services, context, uuids).await {
         if state.primary(&key.0, key.1).is_some_and(|primary| primary.is_started() && primary.node.as_ref() == Some(&node)) {
             found.insert(key, copy.stats);
         }

@@ -1,5 +1,6 @@
 //! Pauses a follower that cannot continue, with a reason. If so configured, deletes a follower whose leader index was deleted.
 
+use tandem_cluster::ClusterService;
 use super::shard_task::{ACTION, CALL_LIMIT, backoff};
 use crate::{CcrServices, delay};
 use tandem_common::env::clock;
@@ -36,7 +37,7 @@ async fn command(services: &CcrServices, index: &str, entry: &ReplicationEntry, 
                 log::warn!(index, "the leader index was deleted; deleting its follower");
                 return Command::AbandonReplication(AbandonReplication { follower_index, epoch: entry.epoch });
             }
-            Ok(Fate::WithoutAliases) => drop_aliases(services, entry).await,
+            Ok(Fate::WithoutAliases) => drop_aliases(&services.cluster, entry).await,
             Ok(Fate::Unchanged) => {}
             Err(error) => log::warn!(index, %error, "cannot tell whether the leader index is deleted; keeping its follower"),
         }
@@ -60,10 +61,10 @@ enum Fate {
     Deleted,
 }
 
-async fn drop_aliases(services: &CcrServices, entry: &ReplicationEntry) {
-    let Some(index) = services.cluster.state().index_by_uuid(&entry.follower_uuid).cloned() else { return };
+async fn drop_aliases(cluster: &ClusterService, entry: &ReplicationEntry) {
+    let Some(index) = cluster.state().index_by_uuid(&entry.follower_uuid).cloned() else { return };
     let changes = index.aliases.keys().map(|alias| AliasChange::Remove { uuid: index.uuid.clone(), alias: alias.clone() }).collect();
-    if let Err(error) = services.cluster.submit(&Context::background(ACTION), Command::UpdateAliases(UpdateAliases { changes })).await {
+    if let Err(error) = cluster.submit(&Context::background(ACTION), Command::UpdateAliases(UpdateAliases { changes })).await {
         log::warn!(index = index.name, %error, "the follower of a deleted index keeps its aliases");
     }
 }

@@ -182,7 +182,7 @@ impl RuleTask {
                 let templates = if rule.templates.is_empty() {
                     Ok(())
                 } else {
-                    templates::sync_from_leader(services, &rule.templates, &there.templates).await
+                    templates::sync_from_leader(&services.cluster, &rule.templates, &there.templates).await
                 };
                 kept.and(templates)
             }

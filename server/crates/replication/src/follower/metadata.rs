@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use tandem_cluster::ClusterService;
 use tandem_action::Services;
 use tandem_common::settings::SettingScope;
 use tandem_common::settings::catalogue::scope_of;
@@ -67,11 +68,11 @@ pub(super) async fn sync_from_leader(
 ///
 /// # Errors
 /// The replication changed concurrently, or the command is not committed.
-pub(super) async fn hold_back(services: &Services, context: &Context, follower: &str, leader: &IndexMetadata) -> Result<bool> {
-    let state = services.cluster.state();
+pub(super) async fn hold_back(cluster: &ClusterService, context: &Context, follower: &str, leader: &IndexMetadata) -> Result<bool> {
+    let state = cluster.state();
     let Some(index) = state.indices.get(follower).filter(|index| state.holds_back(index)) else { return Ok(false) };
     let command = DelayCommand::NoteMetadata(NoteMetadata { follower: index.uuid.clone(), leader: Arc::new(leader.clone()) });
-    services.cluster.submit(context, Command::Delay(Box::new(command))).await.map(|_| true)
+    cluster.submit(context, Command::Delay(Box::new(command))).await.map(|_| true)
 }
 
 /// Reopens follower indices that were closed to apply static settings. Acts only on the cluster manager.
@@ -98,8 +99,8 @@ pub(super) fn reopen(services: &Services, state: &ClusterState) {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+    use super::*;
     use tandem_common::IndexUuid;
     use tandem_common::settings::catalogue::LEADER_INDEX;
     use tandem_state::IndexOrigin;

@@ -90,7 +90,7 @@ impl ShardTask {
             let is_for_group = matches!(error, Error::IndexNotFound { .. } | Error::IndexClosed { .. })
                 && self.entry().is_none_or(|(entry, _)| entry.taken.is_some());
             if matches!(error, Error::IndexNotFound { .. }) && !is_for_group {
-                synchronous::drop_note(&self.services, &self.index, self.epoch).await;
+                synchronous::drop_note(&self.services.cluster, &self.index, self.epoch).await;
             }
             if is_fatal(&error) && !is_for_group {
                 auto_pause::commit(&self.services, &self.index, self.epoch, Cause::Failed(self.number, &error)).await;
@@ -182,7 +182,7 @@ impl ShardTask {
             outcome = self.apply_all(&feed, &shard, &progress, backoff, &applied) => outcome,
             () = feed.receive() => Ok(()),
             outcome = self.keep_lease(&entry, &shard, renewed, &applied) => outcome,
-            () = synchronous::keep_note(&self.services, &self.index, self.epoch, feed.part.subscribe()), if self.keeps_metadata() => Ok(()),
+            () = synchronous::keep_note(&self.services.cluster, &self.index, self.epoch, feed.part.subscribe()), if self.keeps_metadata() => Ok(()),
         }
     }
 
@@ -279,7 +279,7 @@ impl ShardTask {
             roles::drop_foreign_aliases(&self.services, entry.roles.as_ref(), &self.index, &mut leader);
         }
         let context = Context::background(ACTION);
-        if metadata::hold_back(&self.services, &context, &self.index, &leader).await? {
+        if metadata::hold_back(&self.services.cluster, &context, &self.index, &leader).await? {
             return Ok(());
         }
         if settings && entry.taken.is_none() {

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::time::Duration;
-use tandem_action::Services;
+use tandem_cluster::ClusterService;
 use tandem_common::{Action, Context, Error, Result, Subject, log, pattern};
 use tandem_state::Templates;
 use tandem_state::command::{Command, NewTemplate, PutTemplate};
@@ -16,14 +16,14 @@ const PUT_LIMIT: Duration = Duration::from_secs(30);
 ///
 /// # Errors
 /// The templates cannot be read, or conflict with the local ones.
-pub(super) async fn sync_from_leader(services: &Services, patterns: &[String], there: &[u8]) -> Result<()> {
+pub(super) async fn sync_from_leader(cluster: &ClusterService, patterns: &[String], there: &[u8]) -> Result<()> {
     let there: Templates = serde_json::from_slice(there)
         .map_err(|error| Error::Corrupt { reason: format!("the leader's templates cannot be read: {error}") })?;
     let mut first = Ok(());
-    for template in differences(patterns, &there, &services.cluster.state().templates) {
+    for template in differences(patterns, &there, &cluster.state().templates) {
         let name = template.name.clone();
         let context = Context::with_timeout(Subject::Node, ACTION, PUT_LIMIT);
-        match services.cluster.submit(&context, Command::PutTemplate(template)).await {
+        match cluster.submit(&context, Command::PutTemplate(template)).await {
             Ok(_) => log::info!(template = name, "replicated a template of the leader"),
             Err(error) => first = first.and(Err(error)),
         }
@@ -59,8 +59,8 @@ fn differences(patterns: &[String], there: &Templates, here: &Templates) -> Vec<
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::sync::Arc;
+    use super::*;
     use tandem_state::{ComponentTemplate, IndexTemplate, LegacyTemplate, TemplateParts};
 
     fn names(changes: &[PutTemplate]) -> Vec<&str> {

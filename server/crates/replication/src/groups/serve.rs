@@ -1,15 +1,15 @@
 //! Serves `Region.TakeMoment` in the leader cluster: moments, and the announcement of a group by its follower.
 
-use super::{publish, submit, take};
-use crate::follower::metadata;
-use crate::{CcrServices, activity, names, standby, synchronous};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_cluster::ClusterService;
+use super::{publish, submit, take};
+use crate::follower::metadata;
+use crate::{CcrServices, activity, names, standby, synchronous};
 use tandem_common::env::clock;
-use tandem_common::feature_level;
+use tandem_common::{feature_level, Context, Error, IndexUuid, Result, SeqNo, Subject};
 use tandem_common::json::to_bytes;
-use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, Subject};
 use tandem_indices::history::guard::{Follower, VALIDATE};
 use tandem_proto::region as wire;
 use tandem_proto::region::take_moment_request::Purpose;
@@ -53,7 +53,7 @@ pub async fn answer_take_moment(
             // The writes are counted after the quorum read, so both were unchanged at the time of that read.
             let current = services.cluster.read_index(&take::context()).await?;
             response.at_millis = clock::wall_millis();
-            if !ages_while_idle(services, &current, &group) {
+            if !ages_while_idle(&services.cluster, &current, &group) {
                 response.activity = activity::of_cluster(services, &current).await;
             }
         }
@@ -83,10 +83,10 @@ pub async fn answer_take_moment(
 
 /// Whether a moment can become outdated although nothing happens here: it is relayed from upstream, or the caller is a third cluster and
 /// the other contender may hold the lead.
-fn ages_while_idle(services: &CcrServices, state: &ClusterState, group: &Group) -> bool {
+fn ages_while_idle(cluster: &ClusterService, state: &ClusterState, group: &Group) -> bool {
     let mut seats = state.leads.groups.keys().filter_map(|name| state.seat(name));
     state.replications.keys().any(|name| group.covers_name(name))
-        || seats.any(|seat| seat.other() != group.peer.uuid && services.cluster.lead_left(seat).is_err())
+        || seats.any(|seat| seat.other() != group.peer.uuid && cluster.lead_left(seat).is_err())
 }
 
 fn constrains_leader(group: &Group) -> bool {

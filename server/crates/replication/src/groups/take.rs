@@ -145,7 +145,7 @@ impl Taken {
 
 /// Returns the global checkpoints of primaries on this node. Given the id of a moment, holds them until they are released or [`HOLD_MAX`]
 /// expires.
-pub(super) fn places_here(services: &CcrServices, shards: &[ShardKey], id: Option<u64>) -> Result<Vec<(SeqNo, PrimaryTerm)>> {
+pub(super) fn checkpoints_here(services: &CcrServices, shards: &[ShardKey], id: Option<u64>) -> Result<Vec<(SeqNo, PrimaryTerm)>> {
     if services.groups.holds.0.lock().len() >= HOLDS_MAX {
         return Err(Error::Rejected { reason: format!("more than [{HOLDS_MAX}] moments are being taken at once") });
     }

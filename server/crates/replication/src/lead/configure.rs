@@ -84,7 +84,7 @@ pub async fn configure(services: &CcrServices, context: &Context, name: &str, wi
     match (record.filter(|record| record.terms.mode != Mode::Off && record.group == name), seat) {
         (Some(record), _) => {
             let command = LeadCommand { id: record.id.clone(), change: Change::Join(record), witness_alias };
-            submit(services, context, command).await.map(drop)
+            submit(&services.cluster, context, command).await.map(drop)
         }
         // A former leader that is not following yet stays blocked, or both clusters would accept writes.
         (None, Some(seat)) if group.is_followed() => commit(services, context, &seat.lead.id, Change::Leave).await.map(drop),
@@ -159,7 +159,7 @@ pub(super) async fn as_holder(
         _ => return Err(Error::illegal_argument(format!("cluster [{}] does not lead replication group [{name}]", state.cluster_name))),
     };
     log::info!(group = name, mode = terms.mode.as_str(), witness = terms.witness.name, "changing the failover of a replication group");
-    submit(services, context, LeadCommand { id: id.clone(), change: Change::Want(terms.clone()), witness_alias }).await?;
+    submit(&services.cluster, context, LeadCommand { id: id.clone(), change: Change::Want(terms.clone()), witness_alias }).await?;
     let stored = |state: &ClusterState| {
         let record = &state.leads.votes.get(&id)?.record;
         let is_done = match state.seat(name) {

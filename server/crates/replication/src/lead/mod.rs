@@ -7,7 +7,7 @@ mod calls;
 mod configure;
 mod contend;
 mod promote;
-pub mod questions;
+pub mod requests;
 mod serve;
 mod situation;
 pub mod status;
@@ -21,11 +21,12 @@ pub use serve::{answer_renew, answer_take};
 pub use situation::is_ready;
 pub use status::{LeadStatus, Leader, Report, Takeover, leader, status, takeover};
 
-use super::CcrServices;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_cluster::ClusterService;
+use super::CcrServices;
 use tandem_common::env::clock;
 use tandem_common::{Action, Context, Result, Subject};
 use tandem_state::ClusterState;
@@ -84,9 +85,9 @@ fn background(limit: Duration) -> Context {
 }
 
 async fn commit(services: &CcrServices, context: &Context, id: &str, change: Change) -> Result<Arc<ClusterState>> {
-    submit(services, context, LeadCommand { id: id.to_owned(), change, witness_alias: None }).await
+    submit(&services.cluster, context, LeadCommand { id: id.to_owned(), change, witness_alias: None }).await
 }
 
-async fn submit(services: &CcrServices, context: &Context, command: LeadCommand) -> Result<Arc<ClusterState>> {
-    services.cluster.submit(context, Command::Lead(Box::new(command))).await
+async fn submit(cluster: &ClusterService, context: &Context, command: LeadCommand) -> Result<Arc<ClusterState>> {
+    cluster.submit(context, Command::Lead(Box::new(command))).await
 }

@@ -1,13 +1,13 @@
 //! What the protocol needs to know about the indices and nodes of this cluster.
 
-use super::background;
-use super::configure::DELAY_MAX;
-use crate::groups::questions::{GroupAnswer, GroupQuestion};
-use crate::{CcrServices, groups, readiness};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_action::ask::ask;
-use tandem_action::questions::{NodeAnswer, NodeQuestion};
+use crate::groups::requests::GetProgress;
+use tandem_action::ask::{Request as _, ask};
+use tandem_action::requests::AwaitApplied;
+use super::background;
+use super::configure::DELAY_MAX;
+use crate::{CcrServices, readiness};
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
 use tandem_state::groups::Group;
@@ -93,16 +93,13 @@ async fn is_known_to_all(services: &CcrServices, group: &str) -> bool {
     }
     let mut asked = Vec::new();
     for node in state.nodes.keys() {
-        asked.push(ask::<NodeQuestion>(services, &context, node, NodeQuestion::Applied(state.version), ASK_LIMIT));
+        asked.push(ask::<AwaitApplied>(services, &context, node, AwaitApplied(state.version), ASK_LIMIT));
     }
-    futures::future::join_all(asked).await.iter().all(|answer| matches!(answer, Ok(NodeAnswer::Flag(true))))
+    futures::future::join_all(asked).await.iter().all(|answer| matches!(answer, Ok(true)))
 }
 
 /// On the cluster manager, returns how long a followed group may have been behind its leader: the age of its common checkpoint on the
 /// monotonic clock. `None` if this cluster manager has had no response from the leader.
 pub(super) async fn lag(services: &CcrServices, name: &str) -> Option<Duration> {
-    match groups::questions::answer(services, &GroupQuestion::Progress).await {
-        Ok(GroupAnswer::Progress(all)) => all.get(name)?.age,
-        _ => None,
-    }
+    GetProgress.handle(services, &background(ASK_LIMIT)).await.ok()?.get(name)?.age
 }

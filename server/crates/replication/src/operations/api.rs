@@ -34,7 +34,7 @@ pub async fn submit_request(services: &CcrServices, context: &Context, request: 
             return Ok(Arc::new(planned));
         }
         let id = ids::random_text_id();
-        let state = submit(services, OperationCommand::Begin(Arc::new(Operation { id: id.clone(), ..planned }))).await?;
+        let state = submit(&services.cluster, OperationCommand::Begin(Arc::new(Operation { id: id.clone(), ..planned }))).await?;
         state.operations.get(&id).cloned()
     };
     match begun.await {
@@ -129,7 +129,7 @@ pub async fn allow(services: &CcrServices, context: &Context, cluster_uuid: Stri
     }
     roles::require_each(services, context, roles::START, &patterns)?;
     let consent = Consent { patterns, subject: context.subject.clone(), until_millis: clock::wall_millis() + CONSENT_MILLIS };
-    submit(services, OperationCommand::Allow(cluster_uuid, consent)).await.map(drop)
+    submit(&services.cluster, OperationCommand::Allow(cluster_uuid, consent)).await.map(drop)
 }
 
 /// Requires what a cluster's user needs for the steps of `operation`, so that none fails for it after writes have stopped.

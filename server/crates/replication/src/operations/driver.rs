@@ -1,10 +1,11 @@
 //! The task of one operation on the cluster manager. It attempts the current step until that is done, has failed or has waited too long.
 
-use super::calls::{self, Call};
-use super::{ACTION, Attempt, change, follow, handover, rebuilt, switch};
-use crate::CcrServices;
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_cluster::ClusterService;
+use super::{ACTION, Attempt, change, follow, handover, rebuilt, switch};
+use super::calls::{self, Call};
+use crate::CcrServices;
 use tandem_common::backoff::Backoff;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::units::format_time;
@@ -38,21 +39,21 @@ pub(super) fn start_missing(services: &CcrServices, state: &ClusterState) {
 }
 
 /// Returns the operation as it is committed, if it has not ended and this node is the cluster manager.
-async fn current(services: &CcrServices, id: &str) -> Option<Arc<Operation>> {
-    clock::timeout(CONFIRM_LIMIT, services.cluster.confirm_manager()).await?.ok()?;
-    services.cluster.state().operations.running().find(|operation| operation.id == id).cloned()
+async fn current(cluster: &ClusterService, id: &str) -> Option<Arc<Operation>> {
+    clock::timeout(CONFIRM_LIMIT, cluster.confirm_manager()).await?.ok()?;
+    cluster.state().operations.running().find(|operation| operation.id == id).cloned()
 }
 
 /// Runs until the operation has left its current step. Returns `None` if there is nothing more to do on this node.
 #[tandem_common::boxed]
 async fn run_step(services: &CcrServices, id: &str) -> Option<()> {
-    let first = current(services, id).await?;
+    let first = current(&services.cluster, id).await?;
     let Some(step) = first.step() else { return end(services, &first).await };
     log::info!(id, kind = first.kind.as_str(), ?step, peer = first.peer.name, "a replication operation takes a step");
     let is_current = |state: &ClusterState| state.operations.get(id).is_ok_and(|now| now.step() == Some(step));
     let (began, mut noted, mut backoff) = (clock::now(), None::<Instant>, Backoff::new(PAUSES.0, PAUSES.1, Duration::ZERO));
     loop {
-        let operation = current(services, id).await?;
+        let operation = current(&services.cluster, id).await?;
         if operation.step() != Some(step) {
             return Some(());
         }
@@ -83,7 +84,7 @@ async fn attempt(services: &CcrServices, operation: &Operation, step: Step, wait
         (Step::ReplacePeer, _) => rebuilt::ask_to_replace(services, context, operation).await.map(|()| Attempt::Done(None)),
         (Step::Follow, _) => follow::start(services, context, operation).await,
         (Step::CatchUp, _) => follow::catch_up(services, context, operation).await,
-        (Step::Protect, _) => follow::protect(services, operation),
+        (Step::Protect, _) => follow::protect(&services.cluster, operation),
         (Step::StopWrites, _) => switch::stop_writes(services, context, operation).await,
         (Step::Drain, _) => switch::drain(services, operation).await,
         (Step::Promote, _) => switch::promote(services, context, operation).await,

@@ -1,13 +1,14 @@
 //! The steps that make this cluster a follower, and wait until it can be relied on as one.
 
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tandem_cluster::ClusterService;
 use super::Attempt;
 use super::calls::CALL_LIMIT;
+use crate::{CcrServices, lead, readiness, synchronous};
 use crate::api::{self, StartRequest};
 use crate::groups::{self, GroupRequest};
 use crate::rules::{self, RuleRequest};
-use crate::{CcrServices, lead, readiness, synchronous};
-use std::collections::BTreeMap;
-use std::time::Duration;
 use tandem_common::{Context, Error, Result};
 use tandem_state::operations::{Definition, Kind, Operation, Pairs, Report, Scope, Start, Step};
 use tandem_state::{ClusterState, DeltaOutcome, FollowRule, ShardDelta};
@@ -98,7 +99,7 @@ async fn start_indices(services: &CcrServices, context: &Context, operation: &Op
 pub(super) async fn set_rules_paused(services: &CcrServices, context: &Context, alias: &str, paused: bool) -> Result<()> {
     for rule in rules::list(services).into_iter().filter(|rule| rule.leader_alias == alias && rule.paused != paused) {
         let request = RuleRequest { leader_alias: Some(rule.leader_alias), name: Some(rule.name), ..RuleRequest::default() };
-        rules::pause(services, context, request, paused).await?;
+        rules::pause(&services.cluster, context, request, paused).await?;
     }
     Ok(())
 }
@@ -153,8 +154,8 @@ fn resynced(state: &ClusterState, operation: &Operation) -> BTreeMap<String, Vec
 }
 
 /// Waits until the leader of a synchronous group acknowledges nothing without this cluster, and the voters know it.
-pub(super) fn protect(services: &CcrServices, operation: &Operation) -> Result<Attempt> {
-    let state = services.cluster.state();
+pub(super) fn protect(cluster: &ClusterService, operation: &Operation) -> Result<Attempt> {
+    let state = cluster.state();
     let group = state.followed_group(operation.scope.group().ok_or_else(|| Error::internal("only groups are synchronous"))?)?;
     if let Some(index) = synchronous::incomplete_followers(&state, group).first().filter(|_| group.options.synchronous) {
         return Ok(Attempt::Waiting(format!("the leader's writes do not wait for [{index}] yet")));

@@ -7,7 +7,7 @@ use crate::{CcrServices, lead, names, readiness};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::admin::block;
-use tandem_action::questions::figures;
+use tandem_action::requests::copy_stats;
 use tandem_common::env::clock;
 use tandem_common::security::{User, UserKind};
 use tandem_common::settings::catalogue::MAY_HOLD_WRITES;
@@ -71,7 +71,7 @@ pub(super) async fn begin(services: &CcrServices, context: &Context, state: &Clu
     readiness::list_leader(services, &own, (&operation.alias, caller), operation.scope.roles()).await?;
     if !operation.id.is_empty() {
         log::info!(id = operation.id, to = caller.name, "writes stop for a switchover");
-        submit(services, OperationCommand::Begin(Arc::new(operation))).await?;
+        submit(&services.cluster, OperationCommand::Begin(Arc::new(operation))).await?;
     }
     Ok(())
 }
@@ -173,7 +173,7 @@ pub(super) async fn stopped(services: &CcrServices, state: &ClusterState, operat
         return Err(given_up(format!("cluster [{}] takes writes again", state.cluster_name)));
     }
     let members = members(state, &operation.scope);
-    let copies = figures(services, &Context::background(ACTION), members.iter().map(|index| index.uuid.clone()).collect()).await;
+    let copies = copy_stats(services, &Context::background(ACTION), members.iter().map(|index| index.uuid.clone()).collect()).await;
     let describe = |index: &&Arc<IndexMetadata>| {
         // The global checkpoint would not do: under `async` durability it is below acknowledged writes.
         let last = |shard| {

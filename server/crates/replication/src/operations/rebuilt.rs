@@ -68,7 +68,7 @@ pub(super) async fn remember(
     // Until a rejoin has switched the failover on again, only the known definition has it.
     let is_rejoining = known.is_some_and(|known| known.witness.is_some()) && state.seat(&group.name).is_none();
     if known != Some(&definition) && !is_rejoining {
-        submit(services, OperationCommand::Remember(caller.name.clone(), definition)).await?;
+        submit(&services.cluster, OperationCommand::Remember(caller.name.clone(), definition)).await?;
     }
     Ok(())
 }
@@ -188,11 +188,11 @@ pub(super) async fn replace(services: &CcrServices, state: &ClusterState, caller
         // The record names its contenders, so it ends here, and the caller begins a new one. That needs the witness, which refuses if
         // it has voted for the lost cluster. The definition keeps the failover meanwhile, in case the rejoin has to be repeated.
         if let Some(definition) = definition_for(state, caller, name).filter(|definition| definition.witness.is_some()) {
-            submit(services, OperationCommand::Remember(caller.name.clone(), Arc::new(definition))).await?;
+            submit(&services.cluster, OperationCommand::Remember(caller.name.clone(), Arc::new(definition))).await?;
         }
         lead::configure(services, &Context::background(ACTION), name, None).await?;
     }
-    submit(services, OperationCommand::ReplacePeer { group: name.to_owned(), lost: lost.uuid.clone(), peer: caller.clone() }).await?;
+    submit(&services.cluster, OperationCommand::ReplacePeer { group: name.to_owned(), lost: lost.uuid.clone(), peer: caller.clone() }).await?;
     log::warn!(group = name, lost = lost.uuid, by = caller.uuid, name = caller.name, "a rebuilt cluster replaces the follower of a group");
     Ok(())
 }

@@ -7,7 +7,7 @@ use crate::promote::PromoteRequest;
 use crate::{CcrServices, promote as single};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_action::questions::figures;
+use tandem_action::requests::copy_stats;
 use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_state::command::{AliasChange, Command, UpdateAliases};
 use tandem_state::operations::{Operation, Outcome, Pair, Pairs, Report, Scope, Start, Step};
@@ -89,7 +89,7 @@ pub(super) async fn drain(services: &CcrServices, operation: &Operation) -> Resu
     let is_delayed = group.is_some_and(|group| group.may_hold_back());
     let mut followers = followers(&state, &operation.scope);
     let copies =
-        figures(services, &Context::background(ACTION), followers.values().map(|(_, entry)| entry.follower_uuid.clone()).collect()).await;
+        copy_stats(services, &Context::background(ACTION), followers.values().map(|(_, entry)| entry.follower_uuid.clone()).collect()).await;
     let confirmed = |index: &IndexMetadata, shard| {
         let node = state.primary(&index.uuid, shard).filter(|copy| copy.is_started())?.node.clone()?;
         Some(copies.get(&(node, (index.uuid.clone(), shard)))?.stats.confirmed())

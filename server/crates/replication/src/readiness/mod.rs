@@ -121,7 +121,7 @@ pub async fn of_cluster(services: &CcrServices, context: &Context, lag_max: Dura
 /// As [`of_cluster`], with the progress that the shards have last heard of. The calls to a leader then do not grow with its shards.
 #[tandem_common::boxed]
 pub async fn of_cluster_as_last_heard(services: &CcrServices, context: &Context) -> Vec<LeaderReadiness> {
-    let stats = stats::follower_stats(services, context).await;
+    let stats = stats::stats_by_follower(services, context).await;
     check_leaders(services, context, LAG_MAX, Source::LastHeard(&stats)).await
 }
 

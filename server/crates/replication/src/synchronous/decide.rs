@@ -1,6 +1,6 @@
 //! Decides the next state of a synchronous follower (its `FollowerPart`) from the reports of the primaries. Pure.
 
-use super::questions::{Goal, LinkReport, ShardReport};
+use super::requests::{Goal, LinkReport, ShardReport};
 use std::time::Duration;
 use tandem_state::groups::HELD_PREFIX;
 use tandem_state::synchronous::{FollowerIndex, FollowerPart, PartState};

@@ -1,21 +1,21 @@
 //! On the follower: records whether the leader's writes wait for an index, and asks the leader before an operation that would block them.
 //! The record in the cluster state is called the note.
 
+use std::time::Duration;
+use tokio::sync::watch;
+use tandem_cluster::ClusterService;
 use super::{ACTION, command};
 use crate::status::shard_ref;
 use crate::{CcrServices, roles};
-use std::time::Duration;
 use tandem_action::Services;
 use tandem_common::env::clock;
-use tandem_common::feature_level;
-use tandem_common::{Context, Error, Result, log};
+use tandem_common::{feature_level, Context, Error, Result, log};
 use tandem_indices::history::stream::part_from_wire;
 use tandem_proto::history as wire;
 use tandem_proto::history::change_synchronous_request::Change;
 use tandem_state::command::synchronous::{NotePart, SynchronousCommand};
 use tandem_state::synchronous::NotedPart;
 use tandem_state::{ClusterState, FollowRule, ReplicationEntry};
-use tokio::sync::watch;
 
 /// How long a change on the leader may take.
 const CHANGE_LIMIT: Duration = Duration::from_secs(20);
@@ -32,13 +32,13 @@ pub(super) fn noted<'a>(state: &'a ClusterState, index: &str) -> Option<(&'a Rep
 
 /// Commits each state that the leader reports through `told`, for as long as the future is polled.
 #[tandem_common::boxed]
-pub(crate) async fn keep_note(services: &CcrServices, index: &str, epoch: u64, told: watch::Receiver<Option<Option<NotedPart>>>) {
+pub(crate) async fn keep_note(cluster: &ClusterService, index: &str, epoch: u64, told: watch::Receiver<Option<Option<NotedPart>>>) {
     let mut told = told;
     loop {
-        let (latest, known) = (*told.borrow_and_update(), noted(&services.cluster.state(), index).map(|(_, noted)| noted));
+        let (latest, known) = (*told.borrow_and_update(), noted(&cluster.state(), index).map(|(_, noted)| noted));
         if let Some(noted) = latest.filter(|latest| *latest != known) {
             let note = command(SynchronousCommand::Note(NotePart { index: index.to_owned(), epoch, noted }));
-            if let Err(error) = services.cluster.submit(&Context::background(ACTION), note).await {
+            if let Err(error) = cluster.submit(&Context::background(ACTION), note).await {
                 log::debug!(index, %error, "the part of a synchronous follower was not noted");
                 clock::sleep(RETRY_PAUSE).await;
                 continue;
@@ -52,12 +52,12 @@ pub(crate) async fn keep_note(services: &CcrServices, index: &str, epoch: u64, t
 
 /// Drops the note of an index whose leader index is gone, since nothing waits for it any more.
 #[tandem_common::boxed]
-pub(crate) async fn drop_note(services: &CcrServices, index: &str, epoch: u64) {
-    if noted(&services.cluster.state(), index).is_none() {
+pub(crate) async fn drop_note(cluster: &ClusterService, index: &str, epoch: u64) {
+    if noted(&cluster.state(), index).is_none() {
         return;
     }
     let note = command(SynchronousCommand::Note(NotePart { index: index.to_owned(), epoch, noted: None }));
-    if let Err(error) = services.cluster.submit(&Context::background(ACTION), note).await {
+    if let Err(error) = cluster.submit(&Context::background(ACTION), note).await {
         log::debug!(index, %error, "the note of a synchronous follower was not dropped");
     }
 }

@@ -1,13 +1,13 @@
 //! Synchronous followers: which followers the writes of an index wait for. The state of one such follower is called its part.
 //!
-//! On the leader, the cluster manager (`manager`) collects reports from the primaries (`questions`), makes decisions (`decide`) and commits
+//! On the leader, the cluster manager (`manager`) collects reports from the primaries (`requests`), makes decisions (`decide`) and commits
 //! them. The write path reads only the committed state. A follower records its own part, and asks the leader before it stops replication or
 //! replaces its copy (`follower`, served by `serve`).
 
 mod decide;
 mod follower;
 mod manager;
-pub mod questions;
+pub mod requests;
 mod serve;
 pub mod settings;
 mod status;

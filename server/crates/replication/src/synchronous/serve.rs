@@ -1,8 +1,9 @@
 //! On the leader: serves the requests of follower clusters to read or change their synchronous state (their "part").
 
+use std::time::Duration;
+use tandem_cluster::ClusterService;
 use super::command;
 use crate::names;
-use std::time::Duration;
 use tandem_action::Services;
 use tandem_action::admin::publish::publish;
 use tandem_common::settings::catalogue::MAY_HOLD_WRITES;
@@ -68,7 +69,7 @@ pub async fn answer_follower(
             // Wait for all nodes: once the rule is acknowledged, every write must either wait for the follower or carry a warning.
             publish(services, context, command(SynchronousCommand::PutRule(Box::new(rule)))).await?;
         }
-        Some(Change::DeleteRule(rule)) => delete_rule(services, context, uuid, &rule).await?,
+        Some(Change::DeleteRule(rule)) => delete_rule(&services.cluster, context, uuid, &rule).await?,
         Some(Change::GiveUp(true)) => give_up(services, context, &leader, &follower).await?,
         Some(Change::GiveUp(false)) | None => drop(services.cluster.read_index(context).await?),
     }
@@ -90,18 +91,18 @@ fn checked(rule: wire::FollowerRule) -> Result<FollowRule> {
 
 /// Removes a rule, and gives the cluster manager time to remove its parts, so that the follower can stop its indices right afterwards.
 #[tandem_common::boxed]
-async fn delete_rule(services: &Services, context: &Context, cluster_uuid: &str, name: &str) -> Result<()> {
+async fn delete_rule(cluster: &ClusterService, context: &Context, cluster_uuid: &str, name: &str) -> Result<()> {
     let key = SynchronousRule::key_of(cluster_uuid, name);
-    if !services.cluster.read_index(context).await?.synchronous.rules.contains_key(&key) {
+    if !cluster.read_index(context).await?.synchronous.rules.contains_key(&key) {
         return Ok(());
     }
-    services.cluster.submit(context, command(SynchronousCommand::DeleteRule(key))).await?;
+    cluster.submit(context, command(SynchronousCommand::DeleteRule(key))).await?;
     let is_released = |state: &ClusterState| {
         let held = state.synchronous.parts.iter().filter(|(_, parts)| parts.contains_key(cluster_uuid));
         let mut indices = held.filter_map(|(uuid, _)| state.index_by_uuid(uuid));
         indices.all(|index| state.synchronous_followers(index).contains_key(cluster_uuid)).then_some(())
     };
-    services.cluster.wait_for(&Context::with_timeout(Subject::Node, context.action, RELEASE_WAIT), is_released).await;
+    cluster.wait_for(&Context::with_timeout(Subject::Node, context.action, RELEASE_WAIT), is_released).await;
     Ok(())
 }
 

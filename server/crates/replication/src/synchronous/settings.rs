@@ -6,7 +6,7 @@
 
 use super::command;
 use super::manager::case;
-use super::questions::{Goal, reports};
+use super::requests::{Goal, reports};
 use crate::CcrServices;
 use std::sync::Arc;
 use tandem_action::admin::publish::publish;

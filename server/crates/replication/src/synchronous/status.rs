@@ -1,13 +1,13 @@
 //! Reports the state (the "part") of synchronous followers, on the leader and on the follower.
 
 use super::follower::noted;
-use super::questions::{Goal, reports};
+use super::requests::{Goal, reports};
 use crate::{CcrServices, lead, readiness};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_action::questions::figures;
+use tandem_action::requests::copy_stats;
 use tandem_common::settings::catalogue::ALONE_AFTER;
 use tandem_common::{Context, IndexUuid, units};
 use tandem_indices::history::confirmations::WaitStats;
@@ -104,7 +104,7 @@ pub(crate) fn noted_json(state: &ClusterState, index: &str) -> Option<Value> {
 pub(crate) async fn status_of(services: &CcrServices, context: &Context, index: &str) -> Option<Value> {
     let state = services.cluster.state();
     let (mut shown, index) = (noted_json(&state, index)?, state.indices.get(index)?);
-    let stats = figures(services, context, vec![index.uuid.clone()]).await;
+    let stats = copy_stats(services, context, vec![index.uuid.clone()]).await;
     let confirmed = |shard| {
         let node = state.primary(&index.uuid, shard)?.node.clone()?;
         Some((shard, stats.get(&(node, (index.uuid.clone(), shard)))?.stats.confirmed()))

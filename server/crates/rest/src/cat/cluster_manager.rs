@@ -20,7 +20,7 @@ async fn table(app: App, call: Call) -> Result<Answer> {
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }
-    let row = match nodes::pick(&app.services, "_cluster_manager").first() {
+    let row = match nodes::pick(&app.services.cluster, "_cluster_manager").first() {
         Some(node) => {
             let host = host_of(&node.transport_address);
             vec![node.id.as_str().into(), Cell::Text(host.clone()), Cell::Text(host), node.name.as_str().into()]

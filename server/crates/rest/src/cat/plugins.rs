@@ -27,7 +27,7 @@ async fn table(app: App, call: Call) -> Result<Answer> {
         return Ok(Table::help(COLUMNS));
     }
     let mut rows = Vec::new();
-    for node in nodes::pick(&app.services, "") {
+    for node in nodes::pick(&app.services.cluster, "") {
         for (name, description, _) in plugins() {
             let version = Cell::Text(format!("{VERSION}.0"));
             rows.push(vec![node.id.as_str().into(), node.name.as_str().into(), name.into(), version, description.into()]);

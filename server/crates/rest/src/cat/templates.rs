@@ -28,7 +28,7 @@ async fn table(app: App, call: Call) -> Result<Answer> {
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }
-    let known = templates::get(&app.services);
+    let known = templates::get(&app.services.cluster);
     let list = |names: &[String]| Cell::Text(format!("[{}]", names.join(", ")));
     let number = |number: Option<i64>| number.map_or(Cell::None, |number| Cell::Text(number.to_string()));
     let mut rows = Vec::new();

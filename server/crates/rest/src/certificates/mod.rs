@@ -42,7 +42,7 @@ async fn list(app: App, call: Call) -> Result<Answer> {
         None | Some("all") => PORTS.to_vec(),
         Some(name) => vec![port_named(name).ok_or_else(|| Error::illegal_argument(format!("Invalid certificate type: {name}")))?],
     };
-    let picked = nodes::pick(&app.services, call.value("node"));
+    let picked = nodes::pick(&app.services.cluster, call.value("node"));
     let ids: Vec<NodeId> = picked.iter().map(|node| node.id.clone()).collect();
     let outcomes = certificates::list(&app.services, &call.context, &ids).await?;
     let mut answered = Map::new();
@@ -62,7 +62,7 @@ async fn own_list(app: App, call: Call) -> Result<Answer> {
     if let Some(refusal) = refuse_unless_admin(&app, &call, "SSL", "GET", "ssl/certs/info")? {
         return Ok(refusal);
     }
-    let own = certificates::local(&app.services);
+    let own = certificates::local(&app.services.cluster);
     let short = |one: &Description| {
         let (from, until) = (iso_time(one.not_before_millis), iso_time(one.not_after_millis));
         json!({"issuer_dn": one.issuer_dn, "subject_dn": one.subject_dn, "san": names_of(one), "not_before": from, "not_after": until})

@@ -85,7 +85,7 @@ async fn delete(app: App, call: Call) -> Result<Answer> {
         return Ok(refusal);
     }
     let id = call.value("id");
-    match trusted::remove(&app.services, &call.context, id).await? {
+    match trusted::remove(&app.services.cluster, &call.context, id).await? {
         true => status_message(200, "OK", &format!("'{id}' deleted.")),
         false => not_found(id),
     }

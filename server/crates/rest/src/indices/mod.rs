@@ -105,7 +105,7 @@ async fn open_indices(app: App, call: Call) -> Result<Answer> {
 
 async fn close_indices(app: App, call: Call) -> Result<Answer> {
     let indices = some_indices(&call, IndicesOptions::default())?;
-    let closed = open_close::close(&app.services, &call.context, indices).await?;
+    let closed = open_close::close(&app.services.cluster, &call.context, indices).await?;
     let shown: Map<String, Value> = closed.changed.into_iter().map(|name| (name, json!({"closed": true}))).collect();
     Answer::ok(&json!({"acknowledged": true, "shards_acknowledged": closed.shards_acknowledged, "indices": shown}))
 }
@@ -120,7 +120,7 @@ fn some_indices(call: &Call, defaults: IndicesOptions) -> Result<IndexNames> {
 
 async fn exists(app: App, call: Call) -> Result<Answer> {
     let indices = refuse_underscore(call.indices(IndicesOptions::default())?)?;
-    let exists = get_index::exists(&app.services, &call.context, indices).await?;
+    let exists = get_index::exists(&app.services.cluster, &call.context, indices).await?;
     Answer::json(if exists { 200 } else { 404 }, &json!({}))
 }
 
@@ -162,7 +162,7 @@ async fn field_mapping(app: App, call: Call) -> Result<Answer> {
     let indices = call.indices(IndicesOptions::default())?;
     let fields = split_list(call.value("fields"));
     let with_defaults = call.params.bool("include_defaults", false)?;
-    let found = get_index::field_mappings(&app.services, &call.context, indices, &fields, with_defaults).await?;
+    let found = get_index::field_mappings(&app.services.cluster, &call.context, indices, &fields, with_defaults).await?;
     let status = if found.is_empty() { 404 } else { 200 };
     let shown: Map<_, _> = found.into_iter().map(|(index, fields)| (index, json!({"mappings": fields}))).collect();
     Answer::json(status, &Value::Object(shown))
@@ -172,7 +172,7 @@ async fn change_mapping(app: App, call: Call) -> Result<Answer> {
     let body = call.json_map()?.ok_or_else(|| Error::parse("request body is required"))?;
     let mut indices = call.indices(OPEN_AND_CLOSED_TO_CHANGE)?;
     if call.params.bool("write_index_only", false)? {
-        indices = put_mapping::write_indices(&app.services, indices)?;
+        indices = put_mapping::write_indices(&app.services.cluster, indices)?;
     }
     Answer::acknowledged(put_mapping::execute(&app.services, &call.context, indices, body).await?.acknowledged)
 }

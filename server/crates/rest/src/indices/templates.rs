@@ -82,14 +82,14 @@ async fn put_legacy(app: App, call: Call) -> Result<Answer> {
 }
 
 async fn get_composable(app: App, call: Call) -> Result<Answer> {
-    let known = templates::get(&app.services);
+    let known = templates::get(&app.services.cluster);
     let found = named(&known.composable, call.value("name"));
     let shown = found.iter().map(|(name, template)| json!({"name": name, "index_template": composable_json(template)}));
     list("index_templates", "index template", &call, shown.collect())
 }
 
 async fn get_component(app: App, call: Call) -> Result<Answer> {
-    let known = templates::get(&app.services);
+    let known = templates::get(&app.services.cluster);
     let found = named(&known.components, call.value("name"));
     let shown = found.iter().map(|(name, template)| json!({"name": name, "component_template": component_json(template)}));
     list("component_templates", "component template", &call, shown.collect())
@@ -106,7 +106,7 @@ fn list(key: &str, kind: &str, call: &Call, found: Vec<Value>) -> Result<Answer>
 }
 
 async fn get_legacy(app: App, call: Call) -> Result<Answer> {
-    let (known, flat) = (templates::get(&app.services), call.params.bool("flat_settings", false)?);
+    let (known, flat) = (templates::get(&app.services.cluster), call.params.bool("flat_settings", false)?);
     let names = split_list(call.value("name"));
     let mut found = Map::new();
     for wanted in if names.is_empty() { vec![String::new()] } else { names.clone() } {

@@ -58,7 +58,7 @@ async fn set_paused(app: App, call: Call, paused: bool) -> Result<Answer> {
         Ok(request) => request,
         Err(error) => return unread(error),
     };
-    rules::pause(&app.services, &call.context, request, paused).await?;
+    rules::pause(&app.services.cluster, &call.context, request, paused).await?;
     Answer::acknowledged(true)
 }
 

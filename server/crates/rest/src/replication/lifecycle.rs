@@ -124,7 +124,7 @@ async fn pause(app: App, call: Call) -> Result<Answer> {
             _ => return Err(field.unknown()),
         }
     }
-    api::pause(&app.services, &call.context, call.value("index"), reason).await?;
+    api::pause(&app.services.cluster, &call.context, call.value("index"), reason).await?;
     Answer::acknowledged(true)
 }
 
@@ -160,7 +160,7 @@ async fn update(app: App, call: Call) -> Result<Answer> {
         Value::Array(items) if items.is_empty() => &Value::Null,
         _ => return Err(Error::XContentParse { reason: "settings must be an object".into(), cause: None }),
     };
-    api::update(&app.services, &call.context, call.value("index"), Settings::from_json(inner)?).await?;
+    api::update(&app.services.cluster, &call.context, call.value("index"), Settings::from_json(inner)?).await?;
     Answer::acknowledged(true)
 }
 

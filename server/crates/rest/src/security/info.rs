@@ -114,9 +114,9 @@ async fn tenant_info(app: App, call: Call) -> Result<Answer> {
     let caller = Caller::of(&app.services, &call.context)?;
     let is_dashboards = tenancy_of(&app.services.cluster.state()).server_user() == caller.user.name;
     if is_dashboards || caller.has_api_access(&app.services.settings) {
-        return Answer::ok(&tenancy::indices(&app.services));
+        return Answer::ok(&tenancy::indices(&app.services.cluster));
     }
-    audit_refusal(&app.services, &call.context);
+    audit_refusal(&app.services.cluster, &call.context);
     Ok(Answer::plain(403, ""))
 }
 

@@ -58,7 +58,7 @@ fn render(app: &App, call: &Call, outcome: Result<Answer, Refusal>) -> Result<An
         Ok(answer) => Ok(answer),
         Err(Refusal::Status(status, text)) => {
             if status == 403 {
-                audit_refusal(&app.services, &call.context);
+                audit_refusal(&app.services.cluster, &call.context);
             }
             message(status, &text)
         }

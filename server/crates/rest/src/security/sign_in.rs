@@ -1,11 +1,12 @@
 //! Authenticates a REST request, before it is routed and before its body is read.
 
-use super::Answer;
-use crate::framework::params::Params;
 use http::header::{RETRY_AFTER, WWW_AUTHENTICATE};
 use http::request::Parts;
 use http::{HeaderMap, Method};
 use std::net::{IpAddr, SocketAddr};
+use tandem_cluster::ClusterService;
+use super::Answer;
+use crate::framework::params::Params;
 use tandem_action::Services;
 use tandem_security::audit::RequestLine;
 use tandem_security::authentication::{Rejection, Request, SignedIn};
@@ -80,19 +81,19 @@ fn below_security(path: &str) -> Option<&str> {
 /// The response that rejects the request.
 pub(crate) async fn sign_in(services: &Services, door: &Door<'_>) -> Result<Option<SignedIn>, Answer> {
     if door.path == "/_health/ready" && services.cluster.state().security.is_none() {
-        return Err(refusal(services, Rejection::NotInitialized));
+        return Err(refusal(&services.cluster, Rejection::NotInitialized));
     }
     if door.is_open() {
         return Ok(None);
     }
     let signed_in = services.authenticator.sign_in(&services.cluster, &services.tasks, door).await;
-    signed_in.map(Some).map_err(|rejection| refusal(services, rejection))
+    signed_in.map(Some).map_err(|rejection| refusal(&services.cluster, rejection))
 }
 
-fn refusal(services: &Services, rejection: Rejection) -> Answer {
+fn refusal(cluster: &ClusterService, rejection: Rejection) -> Answer {
     match rejection {
         Rejection::NotInitialized => {
-            let why = if services.cluster.manager_known() { "" } else { " Cluster manager not present" };
+            let why = if cluster.manager_known() { "" } else { " Cluster manager not present" };
             Answer::plain(503, format!("OpenSearch Security not initialized.{why}")).with_header(RETRY_AFTER, "1")
         }
         Rejection::Basic => Answer::plain(401, "Unauthorized").with_header(WWW_AUTHENTICATE, "Basic realm=\"OpenSearch Security\""),

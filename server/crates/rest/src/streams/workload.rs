@@ -97,7 +97,7 @@ async fn statistics(app: App, call: Call) -> Result<Answer> {
         answers.iter_mut().for_each(|(_, stats)| *stats = Err(error.clone()));
         Vec::new()
     });
-    let mut body = json!({"_nodes": header_json(&answers), "cluster_name": nodes::main(&app.services).cluster_name});
+    let mut body = json!({"_nodes": header_json(&answers), "cluster_name": nodes::main(&app.services.cluster).cluster_name});
     let resource = json!({"current_usage": 0.0, "cancellations": 0, "rejections": 0});
     for (node, stats) in &answers {
         let Ok(stats) = stats else { continue };

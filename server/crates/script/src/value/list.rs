@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 /// The Java type that a [`List`] represents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ListKind {
+pub(crate) enum ListKind {
     List,
     /// A list that pushes and pops at its end.
     Stack,
@@ -45,7 +45,7 @@ pub enum ListKind {
 
 impl ListKind {
     /// Makes a value, charged to the budget.
-    pub fn of(self, items: Vec<Value>) -> Flow<Value> {
+    pub(crate) fn of(self, items: Vec<Value>) -> Flow<Value> {
         self.with_origin(items, None)
     }
 
@@ -60,7 +60,7 @@ impl ListKind {
 /// A sequence of values.
 #[derive(Debug)]
 pub struct List {
-    pub kind: ListKind,
+    pub(crate) kind: ListKind,
     /// What a view shows.
     pub(super) origin: Option<Box<Mutex<Origin>>>,
     pub(super) depth: Depth,

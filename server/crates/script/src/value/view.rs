@@ -19,7 +19,7 @@ pub(super) enum Origin {
 
 impl Map {
     /// The keys, the values or the entries.
-    pub fn view(self: &Arc<Map>, kind: ListKind) -> Flow<Value> {
+    pub(crate) fn view(self: &Arc<Map>, kind: ListKind) -> Flow<Value> {
         kind.with_origin(self.items(kind)?, Some(self.origin()))
     }
 

@@ -149,7 +149,7 @@ pub(super) async fn open_in_cluster(services: &Services, context: &Context, requ
             owner: owner.clone(),
         };
         let opened = shard.open_any(services, context, &target, preference).await;
-        opened.map_err(|error| shards::failure(services, target.index.name.clone(), target.shard, error))
+        opened.map_err(|error| shards::failure(&services.cluster, target.index.name.clone(), target.shard, error))
     });
     let outcomes = join_all(opening).await;
     match unconfirmed.wait(services, context, None).await {

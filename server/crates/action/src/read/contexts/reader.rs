@@ -1,6 +1,6 @@
 //! The address of a reader context. A scroll id or a point in time id is a list of them.
 
-use super::questions::{ContextAnswer, ContextQuestion};
+use super::requests::{ContextResponse, ContextRequest};
 use super::registry::Kind;
 use super::remote;
 use super::steps::Step;
@@ -32,10 +32,10 @@ pub(crate) struct Host {
 }
 
 impl Host {
-    pub(crate) async fn ask(&self, services: &Services, context: &Context, question: ContextQuestion) -> Result<ContextAnswer> {
+    pub(crate) async fn ask(&self, services: &Services, context: &Context, request: ContextRequest) -> Result<ContextResponse> {
         match &self.cluster {
-            None => ask(services, context, &self.node, question.of_caller(services, context, ""), context.remaining()).await,
-            Some(alias) => remote::forward(services, context, alias, self, question).await,
+            None => ask(services, context, &self.node, request.of_caller(services, context, ""), context.remaining()).await,
+            Some(alias) => remote::forward(services, context, alias, self, request).await,
         }
     }
 }
@@ -58,8 +58,8 @@ impl Reader {
     }
 
     /// Runs one step on the context.
-    pub(crate) async fn run(&self, services: &Services, context: &Context, step: Step) -> Result<ContextAnswer> {
-        self.host.ask(services, context, ContextQuestion::Run(self.kind, self.id, step)).await
+    pub(crate) async fn run(&self, services: &Services, context: &Context, step: Step) -> Result<ContextResponse> {
+        self.host.ask(services, context, ContextRequest::Run(self.kind, self.id, step)).await
     }
 
     pub(crate) fn failure(&self, error: Error) -> ShardFailure {
@@ -78,9 +78,9 @@ pub(crate) fn by_node(readers: &[Reader]) -> BTreeMap<&Host, Vec<u64>> {
 
 /// Frees contexts of one kind, and returns the answer of each node.
 #[tandem_common::boxed]
-pub(crate) async fn free(services: &Services, context: &Context, readers: &[Reader]) -> Vec<Result<ContextAnswer>> {
+pub(crate) async fn free(services: &Services, context: &Context, readers: &[Reader]) -> Vec<Result<ContextResponse>> {
     let Some(first) = readers.first() else { return Vec::new() };
-    let asked = by_node(readers).into_iter().map(|(host, ids)| host.ask(services, context, ContextQuestion::Free(first.kind, ids)));
+    let asked = by_node(readers).into_iter().map(|(host, ids)| host.ask(services, context, ContextRequest::Free(first.kind, ids)));
     futures::future::join_all(asked).await
 }
 

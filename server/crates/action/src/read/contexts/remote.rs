@@ -5,7 +5,7 @@
 //! connection. Of the user it gets only an identifier, which keeps other users from using the contexts.
 
 use super::open::{OpenRequest, Outcomes, open_in_cluster};
-use super::questions::{ContextAnswer, ContextQuestion};
+use super::requests::{ContextResponse, ContextRequest};
 use super::reader::Host;
 use crate::Services;
 use crate::ask::ask;
@@ -35,10 +35,10 @@ pub struct Clusters {
 }
 
 #[derive(Serialize, Deserialize)]
-enum RemoteQuestion {
+enum RemoteRequest {
     Open(OpenRequest),
     FieldCaps(FieldCapsRequest),
-    Forward(NodeId, ContextQuestion),
+    Forward(NodeId, ContextRequest),
     /// Since feature level 7. Earlier nodes refuse it.
     FeatureLevel,
 }
@@ -78,7 +78,7 @@ pub(super) async fn open(context: &Context, cluster: &RemoteCluster, request: Op
     let named = matches!(context.subject, Subject::User(_)).then(|| Arc::<str>::from(request.indices.names.join(",")));
     let user = user_of(context, named.as_deref());
     // A cluster that does not respond must leave time to search the others.
-    let mut outcomes: Outcomes = match send(cluster, &RemoteQuestion::Open(request), user, context.remaining() / 2).await {
+    let mut outcomes: Outcomes = match send(cluster, &RemoteRequest::Open(request), user, context.remaining() / 2).await {
         Ok(answer) => decode(&answer)?,
         Err(error) if cluster.settings().skip_unavailable => {
             log::debug!(alias, %error, "a search skips a remote cluster");
@@ -102,15 +102,15 @@ pub(super) async fn forward(
     context: &Context,
     alias: &str,
     host: &Host,
-    question: ContextQuestion,
-) -> Result<ContextAnswer> {
-    if matches!(question, ContextQuestion::Run(..)) {
+    request: ContextRequest,
+) -> Result<ContextResponse> {
+    if matches!(request, ContextRequest::Run(..)) {
         for name in host.named.as_deref().unwrap_or("*").split(',') {
             access::require_remote(&services.access, context, &[permission::SEARCH], &format!("{alias}:{name}"))?;
         }
     }
     let (cluster, user) = (services.remotes.get(&services.cluster.state(), alias)?, user_of(context, host.named.as_deref()));
-    decode(&send(&cluster, &RemoteQuestion::Forward(host.node.clone(), question), user, context.remaining()).await?)
+    decode(&send(&cluster, &RemoteRequest::Forward(host.node.clone(), request), user, context.remaining()).await?)
 }
 
 /// Refuses a feature of level 7 or later that a remote cluster would ignore.
@@ -121,7 +121,7 @@ pub(in crate::read) async fn require_feature_level(
     (level, feature): (u32, &str),
 ) -> Result<()> {
     let cluster = services.remotes.get(&services.cluster.state(), alias)?;
-    match send(&cluster, &RemoteQuestion::FeatureLevel, String::new(), context.remaining()).await.and_then(|answer| decode::<u32>(&answer))
+    match send(&cluster, &RemoteRequest::FeatureLevel, String::new(), context.remaining()).await.and_then(|answer| decode::<u32>(&answer))
     {
         Ok(theirs) if theirs >= level => Ok(()),
         Err(error) if error.is_retryable() => Err(error),
@@ -144,11 +144,11 @@ pub(in crate::read) async fn field_caps(
     cluster: &RemoteCluster,
     request: FieldCapsRequest,
 ) -> Result<FieldCapsResponse> {
-    decode(&send(cluster, &RemoteQuestion::FieldCaps(request), String::new(), context.remaining()).await?)
+    decode(&send(cluster, &RemoteRequest::FieldCaps(request), String::new(), context.remaining()).await?)
 }
 
-async fn send(cluster: &RemoteCluster, question: &RemoteQuestion, user: String, limit: Duration) -> Result<Bytes> {
-    let sent = clock::timeout(limit, cluster.search(wire::AskRequest { question: to_bytes(question)?, user }, limit)).await;
+async fn send(cluster: &RemoteCluster, request: &RemoteRequest, user: String, limit: Duration) -> Result<Bytes> {
+    let sent = clock::timeout(limit, cluster.search(wire::AskRequest { question: to_bytes(request)?, user }, limit)).await;
     let silent = || Error::Timeout { reason: format!("remote cluster [{}] did not answer in time", cluster.alias()) };
     Ok(sent.ok_or_else(silent)??.answer)
 }
@@ -161,16 +161,16 @@ async fn send(cluster: &RemoteCluster, question: &RemoteQuestion, user: String, 
 pub async fn answer_remote(services: &Services, context: &Context, request: wire::AskRequest) -> Result<wire::AskResponse> {
     let user = request.user.as_str();
     let answer = match decode(&request.question)? {
-        RemoteQuestion::FieldCaps(request) => to_bytes(&field_caps::in_cluster(services, context, request.cut(services, context)?).await?)?,
-        RemoteQuestion::Open(request) => {
+        RemoteRequest::FieldCaps(request) => to_bytes(&field_caps::in_cluster(services, context, request.cut(services, context)?).await?)?,
+        RemoteRequest::Open(request) => {
             let indices = access::cut(&services.access, context, &[request.kind.action()], &request.indices)?;
             to_bytes(&open_in_cluster(services, context, OpenRequest { indices, ..request }, user).await?)?
         }
-        RemoteQuestion::Forward(node, question @ (ContextQuestion::Run(..) | ContextQuestion::Free(..))) => {
-            to_bytes(&ask(services, context, &node, question.of_caller(services, context, user), context.remaining()).await?)?
+        RemoteRequest::Forward(node, request @ (ContextRequest::Run(..) | ContextRequest::Free(..))) => {
+            to_bytes(&ask(services, context, &node, request.of_caller(services, context, user), context.remaining()).await?)?
         }
-        RemoteQuestion::FeatureLevel => to_bytes(&services.cluster.state().feature_level)?,
-        RemoteQuestion::Forward(..) => {
+        RemoteRequest::FeatureLevel => to_bytes(&services.cluster.state().feature_level)?,
+        RemoteRequest::Forward(..) => {
             return Err(Error::Forbidden { reason: "the request is not allowed for another cluster".to_owned() });
         }
     };

@@ -2,7 +2,7 @@
 
 use super::cursor::Cursor;
 use super::owner::ContextAuthorizer;
-use super::questions::ContextAnswer;
+use super::requests::ContextResponse;
 use super::registry::{Kind, ReaderContext};
 use crate::Services;
 use crate::read::local_query::{Answered, LocalQuery};
@@ -50,7 +50,7 @@ pub(super) async fn run(
     kind: Kind,
     id: u64,
     step: Step,
-) -> Result<ContextAnswer> {
+) -> Result<ContextResponse> {
     let keep_alive = match &step {
         Step::Query { source, .. } => source.pit.as_ref().and_then(|pit| pit.keep_alive),
         Step::Scroll { keep_alive } => *keep_alive,
@@ -79,7 +79,7 @@ pub(super) async fn run(
     match step {
         Step::Dfs { source, now_millis } => blocking::run_in(Lane::Requests, move || dfs_phase(&searcher, &source, now_millis, &settings))
             .await
-            .map(ContextAnswer::Statistics),
+            .map(ContextResponse::Statistics),
         Step::Query { source, now_millis, pre_filter } => {
             let source = filtered(&reader, source)?;
             let query = LocalQuery { pre_filter, ..local_query(services, &reader, searcher, Arc::clone(&source), now_millis, settings) };
@@ -88,20 +88,20 @@ pub(super) async fn run(
                 *reader.cursor.lock() = Some(Cursor::new(source, now_millis, &queried.answer.0));
             }
             let aggregations = queried.answer.0.aggregations.take();
-            Ok(ContextAnswer::Queried(Box::new(Queried { answer: queried.answer, aggregations, skipped: queried.skipped, page: None })))
+            Ok(ContextResponse::Queried(Box::new(Queried { answer: queried.answer, aggregations, skipped: queried.skipped, page: None })))
         }
-        Step::Scroll { .. } => Ok(ContextAnswer::Queried(Box::new(next_page(services, &reader, searcher, settings).await?))),
+        Step::Scroll { .. } => Ok(ContextResponse::Queried(Box::new(next_page(services, &reader, searcher, settings).await?))),
         Step::Fetch { source, now_millis, top_docs, hits } => {
             let of_scroll = reader.cursor.lock().as_ref().map(|cursor| (Arc::clone(&cursor.source), cursor.now_millis));
             let (source, now_millis) = of_scroll.unwrap_or((source, now_millis));
             let last = top_docs.iter().take(hits).next_back().cloned();
-            let found = phases::fetch_here(services, Arc::clone(&reader.shard), searcher, source, top_docs, now_millis).await?;
+            let found = phases::fetch_here(&services.cluster, Arc::clone(&reader.shard), searcher, source, top_docs, now_millis).await?;
             if let (Some(cursor), Some(last)) = (reader.cursor.lock().as_mut(), last) {
                 cursor.advance(&last);
             }
-            Ok(ContextAnswer::Hits(found))
+            Ok(ContextResponse::Hits(found))
         }
-        Step::Segments => reader.shard.segments_of(reader.searcher.clone()).await.map(ContextAnswer::Segments),
+        Step::Segments => reader.shard.segments_of(reader.searcher.clone()).await.map(ContextResponse::Segments),
     }
 }
 

@@ -11,7 +11,7 @@ pub(super) async fn groups(search: &Search<'_>, source: &SearchSource, hits: &mu
     let asked = source.collapse.as_ref().and_then(|collapse| collapse.max_concurrent_group_searches);
     let groups: Vec<_> = hits.iter_mut().map(|(_, hit)| group(search, source, hit).boxed()).collect();
     let expanded: Result<()> =
-        futures::stream::iter(groups).buffer_unordered(msearch::concurrency(search.services, asked)).try_collect().await;
+        futures::stream::iter(groups).buffer_unordered(msearch::concurrency(&search.services.cluster, asked)).try_collect().await;
     expanded.map_err(|cause| Error::SearchPhaseFailed { phase: "expand".into(), cause: Box::new(cause) })
 }
 

@@ -4,7 +4,7 @@ use super::boosts::Boosts;
 use super::merge::{Merge, Outcome, ShardResult};
 use super::{SearchRequest, SearchResponse, expand};
 use crate::Services;
-use crate::read::contexts::{ContextAnswer, Queried, Reader, Step};
+use crate::read::contexts::{ContextResponse, Queried, Reader, Step};
 use crate::read::copies::{self, Preference};
 use crate::read::phases::{self, Found, Keep, ShardRequestParams, Snapshot};
 use crate::read::replicated::Unconfirmed;
@@ -143,7 +143,7 @@ impl Search<'_> {
         let step = Step::Dfs { source: Arc::new(source.clone()), now_millis: self.now_millis };
         let mut sum = Statistics::default();
         for answer in join_all(readers.iter().map(|reader| reader.run(self.services, self.context, step.clone()))).await {
-            if let Ok(ContextAnswer::Statistics(statistics)) = answer {
+            if let Ok(ContextResponse::Statistics(statistics)) = answer {
                 sum.add(statistics);
             }
         }
@@ -155,8 +155,8 @@ impl Search<'_> {
 #[tandem_common::boxed]
 pub(in crate::read) async fn query_reader(services: &Services, context: &Context, reader: &Reader, step: Step) -> Outcome {
     let sent = if let Step::Query { source, .. } = &step { Some(Arc::clone(source)) } else { None };
-    let ContextAnswer::Queried(queried) = reader.run(services, context, step).await.map_err(|error| reader.failure(error))? else {
-        return Err(reader.failure(ContextAnswer::unexpected()));
+    let ContextResponse::Queried(queried) = reader.run(services, context, step).await.map_err(|error| reader.failure(error))? else {
+        return Err(reader.failure(ContextResponse::unexpected()));
     };
     let Queried { answer: (mut result, suggested, checkpoint, awaited), aggregations, skipped, page } = *queried;
     result.aggregations = aggregations;

@@ -6,6 +6,7 @@
 mod client;
 mod scroll;
 
+pub use client::{Client, TlsFiles};
 pub(super) use scroll::RemoteScroll;
 
 use reqwest::Url;
@@ -51,15 +52,20 @@ impl Remote {
         let is_plain = |url: &Url| ["http", "https"].contains(&url.scheme()) && url.query().is_none() && url.fragment().is_none();
         let url = Url::parse(host).ok().filter(|url| is_plain(url) && port.is_some() && url.port_or_known_default() == port);
         let malformed = || format!("[host] must be of the form [scheme]://[host]:[port](/[pathPrefix])? but was [{host}]");
-        Ok(Self {
-            url: url.ok_or_else(|| Error::illegal_argument(malformed()))?,
+        url.map(Self::new).ok_or_else(|| Error::illegal_argument(malformed()))
+    }
+
+    /// The server at `url`, without credentials.
+    pub fn new(url: Url) -> Self {
+        Self {
+            url,
             username: None,
             password: None,
             headers: Vec::new(),
             socket_timeout: TIMEOUT,
             connect_timeout: TIMEOUT,
             search: Map::new(),
-        })
+        }
     }
 
     fn host_and_port(&self) -> (&str, u16) {

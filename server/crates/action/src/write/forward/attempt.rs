@@ -1,10 +1,11 @@
 //! One attempt to write the items of a shard at their destination.
 
+use std::sync::Arc;
+use tandem_cluster::ClusterService;
 use super::destination::{self, Destination, Target};
 use crate::write::shard_bulk::{Outcome, ShardBulk};
 use crate::write::{refresh, route, wire};
 use crate::{RefreshPolicy, Services};
-use std::sync::Arc;
 use tandem_cluster::transport::RemoteCluster;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result};
@@ -42,7 +43,7 @@ pub(super) async fn make(
     // A call to a lost leader may hang, so it is aborted as soon as the index is promoted.
     let is_same = |state: &ClusterState| Destination::of(state, &bulk.index, bulk.shard) == *destination;
     let changed = || Error::UnavailableShards { reason: format!("the leader of [{}] is changing", bulk.index.name) };
-    let ready = match request_of(services, context, target, &bulk, wait_for, path) {
+    let ready = match request_of(&services.cluster, context, target, &bulk, wait_for, path) {
         Ok(request) => {
             services.cluster.while_holds(connect(services, context, &target.alias), is_same, changed).await.map(|to| (to, request))
         }
@@ -67,7 +68,7 @@ pub(super) async fn make(
 }
 
 fn request_of(
-    services: &Services,
+    cluster: &ClusterService,
     context: &Context,
     target: &Target,
     bulk: &ShardBulk,
@@ -78,7 +79,7 @@ fn request_of(
         let index = &bulk.index.name;
         return Err(Error::illegal_argument(format!("[refresh] cannot be used with a write to [{index}], which is a delayed follower")));
     }
-    let path = destination::extended(path, &services.cluster.state().cluster_uuid, &target.cluster)?;
+    let path = destination::extended(path, &cluster.state().cluster_uuid, &target.cluster)?;
     let mut write = wire::bulk_to_wire(context, bulk, wait_for)?;
     write.index_uuid = target.uuid.to_string();
     Ok(message::ForwardRequest { index: target.index.clone(), write: Some(write), path, promotions: target.promotions })

@@ -8,7 +8,7 @@ use crate::resync::{self, Leader};
 use crate::{CcrServices, analysis, overrides, roles, standby};
 use std::time::Duration;
 use tandem_action::admin::create_index;
-use tandem_action::questions::figures;
+use tandem_action::requests::copy_stats;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::BLOCK_START;
 use tandem_common::{Context, Error, IndexUuid, PrimaryTerm, Result, Settings};
@@ -123,7 +123,7 @@ pub(in crate::groups) async fn removals(
     context: &Context,
     indices: Vec<(IndexUuid, Option<RetiredReason>)>,
 ) -> Vec<Removal> {
-    let copies = figures(services, context, indices.iter().map(|(uuid, _)| uuid.clone()).collect()).await;
+    let copies = copy_stats(services, context, indices.iter().map(|(uuid, _)| uuid.clone()).collect()).await;
     let removal = |(uuid, reason): (IndexUuid, _)| {
         let op_terms = copies.values().filter(|copy| copy.uuid == uuid).filter_map(|copy| copy.last_op_term);
         Removal { highest_op_term: op_terms.max().unwrap_or(PrimaryTerm(0)), uuid, reason }

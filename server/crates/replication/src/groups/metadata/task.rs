@@ -1,15 +1,14 @@
 //! The task that takes the metadata of a followed group. It runs on the cluster manager, and belongs to one epoch of its group.
 
+use std::time::Duration;
+use tandem_cluster::ClusterService;
 use super::super::{moment_task, submit};
 use super::plan::{Plan, plan};
 use super::watch::{Cursor, LeaderState, known, watch};
 use crate::{CcrServices, standby, synchronous};
-use std::time::Duration;
 use tandem_cluster::transport::REGION_UNSUPPORTED;
 use tandem_common::env::clock;
-use tandem_common::feature_level;
-use tandem_common::planted;
-use tandem_common::{Action, Context, Error, IndexUuid, Result, Subject, log};
+use tandem_common::{feature_level, planted, Action, Context, Error, IndexUuid, Result, Subject, log};
 use tandem_state::command::groups::{GroupCommand, TakeMetadata, TakeStep};
 use tandem_state::groups::Group;
 use tandem_state::standby::Kind;
@@ -70,7 +69,7 @@ async fn round(services: &CcrServices, state: &ClusterState, group: &Group, curs
     let there = tokio::select! {
         biased;
         there = watch(services, state, group, cursor, wait) => there?,
-        () = members_change(services, state, group), if cursor.seen != 0 => {
+        () = members_change(&services.cluster, state, group), if cursor.seen != 0 => {
             cursor.seen = 0;
             return Ok(());
         }
@@ -84,8 +83,8 @@ async fn round(services: &CcrServices, state: &ClusterState, group: &Group, curs
 }
 
 /// Returns once a member needs the leader's metadata for a reason of its own, such as a failed bootstrap or changed overrides.
-async fn members_change(services: &CcrServices, state: &ClusterState, group: &Group) {
-    let mut states = services.cluster.watch();
+async fn members_change(cluster: &ClusterService, state: &ClusterState, group: &Group) {
+    let mut states = cluster.watch();
     let mut before = None;
     while states.changed().await.is_ok() {
         clock::sleep(LOOK_PAUSE).await;

@@ -1,23 +1,20 @@
 //! The requests about reader contexts that a node answers.
 
+use futures::future::BoxFuture;
+use serde::{Deserialize, Serialize};
+use tandem_common::{feature_level, Context, Error, Result};
+use crate::ask::{Request, Rpc, STATS_TIMEOUT, ask};
 use super::open::OpenShard;
 use super::owner::Requester;
 use super::registry::{Kind, PitInfo};
 use super::steps::{self, Queried, Step};
 use crate::Services;
-use crate::ask::{STATS_TIMEOUT, Question, ask};
-use futures::future::BoxFuture;
-use serde::{Deserialize, Serialize};
-use std::time::Duration;
-use tandem_cluster::transport::ShardCalls;
-use tandem_common::{Context, Error, Result};
-use tandem_proto::shard as wire;
 use tandem_query::{Hit, Statistics};
 use tandem_shard::SegmentStats;
 
 /// A request about the reader contexts of one node.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum ContextQuestion {
+pub enum ContextRequest {
     /// Opens a context.
     Open(OpenShard),
     /// Runs a step on the context with this id.
@@ -31,10 +28,10 @@ pub enum ContextQuestion {
     /// Lists the points in time.
     PointsInTime,
     /// Wraps another request, which then runs with this user's permissions.
-    For(Requester, Box<ContextQuestion>),
+    For(Requester, Box<ContextRequest>),
 }
 
-impl ContextQuestion {
+impl ContextRequest {
     /// Wraps the request so that it runs with the caller's permissions. `remote_user` is empty unless the caller is another cluster.
     pub(super) fn of_caller(self, services: &Services, context: &Context, remote_user: &str) -> Self {
         match Requester::of(services, context, remote_user) {
@@ -44,9 +41,9 @@ impl ContextQuestion {
     }
 }
 
-/// The response to a `ContextQuestion`.
+/// The response to a `ContextRequest`.
 #[derive(Debug, Serialize, Deserialize)]
-pub enum ContextAnswer {
+pub enum ContextResponse {
     Done,
     /// The id of the new context.
     Opened(u64),
@@ -59,50 +56,47 @@ pub enum ContextAnswer {
     PointsInTime(Vec<PitInfo>),
 }
 
-impl ContextAnswer {
+impl ContextResponse {
     /// Returns the error for a response that does not fit its request.
     pub fn unexpected() -> Error {
         Error::internal("unexpected response about a reader context")
     }
 }
 
-impl Question for ContextQuestion {
+impl Request for ContextRequest {
     type Services = Services;
-    type Answer = ContextAnswer;
+    type Response = ContextResponse;
+    const RPC: Rpc = |calls, request, limit| calls.ask_contexts(request, limit);
 
-    fn answer<'a>(self, services: &'a Services, context: &'a Context) -> BoxFuture<'a, Result<ContextAnswer>> {
+    fn handle<'a>(self, services: &'a Services, context: &'a Context) -> BoxFuture<'a, Result<ContextResponse>> {
         let contexts = &services.contexts;
         Box::pin(async move {
-            let (judge, question) = match self {
-                Self::For(requester, question) => (Some(requester.judge(services, context)?), *question),
-                question => (None, question),
+            let (judge, request) = match self {
+                Self::For(requester, request) => (Some(requester.judge(services, context)?), *request),
+                request => (None, request),
             };
             let judge = judge.as_ref();
-            Ok(match question {
-                Self::Open(request) => ContextAnswer::Opened(request.open_here(services, context).await?),
+            Ok(match request {
+                Self::Open(request) => ContextResponse::Opened(request.open_here(services, context).await?),
                 Self::Run(kind, id, step) => steps::run(services, judge, kind, id, step).await?,
-                Self::Free(kind, ids) => ContextAnswer::Freed(contexts.free(kind, &ids, judge)?),
-                Self::FreeAll(kind) => ContextAnswer::Freed(contexts.clear(kind, judge)),
+                Self::Free(kind, ids) => ContextResponse::Freed(contexts.free(kind, &ids, judge)?),
+                Self::FreeAll(kind) => ContextResponse::Freed(contexts.clear(kind, judge)),
                 Self::Register(ids, pit) => {
                     contexts.register(&ids, &pit);
-                    ContextAnswer::Done
+                    ContextResponse::Done
                 }
-                Self::PointsInTime => ContextAnswer::PointsInTime(contexts.points_in_time(judge)),
+                Self::PointsInTime => ContextResponse::PointsInTime(contexts.points_in_time(judge)),
                 Self::For(..) => return Err(Error::illegal_argument("a request about reader contexts names two users")),
             })
         })
-    }
-
-    fn send(calls: &ShardCalls, request: wire::AskRequest, limit: Duration) -> BoxFuture<'_, Result<wire::AskResponse>> {
-        calls.ask_contexts(request, limit)
     }
 }
 
 /// Asks every node of this cluster whose release has scrolls and points in time.
 #[tandem_common::boxed]
-pub(crate) async fn ask_all(services: &Services, context: &Context, question: ContextQuestion) -> Vec<Result<ContextAnswer>> {
+pub(crate) async fn ask_all(services: &Services, context: &Context, request: ContextRequest) -> Vec<Result<ContextResponse>> {
     let state = services.cluster.state();
-    let question = question.of_caller(services, context, "");
-    let nodes = state.nodes.values().filter(|node| node.feature_level >= 3);
-    futures::future::join_all(nodes.map(|node| ask(services, context, &node.id, question.clone(), STATS_TIMEOUT))).await
+    let request = request.of_caller(services, context, "");
+    let nodes = state.nodes.values().filter(|node| node.feature_level >= feature_level::SEARCH_CONTEXTS);
+    futures::future::join_all(nodes.map(|node| ask(services, context, &node.id, request.clone(), STATS_TIMEOUT))).await
 }
