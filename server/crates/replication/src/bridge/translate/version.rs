@@ -1,0 +1,47 @@
+//! The product and the release of an old cluster.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::fmt;
+
+/// A server whose REST API Tandem can follow.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Product {
+    /// OpenSearch, or a server that answers as it does.
+    OpenSearch,
+    /// Elasticsearch.
+    Elasticsearch,
+}
+
+/// What a server says of itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ServerVersion {
+    /// The product.
+    pub product: Product,
+    /// The major version.
+    pub major: u32,
+    /// The minor version.
+    pub minor: u32,
+}
+
+impl ServerVersion {
+    /// Reads the answer of `GET /`.
+    pub fn from_root(root: &Value) -> Option<Self> {
+        let mut numbers = root["version"]["number"].as_str()?.split(['.', '-']).map(str::parse::<u32>);
+        let (major, minor) = (numbers.next()?.ok()?, numbers.next()?.ok()?);
+        // With `compatibility.override_main_response_version`, OpenSearch calls itself 7.10.2, and its API is that release's.
+        let product = if root["version"]["distribution"] == "opensearch" || major < 5 { Product::OpenSearch } else { Product::Elasticsearch };
+        Some(Self { product, major, minor })
+    }
+
+    /// Whether mappings and documents have a type, as before Elasticsearch 7.
+    pub fn has_types(self) -> bool {
+        self.product == Product::Elasticsearch && self.major < 7
+    }
+}
+
+impl fmt::Display for ServerVersion {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:?} {}.{}", self.product, self.major, self.minor)
+    }
+}
