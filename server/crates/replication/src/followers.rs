@@ -1,5 +1,6 @@
 //! Lists the followers of this cluster's indices and the history retained for them, and removes the leases of abandoned followers.
 
+use super::bridge::{changes, push};
 use super::synchronous::{self, PartStatus};
 use super::{CcrServices, roles};
 use std::collections::BTreeMap;
@@ -54,7 +55,8 @@ pub struct KeptHistory {
 }
 
 /// The holder of a retention lease, parsed from the lease id:
-/// `replication:<cluster>:<cluster uuid>:[<index>/<index uuid>][<shard>]`.
+/// `replication:<cluster>:<cluster uuid>:[<index>/<index uuid>][<shard>]`. A consumer of changes and a push stand for a follower of the
+/// cluster `_changes` or `_push`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Holder<'a> {
     cluster_name: &'a str,
@@ -65,6 +67,10 @@ struct Holder<'a> {
 
 impl<'a> Holder<'a> {
     fn of(lease_id: &'a str) -> Option<Self> {
+        let consumer = lease_id.strip_prefix(changes::LEASE_PREFIX).map(|name| ("_changes", name));
+        if let Some((cluster_name, index)) = consumer.or_else(|| (lease_id == push::LEASE).then_some(("_push", push::LEASE))) {
+            return Some(Holder { cluster_name, cluster_uuid: "", index, index_uuid: "" });
+        }
         let (cluster, rest) = lease_id.strip_prefix("replication:")?.split_once(":[")?;
         let (cluster_name, cluster_uuid) = cluster.rsplit_once(':')?;
         let (index, index_uuid) = rest.split_once(']')?.0.rsplit_once('/')?;

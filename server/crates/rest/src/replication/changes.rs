@@ -1,0 +1,102 @@
+//! `_changes`: the feed of an index's operations, and its consumers.
+
+use crate::framework::fields;
+use crate::framework::respond::Answer;
+use crate::framework::routes::Route;
+use crate::{App, Call};
+use http::Method;
+use serde::Serialize;
+use serde_json::json;
+use serde_json::value::RawValue;
+use tandem_common::{Action, Error, Result};
+use tandem_replication::bridge::changes::{self, Change, MANAGE, READ, ReadRequest, SIZE_MAX, Start, WAIT_MAX};
+
+const PARSER: &str = "changes";
+const SIZE: usize = 1_000;
+const CONSUMER: &str = "/{index}/_changes/{consumer}";
+
+/// Returns the routes of this module.
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::new(&[Method::GET, Method::POST], "/{index}/_changes", Action(READ), &[&["consumer", "since", "size", "timeout", "wait"]], read),
+        Route::new(&[Method::PUT], CONSUMER, Action(MANAGE), &[&["timeout"]], put),
+        Route::new(&[Method::DELETE], CONSUMER, Action(MANAGE), &[&["timeout"]], delete),
+    ]
+}
+
+#[derive(Serialize)]
+struct Rendered<'a> {
+    changes: Vec<RenderedChange<'a>>,
+    next: &'a str,
+    pending: u64,
+}
+
+#[derive(Serialize)]
+struct RenderedChange<'a> {
+    op: &'static str,
+    _id: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    _routing: Option<&'a str>,
+    _version: i64,
+    _shard: u32,
+    _seq_no: i64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    _source: Option<&'a RawValue>,
+}
+
+fn render((shard, change): &(u32, Change)) -> Result<RenderedChange<'_>> {
+    let source = change.source.as_deref().map(serde_json::from_str).transpose();
+    Ok(RenderedChange {
+        op: if change.source.is_some() { "index" } else { "delete" },
+        _id: &change.id,
+        _routing: change.routing.as_deref(),
+        _version: change.version,
+        _shard: *shard,
+        _seq_no: change.seq_no,
+        _source: source.map_err(|error| Error::Corrupt { reason: format!("the source of [{}] is not JSON: {error}", change.id) })?,
+    })
+}
+
+/// Returns the one field that a body may have.
+fn only_field(call: &Call, name: &str) -> Result<Option<String>> {
+    let mut found = None;
+    if !call.body.is_empty() {
+        for field in fields::of_object(&call.body, PARSER)? {
+            found = Some(if field.name == name { field.text()? } else { return Err(field.unknown()) });
+        }
+    }
+    Ok(found)
+}
+
+/// Parses the value of `from`.
+pub(super) fn start_of(name: &str) -> Result<Start> {
+    Start::named(name).ok_or_else(|| Error::illegal_argument(format!("[from] must be [now] or [snapshot], not [{name}]")))
+}
+
+async fn read(app: App, call: Call) -> Result<Answer> {
+    let size = call.params.long("size")?.map_or(Ok(SIZE), usize::try_from).ok().filter(|size| (1..=SIZE_MAX).contains(size));
+    let wait = call.params.time("wait")?.unwrap_or_default();
+    if wait > WAIT_MAX {
+        return Err(Error::illegal_argument(format!("[wait] must be at most [{}s]", WAIT_MAX.as_secs())));
+    }
+    let request = ReadRequest {
+        index: call.value("index").to_owned(),
+        consumer: call.params.get("consumer").map(str::to_owned),
+        since: only_field(&call, "since")?.or_else(|| call.params.get("since").map(str::to_owned)),
+        size: size.ok_or_else(|| Error::illegal_argument(format!("[size] must be between [1] and [{SIZE_MAX}]")))?,
+        wait,
+    };
+    let found = changes::read(&app.services, &call.context, request).await?;
+    Answer::ok(&Rendered { changes: found.changes.iter().map(render).collect::<Result<_>>()?, next: &found.next, pending: found.pending })
+}
+
+async fn put(app: App, call: Call) -> Result<Answer> {
+    let start = only_field(&call, "from")?.as_deref().map_or(Ok(Start::Now), start_of)?;
+    let next = changes::put_consumer(&app.services, &call.context, call.value("index"), call.value("consumer"), start).await?;
+    Answer::ok(&json!({"acknowledged": true, "next": next}))
+}
+
+async fn delete(app: App, call: Call) -> Result<Answer> {
+    changes::delete_consumer(&app.services, &call.context, call.value("index"), call.value("consumer")).await?;
+    Answer::acknowledged(true)
+}
