@@ -21,6 +21,7 @@ mod health;
 mod interruption;
 mod load;
 mod manual;
+mod migrate;
 mod output;
 mod plan;
 mod progress;
@@ -54,7 +55,7 @@ Exit codes:
   0  done, or nothing is wrong
   1  failed, wholly or in part
   2  the command line is wrong
-  3  status, doctor, replication status or remote test has found something wrong
+  3  status, doctor, replication status, remote test or a check of migrate has found something wrong
   4  the plan was not confirmed, and nothing was changed
 
 To see it all at work: tandem demo";
@@ -110,6 +111,8 @@ pub enum Verb {
     Load(Box<load::Arguments>),
     /// Starts, watches and pauses replication, and fails over and back
     Replication(Box<replication::Arguments>),
+    /// Moves from OpenSearch or Elasticsearch while it takes writes, and back
+    Migrate(Box<migrate::Arguments>),
     /// Connects and pairs clusters, and tests their connections
     Remote(remote::Arguments),
     /// Takes, lists and restores snapshots
@@ -178,6 +181,7 @@ impl Arguments {
             Verb::Health(arguments) => Box::pin(health::run(arguments, output)).await,
             Verb::Load(arguments) => Box::pin(load::run(arguments, output)).await,
             Verb::Man { folder } => manual::man(folder.as_deref(), output),
+            Verb::Migrate(arguments) => Box::pin(migrate::run(arguments, output)).await,
             Verb::Remote(arguments) => Box::pin(remote::run(arguments, output)).await,
             Verb::Replication(arguments) => Box::pin(replication::run(arguments, output)).await,
             Verb::Req(arguments) => Box::pin(req::run(arguments, output)).await,

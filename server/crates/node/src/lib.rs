@@ -167,6 +167,8 @@ impl Node {
             lifecycle::start(&services);
             tandem_replication::lead::start(&services);
             tandem_replication::operations::start(&services);
+            tandem_replication::bridge::push::start(&services);
+            tandem_replication::bridge::migrate::start_driver(&services);
             tandem_replication::delay::start(&services);
             tandem_replication::groups::start(&services);
             tandem_replication::synchronous::start(&services);

@@ -39,6 +39,10 @@ pub struct PromoteRequest {
     pub indices: Vec<String>,
     /// How long to wait for a follower to catch up with its leader.
     pub drain_timeout: Duration,
+    /// Whether each index is pushed to its leader index from then on.
+    pub pushes_back: bool,
+    /// Whether that push keeps the documents' versions.
+    pub keeps_versions: bool,
 }
 
 /// The result of promoting one index.
@@ -95,7 +99,7 @@ pub async fn promote(services: &CcrServices, context: &Context, request: Promote
     roles::require_each(services, context, PROMOTE, &chosen)?;
     let mut answers = Vec::with_capacity(chosen.len());
     for some in chosen.chunks(AT_ONCE) {
-        let each = some.iter().map(|index| promote_one(services, context, index, request.drain_timeout));
+        let each = some.iter().map(|index| promote_one(services, context, index, &request));
         answers.extend(futures::future::join_all(each).await);
     }
     Ok(answers)
@@ -127,15 +131,21 @@ fn chosen(state: &ClusterState, request: &PromoteRequest) -> Result<Vec<String>>
     }
 }
 
-async fn promote_one(services: &CcrServices, context: &Context, index: &str, drain: Duration) -> Promoted {
-    let before = services.cluster.state();
+async fn promote_one(services: &CcrServices, context: &Context, index: &str, request: &PromoteRequest) -> Promoted {
+    let (before, drain) = (services.cluster.state(), request.drain_timeout);
     if let Err(refusal) = refuse_member(&before, context, index, "_promote").and_then(|()| synchronous::check_promote(&before, index)) {
         return Promoted { index: index.to_owned(), failure: Some(refusal), ..Promoted::default() };
     }
     let is_drained = |seen: &Promoted| !is_draining(&services.cluster.state(), seen);
-    let mut promoted = poll_until(LOOK_INTERVAL, drain, || observe(services, context, index), is_drained).await;
+    let mut promoted = match before.follows_rest(index) {
+        true => crate::bridge::follower::drain_for_promotion(services, context, index, drain).await,
+        false => poll_until(LOOK_INTERVAL, drain, || observe(services, context, index), is_drained).await,
+    };
     let opening = Context::with_timeout(context.subject.clone(), context.action, OPEN_LIMIT);
-    promoted.failure = api::open(services, &opening, index).await.err();
+    promoted.failure = match request.pushes_back {
+        true => crate::bridge::push::open_and_push_back(services, &opening, index, request.keeps_versions).await.err(),
+        false => api::open(services, &opening, index).await.err(),
+    };
     complete(services, context, &before, &mut promoted).await;
     promoted
 }
@@ -181,6 +191,9 @@ async fn leader_policy(services: &CcrServices, state: &ClusterState, entry: &Rep
 /// was replicated. Values that cannot be fetched in time keep their last polled value.
 async fn update_checkpoints(services: &CcrServices, context: &Context, before: &ClusterState, promoted: &mut Promoted) {
     let Some(entry) = before.replications.get(&promoted.index) else { return };
+    if entry.rest.is_some() {
+        return crate::bridge::follower::complete_promotion(services, entry, promoted).await;
+    }
     let fetch = || async {
         let state = services.cluster.state();
         let index = state.index_by_uuid(&entry.follower_uuid)?;

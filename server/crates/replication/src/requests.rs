@@ -1,10 +1,13 @@
 //! The requests about replication that a node handles.
 
+use std::time::Duration;
+use super::bridge::follower::{self, ShardProgress};
+use super::bridge::{changes, migrate, push};
 use super::bulk_tasks::BulkStatus;
 use super::resync::{self, Compared, ShardPair};
 use super::stats::{self, ReplicationStats};
 use super::status::{self, ShardStatus};
-use super::verify::{self, VerifiedShard};
+use super::verify::{self, Depth, VerifiedShard};
 use super::{CcrServices, activity, analysis, groups, lead, retired, synchronous};
 use tandem_action::ask::Handler;
 use tandem_common::Settings;
@@ -23,6 +26,14 @@ tandem_action::requests! {
     GetActivity -> u64, "Activity" => "Activity" { Ok(activity::of_node(services)) }
     /// Verifies that a follower shard has the same contents as its leader.
     VerifyShard(index: String, shard: u32) -> VerifiedShard, "Verify" => "Verified" { verify::verify_shard(services, &index, shard).await }
+    /// The same for the follower of a REST leader.
+    VerifyRestShard(index: String, shard: u32, depth: Depth) -> VerifiedShard, "VerifyRest" => "Verified" {
+        follower::verify_shard(services, &index, shard, depth).await
+    }
+    /// The progress of such a shard, after it has drained for at most that time.
+    GetRestProgress(index: String, shard: u32, drain_millis: u64) -> ShardProgress, "RestProgress" => "RestProgress" {
+        follower::of_local_shard(services, &index, shard, Duration::from_millis(drain_millis)).await
+    }
     /// Compares the history of a primary on the node with that of a leader shard.
     CompareHistory(pair: ShardPair) -> Compared, "CompareHistory" => "Compared" { resync::compare_here(services, &pair).await }
     /// Builds the analyzers of these index settings.
@@ -36,4 +47,4 @@ tandem_action::requests! {
 }
 
 /// The handlers of the gRPC method `AskReplication`.
-pub const ALL: &[&[Handler<CcrServices>]] = &[HANDLERS, lead::requests::HANDLERS, groups::requests::HANDLERS, synchronous::requests::HANDLERS];
+pub const ALL: &[&[Handler<CcrServices>]] = &[HANDLERS, lead::requests::HANDLERS, groups::requests::HANDLERS, synchronous::requests::HANDLERS, changes::HANDLERS, push::HANDLERS, migrate::HANDLERS];

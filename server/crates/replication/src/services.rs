@@ -39,6 +39,8 @@ pub struct CcrServices {
     pub(crate) connections: Arc<super::bridge::Connections>,
     /// The in-memory state of followers of REST leaders.
     pub(crate) rest_followers: Arc<super::bridge::follower::Memory>,
+    /// The in-memory state of pushes.
+    pub(crate) pushes: Arc<super::bridge::push::PushMemory>,
     progress: Arc<Mutex<ProgressByCopy>>,
     /// The turns of delta resyncs, by the alias of the leader.
     delta_turns: Arc<Mutex<BTreeMap<String, Arc<Semaphore>>>>,
@@ -61,6 +63,7 @@ impl CcrServices {
             operations: Arc::default(),
             connections: Arc::default(),
             rest_followers: Arc::default(),
+            pushes: Arc::default(),
             progress: Arc::default(),
             delta_turns: Arc::default(),
         }

@@ -2,7 +2,7 @@
 
 use super::IndexShard;
 use std::sync::Arc;
-use tokio::sync::OwnedRwLockReadGuard;
+use tokio::sync::{OwnedRwLockReadGuard, OwnedRwLockWriteGuard};
 
 impl IndexShard {
     /// Counts a write request as in flight until the permit is dropped. The caller checks the blocks after it has the permit.
@@ -15,5 +15,11 @@ impl IndexShard {
     #[tandem_common::boxed]
     pub async fn drain_writes(&self) {
         drop(self.inner.work.permits.write().await);
+    }
+
+    /// As [`Self::drain_writes`], and makes later write requests wait until the guard is dropped.
+    #[tandem_common::boxed]
+    pub async fn hold_writes(&self) -> OwnedRwLockWriteGuard<()> {
+        Arc::clone(&self.inner.work.permits).write_owned().await
     }
 }

@@ -38,6 +38,14 @@ pub async fn put(services: &Services, context: &Context, request: PutScriptReque
     publish(services, context, Command::PutScript(PutScript { id, script })).await
 }
 
+/// Checks that a script could be stored. With a context it is compiled, which blocks.
+///
+/// # Errors
+/// As [`put`].
+pub fn check(services: &Services, request: &PutScriptRequest) -> Result<()> {
+    validate(request, SCRIPT_MAX_BYTES.get(&services.cluster_settings()))
+}
+
 /// Deletes a stored script.
 ///
 /// # Errors

@@ -24,8 +24,19 @@ const POLICY_BYTES_MAX: usize = 64 << 10;
 /// An invalid policy; an action outside the allow list; templates that overlap another policy's; a version conflict.
 #[tandem_common::boxed]
 pub async fn put(services: &Services, context: &Context, id: &str, sent: &Value, expected: Expected) -> Result<Arc<StoredPolicy>> {
+    resolve::refuse_read_only(&services.cluster.state())?;
+    let definition = check(services, id, sent)?;
+    let command = LifecycleCommand::PutPolicy { id: id.to_owned(), definition, user: user_of(context), expected };
+    let after = submit(services, context, command).await?;
+    after.lifecycle.policies.get(id).cloned().ok_or_else(not_found)
+}
+
+/// Validates a policy, and returns it as it would be stored.
+///
+/// # Errors
+/// As [`put`], but for the conflict.
+pub fn check(services: &Services, id: &str, sent: &Value) -> Result<Value> {
     let state = services.cluster.state();
-    resolve::refuse_read_only(&state)?;
     if id.len() + sent.to_string().len() > POLICY_BYTES_MAX {
         return Err(Error::illegal_argument(format!("a policy must not be larger than {POLICY_BYTES_MAX} bytes")));
     }
@@ -37,10 +48,7 @@ pub async fn put(services: &Services, context: &Context, id: &str, sent: &Value,
     if !sent["error_notification"].is_null() {
         Notification::parse(&sent["error_notification"], "ErrorNotification")?;
     }
-    let definition = policy.definition(id, sent, clock::wall_millis());
-    let command = LifecycleCommand::PutPolicy { id: id.to_owned(), definition, user: user_of(context), expected };
-    let after = submit(services, context, command).await?;
-    after.lifecycle.policies.get(id).cloned().ok_or_else(not_found)
+    Ok(policy.definition(id, sent, clock::wall_millis()))
 }
 
 fn check_allowed(services: &Services, policy: &Policy) -> Result<()> {

@@ -7,7 +7,7 @@ parameters:
   boolean: >
     pretty human error_trace accept_data_loss accept_two_leaders active_only all_shards allow_no_indices allow_partial_pit_creation
     allow_partial_search_results analyze_wildcard ccs_minimize_roundtrips copy_settings create detailed doc_as_upsert dry_run explain
-    fieldStatistics field_statistics fielddata file flat_settings flush forbid_closed_indices force full_id help ignore_idle_threads
+    fieldStatistics field_statistics fielddata file flat_settings flush forbid_closed_indices force full full_id help ignore_idle_threads
     ignore_throttled ignore_unavailable include_all top include_defaults include_disk_info include_named_queries_score include_segment_file_sizes
     include_unloaded_segments include_unmapped include_yes_decisions lenient local offsets only_ancient_segments only_expunge_deletes
     payloads phase_took positions preserve_existing pri primary_only query realtime request request_cache require_alias
@@ -21,7 +21,7 @@ parameters:
   number: min_score requests_per_second
   time: >
     cancel_after_time_interval cluster_manager_timeout drain_timeout interval keep_alive master_timeout scroll search_timeout
-    task_execution_timeout timeout wait_for_checkpoint_timeout wait_for_timeout
+    task_execution_timeout timeout wait wait_for_checkpoint_timeout wait_for_timeout
   index: index indices
   field: _source_excludes _source_includes completion_fields df docvalue_fields fielddata_fields fields stored_fields suggest_field
   boolean|field: _source
@@ -125,6 +125,16 @@ bodies:
   "*/_replication/{index}/_stop": object
   "*/_replication/{index}/_update": UpdateReplication
   "*/_replication/_promote": Promote
+  "PUT */_replication/{index}/_push": Push
+  "*/_push/*": none
+  "POST /{index}/_changes": ReadChanges?
+  "PUT /{index}/_changes/*": ChangesConsumer?
+  "*/_migration/{alias}/_plan": Migration?
+  "*/_migration/{alias}/_start": Migration?
+  "*/_migration/{alias}/_compare": CompareSearches
+  "*/_migration/{alias}/_cutover": Cutover?
+  "*/_migration/{alias}/_rollback": Rollback?
+  "*/_migration/{alias}/_finish": none
   "PUT */_replication/_group/{name}": Group
   "*/_group/{name}/_pause": PauseReplication?
   "*/_group/{name}/_resume": ResumeReplication?
@@ -160,6 +170,7 @@ statuses:
   "406": ["*"]
   "408": ["*/_cluster/health*", "*_by_query", "*/_reindex"]
   "409": ["P* *", "DELETE *", "* /{index}/_*/{id}", "*termvectors"]
+  "410": ["*/_changes"]
   "413": ["*"]
   "429": ["*"]
   "500": ["*"]

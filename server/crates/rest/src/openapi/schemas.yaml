@@ -311,7 +311,14 @@ StartReplication: {leader_alias!: string, leader_index!: string, use_roles: UseR
 PauseReplication: {reason: string}
 ResumeReplication: {force_resume: boolean}
 UpdateReplication: {settings!: IndexSettings}
-Promote: {indices: Indices, pattern: string}
+Promote: {indices: Indices, pattern: string, push_back: boolean, versions: = sequence keep}
+Push: {target_alias!: string, target_index: string, from: = snapshot now, versions: = sequence keep}
+ReadChanges: {since: string}
+ChangesConsumer: {from: = now snapshot}
+Migration: {indices: [string], definitions: [string], skip_refused: boolean}
+CompareSearches: {searches!: [{index!: string, body: object}]}
+Cutover: {drain_timeout: time, push: boolean, versions: = sequence keep}
+Rollback: {drain_timeout: time}
 FollowRuleName: {leader_alias!: string, name!: string}
 FollowRule:
   leader_alias!: string

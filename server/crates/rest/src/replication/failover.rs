@@ -11,7 +11,7 @@ use std::time::Duration;
 use tandem_common::{Action, Result};
 use tandem_replication::definitions::Lacks;
 use tandem_replication::promote::{self, PromoteRequest, Promoted};
-use tandem_replication::verify::{self, VerifiedShard};
+use tandem_replication::verify::{self, Depth, VerifiedShard};
 
 const PARSER: &str = "PromoteReplicationRequestParser";
 /// The default for `drain_timeout`: how long a promotion waits for the leader's remaining operations.
@@ -31,7 +31,7 @@ pub(super) fn routes() -> Vec<Route> {
             &[Method::GET],
             "/_plugins/_replication/{index}/_verify",
             Action("indices:admin/plugins/replication/index/verify"),
-            &[&["timeout"]],
+            &[&["timeout", "full"]],
             verify,
         ),
     ]
@@ -57,6 +57,8 @@ fn read(call: &Call) -> Result<PromoteRequest> {
                 request.indices = names.iter().map(name).collect::<Result<_>>()?;
             }
             ("indices", _) => return Err(field.wrong_kind()),
+            ("push_back", _) => request.pushes_back = field.bool()?,
+            ("versions", _) => request.keeps_versions = super::push::keeps_versions(&field)?,
             _ => return Err(field.unknown()),
         }
     }
@@ -105,8 +107,12 @@ fn one_json(one: &Promoted) -> Value {
 
 async fn verify(app: App, call: Call) -> Result<Answer> {
     let index = call.value("index");
-    let shards = verify::verify(&app.services, &call.context, index).await?;
+    let shards = verify::verify(&app.services, &call.context, index, depth(&call)?).await?;
     Answer::ok(&verified_json(index, &shards))
+}
+
+pub(super) fn depth(call: &Call) -> Result<Depth> {
+    Ok(if call.params.bool("full", false)? { Depth::Full } else { Depth::Counts })
 }
 
 pub(super) fn verified_json(index: &str, shards: &[VerifiedShard]) -> Value {

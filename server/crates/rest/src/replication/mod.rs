@@ -2,13 +2,16 @@
 
 mod autofollow;
 mod bulk;
+mod changes;
 mod failover;
 mod followers;
 mod groups;
 mod lead;
 mod lifecycle;
 pub(crate) mod metrics;
+mod migration;
 mod operations;
+mod push;
 mod readiness;
 mod retired;
 pub(crate) mod state;
@@ -31,6 +34,9 @@ pub(crate) fn routes() -> Vec<Route> {
         retired::routes(),
         operations::routes(),
         readiness::routes(),
+        changes::routes(),
+        push::routes(),
+        migration::routes(),
     ]
     .concat()
 }

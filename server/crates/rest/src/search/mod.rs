@@ -25,7 +25,7 @@ use response::{Rendered, ResponseFormat};
 use tandem_action::read::search::{self, SearchType};
 use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::env::clock;
-use tandem_common::{Action, Result};
+use tandem_common::{Action, Context, Result, json};
 
 const GET_OR_POST: &[Method] = &[Method::GET, Method::POST];
 
@@ -54,6 +54,14 @@ async fn search(app: App, call: Call) -> Result<Answer> {
 /// Handles a rendered search template, whose response also has a `status`.
 pub(crate) async fn search_with_status(app: App, call: Call) -> Result<Answer> {
     respond(app, call, |rendered| rendered.with_status()).await
+}
+
+/// Runs a search for another handler, and returns its response.
+pub(crate) async fn search_json(app: &App, call: Call) -> Result<serde_json::Value> {
+    let context = Context { deadline: clock::now() + DEFAULT_TIMEOUT, ..call.context.clone() };
+    let (request, format) = (request::parse(&call)?, ResponseFormat::of(app, &call.params)?);
+    let found = search::execute(&app.services, &context, request).await?;
+    json::parse(&json::to_bytes(&Rendered::of(&found, format))?)
 }
 
 async fn respond(app: App, call: Call, finish: fn(Rendered<'_>) -> Rendered<'_>) -> Result<Answer> {

@@ -39,6 +39,7 @@ impl DeleteIndex {
             state.routing.remove(uuid);
             state.retired.remove(uuid);
             state.kept_open.remove(uuid);
+            state.pushes.remove(uuid);
             super::synchronous::forget_index(state, uuid);
         }
         Ok(())

@@ -21,6 +21,7 @@ pub mod ingest;
 pub mod lead;
 mod leader_metadata;
 pub mod lifecycle;
+mod migration;
 mod nodes;
 pub mod notifications;
 pub mod operations;
@@ -54,6 +55,7 @@ pub use create_index::CreateIndex;
 pub use delete_index::DeleteIndex;
 pub use disks::UpdateDisks;
 pub use index_state::SetIndexState;
+pub use migration::{ChangeMigration, ChangePush};
 pub use nodes::{NodeJoined, NodeLeft};
 pub use put_mapping::{PutMapping, ReplaceMapping};
 pub use replication::{PauseReplication, ResumeReplication, StartReplication, StopReplication};
@@ -174,6 +176,10 @@ pub enum Command {
     Operation(Box<operations::OperationCommand>),
     /// Changes notification channels.
     Channel(Box<notifications::ChannelCommand>),
+    /// Changes the push of an index.
+    Push(Box<ChangePush>),
+    /// Changes a migration.
+    Migration(Box<ChangeMigration>),
     /// A part of another command, which is too large for one log entry.
     Chunk(Chunk),
 }
@@ -233,6 +239,8 @@ impl Command {
             | Command::Lead(_)
             | Command::RestoreRetired(_)
             | Command::Operation(_)
+            | Command::Push(_)
+            | Command::Migration(_)
             | Command::PutFollowRule(_)
             | Command::PauseFollowRule(_)
             | Command::DeleteFollowRule(_) => ("URGENT", "replication".into()),
@@ -302,6 +310,8 @@ impl Command {
             Command::RestoreRetired(command) => command.apply(state, facts),
             Command::Operation(command) => command.apply(state, facts),
             Command::Channel(command) => command.apply(state),
+            Command::Push(command) => command.apply(state),
+            Command::Migration(command) => command.apply(state),
             Command::Chunk(_) => Err(Error::internal("a chunk cannot be applied by itself")),
         }
     }

@@ -1,0 +1,207 @@
+//! The scripts, pipelines, templates and policies of an old cluster: reading, judging and storing them.
+
+use super::inventory::selects;
+use super::plan::{Item, Plan, PolicyCheck};
+use crate::CcrServices;
+use crate::bridge::push::target::FENCE;
+use crate::bridge::translate::{self, Note, Product, ServerVersion, Verdict};
+use crate::bridge::{Connection, Method};
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+use tandem_action::admin::scripts::{self, PutScriptRequest};
+use tandem_action::admin::{search_pipelines, template_body, templates};
+use tandem_action::ingest;
+use tandem_common::script::{StoredScript, StoredScripts};
+use tandem_common::settings::catalogue::MAX_INGEST_PROCESSORS;
+use tandem_common::{Context, Error, Result, budget};
+use tandem_ingest::search::SearchPipeline;
+
+const SCRIPT: &str = "script";
+const INGEST_PIPELINE: &str = "ingest_pipeline";
+const SEARCH_PIPELINE: &str = "search_pipeline";
+const COMPONENT_TEMPLATE: &str = "component_template";
+const INDEX_TEMPLATE: &str = "index_template";
+const LEGACY_TEMPLATE: &str = "legacy_template";
+const POLICY: &str = "policy";
+const ILM_POLICY: &str = "ilm_policy";
+
+/// Each kind with the request that lists it, in an order in which nothing needs what comes later.
+const KINDS: [(&str, &str); 8] = [
+    (SCRIPT, "/_cluster/state/metadata?filter_path=metadata.stored_scripts"),
+    (INGEST_PIPELINE, "/_ingest/pipeline"),
+    (SEARCH_PIPELINE, "/_search/pipeline"),
+    (COMPONENT_TEMPLATE, "/_component_template"),
+    (INDEX_TEMPLATE, "/_index_template"),
+    (LEGACY_TEMPLATE, "/_template"),
+    (POLICY, "/_plugins/_ism/policies?size=10000"),
+    (ILM_POLICY, "/_ilm/policy"),
+];
+
+/// What only Elasticsearch has in a template, as JSON pointers to the parent and the key.
+const ONLY_THERE: [(&str, &str); 9] = [
+    ("", "allow_auto_create"),
+    ("", "deprecated"),
+    ("", "ignore_missing_component_templates"),
+    ("/data_stream", "hidden"),
+    ("/data_stream", "allow_custom_routing"),
+    ("/data_stream", "failure_store"),
+    ("/data_stream", "index_mode"),
+    ("/template", "lifecycle"),
+    ("/template", "data_stream_options"),
+];
+
+/// Returns the definitions in the answer for a kind, by name. Pure.
+fn named(kind: &str, answer: &Value) -> BTreeMap<String, Value> {
+    let of_map = |map: &Value| map.as_object().into_iter().flatten().map(|(name, body)| (name.clone(), body.clone())).collect();
+    let of_list = |list: &str, name: &str, body: &str| {
+        answer[list].as_array().into_iter().flatten().filter_map(|one| Some((one[name].as_str()?.to_owned(), one[body].clone()))).collect()
+    };
+    match kind {
+        SCRIPT => of_map(&answer["metadata"]["stored_scripts"]),
+        COMPONENT_TEMPLATE => of_list("component_templates", "name", kind),
+        INDEX_TEMPLATE => of_list("index_templates", "name", kind),
+        POLICY => of_list("policies", "_id", kind),
+        _ => of_map(answer),
+    }
+}
+
+/// Returns a verdict on each selected definition.
+///
+/// # Errors
+/// The old cluster does not answer.
+pub(super) async fn judge(services: &CcrServices, connection: &Connection, patterns: &[String], check: PolicyCheck) -> Result<Vec<Item>> {
+    let (version, mut items, mut found) = (connection.version().await?, Vec::new(), Vec::new());
+    let is_asked = |kind: &str| !patterns.is_empty() && (kind != SEARCH_PIPELINE || version.product == Product::OpenSearch);
+    for (kind, target) in KINDS {
+        if !is_asked(kind) {
+            continue;
+        }
+        match connection.json(Method::GET, target, None).await {
+            Ok(answer) => found.extend(named(kind, &answer).into_iter().map(|(name, body)| (kind, name, body))),
+            Err(error) if matches!(error.status(), 401 | 403) => items.push(Item::new(kind, "*", vec![Note::refused("listing", &error)], Value::Null)),
+            // There are none, or the server does not have the kind.
+            Err(error) if matches!(error.status(), 400 | 404 | 405) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    let is_built_in = |name: &str, body: &Value| name == FENCE || body["_meta"]["managed"] == true || body["policy"]["_meta"]["managed"] == true;
+    let is_selected = |name: &str, body: &Value| selects(patterns, name) && !is_built_in(name, body);
+    let composed = found.iter().filter(|(kind, name, body)| *kind == INDEX_TEMPLATE && is_selected(name, body));
+    let parts: BTreeSet<String> =
+        composed.filter_map(|(.., body)| body["composed_of"].as_array()).flatten().filter_map(|name| Some(name.as_str()?.to_owned())).collect();
+    let mut scripts = StoredScripts::clone(&services.cluster.state().scripts);
+    for (kind, name, mut body) in found {
+        budget::tick();
+        if is_selected(&name, &body) || (kind == COMPONENT_TEMPLATE && parts.contains(&name)) {
+            let mut notes = translate_definition(version, kind, &mut body);
+            let checked = match kind {
+                POLICY => check(services, &name, &body).map(|stored| body = stored),
+                _ => validate(services, kind, &name, &body, &mut scripts),
+            };
+            notes.extend(checked.err().map(|error| Note::refused("definition", &error)));
+            items.push(Item::new(kind, &name, notes, body));
+        }
+    }
+    Ok(items)
+}
+
+/// Turns a definition into one that this cluster reads. Pure.
+fn translate_definition(version: ServerVersion, kind: &str, body: &mut Value) -> Vec<Note> {
+    let mut notes = Vec::new();
+    let place = match kind {
+        COMPONENT_TEMPLATE | INDEX_TEMPLATE => "/template",
+        LEGACY_TEMPLATE => "",
+        ILM_POLICY => return vec![Note::new(Verdict::WithoutEffect, "definition", "ILM is not moved; write a policy of index state management")],
+        _ => return notes,
+    };
+    for (parent, key) in ONLY_THERE {
+        if body.pointer_mut(parent).and_then(Value::as_object_mut).and_then(|parent| parent.shift_remove(key)).is_some_and(|was| was != false) {
+            notes.push(Note::new(Verdict::WithoutEffect, format!("option [{key}]"), "there is no such option"));
+        }
+    }
+    if let Some(part) = body.pointer_mut(place).filter(|part| part.is_object()) {
+        let translated = translate::template(version, &part["settings"], &part["mappings"]);
+        if part.get("mappings").is_some() {
+            part["mappings"] = translated.mappings;
+        }
+        if part.get("settings").is_some() || !translated.settings.is_empty() {
+            part["settings"] = translated.settings.into();
+        }
+        notes.extend(translated.notes);
+    }
+    notes
+}
+
+fn script_of(body: &Value) -> Result<StoredScript> {
+    serde_json::from_value(body.clone()).map_err(|error| Error::illegal_argument(format!("the script cannot be read: {error}")))
+}
+
+/// Validates a definition as far as that is possible without storing it. A script is added to `known`, for the pipelines that run it.
+fn validate(services: &CcrServices, kind: &str, name: &str, body: &Value, known: &mut StoredScripts) -> Result<()> {
+    match kind {
+        SCRIPT => {
+            let request = PutScriptRequest { id: name.to_owned(), script: script_of(body)?, context: None };
+            scripts::check(services, &request)?;
+            known.insert(request.id, request.script);
+            Ok(())
+        }
+        INGEST_PIPELINE => tandem_ingest::validate(name, body, known, MAX_INGEST_PROCESSORS.get(&services.cluster_settings())),
+        SEARCH_PIPELINE => SearchPipeline::compile(name, body, Some(known)).map(drop),
+        COMPONENT_TEMPLATE => template_body::component(body.to_string().as_bytes()).map(drop),
+        INDEX_TEMPLATE => template_body::composable(body.to_string().as_bytes()).map(drop),
+        LEGACY_TEMPLATE => template_body::legacy(body, 0).map(drop),
+        _ => Ok(()),
+    }
+}
+
+/// Stores the definitions that the plan accepts, but for the policies. One that fails after all becomes refused.
+pub(super) async fn copy(services: &CcrServices, context: &Context, plan: &mut Plan) {
+    for item in &mut plan.items {
+        if item.verdict != Verdict::Refused
+            && let Err(error) = put(services, context, item).await
+        {
+            item.notes.push(Note::refused("storing it", &error));
+            item.verdict = Verdict::Refused;
+        }
+    }
+}
+
+#[tandem_common::boxed]
+async fn put(services: &CcrServices, context: &Context, item: &Item) -> Result<()> {
+    let (name, body, text) = (item.name.clone(), item.body.clone(), item.body.to_string());
+    match item.kind {
+        SCRIPT => scripts::put(services, context, PutScriptRequest { id: name, script: script_of(&body)?, context: None }).await,
+        INGEST_PIPELINE => ingest::put(services, context, name, body).await,
+        SEARCH_PIPELINE => search_pipelines::put(services, context, name, body).await,
+        COMPONENT_TEMPLATE => templates::put_component(services, context, &name, text.as_bytes(), false).await,
+        INDEX_TEMPLATE => templates::put_composable(services, context, &name, text.as_bytes(), false).await,
+        LEGACY_TEMPLATE => templates::put_legacy(services, context, &name, template_body::legacy(&body, 0)?, false).await,
+        _ => return Ok(()),
+    }
+    .map(drop)
+}
+
+/// Returns the policies that the plan accepts, as they are to be stored.
+pub(super) fn policies(plan: &Plan) -> BTreeMap<String, Value> {
+    let accepted = plan.items.iter().filter(|item| item.kind == POLICY && item.verdict != Verdict::Refused);
+    accepted.map(|item| (item.name.clone(), item.body.clone())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn a_template_is_translated_like_an_index() {
+        let template = json!({"index_patterns": ["a*"], "data_stream": {"hidden": false}, "template": {
+            "settings": {"index": {"lifecycle": {"name": "p"}}}, "mappings": {"properties": {"l": {"type": "flattened"}}},
+        }});
+        let mut found = named(INDEX_TEMPLATE, &json!({"index_templates": [{"name": "a", "index_template": template}]}));
+        let body = found.get_mut("a").unwrap();
+        let notes = translate_definition(ServerVersion { product: Product::Elasticsearch, major: 7, minor: 17 }, INDEX_TEMPLATE, body);
+        assert_eq!(notes.iter().map(|note| note.verdict).collect::<Vec<_>>(), [Verdict::Translated, Verdict::WithoutEffect]);
+        assert_eq!(body["template"], json!({"settings": {}, "mappings": {"properties": {"l": {"type": "flat_object"}}}}));
+        assert!(template_body::composable(body.to_string().as_bytes()).is_ok());
+    }
+}

@@ -1,0 +1,43 @@
+//! Keeps a follower for every selected index of the old cluster, also for those that appear later.
+
+use super::driver::{Attempt, Step};
+use super::inventory;
+use crate::api::{self, StartRequest};
+use tandem_common::Result;
+use tandem_state::migration::MigratedIndex;
+
+#[tandem_common::boxed]
+pub(super) async fn keep_up(attempt: &mut Attempt<'_>) -> Result<Step> {
+    let left_behind = follow_all(attempt).await?;
+    Ok(Step::Stay((!left_behind.is_empty()).then(|| left_behind.join("; "))))
+}
+
+/// Starts the followers that are missing. Returns why indices that are not to be skipped have none.
+pub(super) async fn follow_all(attempt: &mut Attempt<'_>) -> Result<Vec<String>> {
+    let Attempt { services, context, connection, migration } = attempt;
+    let listed = inventory::list(connection, &migration.patterns).await?;
+    // The follower of a deleted index stays, paused, for its owner to delete or to promote.
+    migration.indices.retain(|name, _| listed.contains_key(name));
+    let mut left_behind = Vec::new();
+    for (name, listed) in &listed {
+        if !inventory::is_followed(&services.cluster.state(), connection.alias(), name) {
+            if let Some(refusal) = inventory::judge(services, connection, name, listed).await?.refusal() {
+                // One that was accepted before is never skipped.
+                if !migration.skips_refused || migration.indices.contains_key(name) {
+                    left_behind.push(refusal);
+                }
+                continue;
+            }
+            let (leader_alias, leader_index) = (Some(connection.alias().to_owned()), Some(name.clone()));
+            let request = StartRequest { follower_index: name.clone(), leader_alias, leader_index, ..StartRequest::default() };
+            if let Err(error) = api::start(services, context, request).await {
+                left_behind.push(format!("index [{name}]: {error}"));
+                continue;
+            }
+        }
+        let uuid = services.cluster.state().replications.get(name).map(|entry| entry.follower_uuid.clone());
+        let index: &mut MigratedIndex = migration.indices.entry(name.clone()).or_default();
+        index.uuid = uuid;
+    }
+    Ok(left_behind)
+}

@@ -1,0 +1,12 @@
+//! The bridge to OpenSearch and Elasticsearch, over their REST API: following them, and keeping them current after a move.
+
+pub mod changes;
+mod connection;
+pub mod follower;
+pub mod migrate;
+pub mod push;
+pub mod translate;
+
+pub(crate) use connection::Connections;
+pub use connection::{Body, Connection, ConnectionInfo, Reply, aliases, connection_info, encode, is_rest};
+pub use reqwest::Method;

@@ -1,0 +1,209 @@
+//! `_migration`: the move from OpenSearch or Elasticsearch, step by step.
+
+use super::lifecycle::CHANGE;
+use super::push::keeps_versions;
+use crate::framework::fields::{self, Field};
+use crate::framework::params::Params;
+use crate::framework::respond::Answer;
+use crate::framework::routes::Route;
+use crate::{App, Call, search};
+use http::Method;
+use serde_json::{Value, json};
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::json::to_bytes;
+use tandem_common::units::{iso_time, parse_time};
+use tandem_common::{Action, Context, Error, Result};
+use tandem_node::lifecycle::policies;
+use tandem_replication::bridge;
+use tandem_replication::bridge::migrate::compare::{self, Search};
+use tandem_replication::bridge::migrate::{self, CutoverRequest, DRAIN_TIMEOUT, Plan, Selection, Status};
+use tandem_replication::bridge::translate::Verdict;
+
+
+const PARSER: &str = "migration";
+const STATUS: Action = Action("cluster:monitor/plugins/replication/migration");
+const UPDATE: Action = Action("cluster:admin/plugins/replication/migration/update");
+const WAITING: &[&[&str]] = &[&["cluster_manager_timeout", "timeout", "wait_for_completion"]];
+const ONE: &str = "/_plugins/_replication/_migration/{alias}";
+/// How long a request may take that stores every definition of the old cluster.
+const COPY_LIMIT: Duration = Duration::from_secs(600);
+
+/// Returns the routes of this module.
+pub(super) fn routes() -> Vec<Route> {
+    const POST: &[Method] = &[Method::POST];
+    vec![
+        Route::new(&[Method::GET], "/_plugins/_replication/_migration", STATUS, &[], list),
+        Route::new(&[Method::GET], ONE, STATUS, &[&["timeout", "wait_for_completion"]], get),
+        Route::new(&[Method::DELETE], ONE, UPDATE, CHANGE, forget),
+        Route::new(POST, "/_plugins/_replication/_migration/{alias}/_plan", UPDATE, &[], plan),
+        Route::new(POST, "/_plugins/_replication/_migration/{alias}/_start", UPDATE, CHANGE, start),
+        Route::new(POST, "/_plugins/_replication/_migration/{alias}/_compare", UPDATE, &[], compare_searches),
+        Route::new(POST, "/_plugins/_replication/_migration/{alias}/_cutover", UPDATE, WAITING, cutover),
+        Route::new(POST, "/_plugins/_replication/_migration/{alias}/_rollback", UPDATE, WAITING, rollback),
+        Route::new(POST, "/_plugins/_replication/_migration/{alias}/_finish", UPDATE, WAITING, finish),
+    ]
+}
+
+fn fields_of(call: &Call) -> Result<Vec<Field<'_>>> {
+    if call.body.is_empty() { Ok(Vec::new()) } else { fields::of_object(&call.body, PARSER) }
+}
+
+fn selection(call: &Call) -> Result<Selection> {
+    let mut selection = Selection { indices: vec!["*".into()], definitions: vec!["*".into()], skips_refused: false };
+    let patterns = |field: &Field<'_>| serde_json::from_value::<Vec<String>>(field.value.clone()).map_err(|_| field.wrong_kind());
+    for field in fields_of(call)? {
+        match field.name.as_str() {
+            "indices" => selection.indices = patterns(&field)?,
+            "definitions" => selection.definitions = patterns(&field)?,
+            "skip_refused" => selection.skips_refused = field.bool()?,
+            _ => return Err(field.unknown()),
+        }
+    }
+    Ok(selection)
+}
+
+fn drain_timeout(field: &Field<'_>) -> Result<Duration> {
+    parse_time(&field.text()?, "drain_timeout")?.ok_or_else(|| Error::illegal_argument("[drain_timeout] must have a limit"))
+}
+
+/// The context for the work of a request. Its `timeout` is only about the wait afterwards.
+fn working(call: &Call) -> Context {
+    Context { deadline: clock::now() + COPY_LIMIT, ..call.context.clone() }
+}
+
+fn plan_json(plan: &Plan) -> Value {
+    let count = |verdict| plan.items.iter().filter(|item| item.verdict == verdict).count();
+    json!({
+        "server": plan.server,
+        "same": count(Verdict::Same),
+        "translated": count(Verdict::Translated),
+        "without_effect": count(Verdict::WithoutEffect),
+        "refused": count(Verdict::Refused),
+        "items": plan.items,
+        "warnings": plan.warnings,
+    })
+}
+
+fn status_json(alias: &str, Status { migration, indices, time_left }: &Status) -> Value {
+    let mut body = json!({
+        "alias": alias,
+        "phase": migration.phase,
+        "settled": migration.phase.is_settled(),
+        "since": iso_time(migration.since_millis),
+        "started_at": iso_time(migration.started_millis),
+        "patterns": migration.patterns,
+        "definitions": migration.definitions,
+        "push": migration.pushes,
+        "copied_documents": indices.iter().map(|index| index.copied_documents).sum::<u64>(),
+        "total_documents": indices.iter().map(|index| index.total_documents).sum::<u64>(),
+        "time_left_millis": time_left.and_then(|left| u64::try_from(left.as_millis()).ok()),
+        "detail": migration.detail,
+        "failure": migration.failure,
+        "indices": indices,
+    });
+    if let Value::Object(fields) = &mut body {
+        fields.retain(|_, value| !value.is_null());
+    }
+    body
+}
+
+async fn list(app: App, call: Call) -> Result<Answer> {
+    let mut migrations = Vec::new();
+    for alias in app.services.cluster.state().migrations.keys() {
+        migrations.extend(migrate::status(&app.services, &call.context, alias).await.ok().map(|status| status_json(alias, &status)));
+    }
+    Answer::ok(&json!({"connections": bridge::aliases(&app.services.settings), "migrations": migrations}))
+}
+
+/// Answers the status, after the wait that the request asks for.
+async fn answer(app: &App, call: &Call, waits: bool) -> Result<Answer> {
+    let alias = call.value("alias");
+    if waits {
+        migrate::wait_until_settled(&app.services, &Context { deadline: clock::now() + call.context.timeout, ..call.context.clone() }, alias).await;
+    }
+    Answer::ok(&status_json(alias, &migrate::status(&app.services, &call.context, alias).await?))
+}
+
+fn waits(call: &Call) -> Result<bool> {
+    call.params.bool("wait_for_completion", false)
+}
+
+async fn get(app: App, call: Call) -> Result<Answer> {
+    answer(&app, &call, waits(&call)?).await
+}
+
+async fn forget(app: App, call: Call) -> Result<Answer> {
+    migrate::forget(&app.services, &call.context, call.value("alias")).await?;
+    Answer::acknowledged(true)
+}
+
+async fn plan(app: App, call: Call) -> Result<Answer> {
+    let selection = selection(&call)?;
+    Answer::ok(&plan_json(&migrate::plan(&app.services, &call.context, call.value("alias"), &selection, policies::check).await?))
+}
+
+async fn start(app: App, call: Call) -> Result<Answer> {
+    let selection = selection(&call)?;
+    Answer::ok(&plan_json(&migrate::start(&app.services, &working(&call), call.value("alias"), &selection, policies::check).await?))
+}
+
+async fn cutover(app: App, call: Call) -> Result<Answer> {
+    let (waits, mut request) = (waits(&call)?, CutoverRequest { drain_timeout: DRAIN_TIMEOUT, pushes: true, keeps_versions: false });
+    for field in fields_of(&call)? {
+        match field.name.as_str() {
+            "drain_timeout" => request.drain_timeout = drain_timeout(&field)?,
+            "push" => request.pushes = field.bool()?,
+            "versions" => request.keeps_versions = keeps_versions(&field)?,
+            _ => return Err(field.unknown()),
+        }
+    }
+    migrate::cutover(&app.services, &working(&call), call.value("alias"), request, policies::check).await?;
+    answer(&app, &call, waits).await
+}
+
+async fn rollback(app: App, call: Call) -> Result<Answer> {
+    let (waits, mut limit) = (waits(&call)?, DRAIN_TIMEOUT);
+    for field in fields_of(&call)? {
+        limit = if field.name == "drain_timeout" { drain_timeout(&field)? } else { return Err(field.unknown()) };
+    }
+    migrate::rollback(&app.services, &working(&call), call.value("alias"), limit).await?;
+    answer(&app, &call, waits).await
+}
+
+async fn finish(app: App, call: Call) -> Result<Answer> {
+    let waits = waits(&call)?;
+    fields_of(&call)?.first().map_or(Ok(()), |field| Err(field.unknown()))?;
+    migrate::finish(&app.services, &working(&call), call.value("alias")).await?;
+    answer(&app, &call, waits).await
+}
+
+fn searches(call: &Call) -> Result<Vec<Search>> {
+    let one = |search: &Value| {
+        let index = search["index"].as_str().filter(|index| !index.is_empty())?.to_owned();
+        Some(Search { index, body: search.get("body").map_or_else(|| Some(json!({})), |body| body.is_object().then(|| body.clone()))? })
+    };
+    let mut searches = None;
+    for field in fields_of(call)? {
+        if field.name != "searches" {
+            return Err(field.unknown());
+        }
+        searches = field.value.as_array().and_then(|searches| searches.iter().map(one).collect());
+    }
+    searches.ok_or_else(|| Error::invalid_request("searches must be a list of objects with [index] and [body]"))
+}
+
+async fn compare_searches(app: App, call: Call) -> Result<Answer> {
+    let (searches, alias, context) = (searches(&call)?, call.value("alias").to_owned(), call.context.clone());
+    let app = &app;
+    let here = |Search { index, body }| {
+        let (values, context, permit) = ([("index", index)].into(), call.context.clone(), call.permit.split());
+        async move {
+            let call = Call { values, params: Params::default(), body: to_bytes(&body)?, context, accept: None, scope: None, permit };
+            search::search_json(app, call).await
+        }
+    };
+    let compared = Box::pin(compare::compare(&app.services, &context, &alias, &searches, here)).await?;
+    let different = compared.iter().filter(|one| one.difference.is_some()).count();
+    Answer::ok(&json!({"same": compared.len() - different, "different": different, "searches": compared}))
+}
