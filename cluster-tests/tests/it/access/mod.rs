@@ -1,5 +1,6 @@
 //! Roles: what a user with few permissions cannot reach, and replication under roles.
 
+mod changes;
 mod connection;
 mod escalation;
 mod history;

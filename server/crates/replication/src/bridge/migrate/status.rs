@@ -63,6 +63,7 @@ pub async fn status(services: &CcrServices, context: &Context, alias: &str) -> R
         // These texts name indices.
         let migration = Arc::make_mut(&mut migration);
         (migration.detail, migration.failure) = (None, migration.failure.as_ref().map(|_| "withheld".to_owned()));
+        (migration.patterns, migration.definitions) = (Vec::new(), Vec::new());
         migration.indices.retain(|name, _| access::sees(&services.access, context, name));
     }
     let context = &Context { deadline: clock::now() + ASK_LIMIT, ..context.clone() };

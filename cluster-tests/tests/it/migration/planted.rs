@@ -1,0 +1,34 @@
+//! Checks that the tests in this folder find planted bugs. Only a debug build has them.
+
+use super::{changes, push};
+
+fn finds(test: fn(&str), bug: &'static str, complaint: &str) {
+    let panic = std::panic::catch_unwind(move || test(bug)).expect_err("the planted bug was not found");
+    let message = panic.downcast_ref::<String>().map(String::as_str).or_else(|| panic.downcast_ref::<&str>().copied());
+    assert!(message.is_some_and(|message| message.contains(complaint)), "the test failed for another reason: {message:?}");
+}
+
+#[test]
+fn a_token_that_is_taken_by_its_numbers_is_found() {
+    finds(changes::resume_across_a_fork, "TokenTermIgnored", "beyond the fork was continued");
+}
+
+#[test]
+fn a_lease_ahead_of_the_acknowledgement_is_found() {
+    finds(push::die_in_a_bulk, "LeaseAheadOfAcknowledgement", "the target differs");
+}
+
+#[test]
+fn pushing_the_version_of_a_document_is_found() {
+    finds(push::write_again_after_a_delete, "PushUsesDocumentVersion", "the target differs");
+}
+
+#[test]
+fn an_ignored_item_is_found() {
+    finds(push::reject_one_item, "BulkItemErrorIgnored", "the target differs");
+}
+
+#[test]
+fn a_lease_after_the_promotion_is_found() {
+    finds(push::write_during_the_promotion, "PushLeaseAfterOpen", "the target differs");
+}

@@ -1,0 +1,139 @@
+//! A migration loses no acknowledged write, whichever way it goes and wherever it is interrupted.
+
+use super::old::Old;
+use super::{LIMIT, Sources, create, node_beside, sources, write};
+use crate::NODE;
+use serde_json::{Value, json};
+use std::process::{Command, Stdio};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, mpsc};
+use std::time::{Duration, Instant};
+use tandem_cluster_tests::client::Client;
+use tandem_cluster_tests::process::{TestNode, eventually};
+
+const MIGRATION: &str = "/_plugins/_replication/_migration/old";
+
+/// Runs `tandem migrate`, and returns what it prints.
+#[track_caller]
+fn migrate(node: &TestNode, code: i32, words: &[&str]) -> String {
+    let ran = Command::new(NODE).arg("migrate").args(words).args(["--url", &node.url()]).stdin(Stdio::null()).output().unwrap();
+    let printed = String::from_utf8_lossy(&[ran.stdout, ran.stderr].concat()).into_owned();
+    assert_eq!(ran.status.code(), Some(code), "{printed}");
+    printed
+}
+
+/// Writes and deletes through the alias `orders`, and turns to the other cluster on each refusal. Returns what must be there, and the
+/// longest time for which it was refused.
+fn application(urls: &[String; 2], stop: &AtomicBool, count: &AtomicUsize) -> (Sources, Duration) {
+    let clients = urls.each_ref().map(|url| Client::new(url).unwrap());
+    let (mut expected, mut at, mut longest) = (Sources::new(), 0, Duration::ZERO);
+    while !stop.load(Ordering::Relaxed) {
+        let number = count.load(Ordering::Relaxed);
+        let (id, source, began) = ((number % 7).to_string(), (!number.is_multiple_of(3)).then(|| json!({"n": number})), Instant::now());
+        eventually(LIMIT, "a cluster takes the write", || {
+            let (_, answer) = clients[at].json(if source.is_some() { "PUT" } else { "DELETE" }, &format!("/orders/_doc/{id}"), source.as_ref()).unwrap();
+            at = (at + usize::from(answer["result"].is_null())) % 2;
+            answer["result"].is_string()
+        });
+        longest = longest.max(began.elapsed());
+        match source {
+            Some(source) => expected.insert(id, source),
+            None => expected.remove(&id),
+        };
+        count.fetch_add(1, Ordering::Relaxed);
+        clients[at].pause(Duration::from_millis(10));
+    }
+    (expected, longest)
+}
+
+#[test]
+fn an_application_is_moved_over_back_and_over_again() {
+    let old = Old::start();
+    let node = node_beside(&old, "");
+    let template = json!({"index_patterns": ["orders-*"], "template": {"settings": {"number_of_shards": 2, "number_of_replicas": 0}}});
+    old.node.must(200, "PUT", "/_index_template/orders", Some(&template));
+    old.node.must(200, "PUT", "/orders-1", Some(&json!({"aliases": {"orders": {"is_write_index": true}}})));
+    let (stop, count) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicUsize::new(0)));
+    let (urls, stopped, counted) = ([old.node.url(), node.url()], Arc::clone(&stop), Arc::clone(&count));
+    let writer = std::thread::spawn(move || application(&urls, &stopped, &counted));
+    for step in [&["start", "--wait"][..], &["cutover", "--yes"], &["rollback", "--yes"], &["start"], &["cutover", "--yes"]] {
+        migrate(&node, 0, step);
+        if step[0] == "cutover" && node.must(200, "GET", "/_cat/indices?format=json", None).as_array().unwrap().len() == 1 {
+            node.must(201, "PUT", "/orders-2/_doc/1", Some(&json!({"n": 1})));
+        }
+        let before = count.load(Ordering::Relaxed);
+        eventually(LIMIT, "the application goes on", || count.load(Ordering::Relaxed) > before + 10);
+    }
+    stop.store(true, Ordering::Relaxed);
+    let (expected, longest) = writer.join().unwrap();
+    assert!(longest < Duration::from_secs(10), "refused for {longest:?}");
+    assert_eq!(sources(&node, "orders"), expected);
+    eventually(LIMIT, "the old cluster is current", || sources(&old.node, "orders") == expected);
+    assert_eq!(sources(&old.node, "orders-2").len(), 1, "an index that was created after the cut-over went back too");
+    assert!(node.must(200, "GET", "/orders-2", None)["orders-2"]["settings"]["index"]["number_of_shards"] == "2");
+    migrate(&node, 4, &["finish"]);
+    migrate(&node, 0, &["finish", "--yes"]);
+    old.node.must(403, "DELETE", "/orders/_doc/1", None);
+    node.must(409, "POST", &format!("{MIGRATION}/_rollback"), None);
+}
+
+#[test]
+fn a_plan_names_every_refusal_and_compare_every_difference() {
+    let old = Old::start();
+    let node = node_beside(&old, "");
+    for index in ["a", "taken"] {
+        create(&old.node, index, 2, 0);
+    }
+    write(&old.node, "a", 0..30, "first");
+    old.node.must(200, "PUT", "/bare", Some(&json!({"mappings": {"_source": {"enabled": false}}})));
+    old.node.must(200, "PUT", "/_ingest/pipeline/p", Some(&json!({"processors": []})));
+    let policy = json!({"policy": {"description": "", "default_state": "s", "states": [{"name": "s", "actions": [], "transitions": []}]}});
+    old.node.must(201, "PUT", "/_plugins/_ism/policies/keep", Some(&policy));
+    old.node.must(200, "POST", "/_plugins/_ism/add/a", Some(&json!({"policy_id": "keep"})));
+    create(&node, "taken", 1, 0);
+    for (code, step) in [(3, "plan"), (1, "start")] {
+        let printed = migrate(&node, code, &[step]);
+        assert!(printed.contains("[_source]: it is disabled") && printed.contains("already exists"), "{printed}");
+    }
+    node.must(404, "GET", "/_ingest/pipeline/p", None);
+    migrate(&node, 0, &["start", "--skip-refused", "--wait"]);
+    node.must(200, "GET", "/_ingest/pipeline/p", None);
+    node.must(404, "GET", "/_plugins/_ism/policies/keep", None);
+    let file = node.data().join("searches.json");
+    old.node.must(201, "PUT", "/taken/_doc/1?refresh=true", Some(&json!({})));
+    let searches = [json!({"index": "a", "body": {"sort": "n", "aggs": {"n": {"sum": {"field": "n"}}}}}), json!({"index": "taken"})];
+    std::fs::write(&file, searches.map(|search| search.to_string()).join("\n")).unwrap();
+    let printed = migrate(&node, 3, &["compare", file.to_str().unwrap()]);
+    assert!(printed.contains("hits.total: [1] there, [0] here") && printed.contains("1 same, 1 different"), "{printed}");
+    migrate(&node, 0, &["cutover", "--no-push", "--yes"]);
+    assert_eq!(node.must(200, "GET", "/_plugins/_ism/explain/a", None)["a"]["index.plugins.index_state_management.policy_id"], "keep");
+    assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("without a push"));
+}
+
+#[test]
+fn a_cutover_that_cannot_drain_lifts_its_block_and_one_that_is_interrupted_goes_on() {
+    let old = Old::start();
+    let mut node = node_beside(&old, "");
+    create(&old.node, "a", 1, 0);
+    write(&old.node, "a", 0..30, "first");
+    migrate(&node, 0, &["start", "--wait"]);
+    let (blocked, was_blocked) = mpsc::channel();
+    old.intercept(move |request| {
+        if request.target.contains("_block") {
+            blocked.send(()).unwrap();
+        }
+        request.target.starts_with("/a/_search").then_some((429, Value::Null))
+    });
+    write(&old.node, "a", 20..40, "second");
+    let printed = migrate(&node, 1, &["cutover", "--yes", "--drain-timeout", "500ms"]);
+    assert!(printed.contains("[drain_timeout] of [500ms] has passed"), "{printed}");
+    assert!(was_blocked.try_iter().count() > 0);
+    write(&old.node, "a", 35..50, "third");
+    node.must(200, "POST", &format!("{MIGRATION}/_cutover"), None);
+    was_blocked.recv_timeout(LIMIT).unwrap();
+    node.kill();
+    old.intercept(|_| None);
+    node.restart();
+    eventually(LIMIT, "the cut-over is done", || node.client().json("GET", MIGRATION, None).is_ok_and(|(_, status)| status["phase"] == "moved"));
+    assert_eq!(sources(&node, "a"), sources(&old.node, "a"));
+}
