@@ -20,11 +20,11 @@ const newFolder = () => mkdtempSync(`${tmpdir()}/console-`);
  * Starts a cluster without data. `destroy` kills its node and deletes its disk.
  *
  * @param {string} name
- * @param {{http?: number | string, transport?: number | string, data?: string}} [options] the ports are free ones by default
+ * @param {{http?: number | string, transport?: number | string, data?: string, more?: string[]}} [options] the ports are free ones by default
  * @returns {Promise<{name: string, url: string, destroy: () => Promise<void>}>}
  */
-export async function start(name, { http = 0, transport = 0, data = newFolder() } = {}) {
-  const settings = [`cluster.name=${name}`, `path.data=${data}`, `http.port=${http}`, `transport.port=${transport}`];
+export async function start(name, { http = 0, transport = 0, data = newFolder(), more = [] } = {}) {
+  const settings = [`cluster.name=${name}`, `path.data=${data}`, `http.port=${http}`, `transport.port=${transport}`, ...more];
   const flags = settings.flatMap((setting) => ["-E", setting]);
   const node = spawn(BINARY, flags, { cwd: data, stdio: ["ignore", "pipe", "ignore"] });
   const ended = once(node, "exit");

@@ -40,7 +40,7 @@ export function useLoad(load, deps, { every = 0 } = {}) {
 
 /** Returns `{run, busy, error}`. `run` calls `act`, unless a call is under way, and keeps what it throws in `error`. */
 export function useAction(act) {
-  const [state, setState] = useState({ busy: false });
+  const [state, setState] = useState(/** @type {{busy: boolean, error?: unknown}} */ ({ busy: false }));
   const busy = useRef(false);
   const run = async (...args) => {
     if (busy.current) return;

@@ -14,7 +14,7 @@ import { Help } from "./help.jsx";
 import { SignInPanel } from "./sign-in.jsx";
 import { toggleTheme } from "./theme.js";
 
-const ICONS = { replication: "replicate", cluster: "grid", search: "search", console: "terminal", load: "upload" };
+const ICONS = { replication: "replicate", cluster: "grid", search: "search", console: "terminal", load: "upload", migrate: "arrow" };
 
 export function App({ fleet, pages }) {
   useObserved(fleet);

@@ -17,6 +17,7 @@ export const Button: Component<
   }
 >;
 export const Dialog: Component<DialogProps>;
+export const Empty: Component<{ title: string }>;
 export const ErrorNote: Component<{ error: unknown }>;
 export const Field: Component<{ label: string; hint?: string }>;
 export const FormDialog: Component<
