@@ -64,6 +64,11 @@ case $PAGE in
     "$BINARY" req PUT '/orders/_doc/1?refresh' --body '{"total": 5}' --url "$FOLLOWER"
     values[old.example.com:9200]=$FOLLOWER
     ;;
+  docs/replication/push.md)
+    cluster old 9210
+    "$BINARY" req PUT /logs/_doc/1 --body '{}' --url "$FOLLOWER"
+    start -E cluster.remote.old.mode=rest -E "cluster.remote.old.url=http://$FOLLOWER"
+    ;;
   docs/operate/operations.md)
     values[/mnt/backups]=$PWD/backups
     start -E path.repo="$PWD/backups"
