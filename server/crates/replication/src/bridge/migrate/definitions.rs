@@ -13,7 +13,7 @@ use tandem_action::admin::{search_pipelines, template_body, templates};
 use tandem_action::ingest;
 use tandem_common::script::{StoredScript, StoredScripts};
 use tandem_common::settings::catalogue::MAX_INGEST_PROCESSORS;
-use tandem_common::{Context, Error, Result, budget};
+use tandem_common::{Context, Error, Result, Settings, budget};
 use tandem_ingest::search::SearchPipeline;
 
 const SCRIPT: &str = "script";
@@ -93,7 +93,7 @@ pub(super) async fn judge(services: &CcrServices, connection: &Connection, patte
     for (kind, name, mut body) in found {
         budget::tick();
         if is_selected(&name, &body) || (kind == COMPONENT_TEMPLATE && parts.contains(&name)) {
-            let mut notes = translate_definition(version, kind, &mut body);
+            let mut notes = translate_definition(version, kind, &mut body, &items);
             let checked = match kind {
                 POLICY => check(services, &name, &body).map(|stored| body = stored),
                 _ => validate(services, kind, &name, &body, &mut scripts),
@@ -105,8 +105,8 @@ pub(super) async fn judge(services: &CcrServices, connection: &Connection, patte
     Ok(items)
 }
 
-/// Turns a definition into one that this cluster reads. Pure.
-fn translate_definition(version: ServerVersion, kind: &str, body: &mut Value) -> Vec<Note> {
+/// Turns a definition into one that this cluster reads. `earlier` has the components that a template is composed of. Pure.
+fn translate_definition(version: ServerVersion, kind: &str, body: &mut Value, earlier: &[Item]) -> Vec<Note> {
     let mut notes = Vec::new();
     let place = match kind {
         COMPONENT_TEMPLATE | INDEX_TEMPLATE => "/template",
@@ -119,8 +119,17 @@ fn translate_definition(version: ServerVersion, kind: &str, body: &mut Value) ->
             notes.push(Note::new(Verdict::WithoutEffect, format!("option [{key}]"), "there is no such option"));
         }
     }
+    let mut inherited = Settings::new();
+    for name in body["composed_of"].as_array().into_iter().flatten() {
+        if let Some(component) = earlier.iter().find(|item| item.kind == COMPONENT_TEMPLATE && *name == item.name) {
+            inherited.apply(&Settings::from_json(&component.body["template"]["settings"]).unwrap_or_default());
+            if component.verdict == Verdict::Refused {
+                notes.push(Note::new(Verdict::Refused, format!("component [{}]", component.name), "it is refused"));
+            }
+        }
+    }
     if let Some(part) = body.pointer_mut(place).filter(|part| part.is_object()) {
-        let translated = translate::template(version, &part["settings"], &part["mappings"]);
+        let translated = translate::template(version, &part["settings"], &part["mappings"], inherited);
         if part.get("mappings").is_some() {
             part["mappings"] = translated.mappings;
         }
@@ -199,7 +208,7 @@ mod tests {
         }});
         let mut found = named(INDEX_TEMPLATE, &json!({"index_templates": [{"name": "a", "index_template": template}]}));
         let body = found.get_mut("a").unwrap();
-        let notes = translate_definition(ServerVersion { product: Product::Elasticsearch, major: 7, minor: 17 }, INDEX_TEMPLATE, body);
+        let notes = translate_definition(ServerVersion { product: Product::Elasticsearch, major: 7, minor: 17 }, INDEX_TEMPLATE, body, &[]);
         assert_eq!(notes.iter().map(|note| note.verdict).collect::<Vec<_>>(), [Verdict::Translated, Verdict::WithoutEffect]);
         assert_eq!(body["template"], json!({"settings": {}, "mappings": {"properties": {"l": {"type": "flat_object"}}}}));
         assert!(template_body::composable(body.to_string().as_bytes()).is_ok());

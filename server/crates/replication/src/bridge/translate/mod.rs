@@ -9,6 +9,7 @@ mod fields;
 mod flattened;
 mod followable;
 mod mapping_options;
+mod renamed_types;
 mod settings;
 mod typed;
 mod validation;
@@ -21,11 +22,12 @@ use serde_json::{Map, Value};
 use tandem_common::{Error, Result, Settings};
 
 /// The translations, in the order in which they run.
-const CATALOGUE: [fn(ServerVersion, &mut Translated); 6] = [
+const CATALOGUE: [fn(ServerVersion, &mut Translated); 7] = [
     typed::translate,
     mapping_options::translate,
     flattened::translate,
     dense_vector::translate,
+    renamed_types::translate,
     analysis_names::translate,
     settings::translate,
 ];
@@ -122,15 +124,16 @@ pub fn index(version: ServerVersion, settings: &Value, mappings: &Value) -> Tran
     followable::check_settings(&mut translated);
     CATALOGUE.iter().for_each(|translate| translate(version, &mut translated));
     followable::check_source(&mut translated);
-    validation::check_mappings(&mut translated);
+    validation::check_mappings(&mut translated, Settings::new());
     translated
 }
 
-/// Translates the part of a template. Its fields are validated one by one, because another part may complete it. Pure.
-pub fn template(version: ServerVersion, settings: &Value, mappings: &Value) -> Translated {
+/// Translates the part of a template. Its fields are validated one by one, because another part may complete it. `inherited` has the
+/// settings of the parts before it. Pure.
+pub fn template(version: ServerVersion, settings: &Value, mappings: &Value, inherited: Settings) -> Translated {
     let mut translated = read(settings, mappings);
     CATALOGUE.iter().for_each(|translate| translate(version, &mut translated));
-    validation::check_mappings(&mut translated);
+    validation::check_mappings(&mut translated, inherited);
     translated.notes.retain(|note| note.subject != validation::WHOLE);
     translated
 }

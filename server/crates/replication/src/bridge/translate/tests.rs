@@ -53,6 +53,14 @@ fn a_mapping_of_elasticsearch_6_loses_its_type_and_its_old_names() {
 }
 
 #[test]
+fn a_template_may_use_the_analyzer_of_its_component() {
+    let mappings = json!({"properties": {"t": {"type": "text", "analyzer": "a"}, "v": {"type": "version"}}});
+    let component = Settings::from_json(&json!({"index.analysis.analyzer.a.tokenizer": "standard"})).unwrap();
+    assert_eq!(template(elasticsearch(7, 17), &Value::Null, &mappings, component).verdict(), Verdict::Translated);
+    assert_eq!(subjects(&template(elasticsearch(7, 17), &Value::Null, &mappings, Settings::new()), Verdict::Refused), ["field [t]"]);
+}
+
+#[test]
 fn every_reason_for_a_refusal_is_named() {
     let settings = json!({"routing_partition_size": "2", "analysis": {"filter": {"f": {"type": "unheard_of"}, "g": {"type": "lowercase"}}}});
     let mappings = json!({"_source": {"excludes": ["x"]}, "runtime": {}, "properties": {
@@ -66,8 +74,8 @@ fn every_reason_for_a_refusal_is_named() {
         "mapping option [runtime]",
         "field [a]",
         "field [b.c]",
-        "filter [f]",
         "field [d]",
+        "filter [f]",
     ];
     assert_eq!(subjects(&translated, Verdict::Refused), expected);
     assert!(translated.accepted().is_err());

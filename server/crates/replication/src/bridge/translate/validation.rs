@@ -12,8 +12,9 @@ use tandem_mapping::{Mapping, MappingRules};
 /// The subject of a refusal that no single piece explains.
 pub(super) const WHOLE: &str = "mappings";
 
-pub(super) fn check_mappings(index: &mut Translated) {
-    let rules = MappingRules::from_settings(&index.flat_settings());
+pub(super) fn check_mappings(index: &mut Translated, mut inherited: Settings) {
+    inherited.apply(&index.flat_settings());
+    let rules = MappingRules::from_settings(&inherited);
     check_pieces(index, |mappings| Mapping::parse(mappings, &rules).map(drop));
 }
 
@@ -31,8 +32,8 @@ fn check_pieces(index: &mut Translated, check: impl Fn(&Value) -> Result<()>) {
         if is_of_type(definition, "alias") {
             return;
         }
-        let own = definition.iter().filter(|(key, _)| !matches!(key.as_str(), "properties" | "fields" | "copy_to"));
-        let own: Value = own.map(|(key, value)| (key.clone(), value.clone())).collect();
+        let own = definition.iter().filter(|(key, _)| !matches!(key.as_str(), "fields" | "copy_to"));
+        let own: Value = own.map(|(key, value)| (key.clone(), if key == "properties" { json!({}) } else { value.clone() })).collect();
         let name = path.rsplit('.').next().unwrap_or(path);
         index.notes.extend(check(&json!({"properties": {name: own}})).err().map(|error| Note::refused(format!("field [{path}]"), &error)));
     });
