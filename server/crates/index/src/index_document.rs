@@ -59,6 +59,11 @@ impl IndexDocument {
         IndexDocument(Box::new(Content { values, source, overlaps: Overlaps::Counted }))
     }
 
+    pub(crate) fn insert(&mut self, field: Field, value: IndexValue) {
+        let place = self.0.values.partition_point(|(other, _)| *other <= field);
+        self.0.values.insert(place, (field, value));
+    }
+
     pub(crate) fn with_overlaps(mut self, overlaps: Overlaps) -> Self {
         self.0.overlaps = overlaps;
         self

@@ -61,6 +61,8 @@ pub struct ShardSchema {
     /// `_doc_count`: how many documents this one counts as in aggregations, if given.
     doc_count: Field,
     nested: Option<NestedFields>,
+    /// See [`Self::with_origins`].
+    origin: Option<Field>,
 }
 
 /// The metadata fields of nested documents. Only indices with nested objects have them.
@@ -90,6 +92,9 @@ pub struct DocumentMeta<'a> {
 }
 
 pub(crate) const FIELD_NAMES: &str = "_field_names";
+
+/// The column of [`ShardSchema::with_origins`].
+pub(crate) const ORIGIN: &str = "_seq_no..origin";
 
 /// The `_field_names` term for a text without tokens. The field exists, but does not count in the statistics for scoring.
 pub(crate) fn wordless(path: &str) -> String {
@@ -194,6 +199,22 @@ impl ShardSchema {
             ignored,
             doc_count,
             nested,
+            origin: previous.and_then(|previous| previous.get_field(ORIGIN).ok()),
+        }
+    }
+
+    /// Adds a column for the sequence numbers that documents have on another server. Schemas derived from this one keep it.
+    #[must_use]
+    pub fn with_origins(self) -> Self {
+        let mut fields = Appender::new(Some(&self.schema));
+        let origin = Some(fields.number(ORIGIN, FieldEntry::new_i64, NumericOptions::default().set_fast()));
+        Self { schema: fields.builder.build(), origin, ..self }
+    }
+
+    /// Gives the result of [`Self::documents`] its origin, if the index has that column.
+    pub fn set_origin(&self, documents: &mut [IndexDocument], origin: Option<i64>) {
+        if let (Some(field), Some(origin), Some(root)) = (self.origin, origin, documents.last_mut()) {
+            root.insert(field, IndexValue::Long(origin));
         }
     }
 

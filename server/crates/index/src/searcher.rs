@@ -2,12 +2,14 @@
 
 mod field_rules;
 mod mask;
+mod origins;
 mod reopen;
 mod restricted;
 mod statistics;
 
 pub use field_rules::FieldRules;
 pub(crate) use mask::Mask;
+pub use origins::Origin;
 pub use restricted::Shown;
 pub use statistics::VisibleCounts;
 

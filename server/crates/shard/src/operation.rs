@@ -127,7 +127,7 @@ pub struct LoggedOperation {
     pub op_term: PrimaryTerm,
     /// The mapping version needed to parse the document.
     pub mapping_version: u64,
-    /// The id for idempotent retries; 0 for none.
+    /// The id for idempotent retries; 0 for none. See also [`Self::origin`].
     pub operation_id: u64,
     /// The document's version after the operation.
     pub version: i64,
@@ -154,7 +154,20 @@ pub enum LoggedKind {
     Delete,
 }
 
+/// Generated operation ids begin with the time, so they are above this.
+const ORIGIN_IDS_MAX: u64 = 1 << 56;
+
 impl LoggedOperation {
+    /// Returns the operation id of a write that a REST leader has numbered `origin`.
+    pub fn id_of_origin(origin: i64) -> u64 {
+        origin.saturating_add(1).cast_unsigned()
+    }
+
+    /// The sequence number of the write on a REST leader, whose follower numbers its operations itself.
+    pub fn origin(&self) -> Option<i64> {
+        (1..ORIGIN_IDS_MAX).contains(&self.operation_id).then(|| self.operation_id.cast_signed() - 1)
+    }
+
     /// Returns the approximate size in bytes, in memory or on disk.
     pub fn bytes(&self) -> usize {
         let source = match &self.kind {

@@ -5,8 +5,7 @@ use super::{Engine, failed};
 use crate::delta::DeltaDocument;
 use crate::operation::{LoggedKind, LoggedOperation};
 use tandem_common::env::heap;
-use tandem_common::planted;
-use tandem_common::{Error, Result, SeqNo};
+use tandem_common::{planted, Error, Result, SeqNo};
 use tandem_index::schema::DocumentMeta;
 use tandem_index::vectors::VectorsWriter;
 use tandem_mapping::{ParseMode, ParsedDocument};
@@ -51,7 +50,7 @@ impl Engine {
         }
         planted!(ReplicatedDocumentLost, added = added.filter(|_| operation.seq_no.0 % 50 != 49));
         if let Some((document, meta)) = added {
-            self.add_document(document, meta)?;
+            self.add_document(document, meta, operation.origin())?;
         }
         self.applied = operation.seq_no;
         self.operation_id_max = self.operation_id_max.max(operation.operation_id);
@@ -59,11 +58,12 @@ impl Engine {
         Ok(())
     }
 
-    fn add_document(&mut self, mut document: ParsedDocument, meta: DocumentMeta<'_>) -> Result<()> {
+    fn add_document(&mut self, mut document: ParsedDocument, meta: DocumentMeta<'_>, origin: Option<i64>) -> Result<()> {
         let heap_before = heap::of_thread();
         self.schema.analyze_values(&mut document, self.index.tokenizers(), &self.analysis);
         let (id, bytes) = (meta.id, meta.source.len());
-        let documents = self.schema.documents(document, meta);
+        let mut documents = self.schema.documents(document, meta);
+        self.schema.set_origin(&mut documents, origin);
         let open = match &mut self.open {
             Some(open) => open,
             None => {
@@ -142,7 +142,7 @@ impl Engine {
         let parsed = self.schema.mapping().parse_document(id, source, ParseMode::Replay(mapping_version)).unwrap_or_default();
         let (seq_no, op_term, version) = (*seq_no, *op_term, *version);
         let meta = DocumentMeta { id, routing: routing.as_deref(), seq_no, op_term, version, source: source.clone() };
-        self.add_document(parsed, meta)?;
+        self.add_document(parsed, meta, None)?;
         self.changed();
         Ok(())
     }

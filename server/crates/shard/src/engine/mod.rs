@@ -110,12 +110,12 @@ impl Engine {
     pub(crate) fn create(
         root: &Path,
         shard: &ShardId,
-        mapping: &Arc<Mapping>,
+        schema: ShardSchema,
         analysis: &Arc<AnalyzerRegistry>,
         payload: &CommitPayload,
     ) -> Result<Engine> {
         let directory = NrtDirectory::open(root)?;
-        let schema = Arc::new(ShardSchema::derive_with(mapping.clone(), None, analysis));
+        let schema = Arc::new(schema);
         // Saves one thread per shard. The indexing thread has time to compress.
         let settings = IndexSettings { docstore_compress_dedicated_thread: false, ..IndexSettings::default() };
         Index::create(directory.clone(), schema.tantivy().clone(), settings).map_err(failed)?;

@@ -147,7 +147,8 @@ fn the_first_deletion_of_a_new_writer_survives_a_merge_that_starts_before_the_ne
         let mapping = Arc::new(tandem_mapping::Mapping::default());
         let analysis = Arc::new(tandem_analysis::AnalyzerRegistry::default());
         let empty = payload(tandem_common::SeqNo::NONE);
-        let mut engine = super::Engine::create(folder.path(), &shard, &mapping, &analysis, &empty).unwrap();
+        let schema = super::ShardSchema::derive_with(mapping, None, &analysis);
+        let mut engine = super::Engine::create(folder.path(), &shard, schema, &analysis, &empty).unwrap();
         apply(&mut engine, "a", source());
         apply(&mut engine, "b", source());
         // Enough documents that one delete does not trigger a merge.

@@ -1,5 +1,12 @@
 //! Opening and closing a copy: its folder, the folder lock, and crash recovery.
 
+use arc_swap::ArcSwap;
+use parking_lot::Mutex;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::AtomicI64;
+use std::time::Duration;
+use tokio::sync::watch;
 use super::directory::segments_of;
 use super::files::META;
 use super::generation;
@@ -15,19 +22,13 @@ use crate::translog::Translog;
 use crate::write::operation_ids::{OperationIds, Sequenced};
 use crate::write::sequencer::Sequencer;
 use crate::{IndexShard, Inner, OpenShard, Role, SELF, Work};
-use arc_swap::ArcSwap;
-use parking_lot::Mutex;
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::sync::atomic::AtomicI64;
-use std::time::Duration;
+use tandem_common::{planted, Error, HistoryId, PrimaryTerm, Result, SeqNo, ShardId, checked_file};
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock;
 use tandem_common::env::fs::{self, File};
-use tandem_common::planted;
+use tandem_common::settings::catalogue::LEADER_INDEX;
 use tandem_common::sync_queue::SyncQueue;
-use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, ShardId, checked_file};
-use tokio::sync::watch;
+use tandem_index::schema::ShardSchema;
 
 /// How long `close` waits for in-flight work before it gives up on a clean shutdown.
 const CLOSE_WAIT: Duration = Duration::from_secs(30);
@@ -96,7 +97,12 @@ impl OpenedStore {
         fs::remove_file_if_exists(&leases_file(&open.path))?;
         let lineage = Lineage::new(history);
         let payload = CommitPayload::new(SeqNo::NONE, open.mapping.version, lineage.clone());
-        let engine = Engine::create(&index_folder(&open.path), &open.shard, &open.mapping, &open.analysis, &payload)?;
+        let mut schema = ShardSchema::derive_with(Arc::clone(&open.mapping), None, &open.analysis);
+        // Only the follower of a REST leader starts empty. Any other copies its leader's files.
+        if open.settings.get(LEADER_INDEX.key).is_some() {
+            schema = schema.with_origins();
+        }
+        let engine = Engine::create(&index_folder(&open.path), &open.shard, schema, &open.analysis, &payload)?;
         // No primary has a lower term, and storing this one now saves a write on the first activation.
         let log = Translog::create(&log_folder(&open.path), SeqNo(0), lineage, FIRST_TERM)?;
         fs::sync_folder(&open.path)?;
