@@ -302,7 +302,16 @@ async fn clear_excluded_voters(app: App, call: Call) -> Result<Answer> {
 async fn remote(app: App, call: Call) -> Result<Answer> {
     let clusters = remote_info::execute(&app.services, &call.context).await?;
     let shown = |cluster: &remote_info::RemoteInfo| (cluster.alias.clone(), remote_json(cluster));
-    Answer::ok(&clusters.iter().map(shown).collect::<Map<_, _>>())
+    let mut all: Map<_, _> = clusters.iter().map(shown).collect();
+    for connection in tandem_replication::bridge::connection_info(&app.services).await {
+        let mut body = json!({"connected": connection.version.is_ok(), "mode": "rest", "url": connection.urls, "skip_unavailable": false});
+        body["tandem"] = match &connection.version {
+            Ok(version) => json!({"version": version.to_string()}),
+            Err(error) => json!({"last_error": errors::item(error)}),
+        };
+        all.insert(connection.alias, body);
+    }
+    Answer::ok(&all)
 }
 
 fn remote_json(cluster: &remote_info::RemoteInfo) -> Value {

@@ -20,6 +20,18 @@ pub fn client(trusted_pem: Option<&[u8]>) -> Result<reqwest::ClientBuilder> {
     Ok(builder.redirect(reqwest::redirect::Policy::none()).no_proxy().connect_timeout(CONNECT_TIMEOUT))
 }
 
+/// Parses the URL of a server: `http` or `https`, a host, and optionally a port and a path.
+///
+/// # Errors
+/// Any other form. The error does not quote the text, which may hold a password.
+pub fn server_url(text: &str) -> Result<reqwest::Url> {
+    let is_plain = |url: &reqwest::Url| {
+        ["http", "https"].contains(&url.scheme()) && url.query().is_none() && url.fragment().is_none() && !text.contains('@')
+    };
+    let url = reqwest::Url::parse(text).ok().filter(is_plain);
+    url.ok_or_else(|| Error::illegal_argument("a URL must be of the form http(s)://host(:port)(/path), without credentials"))
+}
+
 /// Returns the `host:port` that a request to `url` connects to.
 pub fn address(url: &reqwest::Url) -> String {
     format!("{}:{}", url.host_str().unwrap_or_default(), url.port_or_known_default().unwrap_or_default())

@@ -23,7 +23,7 @@ pub use history_calls::HistoryCalls;
 pub use peers::{Peers, ShardCalls};
 pub use region_calls::REGION_UNSUPPORTED;
 pub use remote_cluster::{Contact, RemoteCluster, RemoteClusters};
-pub use remote_settings::{RemoteMode, RemoteSettings, check_remotes};
+pub use remote_settings::{RemoteMode, RemoteSettings, check_remotes, check_rest_remotes};
 
 /// The maximum gRPC message size in either direction. One operation may hold a 100 MB document.
 pub const MESSAGE_BYTES_MAX: usize = 256 << 20;

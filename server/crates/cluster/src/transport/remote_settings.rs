@@ -2,16 +2,20 @@
 
 use std::collections::BTreeMap;
 use std::time::Duration;
-use tandem_common::settings::SettingValue;
 use tandem_common::settings::catalogue::{
     CONNECTIONS_PER_CLUSTER, REMOTE_COMPRESS, REMOTE_FINGERPRINTS, REMOTE_MODE, REMOTE_NODE_CONNECTIONS, REMOTE_PING_SCHEDULE,
     REMOTE_PROXY_ADDRESS, REMOTE_PROXY_CONNECTIONS, REMOTE_SEEDS, REMOTE_SERVER_NAME, REMOTE_SKIP_UNAVAILABLE, REMOTE_TLS, REMOTE_TRUSTED,
+    REST_AWS_REGION, REST_PASSWORD_FILE, REST_TOKEN_FILE, REST_URLS, REST_USERNAME, find,
 };
+use tandem_common::settings::{Setting, SettingScope, SettingValue};
 use tandem_common::{Error, Result, Settings};
-use tandem_tls::{fingerprint_of, read_certificates};
+use tandem_tls::{fingerprint_of, http, read_certificates};
 
 /// The key prefix of remote cluster settings.
 pub(super) const PREFIX: &str = "cluster.remote.";
+
+/// The mode of a connection to a REST API. It is no [`RemoteMode`], because the transport has no part in it.
+const REST_MODE: &str = "rest";
 
 /// The connection mode of a remote cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -128,6 +132,7 @@ pub fn check_remotes(settings: &Settings) -> Result<()> {
     let remotes = || settings.iter().filter_map(|(key, value)| parts(key).map(|(alias, name)| (key, alias, name, value)));
     for (key, _, name, value) in remotes() {
         match (name, value) {
+            ("mode", SettingValue::One(text)) if text.eq_ignore_ascii_case(REST_MODE) => {}
             ("mode", SettingValue::One(text)) => drop(RemoteMode::named(text)?),
             ("seeds" | "proxy_address", _) => addresses(settings, key).iter().try_for_each(|address| check_address(address))?,
             ("tls.fingerprints", _) if settings.list(key).iter().flatten().any(|text| fingerprint_of(text).is_none()) => {
@@ -156,6 +161,38 @@ pub fn check_remotes(settings: &Settings) -> Result<()> {
                 "Setting \"{key}\" cannot be used with the configured \"{PREFIX}{alias}.mode\" [required={required}, configured={configured}]"
             )));
         }
+    }
+    Ok(())
+}
+
+/// Checks the connections in `rest` mode that `settings` touch. Only the configuration of the `node` can give one its URL.
+///
+/// # Errors
+/// The mode without a URL, a URL with another mode or its addresses, or more than one way to authenticate.
+pub fn check_rest_remotes(settings: &Settings, node: &Settings) -> Result<()> {
+    for (key, _) in settings.iter().filter(|(_, value)| **value != SettingValue::Null) {
+        let Some((alias, name)) = parts(key) else { continue };
+        let (urls, url_key) = (REST_URLS.explicit_for(alias, node).unwrap_or_default(), REST_URLS.key_for(alias));
+        let says_rest = name == "mode" && settings.text(key).is_some_and(|text| text.eq_ignore_ascii_case(REST_MODE));
+        // The other modes have no node settings for one alias.
+        let is_of_rest = says_rest || find(key).is_some_and(|setting| setting.scope == SettingScope::Node && setting.key.contains('*'));
+        let has = |setting: &Setting<String>| setting.explicit_for(alias, node).is_some_and(|text| !text.is_empty());
+        let reason = match name {
+            "url" if urls.is_empty() => continue,
+            _ if is_of_rest && urls.is_empty() => format!("[{key}] needs [{url_key}] in the configuration of each node"),
+            _ if urls.is_empty() || says_rest => continue,
+            "url" if [REST_USERNAME, REST_TOKEN_FILE, REST_AWS_REGION].iter().filter(|setting| has(setting)).count() > 1 => {
+                format!("[{PREFIX}{alias}] takes only one of [username], [token_file] and [aws.region]")
+            }
+            "url" if has(&REST_USERNAME) != has(&REST_PASSWORD_FILE) => format!("[{PREFIX}{alias}] needs both [username] and [password_file]"),
+            "url" => match urls.iter().try_for_each(|url| http::server_url(url).map(drop)) {
+                Ok(()) => continue,
+                Err(error) => format!("[{key}]: {error}"),
+            },
+            _ if is_of_rest => continue,
+            _ => format!("[{key}] cannot be used with [{url_key}], which puts the connection in rest mode"),
+        };
+        return Err(Error::illegal_argument(reason));
     }
     Ok(())
 }

@@ -7,6 +7,8 @@ mod folder;
 mod http;
 mod url;
 
+pub use cloud::AwsSigner;
+
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use tandem_common::{Error, Result, Settings};

@@ -56,6 +56,7 @@ mod notifications;
 mod refused;
 mod reindex;
 mod replication;
+mod rest_leaders;
 mod security;
 mod snapshots;
 mod standby;
@@ -77,6 +78,7 @@ pub use node::*;
 pub use notifications::*;
 pub use reindex::*;
 pub use replication::*;
+pub use rest_leaders::*;
 pub use security::*;
 pub use snapshots::*;
 pub use standby::*;
@@ -98,7 +100,7 @@ const fn long(min: i64) -> SettingKind {
 #[allow(unused_qualifications, reason = "the lists are told apart by their modules")]
 pub fn all() -> impl Iterator<Item = &'static Definition> {
     const SUBJECTS: &[&[&[Definition]]] = &[
-        &[node::ALL, cluster::ALL, allocation::ALL, replication::ALL],
+        &[node::ALL, cluster::ALL, allocation::ALL, replication::ALL, rest_leaders::ALL],
         &[index::FINAL, index::STATIC, index::DYNAMIC, index::PRIVATE],
         synchronous::LISTS,
         lead::LISTS,

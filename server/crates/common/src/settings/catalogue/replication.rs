@@ -6,7 +6,7 @@ use std::time::Duration;
 
 settings! {
     ALL in ClusterDynamic;
-    /// How a remote cluster is reached: sniff discovers its nodes, proxy uses one address.
+    /// How a remote cluster is reached: sniff discovers its nodes, proxy uses one address, rest uses its REST API.
     REMOTE_MODE: String = "cluster.remote.*.mode", "sniff", Text;
     /// The seed nodes of a remote cluster in sniff mode, as host:port.
     REMOTE_SEEDS: Vec<String> = "cluster.remote.*.seeds", "", List;

@@ -4,12 +4,15 @@
 //! chooses only the client and the bucket. Left to itself, the library asks the instance metadata service whenever it has no keys. So each
 //! builder here is told exactly one source of credentials, and that is a role only if the node's settings name it.
 
+mod aws_signer;
 mod azure;
 mod client;
 mod gcs;
 mod s3;
 mod s3_credentials;
 mod transport;
+
+pub use aws_signer::AwsSigner;
 
 use super::{Source, Store};
 use bytes::Bytes;

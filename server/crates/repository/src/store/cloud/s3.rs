@@ -122,13 +122,23 @@ impl Signer {
         if (request.method() == Method::PUT && query.is_empty()) || (request.method() == Method::POST && query.starts_with("uploads")) {
             request.headers_mut().extend(self.object_headers.clone());
         }
-        let credential = self.credentials.get().await?;
-        // The library panics on text that cannot be in a header.
-        if [&credential.key_id].into_iter().chain(&credential.token).any(|text| !text.bytes().all(|byte| byte.is_ascii_graphic())) {
-            return Err(Error::illegal_argument("the access key or the session token has a character that is not allowed"));
-        }
-        AwsAuthorizer::new(&credential, "s3", &self.region).try_authorize(request, sha256).map_err(failed)
+        authorize(&self.credentials, ("s3", &self.region), request, sha256).await
     }
+}
+
+/// Adds Signature Version 4 for a service in a region.
+pub(super) async fn authorize(
+    credentials: &Credentials,
+    (service, region): (&str, &str),
+    request: &mut HttpRequest,
+    sha256: Option<&[u8]>,
+) -> Result<()> {
+    let credential = credentials.get().await?;
+    // The library panics on text that cannot be in a header.
+    if [&credential.key_id].into_iter().chain(&credential.token).any(|text| !text.bytes().all(|byte| byte.is_ascii_graphic())) {
+        return Err(Error::illegal_argument("the access key or the session token has a character that is not allowed"));
+    }
+    AwsAuthorizer::new(&credential, service, region).try_authorize(request, sha256).map_err(failed)
 }
 
 #[cfg(test)]
