@@ -101,5 +101,7 @@ pub const REST_FOLLOWING: u32 = 9;
 pub const CHANGES: u32 = 9;
 /// Pushing changes.
 pub const PUSH: u32 = 9;
+/// Followers of leaders in `rest` mode.
+pub const REST_LEADERS: u32 = 9;
 /// Migrations.
 pub const MIGRATIONS: u32 = 9;

@@ -184,6 +184,34 @@ bugs! {
     BulkItemErrorIgnored,
     /// `push_back` takes its retention leases after the index has opened for writes.
     PushLeaseAfterOpen,
+
+    // The tests of the follower of a REST leader plant these.
+    /// A follower asks only for sequence numbers above the highest that it has seen.
+    GapsForgotten,
+    /// A follower takes the leader's global checkpoint as searchable.
+    SealedWithoutRefresh,
+    /// A follower applies hits before the leader's global checkpoint covers them.
+    AppliedAboveLeaderCheckpoint,
+    /// A follower applies hits although the leader's primary has changed since.
+    LeaderTermNotChecked,
+    /// A follower deletes a missing document without looking for a newer version.
+    DeleteNotConfirmed,
+    /// A follower trusts a search that reached no shard.
+    EmptyAnswerTrusted,
+    /// A follower searches any copy of the leader's shard.
+    ReplicaRead,
+    /// A follower goes on after the leader index was restored in place.
+    HistoryNotChecked,
+    /// A follower takes a page's last sequence number as complete, although a shrunk index repeats numbers.
+    BootstrapPagedBySeqNo,
+    /// A follower skips a hit whose version is not above its own.
+    VersionCompared,
+    /// A follower parses a source and writes it again.
+    SourceRewritten,
+    /// A follower moves its position past hits that it has not stored yet.
+    SealedBeforeDurable,
+    /// A follower counts as drained before it has looked for deletes.
+    PromotedBeforeSweep,
 }
 
 /// Runs a statement if a bug is planted: `planted!(LeaseIgnored, return Ok(()))`. A bug that is planted by folder also takes the path that

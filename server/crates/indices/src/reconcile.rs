@@ -8,18 +8,17 @@
 //! and the session, and activation is keyed by primary term. This order makes a restart safe: open the store, report it, and activate it
 //! only under the term that results from the report.
 
-use super::delay::{self, Limits};
-use super::history::leases;
-use super::{IndicesService, Role, ShardKey, Slot, copies, recovery};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
+use super::{IndicesService, Role, ShardKey, Slot, copies, recovery};
+use super::delay::{self, Limits};
+use super::history::leases;
+use tandem_common::{planted, Action, AllocationId, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SessionId, Tasks, log};
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::{clock, fs};
-use tandem_common::planted;
 use tandem_common::tasks::CancellationToken;
-use tandem_common::{Action, AllocationId, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SessionId, Tasks, log};
 use tandem_shard::{IndexShard, OpenShard};
 use tandem_state::command::{Command, ShardFailed, ShardStarted};
 use tandem_state::{ClusterState, CopyState, IndexMetadata, IndexOrigin, IndexState, UnassignedReason};
@@ -622,6 +621,10 @@ async fn open_store(indices: &IndicesService, key: &ShardKey, desired: &Desired)
         IndexOrigin::Empty | IndexOrigin::Snapshot(_) | IndexOrigin::Resize { .. } => {
             IndexShard::create(open()?, shard.history.clone()).await
         }
+        // Its shard task makes the first copy.
+        IndexOrigin::Leader { .. } if indices.cluster.state().follows_rest(&index.name) => {
+            IndexShard::create(open()?, shard.history.clone()).await
+        }
         IndexOrigin::Leader { alias, index: leader, uuid } => {
             let source = recovery::bootstrap::Source { alias, index: leader, uuid, follower: index, shard: key.1 };
             recovery::bootstrap::copy(&indices.cluster, &indices.remotes, &source, &open, (&progress, &indices.pace)).await
@@ -631,8 +634,8 @@ async fn open_store(indices: &IndicesService, key: &ShardKey, desired: &Desired)
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::collections::BTreeSet;
+    use super::*;
     use tandem_state::ShardMetadata;
 
     fn desired(primary_term: u64, session: Option<u64>, role: Role) -> Desired {

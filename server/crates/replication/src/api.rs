@@ -1,5 +1,6 @@
 //! The replication API for one index: start, stop, pause, resume, update, status.
 
+use super::bridge;
 use tandem_cluster::ClusterService;
 use tandem_action::requests::AwaitActive;
 use super::follower::metadata;
@@ -66,6 +67,9 @@ pub async fn start(services: &CcrServices, context: &Context, mut request: Start
     let (alias, leader) = checked_names(&request)?;
     request.roles = roles::to_store(services, context, request.roles.take())?;
     roles::require_start(services, context, request.roles.as_ref(), &request.follower_index)?;
+    if bridge::is_rest(&services.settings, &alias) {
+        return bridge::follower::start(services, context, &request, &alias, &leader).await;
+    }
     let (answer, described) = ask_leader(services, context, &request, &alias, &leader).await?;
     overrides::refuse_files(&request.settings)?;
     let state = services.cluster.state();
@@ -415,6 +419,9 @@ pub(crate) async fn plan_resume(
         return Err(Error::AlreadyExists { reason: format!("Replication on Index {index} is already running") });
     }
     roles::require_changes(services, entry.roles.as_ref(), index)?;
+    if entry.rest.is_some() {
+        return bridge::follower::plan_resume(services, index, entry, force).await;
+    }
     let remote = services.remotes.get(state, &entry.leader_alias)?;
     let answer = remote.describe_index(describe_request(entry), ASK_LIMIT).await?;
     let described = leader::metadata_of(&answer)?;
@@ -490,6 +497,11 @@ pub(crate) async fn rebootstrap_command(
         roles: entry.roles.clone(),
         ..StartRequest::default()
     };
+    if entry.rest.is_some() {
+        let context = Context::background(context.action);
+        let command = bridge::follower::start_command(services, &context, &request, &entry.leader_alias, &entry.leader_index).await?;
+        return Ok(StartReplication { replaces: Some(entry.follower_uuid.clone()), ..command });
+    }
     let (answer, described) =
         ask_leader(services, &Context::background(context.action), &request, &entry.leader_alias, &entry.leader_index).await?;
     let state = services.cluster.state();

@@ -195,9 +195,8 @@ async fn leader_names(
     (alias, used): (&str, Option<&UseRoles>),
     asked: &str,
 ) -> Result<Vec<String>> {
-    let remote = services.remotes.get(&services.cluster.state(), alias)?;
     let request = wire::WatchIndicesRequest { role: roles::leader_role(used), user: roles::user_of(context)?, ..Default::default() };
-    let open = remote.watch_indices(request, ASK_LIMIT).await?.indices.into_iter().filter(names::is_visible);
+    let open = crate::bridge::follower::watch_indices(services, alias, request, ASK_LIMIT).await?.indices.into_iter().filter(names::is_visible);
     Ok(open.map(|index| index.name).filter(|name| names::matches(asked, name)).collect())
 }
 

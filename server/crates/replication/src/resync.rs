@@ -122,7 +122,7 @@ pub(crate) async fn examine(
     name: &str,
 ) -> Result<Option<Obstacle>> {
     let state = services.cluster.state();
-    if state.replications.contains_key(name) {
+    if state.replications.contains_key(name) || crate::bridge::is_rest(&services.settings, alias) {
         return Ok(Some(Obstacle::NameTaken));
     }
     let request = StartRequest { follower_index: name.to_owned(), roles: roles.cloned(), ..StartRequest::default() };

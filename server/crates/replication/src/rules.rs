@@ -3,7 +3,7 @@
 use std::time::Duration;
 use tandem_cluster::ClusterService;
 use super::follower::definitions;
-use super::{names, overrides, roles, synchronous};
+use super::{CcrServices, bridge, names, overrides, roles, synchronous};
 use tandem_action::Services;
 use tandem_common::{feature_level, Context, Error, Result, Settings, Subject};
 use tandem_common::settings::catalogue::warnings;
@@ -50,7 +50,7 @@ pub struct RuleRequest {
 /// # Errors
 /// The request is invalid, the alias is unknown, a permission is missing, the leader is unreachable, or a rule of this name exists.
 #[tandem_common::boxed]
-pub async fn put(services: &Services, context: &Context, request: RuleRequest) -> Result<()> {
+pub async fn put(services: &CcrServices, context: &Context, request: RuleRequest) -> Result<()> {
     let (rule, _) = authorized(services, context, checked(request)?).await?;
     if rule.synchronous && !services.cluster.state().follow_rules.contains_key(&rule.key()) {
         synchronous::put_rule(services, context, &rule).await?;
@@ -64,7 +64,7 @@ pub async fn put(services: &Services, context: &Context, request: RuleRequest) -
 /// Checks a rule against the permissions of the caller in both clusters. Returns it as it is stored, and the leader's indices.
 #[tandem_common::boxed]
 pub(crate) async fn authorized(
-    services: &Services,
+    services: &CcrServices,
     context: &Context,
     mut rule: FollowRule,
 ) -> Result<(FollowRule, wire::WatchIndicesResponse)> {
@@ -83,9 +83,11 @@ pub(crate) async fn authorized(
         access::require_cluster(&services.access, context, &[WRITE_POLICY])?;
         rule.user = Some((**user).clone());
     }
-    let remote = services.remotes.get(&state, &rule.leader_alias)?;
-    let there =
-        remote.watch_indices(wire::WatchIndicesRequest { user: roles::user_of(context)?, ..watch_request(&rule) }, ASK_LIMIT).await?;
+    if bridge::is_rest(&services.settings, &rule.leader_alias) {
+        bridge::follower::check_rule(services, context, &rule)?;
+    }
+    let request = wire::WatchIndicesRequest { user: roles::user_of(context)?, ..watch_request(&rule) };
+    let there = bridge::follower::watch_indices(services, &rule.leader_alias, request, ASK_LIMIT).await?;
     if !rule.kept.is_empty() {
         definitions::read(&there.definitions)?;
     }

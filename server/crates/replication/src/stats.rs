@@ -183,8 +183,12 @@ fn followers(services: &CcrServices, state: &ClusterState) -> Vec<(String, Follo
             let Some((shard, Role::Follower, _)) = services.indices.active(&key) else { continue };
             let progress = services.follow_progress(&key).unwrap_or_default();
             let known = progress.get();
-            let here = shard.confirmed_checkpoint().0;
-            let leader = known.leader_checkpoint.map_or(here, |checkpoint| checkpoint.0).max(here);
+            // The follower of a REST leader has sequence numbers of its own, and reports the leader's.
+            let rest = entry.rest.as_ref().map(|_| services.rest_followers.last_progress(&key));
+            let here = rest.as_ref().map_or(shard.confirmed_checkpoint().0, |rest| rest.swept);
+            let leader = rest.as_ref().map(|rest| rest.leader_max_seq_no).or(known.leader_checkpoint.map(|checkpoint| checkpoint.0));
+            let leader = leader.unwrap_or(here).max(here);
+            let still = still.max(rest.map_or(0.0, |rest| rest.delete_lag_millis as f64 / 1_000.0));
             let behind = leader > here;
             let stats = FollowerStats {
                 shards: 1,

@@ -96,6 +96,8 @@ pub struct StatusDetails {
     pub synchronous: Option<Value>,
     /// `tandem.delay`, if operations are held back.
     pub delay: Option<Value>,
+    /// `tandem.rest_leader`, if the leader is followed over its REST API.
+    pub rest_leader: Option<Value>,
 }
 
 /// `syncing_details`.
@@ -220,9 +222,18 @@ pub(crate) async fn progress(services: &CcrServices, context: &Context, index: &
     let Some(follower) = state.indices.get(index).filter(|found| entry.follows(found)) else {
         return ReplicationStatus { status: FollowerState::NotInProgress, details: None };
     };
-    let asked = (0..follower.number_of_shards()).map(|shard| ask_status(services, context, &state, follower, shard));
-    details.shards = futures::future::join_all(asked).await.into_iter().flatten().collect();
+    let mut is_copying = false;
+    if entry.rest.is_some() {
+        let shards = crate::bridge::follower::progress(services, context, index).await.unwrap_or_default();
+        is_copying = shards.iter().any(|shard| shard.is_copying);
+        details.shards = shards.iter().map(|shard| shard.status(index)).collect();
+        details.rest_leader = Some(crate::bridge::follower::summary_json(&shards));
+    } else {
+        let asked = (0..follower.number_of_shards()).map(|shard| ask_status(services, context, &state, follower, shard));
+        details.shards = futures::future::join_all(asked).await.into_iter().flatten().collect();
+    }
     let status = match details.shards.first() {
+        Some(_) if is_copying => FollowerState::Bootstrapping,
         None => FollowerState::Running,
         Some(ShardStatus::Syncing { .. }) => FollowerState::Syncing,
         Some(ShardStatus::Bootstrapping { .. }) => FollowerState::Bootstrapping,

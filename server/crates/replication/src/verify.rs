@@ -6,7 +6,7 @@
 
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
-use crate::requests::VerifyShard;
+use crate::requests::{VerifyRestShard, VerifyShard};
 use super::CcrServices;
 use super::follow_progress::FollowProgress;
 use super::status::shard_ref;
@@ -61,18 +61,30 @@ pub struct Difference {
     pub follower_documents: u64,
 }
 
+/// How closely the follower of a REST leader is compared. Any other is always compared in full, because its leader computes digests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Depth {
+    /// The numbers of documents.
+    Counts,
+    /// The id, routing, version and source of each document.
+    Full,
+}
+
 /// Compares every shard of a follower index.
 ///
 /// # Errors
 /// No replication is in progress, the index is in a group, a shard is not active, or the leader does not respond.
 #[tandem_common::boxed]
-pub async fn verify(services: &CcrServices, context: &Context, index: &str) -> Result<Vec<VerifiedShard>> {
+pub async fn verify(services: &CcrServices, context: &Context, index: &str, depth: Depth) -> Result<Vec<VerifiedShard>> {
     super::groups::refuse_member(&services.cluster.state(), context, index, "_verify")?;
-    verify_index(services, context, index).await
+    verify_index(services, context, index, depth).await
 }
 
 /// As [`verify`], also for a member of a group.
-pub(crate) async fn verify_index(services: &CcrServices, context: &Context, index: &str) -> Result<Vec<VerifiedShard>> {
+///
+/// # Errors
+/// As [`verify`].
+pub async fn verify_index(services: &CcrServices, context: &Context, index: &str, depth: Depth) -> Result<Vec<VerifiedShard>> {
     let state = services.cluster.state();
     super::api::entry_of(&state, index)?;
     let follower = state.index(index)?;
@@ -81,7 +93,11 @@ pub(crate) async fn verify_index(services: &CcrServices, context: &Context, inde
         let primary = state.primary(&follower.uuid, shard).filter(|copy| copy.is_started());
         let inactive = || Error::UnavailableShards { reason: format!("[{index}][{shard}] primary shard is not active") };
         let node = primary.and_then(|copy| copy.node.clone()).ok_or_else(inactive)?;
-        verified.push(ask(services, context, &node, VerifyShard(index.to_owned(), shard), context.remaining()).await?);
+        let asked = match state.follows_rest(index) {
+            true => ask(services, context, &node, VerifyRestShard(index.to_owned(), shard, depth), context.remaining()),
+            false => ask(services, context, &node, VerifyShard(index.to_owned(), shard), context.remaining()),
+        };
+        verified.push(asked.await?);
     }
     Ok(verified)
 }

@@ -5,7 +5,7 @@ use super::streams::{backing_index_name, split_backing_name};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use tandem_common::security::User;
-use tandem_common::{IndexUuid, Settings};
+use tandem_common::{IndexUuid, PrimaryTerm, Settings};
 
 /// The replication of one follower index.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -47,6 +47,18 @@ pub struct ReplicationEntry {
     /// Present if the index takes its metadata with its group, and not by itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub taken: Option<super::groups::TakenMetadata>,
+    /// Present if the leader is followed over its REST API.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rest: Option<RestLeader>,
+}
+
+/// A leader index behind a connection in `rest` mode, as it was when the copy began.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RestLeader {
+    /// The `history_uuid` of each shard. A restore in place changes it and keeps the index UUID.
+    pub histories: Vec<String>,
+    /// The highest primary term of its shards.
+    pub highest_term: PrimaryTerm,
 }
 
 /// The `use_roles` of a replication.
@@ -148,6 +160,13 @@ impl ReplicationState {
             ReplicationState::Paused => "PAUSED",
             ReplicationState::Failed => "FAILED",
         }
+    }
+}
+
+impl super::ClusterState {
+    /// Whether `index` follows a leader over its REST API.
+    pub fn follows_rest(&self, index: &str) -> bool {
+        self.replications.get(index).is_some_and(|entry| entry.rest.is_some())
     }
 }
 

@@ -112,7 +112,7 @@ async fn release(services: &CcrServices, context: &Context, state: &ClusterState
     let mut deleted = Vec::new();
     if let Some(moment) = due.or(group.moments.newest()) {
         for (name, entry) in missing_at(state, group, moment) {
-            match is_leader_deleted(services, state, entry).await {
+            match is_leader_deleted(services, entry).await {
                 Ok(true) => deleted.push((name, entry.follower_uuid.clone())),
                 Ok(false) => {}
                 // Ending the delay does not need the leader.
@@ -147,12 +147,11 @@ pub(super) fn missing_at<'a>(state: &'a ClusterState, group: &Group, moment: &Mo
 }
 
 /// Returns whether the original leader cluster of a replication confirms that the leader index is gone.
-pub(crate) async fn is_leader_deleted(services: &CcrServices, state: &ClusterState, entry: &ReplicationEntry) -> Result<bool> {
-    let remote = services.remotes.get(state, &entry.leader_alias)?;
+pub(crate) async fn is_leader_deleted(services: &CcrServices, entry: &ReplicationEntry) -> Result<bool> {
     // Request the current state: the responding node may lag behind the one that reported the deletion.
     let request =
         wire::WatchIndicesRequest { current: true, role: roles::leader_role(entry.roles.as_ref()), ..wire::WatchIndicesRequest::default() };
-    let there = remote.watch_indices(request, CALL_LIMIT).await?;
+    let there = crate::bridge::follower::watch_indices(services, &entry.leader_alias, request, CALL_LIMIT).await?;
     let same_cluster = there.cluster_uuid == entry.leader_cluster;
     Ok(same_cluster && !there.indices.iter().any(|index| index.uuid == entry.leader_uuid.as_str()))
 }

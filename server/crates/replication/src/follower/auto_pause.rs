@@ -9,9 +9,12 @@ use tandem_common::{Context, Error, Result, Subject, log};
 use tandem_state::command::{AbandonReplication, AliasChange, Command, PauseReplication, UpdateAliases};
 use tandem_state::{ReplicationEntry, ReplicationState};
 
+/// How the reason of an automatic pause begins.
+pub(crate) const REASON_PREFIX: &str = "AutoPaused: ";
+
 /// The cause of an automatic pause.
 #[derive(Clone, Copy)]
-pub(super) enum Cause<'e> {
+pub(crate) enum Cause<'e> {
     /// A user cancelled the index task.
     Cancelled,
     /// This shard hit a non-retryable error.
@@ -19,7 +22,7 @@ pub(super) enum Cause<'e> {
 }
 
 /// Commits the pause or deletion. Retries until it succeeds or the epoch changes, so that a halted follower is not reported as syncing.
-pub(super) async fn commit(services: &CcrServices, index: &str, epoch: u64, cause: Cause<'_>) {
+pub(crate) async fn commit(services: &CcrServices, index: &str, epoch: u64, cause: Cause<'_>) {
     let mut backoff = backoff();
     while let Some(entry) = super::running_entry(services, index, epoch) {
         let command = command(services, index, &entry, cause).await;
@@ -44,10 +47,10 @@ async fn command(services: &CcrServices, index: &str, entry: &ReplicationEntry, 
     }
     // The messages match those of the OpenSearch replication plugin.
     let reason = match cause {
-        Cause::Cancelled => "AutoPaused: Index replication task was cancelled by user".to_owned(),
+        Cause::Cancelled => format!("{REASON_PREFIX}Index replication task was cancelled by user"),
         Cause::Failed(shard, error) => {
             log::error!(index, shard, %error, "replication is paused");
-            format!("AutoPaused:  + [[{index}][{shard}] - {} - \"{error}\"], ", class_name(error))
+            format!("{REASON_PREFIX} + [[{index}][{shard}] - {} - \"{error}\"], ", class_name(error))
         }
     };
     Command::PauseReplication(PauseReplication { follower_index, state: ReplicationState::Paused, reason, epoch: Some(entry.epoch) })
@@ -76,7 +79,7 @@ async fn fate_of_follower(services: &CcrServices, entry: &ReplicationEntry) -> R
     let state = services.cluster.read_index(&context).await.unwrap_or_else(|_| services.cluster.state());
     // A delayed follower stays until the deletion is released.
     let is_delayed = state.index_by_uuid(&entry.follower_uuid).is_some_and(|index| state.holds_back(index));
-    if is_delayed || !delay::is_leader_deleted(services, &state, entry).await? {
+    if is_delayed || !delay::is_leader_deleted(services, entry).await? {
         return Ok(Fate::Unchanged);
     }
     Ok(if DELETE_WITH_LEADER.get(&state) { Fate::Deleted } else { Fate::WithoutAliases })

@@ -149,14 +149,13 @@ impl RuleTask {
     }
 
     async fn ask(&self, known: &str) -> Result<wire::WatchIndicesResponse> {
-        let remote = self.services.remotes.get(&self.services.cluster.state(), &self.rule.leader_alias)?;
         let wait = self.poll_wait();
         let request = wire::WatchIndicesRequest {
             known: known.to_owned(),
             wait_millis: u32::try_from(wait.as_millis()).unwrap_or(u32::MAX),
             ..crate::rules::watch_request(&self.rule)
         };
-        remote.watch_indices(request, wait + POLL_GRACE).await
+        crate::bridge::follower::watch_indices(&self.services, &self.rule.leader_alias, request, wait + POLL_GRACE).await
     }
 
     /// Returns the wait for the long poll, capped at the time until the next retry is due.

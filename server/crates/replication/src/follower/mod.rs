@@ -3,7 +3,7 @@
 //! A reconcile loop derives the required tasks from the cluster state and the active shards, starts missing tasks and cancels obsolete
 //! ones. Each task belongs to one epoch of its replication. Pause, resume and stop raise the epoch, which ends all older tasks.
 
-mod auto_pause;
+pub(crate) mod auto_pause;
 pub mod autofollow;
 pub(crate) mod definitions;
 mod delta;
@@ -48,6 +48,7 @@ pub fn start(services: &CcrServices, tasks: &Tasks) {
             changes.borrow_and_update();
             reconcile(&services, &state, &mut running);
             services.prune_progress();
+            services.rest_followers.prune(&state);
             metadata::reopen(&services, &state);
             if let hundreds @ 1.. = u32::try_from(state.replications.len() / 100).unwrap_or(u32::MAX) {
                 clock::sleep(PAUSE_PER_HUNDRED * hundreds).await;
@@ -64,6 +65,7 @@ fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut Reconci
     let wanted = wanted(services, state);
     services.following.store(wanted.keys().filter(|task| task.shard.is_some()).count(), Ordering::Relaxed);
     running.reconcile(wanted, |task, (name, entry)| match task.shard {
+        Some(shard) if entry.rest.is_some() => crate::bridge::follower::follow(services.clone(), name.to_owned(), shard, task.epoch).boxed(),
         Some(shard) => shard_task::ShardTask::new(services.clone(), name.to_owned(), shard, task.epoch).run().boxed(),
         None => index_task::begin(services.clone(), name.to_owned(), entry).boxed(),
     });

@@ -1,14 +1,13 @@
 //! Creates, changes and deletes groups. Putting a group on a former leader is the failback: its indices follow by delta resync.
 
-use super::leader_calls::{Purpose, tell};
-use super::{metadata, publish, rejoin, require_whole, submit};
-use crate::rules::{self, RuleRequest};
-use crate::{CcrServices, lead, overrides, roles, standby};
 use std::sync::Arc;
 use std::time::Duration;
+use super::leader_calls::{Purpose, tell};
+use super::{metadata, publish, rejoin, require_whole, submit};
+use crate::{CcrServices, bridge, lead, overrides, roles, standby};
+use crate::rules::{self, RuleRequest};
 use tandem_common::env::clock;
-use tandem_common::feature_level;
-use tandem_common::{Context, Error, Result, log};
+use tandem_common::{feature_level, Context, Error, Result, log};
 use tandem_proto::region::TakeMomentResponse;
 use tandem_state::command::groups::{DeleteGroup, GroupCommand, PutGroup};
 use tandem_state::groups::{Group, GroupOptions, Peer};
@@ -57,10 +56,20 @@ pub async fn put(services: &CcrServices, context: &Context, request: GroupReques
         require_whole(services, context, &state, before, roles::START)?;
     }
     overrides::refuse_files(&group.rule.settings)?;
+    let is_rest = bridge::is_rest(&services.settings, &group.rule.leader_alias);
+    if is_rest {
+        bridge::follower::check_options(&group.options)?;
+    }
     let (rule, there) = rules::authorized(services, context, FollowRule::clone(&group.rule)).await?;
     group.rule = Arc::new(rule);
     standby::check_request(services, context, &group)?;
     state.check_room_for(&group)?;
+    if is_rest {
+        // Such a leader is told nothing, and the group's rule starts the members.
+        group.peer = Peer { uuid: there.cluster_uuid, name: there.cluster_name };
+        let put = PutGroup { group, replaces: before.map(|before| before.epoch), resyncs: Vec::new(), metadata: None };
+        return publish(services, context, GroupCommand::Put(put)).await.map(|()| Joined::default());
+    }
     let leader = tell(services, context, &group, Purpose::Check).await?;
     check_direction(before, &group, &leader)?;
     group.promotions = leader.promotions.max(before.map_or(0, |before| before.promotions));

@@ -27,6 +27,10 @@ pub(super) async fn drain(
     only: &[String],
     limit: Duration,
 ) -> (Vec<Promoted>, Vec<String>) {
+    let state = services.cluster.state();
+    if let Some(group) = state.groups.get(name).filter(|group| crate::bridge::is_rest(&services.settings, &group.rule.leader_alias)) {
+        return crate::bridge::follower::drain_group(services, context, group, only, limit).await;
+    }
     let deadline = clock::now() + limit;
     let (mut moment, mut attempts, mut is_taken) = (None, 0, false);
     loop {

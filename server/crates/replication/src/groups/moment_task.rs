@@ -3,16 +3,15 @@
 //!
 //! A moment lists every index. So after one that brought nothing new, the task only asks whether anything has happened on the leader.
 
-use super::leader_calls::{self, LeaderMoment, Purpose};
-use super::status::GroupProgress;
-use super::{common, submit};
-use crate::{CcrServices, delay};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+use super::{common, submit};
+use super::leader_calls::{self, LeaderMoment, Purpose};
+use super::status::GroupProgress;
+use crate::{CcrServices, delay};
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::feature_level;
-use tandem_common::{Action, Context, Error, IndexUuid, Reconciler, Result, Subject, log};
+use tandem_common::{feature_level, Action, Context, Error, IndexUuid, Reconciler, Result, Subject, log};
 use tandem_state::ClusterState;
 use tandem_state::command::groups::{GroupCommand, NewMoment, NoteMoment};
 use tandem_state::groups::{Group, Moment};
@@ -75,8 +74,13 @@ fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut Reconci
     let is_manager = services.cluster.is_manager();
     let followed = |name: &String| state.groups.get(name).filter(|group| is_manager && group.is_followed());
     services.groups.watched.lock().retain(|name, _| followed(name).is_some());
-    let wanted = state.groups.keys().filter_map(followed).filter(|group| !group.is_paused());
-    running.reconcile(wanted.map(|group| ((group.name.clone(), group.epoch), group.name.clone())), |_, name| {
+    let (of_rest, wanted): (Vec<_>, Vec<_>) = (state.groups.keys().filter_map(followed).filter(|group| !group.is_paused()))
+        .partition(|group| crate::bridge::is_rest(&services.settings, &group.rule.leader_alias));
+    // A REST leader has no moments. The entry lets the status show what the group's rule could not start.
+    for group in of_rest {
+        services.groups.watched.lock().entry(group.name.clone()).or_default();
+    }
+    running.reconcile(wanted.into_iter().map(|group| ((group.name.clone(), group.epoch), group.name.clone())), |_, name| {
         let services = services.clone();
         async move {
             tokio::select! {

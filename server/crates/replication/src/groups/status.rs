@@ -128,7 +128,8 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Re
     progress.not_followed.extend(blocked_successors(&services.cluster.state(), &group));
     progress.not_followed.extend(group.unfollowed.iter().map(|(name, reason)| (name.clone(), Error::illegal_argument(reason.clone()))));
     let retired = crate::retired::list(services, context, Some(name)).await;
-    let status = summary(&group, &indices, &progress);
+    let awaits_moment = group.moments.common.is_none() && !crate::bridge::is_rest(&services.settings, &group.rule.leader_alias);
+    let status = summary(&group, &indices, &progress, awaits_moment);
     Ok(GroupStatus { group, status, indices, progress, retired, synchronous, delay, lead })
 }
 
@@ -146,7 +147,7 @@ fn blocked_successors(state: &ClusterState, group: &Group) -> Vec<(String, Error
 }
 
 /// Returns the overall state of a group, which is the worst state of its components. Pure.
-fn summary(group: &Group, indices: &[(String, ReplicationStatus)], progress: &GroupProgress) -> GroupState {
+fn summary(group: &Group, indices: &[(String, ReplicationStatus)], progress: &GroupProgress, awaits_moment: bool) -> GroupState {
     let any = |wanted: &[FollowerState]| indices.iter().any(|(_, index)| wanted.contains(&index.status));
     let is_resyncing = indices
         .iter()
@@ -158,7 +159,7 @@ fn summary(group: &Group, indices: &[(String, ReplicationStatus)], progress: &Gr
         GroupState::Paused
     } else if any(&[FollowerState::Paused, FollowerState::Failed]) || !progress.not_followed.is_empty() {
         GroupState::Degraded
-    } else if any(&[FollowerState::Bootstrapping, FollowerState::Running]) || is_resyncing || group.moments.common.is_none() {
+    } else if any(&[FollowerState::Bootstrapping, FollowerState::Running]) || is_resyncing || awaits_moment {
         GroupState::Bootstrapping
     } else {
         GroupState::Syncing

@@ -1,7 +1,7 @@
 //! Pauses, resumes and verifies a group.
 
 use super::{require_whole, submit};
-use crate::verify::{VerifiedShard, verify_index};
+use crate::verify::{Depth, VerifiedShard, verify_index};
 use crate::{CcrServices, api, roles};
 use std::time::Duration;
 use tandem_common::{Context, Error, Result};
@@ -50,12 +50,14 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
         return Err(Error::AlreadyExists { reason: format!("replication group [{name}] is already running") });
     }
     let listing = wire::WatchIndicesRequest { current: true, role: roles::leader_role(group.rule.roles.as_ref()), ..Default::default() };
-    let there = services.remotes.get(&state, &group.rule.leader_alias)?.watch_indices(listing, ASK_LIMIT).await?;
+    let there = crate::bridge::follower::watch_indices(services, &group.rule.leader_alias, listing, ASK_LIMIT).await?;
     let (mut going_on, mut staying) = (Vec::new(), Vec::new());
     for (member, entry) in paused {
         let is_there =
             there.indices.iter().any(|index| (index.is_open || entry.taken.is_some()) && index.uuid == entry.leader_uuid.as_str());
-        let list = if is_there { &mut going_on } else { &mut staying };
+        // A group takes no metadata from a REST leader, so only this replaces the follower of an index that was made anew.
+        let is_replaced = force && entry.rest.is_some() && there.indices.iter().any(|index| index.name == entry.leader_index);
+        let list = if is_there || is_replaced { &mut going_on } else { &mut staying };
         list.push(member.clone());
     }
     let mut command = ResumeGroup { group: name.to_owned(), epoch: group.epoch, resumed: Vec::new(), replaced: Vec::new() };
@@ -98,7 +100,7 @@ async fn plan_resume(
 /// # Errors
 /// The group is unknown, led here, paused, or delayed.
 #[tandem_common::boxed]
-pub async fn verify(services: &CcrServices, context: &Context, name: &str) -> Result<Vec<(String, Result<Vec<VerifiedShard>>)>> {
+pub async fn verify(services: &CcrServices, context: &Context, name: &str, depth: Depth) -> Result<Vec<(String, Result<Vec<VerifiedShard>>)>> {
     let state = services.cluster.state();
     let group = state.followed_group(name)?;
     require_whole(services, context, &state, group, context.action.0)?;
@@ -110,7 +112,7 @@ pub async fn verify(services: &CcrServices, context: &Context, name: &str) -> Re
     }
     let mut verified = Vec::new();
     for (member, _) in state.followers_of(group) {
-        verified.push((member.clone(), verify_index(services, context, member).await));
+        verified.push((member.clone(), verify_index(services, context, member, depth).await));
     }
     Ok(verified)
 }

@@ -1,5 +1,6 @@
 //! Compares the followers in this cluster with the indices of their leader.
 
+use crate::bridge::follower::watch_indices;
 use crate::operations::ACTION;
 use crate::stats::FollowerStats;
 use crate::status::{self, Lag, ShardStatus};
@@ -182,13 +183,12 @@ pub(super) async fn list(
     use_roles: Option<&UseRoles>,
     limit: Duration,
 ) -> Result<(Peer, Vec<WatchedIndex>)> {
-    let remote = services.remotes.get(&services.cluster.state(), alias)?;
     let (role, user) = (roles::leader_role(use_roles), roles::user_of(context)?);
     let request = WatchIndicesRequest { current: true, role, user, ..WatchIndicesRequest::default() };
     // Only a call reveals that an idle connection is broken.
     let attempts = async {
-        match remote.watch_indices(request.clone(), limit).await {
-            Err(Error::ConnectTransport { .. }) => remote.watch_indices(request, limit).await,
+        match watch_indices(services, alias, request.clone(), limit).await {
+            Err(Error::ConnectTransport { .. }) => watch_indices(services, alias, request, limit).await,
             outcome => outcome,
         }
     };

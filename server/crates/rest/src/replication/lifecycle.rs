@@ -267,7 +267,7 @@ pub(super) fn status_json(status: &ReplicationStatus, verbose: bool) -> Value {
     if let Some(name) = &details.group {
         own["group"] = json!({"name": name});
     }
-    for (key, part) in [("synchronous", &details.synchronous), ("delay", &details.delay)] {
+    for (key, part) in [("synchronous", &details.synchronous), ("delay", &details.delay), ("rest_leader", &details.rest_leader)] {
         if let Some(part) = part {
             own[key] = part.clone();
         }

@@ -6,14 +6,10 @@ use super::{Command, CreateIndex, NewTemplate};
 use crate::security::Change;
 use crate::security::tenancy::Tenancy;
 use crate::{ClusterState, TemplateParts};
-use tandem_common::feature_level;
+use tandem_common::{feature_level, Result, Settings, json};
 use tandem_common::settings::SettingValue;
 use tandem_common::settings::analysis::{defines, plugin_components};
-use tandem_common::settings::catalogue::{
-    ALONE_AFTER, APPEND_ONLY, DEFAULT_SEARCH_PIPELINE, INDEX_ANALYSIS, INDEX_KNN, INDEX_SIMILARITY, PERCOLATE_UNMAPPED_AS_TEXT,
-    READ_CONSISTENCY, SYNCHRONOUS_FOLLOWERS,
-};
-use tandem_common::{Result, Settings, json};
+use tandem_common::settings::catalogue::{ALONE_AFTER, APPEND_ONLY, DEFAULT_SEARCH_PIPELINE, INDEX_ANALYSIS, INDEX_KNN, INDEX_SIMILARITY, PERCOLATE_UNMAPPED_AS_TEXT, READ_CONSISTENCY, SYNCHRONOUS_FOLLOWERS};
 use tandem_mapping::{Mapping, level_3_feature, level_7_feature, level_8_field_type, plugin_analyzers};
 
 impl Command {
@@ -27,6 +23,9 @@ impl Command {
         level_8_of_languages(self, state).map_or(Ok(()), |feature| state.require_feature_level(feature_level::ANALYSIS_PLUGINS, &feature))?;
         if matches!(self, Command::Push(_) | Command::Migration(_)) {
             state.require_feature_level(feature_level::PUSH, "pushes and migrations")?;
+        }
+        if matches!(self, Command::StartReplication(command) if command.rest.is_some()) {
+            state.require_feature_level(feature_level::REST_FOLLOWING, "leaders in rest mode")?;
         }
         if let Command::Snapshot(command) = self {
             command.level_7_feature().map_or(Ok(()), |feature| state.require_feature_level(feature_level::SNAPSHOT_MANAGEMENT, &feature))?;

@@ -4,7 +4,7 @@ use super::delete_index::DeleteIndex;
 use super::shards::random_term_in_next_block;
 use super::{CreateIndex, Facts, WantedDeltas};
 use crate::groups::Group;
-use crate::{ClusterState, IndexOrigin, LeaderVersions, ReplicationEntry, ReplicationState, UseRoles};
+use crate::{ClusterState, IndexOrigin, LeaderVersions, ReplicationEntry, ReplicationState, RestLeader, UseRoles};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::settings::catalogue::LEADER_INDEX;
@@ -43,6 +43,9 @@ pub struct StartReplication {
     /// The lifecycle policy of the leader index.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader_policy: Option<String>,
+    /// Present if the leader is followed over its REST API.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rest: Option<RestLeader>,
 }
 
 /// Pauses a follower index, or marks its start as failed.
@@ -109,7 +112,7 @@ impl StartReplication {
         if state.indices.contains_key(&self.follower_index) {
             return Err(in_use(&self.follower_index));
         }
-        self.index.apply(state, facts)?;
+        self.create_index(state, facts)?;
         state.replications.insert(self.follower_index.clone(), Arc::new(self.entry(epoch)));
         super::delay::begin_holding(state, &self.follower_index);
         Ok(())
@@ -124,10 +127,21 @@ impl StartReplication {
         let epoch = entry.epoch + 1;
         let mut changed = state.clone();
         DeleteIndex { uuids: vec![old.clone()] }.apply(&mut changed)?;
-        self.index.apply(&mut changed, facts)?;
+        self.create_index(&mut changed, facts)?;
         changed.replications.insert(self.follower_index.clone(), Arc::new(self.entry(epoch)));
         super::delay::begin_holding(&mut changed, &self.follower_index);
         *state = changed;
+        Ok(())
+    }
+
+    fn create_index(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
+        self.index.apply(state, facts)?;
+        // The follower of a REST leader has sequence numbers of its own. Under other terms, no `if_seq_no` from the leader can match them.
+        if let Some((leader, index)) = self.rest.as_ref().zip(state.indices.get_mut(&self.follower_index)) {
+            for shard in &mut Arc::make_mut(index).shards {
+                shard.primary_term = random_term_in_next_block(leader.highest_term, 0);
+            }
+        }
         Ok(())
     }
 
@@ -148,6 +162,7 @@ impl StartReplication {
             roles: self.roles.clone(),
             leader_policy: self.leader_policy.clone(),
             taken: None,
+            rest: self.rest.clone(),
         }
     }
 }

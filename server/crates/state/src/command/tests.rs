@@ -118,6 +118,7 @@ pub(super) fn following(index: CreateIndex, leader_index: &str, leader_uuid: Ind
         rule: None,
         roles: None,
         leader_policy: None,
+        rest: None,
     }
 }
 

@@ -49,7 +49,7 @@ pub(super) fn routes() -> Vec<Route> {
             &[Method::GET],
             "/_plugins/_replication/_group/{name}/_verify",
             Action("indices:admin/plugins/replication/index/verify"),
-            &[&["timeout"]],
+            &[&["timeout", "full"]],
             verify,
         ),
         Route::new(&[Method::GET], "/_plugins/_replication/_group/{name}/_status", STATUS, &[&["verbose"]], status),
@@ -111,7 +111,8 @@ async fn promote(app: App, call: Call) -> Result<Answer> {
 
 async fn verify(app: App, call: Call) -> Result<Answer> {
     let name = call.value("name");
-    Answer::ok(&render::verified(name, &groups::verify(&app.services, &call.context, name).await?))
+    let depth = super::failover::depth(&call)?;
+    Answer::ok(&render::verified(name, &groups::verify(&app.services, &call.context, name, depth).await?))
 }
 
 async fn status(app: App, call: Call) -> Result<Answer> {
