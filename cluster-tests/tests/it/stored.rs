@@ -192,3 +192,21 @@ fn a_standby_of_the_sixth_format_keeps_its_retired_indices_and_can_be_promoted()
     }
     assert_eq!(south.must(201, "PUT", "/writes/_doc/2", Some(&json!({})))["_index"], "orders");
 }
+
+#[test]
+fn the_migration_the_push_and_the_consumer_of_the_ninth_format_go_on() {
+    let Sample { east, mut west, .. } = Sample::open(9);
+    west.kill();
+    west.configure([format!("cluster.remote.old.url={}", east.url())]);
+    west.restart();
+    assert_eq!(west.must(200, "GET", "/_plugins/_replication/_migration/old", None)["phase"], "following");
+    east.must(200, "DELETE", "/ninth/_doc/0", None);
+    east.must(201, "PUT", "/ninth/_doc/4", Some(&json!({"n": 4})));
+    west.must(201, "PUT", "/pushed/_doc/2", Some(&json!({"n": 2})));
+    for (node, target, status) in [(&west, "/ninth/_doc/0", 404), (&west, "/ninth/_doc/4", 200), (&east, "/pushed/_doc/2", 200)] {
+        eventually(LIMIT, target, || node.client().json("GET", target, None).is_ok_and(|(found, _)| found == status));
+    }
+    // The leases of the sample last a hundred years.
+    let (status, feed) = east.client().json("GET", "/ninth/_changes?consumer=audit", None).unwrap();
+    assert_eq!((status, feed["changes"].as_array().map(Vec::len)), (200, Some(6)), "{feed}");
+}
