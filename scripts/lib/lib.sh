@@ -41,13 +41,13 @@ copy_dictionaries() {
   done
 }
 
-# static_binary: prints the path of the program to distribute: $STATIC_TANDEM, or the release build, stripped and linked statically
+# static_binary: prints the path of the program to distribute: $STATIC_TANDEM, or the release build, linked statically
 # against this machine's C library, so that no other compiler is needed.
 static_binary() {
   if [[ -n ${STATIC_TANDEM:-} ]]; then
     echo "$STATIC_TANDEM"
   else
-    cargo_binary rustc --release -- -C target-feature=+crt-static -C strip=symbols
+    cargo_binary rustc --release -- -C target-feature=+crt-static -C relocation-model=static
   fi
 }
 

@@ -1,15 +1,15 @@
 //! The entry point of the binary: runs a client command, or a node until a signal stops it.
 
+use crate::{Server, logging};
 use clap::Parser as _;
 use sd_notify::NotifyState;
 use std::os::unix::process::CommandExt as _;
 use std::process::{Command, ExitCode};
 use std::time::Duration;
-use tokio::signal::unix::{SignalKind, signal};
-use tandem_common::{build, Error, Result, blocking, log};
-use crate::{Server, logging};
 use tandem_cli::{Arguments, complain, say};
 use tandem_common::env::{machine, memory};
+use tandem_common::{Error, Result, blocking, build, log};
+use tokio::signal::unix::{SignalKind, signal};
 
 /// How long abandoned blocking work may delay the exit of the process.
 const LEFTOVER_WAIT_MAX: Duration = Duration::from_millis(100);

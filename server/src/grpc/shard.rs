@@ -1,17 +1,17 @@
 //! The `Shard` service: shard-level requests between the nodes of a cluster.
 
-use tonic::{Request, Response, Status};
-use tandem_action::{Services, ask, requests};
 use super::{answer, answer_within, budget_of, context_of};
 use tandem_action::read::contexts::ContextRequest;
 use tandem_action::read::shard_read::ReadRequest;
 use tandem_action::read::{get, phases};
 use tandem_action::write::route;
+use tandem_action::{Services, ask, requests};
 use tandem_common::Action;
 use tandem_indices::{copies, recovery};
 use tandem_proto::shard as wire;
 use tandem_proto::shard::shard_server::Shard;
 use tandem_replication::CcrServices;
+use tonic::{Request, Response, Status};
 
 /// Serves the shard copies of this node.
 pub(super) struct ShardHandlers {

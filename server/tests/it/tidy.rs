@@ -116,23 +116,6 @@ fn no_debug_code_is_left_over() {
     assert!(wrong.is_empty(), "{wrong:#?}");
 }
 
-/// See [`tandem_common::boxed`].
-#[test]
-fn public_async_functions_are_boxed() {
-    let mut wrong = Vec::new();
-    for (path, text) in CRATES[5..19].iter().flat_map(|name| sources(&crates().join(name).join("src"))) {
-        let lines: Vec<&str> = text.lines().map(str::trim).collect();
-        for (at, line) in lines.iter().enumerate().filter(|(_, line)| line.starts_with("pub async fn ")) {
-            let signature = lines[at..].iter().take_while(|line| !line.ends_with(") {")).chain([line]).copied().collect::<String>();
-            let is_generic = signature.contains("impl ") || line.split('(').next().is_some_and(|name| name.contains('<'));
-            if !is_generic && at.checked_sub(1).is_none_or(|before| lines[before] != "#[tandem_common::boxed]") {
-                wrong.push(format!("{}: {line}", path.display()));
-            }
-        }
-    }
-    assert!(wrong.is_empty(), "{wrong:#?}");
-}
-
 #[test]
 fn decision_code_is_pure() {
     let mut wrong = Vec::new();

@@ -25,7 +25,11 @@ impl Consumer {
         assert!(changes.len() <= size);
         for change in changes {
             let id = change["_id"].as_str().unwrap().to_owned();
-            if change["op"] == "index" { self.sources.insert(id, change["_source"].clone()) } else { self.sources.remove(&id) };
+            if change["op"] == "index" {
+                self.sources.insert(id, change["_source"].clone())
+            } else {
+                self.sources.remove(&id)
+            };
         }
         self.token = answer["next"].as_str().unwrap().to_owned();
         answer["pending"] != 0

@@ -21,7 +21,8 @@ type Sources = BTreeMap<String, Value>;
 /// Starts a node that has the connection `old`, and the planted `bug` unless that is empty.
 fn node_beside(old: &Old, bug: &str) -> TestNode {
     let settings = ["mode=rest".to_owned(), format!("url={}", old.url()), "poll_interval=200ms".to_owned()];
-    let mut node = TestNode::start_with(NODE, "new", &settings.map(|one| format!("cluster.remote.old.{one}")).each_ref().map(String::as_str));
+    let mut node =
+        TestNode::start_with(NODE, "new", &settings.map(|one| format!("cluster.remote.old.{one}")).each_ref().map(String::as_str));
     plant(&mut node, bug);
     node
 }

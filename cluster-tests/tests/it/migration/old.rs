@@ -59,6 +59,7 @@ fn relay(mut stream: &TcpStream, client: &Client, hook: &Hook) -> io::Result<()>
         Some((status, body)) => (status, body.to_string().into_bytes()),
         None => client.send(&request).map(|response| (response.status, response.body))?,
     };
-    let head = format!("HTTP/1.1 {status} -\r\ncontent-type: application/json\r\ncontent-length: {}\r\nconnection: close\r\n\r\n", body.len());
+    let head =
+        format!("HTTP/1.1 {status} -\r\ncontent-type: application/json\r\ncontent-length: {}\r\nconnection: close\r\n\r\n", body.len());
     stream.write_all(&[head.as_bytes(), &body].concat())
 }

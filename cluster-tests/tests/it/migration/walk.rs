@@ -31,7 +31,8 @@ fn application(urls: &[String; 2], stop: &AtomicBool, count: &AtomicUsize) -> (S
         let number = count.load(Ordering::Relaxed);
         let (id, source, began) = ((number % 7).to_string(), (!number.is_multiple_of(3)).then(|| json!({"n": number})), Instant::now());
         eventually(LIMIT, "a cluster takes the write", || {
-            let (_, answer) = clients[at].json(if source.is_some() { "PUT" } else { "DELETE" }, &format!("/orders/_doc/{id}"), source.as_ref()).unwrap();
+            let (_, answer) =
+                clients[at].json(if source.is_some() { "PUT" } else { "DELETE" }, &format!("/orders/_doc/{id}"), source.as_ref()).unwrap();
             at = (at + usize::from(answer["result"].is_null())) % 2;
             answer["result"].is_string()
         });
@@ -134,6 +135,8 @@ fn a_cutover_that_cannot_drain_lifts_its_block_and_one_that_is_interrupted_goes_
     node.kill();
     old.intercept(|_| None);
     node.restart();
-    eventually(LIMIT, "the cut-over is done", || node.client().json("GET", MIGRATION, None).is_ok_and(|(_, status)| status["phase"] == "moved"));
+    eventually(LIMIT, "the cut-over is done", || {
+        node.client().json("GET", MIGRATION, None).is_ok_and(|(_, status)| status["phase"] == "moved")
+    });
     assert_eq!(sources(&node, "a"), sources(&old.node, "a"));
 }

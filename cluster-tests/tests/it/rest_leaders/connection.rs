@@ -74,7 +74,8 @@ fn a_token_or_a_signature_is_sent_and_no_request_can_change_where_to() {
         for socket in listener.incoming().take(2) {
             let mut socket = socket.unwrap();
             let head: Vec<String> = BufReader::new(&socket).lines().map(Result::unwrap).take_while(|line| !line.is_empty()).collect();
-            let quoted = head.iter().filter(|line| line.starts_with("GET") || line.starts_with("authorization")).cloned().collect::<String>();
+            let quoted =
+                head.iter().filter(|line| line.starts_with("GET") || line.starts_with("authorization")).cloned().collect::<String>();
             write!(socket, "HTTP/1.1 401 X\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{quoted}", quoted.len()).unwrap();
         }
     });
@@ -84,10 +85,15 @@ fn a_token_or_a_signature_is_sent_and_no_request_can_change_where_to() {
     };
     assert_eq!(refusal("keyed"), "the remote cluster answered [401] GET /prefix/ HTTP/1.1authorization: <<>>");
     let signed = refusal("amazon");
-    assert!(signed.contains("authorization: AWS4-HMAC-SHA256 Credential=KEY/") && signed.contains("/eu-west-1/es/aws4_request"), "{signed}");
+    assert!(
+        signed.contains("authorization: AWS4-HMAC-SHA256 Credential=KEY/") && signed.contains("/eu-west-1/es/aws4_request"),
+        "{signed}"
+    );
     server.join().unwrap();
 
-    for (key, value) in [("keyed.url", "http://127.0.0.1:1"), ("keyed.seeds", "127.0.0.1:1"), ("keyed.mode", "proxy"), ("other.mode", "rest")] {
+    for (key, value) in
+        [("keyed.url", "http://127.0.0.1:1"), ("keyed.seeds", "127.0.0.1:1"), ("keyed.mode", "proxy"), ("other.mode", "rest")]
+    {
         node.must(400, "PUT", "/_cluster/settings", Some(&json!({"persistent": {(format!("cluster.remote.{key}")): value}})));
     }
 }

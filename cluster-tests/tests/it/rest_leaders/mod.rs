@@ -38,7 +38,10 @@ fn write(leader: &TestNode, index: &str, ids: std::ops::Range<u32>, round: u32) 
         let target = if id % 3 == 0 { json!({"_id": id.to_string(), "routing": "r"}) } else { json!({"_id": id.to_string()}) };
         match id % round {
             0 => format!("{}\n", json!({"delete": target})),
-            _ => format!("{}\n{{\"id\": \"{id}\", \"price\": 1.10, \"field{round}\": 1, \"parts\": [{{\"n\": 1}}]}}\n", json!({"index": target})),
+            _ => format!(
+                "{}\n{{\"id\": \"{id}\", \"price\": 1.10, \"field{round}\": 1, \"parts\": [{{\"n\": 1}}]}}\n",
+                json!({"index": target})
+            ),
         }
     });
     leader.bulk(index, &lines.collect::<String>()).unwrap();
@@ -59,7 +62,9 @@ fn await_equal(leader: &TestNode, follower: &TestNode, index: &str) {
     eventually(LIMIT, "the follower has the leader's checkpoint", || {
         let status = replication_status(follower, index);
         let details = &status["syncing_details"];
-        status["status"] == "SYNCING" && status["tandem"]["leader"] == "reachable" && details["leader_checkpoint"] == details["follower_checkpoint"]
+        status["status"] == "SYNCING"
+            && status["tandem"]["leader"] == "reachable"
+            && details["leader_checkpoint"] == details["follower_checkpoint"]
     });
     assert_same(&documents(follower, index), &documents(leader, index));
 }

@@ -1,10 +1,10 @@
 //! Requests about one shard copy that return nothing.
 
-use std::sync::Arc;
 use super::ask::{Request, ask};
 use super::vectors::VectorOrder;
 use super::{Services, ShardsHeader};
 use crate::admin::{block, clear_cache};
+use std::sync::Arc;
 use tandem_common::error::ShardFailure;
 use tandem_common::{Context, IndexUuid};
 use tandem_state::{ClusterState, IndexMetadata};

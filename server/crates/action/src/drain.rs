@@ -5,8 +5,8 @@
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::wait_until;
 use tandem_common::env::clock::{self, Instant};
+use tandem_common::wait_until;
 
 /// After this long without a request, the clients have turned to other nodes.
 const QUIET: Duration = Duration::from_secs(1);

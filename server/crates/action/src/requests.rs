@@ -1,17 +1,17 @@
 //! Requests about one node and its shard copies. Local and remote requests use the same handlers.
 
-use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
-use tandem_cluster::ClusterService;
 use super::Services;
+use super::ask::{Handler, STATS_TIMEOUT, ask};
 use super::certificates::{self, NodeCertificates};
-use super::ask::{STATS_TIMEOUT, Handler, ask};
 use super::monitor::hot_threads::{self, BusyThreads};
 use super::monitor::node_stats::{NodeStats, local_stats};
 use super::monitor::stores::{self, Store};
 use super::monitor::tasks::{self, NodeTasksRequest, Task, TaskInfo};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 use tandem_analysis::AnalyzerRegistry;
+use tandem_cluster::ClusterService;
 use tandem_cluster::service::PendingChange;
 use tandem_common::env::fs;
 use tandem_common::{Context, HistoryId, IndexUuid, NodeId, PrimaryTerm, Result, SeqNo, Settings, blocking, log};

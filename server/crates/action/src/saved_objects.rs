@@ -3,21 +3,21 @@
 //! All objects of one owner and kind are one document of a hidden index. A change rewrites that document with compare-and-set, which
 //! makes the limits exact and needs no refresh. The node reads and writes the index on the owner's behalf, so a user needs no permission.
 
+use super::admin::create_index::NewIndex;
+use super::read::get::{self, GetRequest};
+use super::write::single::{self, SingleWriteRequest};
+use super::write::versioning::Versioning;
+use super::write::{DocumentAction, DocumentWrite};
+use super::{RefreshPolicy, Services};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ring::digest::{SHA256, digest};
 use serde_json::{Map, Value, json};
 use std::time::Duration;
 use tandem_cluster::ClusterService;
-use super::admin::create_index::NewIndex;
-use super::read::get::{self, GetRequest};
-use super::write::{DocumentAction, DocumentWrite};
-use super::write::single::{self, SingleWriteRequest};
-use super::write::versioning::Versioning;
-use super::{RefreshPolicy, Services};
 use tandem_common::env::{clock, rng};
-use tandem_common::{feature_level, Context, Error, Result, Subject};
 use tandem_common::security::UserKind;
+use tandem_common::{Context, Error, Result, Subject, feature_level};
 use tandem_state::command::Command;
 use tandem_state::standby::SAVED_OBJECTS_INDEX;
 use tandem_state::{Layers, resolve};
@@ -257,8 +257,8 @@ fn not_found(kind: &str, name: &str) -> Error {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
     use super::*;
+    use std::sync::Arc;
     use tandem_common::security::User;
 
     #[test]

@@ -36,14 +36,14 @@ mod target;
 mod witness;
 mod words;
 
-use std::sync::LazyLock;
 use clap::{Args, Parser, Subcommand};
 use output::Output;
 use std::io::{IsTerminal as _, Write as _};
 use std::path::PathBuf;
 use std::process::ExitCode;
-use tandem_common::{build, Error, Result};
+use std::sync::LazyLock;
 use tandem_common::escape::escaped;
+use tandem_common::{Error, Result, build};
 use tandem_config::{Config, ConfigSources};
 use tandem_tls::JoinToken;
 
@@ -233,8 +233,8 @@ fn full_version() -> &'static str {
 
 #[cfg(test)]
 mod tests {
-    use clap::CommandFactory as _;
     use super::*;
+    use clap::CommandFactory as _;
 
     #[test]
     fn the_command_line_is_consistent() {

@@ -40,7 +40,7 @@ pub use error::{Error, Result};
 pub use ids::{AllocationId, Checkpoint, HistoryId, IndexUuid, NodeId, PrimaryTerm, SeqNo, SessionId, ShardId};
 pub use reconciler::Reconciler;
 pub use settings::{Setting, SettingScope, Settings};
-/// Boxes the future of an `async fn`. An unboxed body is compiled by every crate that awaits it, so each `pub async fn` of the higher
-/// crates has this attribute. It cuts the build time by a third, and costs one allocation per call.
+/// Boxes the future of an `async fn`, for one allocation per call. An unboxed body is compiled again by every crate that awaits it, and
+/// is part of the size of each future that does.
 pub use tandem_macros::boxed;
 pub use tasks::Tasks;

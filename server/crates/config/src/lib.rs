@@ -376,6 +376,14 @@ mod tests {
     }
 
     #[test]
+    fn keystores_and_encrypted_keys_are_refused_without_their_values() {
+        for (key, value, part) in [("ssl.http.keystore_filepath", "a.jks", "PEM"), ("ssl.transport.pemkey_password", "hush", "encrypted")] {
+            let error = Config::of([(format!("plugins.security.{key}"), value)]).unwrap_err().to_string();
+            assert!(error.contains(part) && !error.contains("hush"), "{error}");
+        }
+    }
+
+    #[test]
     fn a_list_may_be_given_with_commas_or_brackets() {
         for text in ["discovery.seed_hosts=a:1,b:2", "discovery.seed_hosts=[\"a:1\", \"b:2\"]"] {
             let config = Config::load(&sources(&[], &[text])).unwrap();

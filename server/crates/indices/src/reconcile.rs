@@ -8,17 +8,17 @@
 //! and the session, and activation is keyed by primary term. This order makes a restart safe: open the store, report it, and activate it
 //! only under the term that results from the report.
 
+use super::delay::{self, Limits};
+use super::history::leases;
+use super::{IndicesService, Role, ShardKey, Slot, copies, recovery};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
-use super::{IndicesService, Role, ShardKey, Slot, copies, recovery};
-use super::delay::{self, Limits};
-use super::history::leases;
-use tandem_common::{planted, Action, AllocationId, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SessionId, Tasks, log};
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::{clock, fs};
 use tandem_common::tasks::CancellationToken;
+use tandem_common::{Action, AllocationId, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SessionId, Tasks, log, planted};
 use tandem_shard::{IndexShard, OpenShard};
 use tandem_state::command::{Command, ShardFailed, ShardStarted};
 use tandem_state::{ClusterState, CopyState, IndexMetadata, IndexOrigin, IndexState, UnassignedReason};
@@ -634,8 +634,8 @@ async fn open_store(indices: &IndicesService, key: &ShardKey, desired: &Desired)
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
     use super::*;
+    use std::collections::BTreeSet;
     use tandem_state::ShardMetadata;
 
     fn desired(primary_term: u64, session: Option<u64>, role: Role) -> Desired {

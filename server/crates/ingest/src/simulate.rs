@@ -1,15 +1,15 @@
 //! Runs a pipeline on the documents of a request, without indexing them.
 
-use serde_json::{Map, Value, json};
-use std::sync::Arc;
-use tandem_common::json::{self, Options, Node};
 use super::config::{Config, plain_text};
 use super::document::METADATA;
 use super::execution::compiled;
 use super::pipeline::{Pipeline, Processor};
 use super::{Document, Execution, IngestService, Metadata, Verdict};
+use serde_json::{Map, Value, json};
+use std::sync::Arc;
 use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::env::clock;
+use tandem_common::json::{self, Node, Options};
 use tandem_common::{Error, Result};
 use tandem_state::ClusterState;
 

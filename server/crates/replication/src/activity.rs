@@ -1,9 +1,9 @@
 //! Tells whether anything was written in the cluster between two times, at a cost that does not grow with the number of shards.
 
+use super::CcrServices;
+use crate::requests::GetActivity;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
 use std::time::Duration;
-use crate::requests::GetActivity;
-use super::CcrServices;
 use tandem_action::ask::ask;
 use tandem_common::{Action, Context, Subject};
 use tandem_state::ClusterState;

@@ -1,14 +1,13 @@
 //! Checks that this cluster can build the analyzers of a leader index, before it takes settings under which its copies could not open.
 
-use crate::requests::CheckAnalysis;
 use super::CcrServices;
+use crate::requests::CheckAnalysis;
 use tandem_action::admin::dictionaries;
 use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_analysis::{AnalyzerRegistry, has_word_file};
-use tandem_common::feature_level;
 use tandem_common::settings::Settings;
 use tandem_common::settings::analysis::files;
-use tandem_common::{Context, Error, Result, blocking};
+use tandem_common::{Context, Error, Result, blocking, feature_level};
 use tandem_state::IndexMetadata;
 
 /// Checks the settings that a follower of `leader` would have. Word lists are files of each node, so all data nodes are asked for them.

@@ -1,24 +1,29 @@
 //! The replication API for one index: start, stop, pause, resume, update, status.
 
 use super::bridge;
-use tandem_cluster::ClusterService;
-use tandem_action::requests::AwaitActive;
 use super::follower::metadata;
 use super::groups::refuse_member;
 pub use super::status::{BootstrapDetails, Lag, LeaderContact, ReplicationStatus, ShardStatus, StatusDetails, SyncingDetails, status};
-use std::time::Duration;
 use super::status::{describe_request, lease_of, shard_ref};
-use super::{synchronous, CcrServices, leader, names, overrides, resync, roles};
+use super::{CcrServices, leader, names, overrides, resync, roles, synchronous};
+use std::time::Duration;
 use tandem_action::admin::create_index;
 use tandem_action::ask::ask;
+use tandem_action::requests::AwaitActive;
 use tandem_action::requests::copy_stats;
 use tandem_analysis::AnalyzerRegistry;
+use tandem_cluster::ClusterService;
 use tandem_common::env::{clock, rng};
-use tandem_common::{feature_level, planted, log, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SeqNo, Settings};
 use tandem_common::settings::catalogue::{BLOCK_START, LEADER_INDEX, warnings};
+use tandem_common::{Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SeqNo, Settings, feature_level, log, planted};
 use tandem_proto::history as wire;
-use tandem_state::command::{ChangeOverrides, Command, CreateIndex, PauseReplication, ResumeReplication, StartReplication, StopReplication};
-use tandem_state::{ClusterState, IndexMetadata, IndexOrigin, IndexState, ReplicationEntry, ReplicationState, UseRoles, index_names, resolve, settings as index_settings};
+use tandem_state::command::{
+    ChangeOverrides, Command, CreateIndex, PauseReplication, ResumeReplication, StartReplication, StopReplication,
+};
+use tandem_state::{
+    ClusterState, IndexMetadata, IndexOrigin, IndexState, ReplicationEntry, ReplicationState, UseRoles, index_names, resolve,
+    settings as index_settings,
+};
 
 /// The timeout for one request to the leader.
 const ASK_LIMIT: Duration = Duration::from_secs(10);

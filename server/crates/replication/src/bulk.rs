@@ -3,20 +3,20 @@
 //! Only the node that runs a task tracks it. The task id names that node, so any node can forward a request for it. A task does not survive
 //! a restart, but its completed changes do. A cluster runs one bulk task at a time.
 
-use tandem_cluster::ClusterService;
-use crate::requests::{CancelBulk, GetBulkStatus};
-use super::{CcrServices, groups, names, roles, stats, status};
 use super::api::{self, StartRequest};
 use super::bulk_tasks::{self, BulkTask};
 use super::resync::{self, Obstacle};
+use super::{CcrServices, groups, names, roles, stats, status};
 pub use crate::bulk_tasks::BulkStatus;
+use crate::requests::{CancelBulk, GetBulkStatus};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_action::monitor::tasks::TaskId;
+use tandem_cluster::ClusterService;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{log, Action, Context, Error, Result, Subject};
 use tandem_common::settings::catalogue::{BULK_BATCH_SIZE, BULK_POLL_MINUTES};
+use tandem_common::{Action, Context, Error, Result, Subject, log};
 use tandem_proto::history as wire;
 use tandem_security::access;
 use tandem_state::resolve::IndexNames;
@@ -196,7 +196,8 @@ async fn leader_names(
     asked: &str,
 ) -> Result<Vec<String>> {
     let request = wire::WatchIndicesRequest { role: roles::leader_role(used), user: roles::user_of(context)?, ..Default::default() };
-    let open = crate::bridge::follower::watch_indices(services, alias, request, ASK_LIMIT).await?.indices.into_iter().filter(names::is_visible);
+    let open =
+        crate::bridge::follower::watch_indices(services, alias, request, ASK_LIMIT).await?.indices.into_iter().filter(names::is_visible);
     Ok(open.map(|index| index.name).filter(|name| names::matches(asked, name)).collect())
 }
 

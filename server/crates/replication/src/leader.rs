@@ -1,13 +1,13 @@
 //! Serves the metadata requests of follower clusters: the cluster's nodes, its indices, and the upstream leaders of an index.
 
+use super::definitions::Definitions;
+use super::status::describe_request;
 use bytes::Bytes;
 use std::hash::{Hash as _, Hasher as _};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_cluster::ClusterService;
-use super::definitions::Definitions;
-use super::status::describe_request;
 use tandem_action::Services;
+use tandem_cluster::ClusterService;
 use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, Result};
 use tandem_indices::history::guard::{Follower, VALIDATE};

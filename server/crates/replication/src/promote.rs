@@ -11,8 +11,7 @@ use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use tandem_action::requests::{ForkStats, copy_stats};
 use tandem_common::env::clock;
-use tandem_common::planted;
-use tandem_common::{Context, Error, Result, poll_until};
+use tandem_common::{Context, Error, Result, planted, poll_until};
 use tandem_security::access;
 use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry, ReplicationState, resolve};
 

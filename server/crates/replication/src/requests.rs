@@ -1,6 +1,5 @@
 //! The requests about replication that a node handles.
 
-use std::time::Duration;
 use super::bridge::follower::{self, ShardProgress};
 use super::bridge::{changes, migrate, push};
 use super::bulk_tasks::BulkStatus;
@@ -9,6 +8,7 @@ use super::stats::{self, ReplicationStats};
 use super::status::{self, ShardStatus};
 use super::verify::{self, Depth, VerifiedShard};
 use super::{CcrServices, activity, analysis, groups, lead, retired, synchronous};
+use std::time::Duration;
 use tandem_action::ask::Handler;
 use tandem_common::Settings;
 use tandem_indices::ShardKey;
@@ -47,4 +47,12 @@ tandem_action::requests! {
 }
 
 /// The handlers of the gRPC method `AskReplication`.
-pub const ALL: &[&[Handler<CcrServices>]] = &[HANDLERS, lead::requests::HANDLERS, groups::requests::HANDLERS, synchronous::requests::HANDLERS, changes::HANDLERS, push::HANDLERS, migrate::HANDLERS];
+pub const ALL: &[&[Handler<CcrServices>]] = &[
+    HANDLERS,
+    lead::requests::HANDLERS,
+    groups::requests::HANDLERS,
+    synchronous::requests::HANDLERS,
+    changes::HANDLERS,
+    push::HANDLERS,
+    migrate::HANDLERS,
+];

@@ -1,18 +1,18 @@
 //! Plans and starts the delta resync of an existing index: for failback onto the old leader, and for a follower whose leader no longer
 //! retains the operations that it needs.
 
-use serde::{Deserialize, Serialize};
-use std::sync::Arc;
-use std::time::Duration;
-use tandem_cluster::ClusterService;
-use crate::requests::CompareHistory;
 use super::api::{StartRequest, ask_leader, history_gone, leader_policy};
 use super::follower::metadata;
 use super::{CcrServices, overrides, roles};
+use crate::requests::CompareHistory;
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use std::time::Duration;
 use tandem_action::ask::ask;
+use tandem_cluster::ClusterService;
 use tandem_common::env::rng;
-use tandem_common::{feature_level, Context, Error, IndexUuid, Result};
 use tandem_common::json::to_bytes;
+use tandem_common::{Context, Error, IndexUuid, Result, feature_level};
 use tandem_mapping::{Mapping, MappingRules};
 use tandem_proto::history as wire;
 use tandem_shard::HistoryState;
@@ -297,7 +297,11 @@ pub(crate) async fn plan(
             return Err(restored(&follower.name));
         }
         // The task of a delayed shard follows a fork by itself, and keeps the delay if it can.
-        if compared.forked && compared.is_fork_described && !leader.is_restored() && state.feature_level >= feature_level::DELAY_ACROSS_FORKS && state.holds_back(follower)
+        if compared.forked
+            && compared.is_fork_described
+            && !leader.is_restored()
+            && state.feature_level >= feature_level::DELAY_ACROSS_FORKS
+            && state.holds_back(follower)
         {
             continue;
         }

@@ -1,10 +1,10 @@
 //! Lists, restores and purges retired indices. Permissions are those on the name that an index had.
 
+use super::{CcrServices, roles};
+use crate::requests::GetSizes;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
-use crate::requests::GetSizes;
-use super::{CcrServices, roles};
 use tandem_action::admin::{create_index, publish};
 use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_common::env::fs;

@@ -3,9 +3,8 @@
 use bytes::Bytes;
 use std::collections::BTreeSet;
 use tandem_action::Services;
-use tandem_common::feature_level;
 use tandem_common::json::to_bytes;
-use tandem_common::{Context, Error, Result, Subject};
+use tandem_common::{Context, Error, Result, Subject, feature_level};
 use tandem_indices::history::guard::VALIDATE;
 use tandem_security::access::{ANY_ACTION, Caller, REPLICATION_USER};
 use tandem_state::standby::holds_saved_objects;

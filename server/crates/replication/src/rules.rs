@@ -1,12 +1,12 @@
 //! Creates, pauses, deletes and lists auto-follow rules.
 
-use std::time::Duration;
-use tandem_cluster::ClusterService;
 use super::follower::definitions;
 use super::{CcrServices, bridge, names, overrides, roles, synchronous};
+use std::time::Duration;
 use tandem_action::Services;
-use tandem_common::{feature_level, Context, Error, Result, Settings, Subject};
+use tandem_cluster::ClusterService;
 use tandem_common::settings::catalogue::warnings;
+use tandem_common::{Context, Error, Result, Settings, Subject, feature_level};
 use tandem_proto::history as wire;
 use tandem_security::access;
 use tandem_state::command::{Command, DeleteFollowRule, PauseFollowRule, PutFollowRule};

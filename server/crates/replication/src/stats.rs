@@ -1,12 +1,12 @@
 //! Cross-cluster replication statistics, collected per node and summed over the cluster.
 
+use super::rule_progress::{Attempt, RuleStats};
+use super::{CcrServices, roles};
+use crate::requests::GetStats;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ops::AddAssign;
 use std::sync::Arc;
-use crate::requests::GetStats;
-use super::rule_progress::{Attempt, RuleStats};
-use super::{CcrServices, roles};
 use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_common::env::clock;
 use tandem_common::{Context, NodeId, log};

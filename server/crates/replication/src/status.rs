@@ -1,11 +1,11 @@
 //! The replication status of an index. It is built from the follower's state and a request to the leader with a short timeout.
 
+use super::{CcrServices, delay, roles, synchronous};
+use crate::requests::GetShardStatus;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::time::Duration;
-use crate::requests::GetShardStatus;
-use super::{CcrServices, delay, roles, synchronous};
 use tandem_action::ask::ask;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, HistoryId, PrimaryTerm, Result, SeqNo, log};

@@ -4,12 +4,12 @@
 //! same operations. Then replication resumes, and the digests of the two searchers are compared. If they differ, the range of sequence
 //! numbers is bisected until it is small enough to report.
 
-use serde::{Deserialize, Serialize};
-use std::time::Duration;
-use crate::requests::{VerifyRestShard, VerifyShard};
 use super::CcrServices;
 use super::follow_progress::FollowProgress;
 use super::status::shard_ref;
+use crate::requests::{VerifyRestShard, VerifyShard};
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
 use tandem_action::ask::ask;
 use tandem_cluster::transport::RemoteCluster;
 use tandem_common::env::clock::{self, Instant};

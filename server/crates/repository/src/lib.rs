@@ -30,11 +30,11 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::time::Duration;
 use store::Store;
-use tokio::sync::Semaphore;
 use tandem_common::throttle::{Pacing, Throttle};
 use tandem_common::{Error, Result, Settings, blocking};
 use tandem_state::ClusterState;
 use tandem_state::snapshots::RepositoryMetadata;
+use tokio::sync::Semaphore;
 
 /// How many shards a node copies into repositories at once.
 const SHARD_COPIES_MAX: usize = 2;

@@ -1,12 +1,12 @@
 //! `GET /`, and the liveness and readiness probes.
 
-use http::Method;
-use serde_json::json;
-use tandem_common::{build, Action, Result};
 use super::{App, Call};
 use crate::framework::respond::Answer;
 use crate::framework::routes::Route;
+use http::Method;
+use serde_json::json;
 use tandem_action::monitor::nodes;
+use tandem_common::{Action, Result, build};
 
 /// The OpenSearch version that Tandem is compatible with. Clients use it to decide which requests they may send.
 pub const VERSION: &str = "3.1.0";

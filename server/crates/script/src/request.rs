@@ -81,7 +81,9 @@ impl Script {
             ("lang", Value::String(lang)) => self.lang = Some(lang),
             ("params", Value::Object(params)) => self.params = params,
             ("options", Value::Object(options)) => self.options.extend(options.into_iter().map(|(key, value)| (key, java_text(&value)))),
-            ("source" | "inline" | "id" | "stored" | "lang" | "params" | "options", _) => return Err(json::wrong_kind("script", key, value)),
+            ("source" | "inline" | "id" | "stored" | "lang" | "params" | "options", _) => {
+                return Err(json::wrong_kind("script", key, value));
+            }
             _ => return Err(json::unknown_field("script", key, value, &[])),
         }
         Ok(())

@@ -6,8 +6,7 @@ use super::{IndexShard, Inner};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::planted;
-use tandem_common::{Result, blocking};
+use tandem_common::{Result, blocking, planted};
 use tandem_index::stored_document::GetResult;
 
 impl IndexShard {

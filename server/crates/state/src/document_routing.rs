@@ -1,7 +1,7 @@
 //! Which shard a document belongs to.
 
-use tandem_common::hash::murmur3_32;
 use crate::IndexMetadata;
+use tandem_common::hash::murmur3_32;
 
 /// Returns the shard of a document. As in OpenSearch, the murmur3 hash of the routing value, or else of the id, selects a routing slot.
 pub fn shard_of(index: &IndexMetadata, id: &str, routing: Option<&str>) -> u32 {

@@ -44,7 +44,9 @@ pub mod workload;
 pub use disk::{DiskLevel, DiskPressure};
 pub use index::{AliasMetadata, IndexMetadata, IndexOrigin, IndexState, ShardMetadata};
 pub use persistent_task::PersistentTask;
-pub use replication::{DeltaOutcome, FollowRule, Kept, LeaderVersions, ReplicationEntry, ReplicationState, RestLeader, ShardDelta, UseRoles};
+pub use replication::{
+    DeltaOutcome, FollowRule, Kept, LeaderVersions, ReplicationEntry, ReplicationState, RestLeader, ShardDelta, UseRoles,
+};
 pub use routing::{AllocationAttempt, CopyState, IndexRouting, ShardRouting, Unassigned, UnassignedReason};
 pub use templates::{ComponentTemplate, IndexTemplate, Layers, LegacyTemplate, TemplateParts, Templates};
 
@@ -54,15 +56,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 use tandem_common::error::BlockReason;
-use tandem_common::feature_level;
-use tandem_common::planted;
 use tandem_common::script::StoredScripts;
 use tandem_common::settings::catalogue::{
     BLOCKS_METADATA, BLOCKS_READ, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, BLOCKS_WRITE, CLUSTER_READ_ONLY,
     CLUSTER_READ_ONLY_ALLOW_DELETE, MAX_SHARDS_PER_NODE, USER_METADATA,
 };
 use tandem_common::settings::{SettingSource, SettingValue};
-use tandem_common::{Error, IndexUuid, NodeId, Result, SessionId, Settings};
+use tandem_common::{Error, IndexUuid, NodeId, Result, SessionId, Settings, feature_level, planted};
 
 /// The state that Raft replicates to every node.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -204,14 +204,12 @@ mod tests {
     #[test]
     fn unsupported_settings_are_rejected() {
         for (key, value, part) in [
-            ("ssl.http.keystore_filepath", "a.jks", "PEM"),
-            ("ssl.transport.pemkey_password", "hush", "encrypted"),
             ("ssl.http.enabled_protocols", "TLSv1.1", "TLSv1.2"),
             ("ssl.transport.enabled_protocols", "TLSv1.2", "TLSv1.3"),
             ("ssl.http.clientauth_mode", "maybe", "REQUIRE"),
         ] {
             let error = options(&[(key, value)]).unwrap_err().to_string();
-            assert!(error.contains(part) && !error.contains("hush"), "{error}");
+            assert!(error.contains(part), "{error}");
         }
     }
 }

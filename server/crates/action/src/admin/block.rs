@@ -3,20 +3,20 @@
 //! The coordinating node checks the blocks, possibly long before the write reaches the primary. So the primary checks again while it holds
 //! a permit, and adding a block waits until all permits are released.
 
-use tokio::sync::OwnedRwLockReadGuard;
-use tandem_cluster::ClusterService;
-use tandem_common::{feature_level, Context, Error, Result, Settings};
-use crate::copies::DrainWrites;
-use crate::ask::ask;
 use crate::Services;
 use crate::admin::delete_index;
+use crate::ask::ask;
+use crate::copies::DrainWrites;
+use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{BLOCKS_METADATA, BLOCKS_READ, BLOCKS_READ_ONLY, BLOCKS_WRITE};
+use tandem_common::{Context, Error, Result, Settings, feature_level};
 use tandem_indices::ShardKey;
 use tandem_shard::IndexShard;
 use tandem_state::command::{Command, UpdateIndexSettings};
-use tandem_state::{ClusterState, IndexMetadata, IndexState};
 use tandem_state::resolve::{self, IndexNames, Purpose};
+use tandem_state::{ClusterState, IndexMetadata, IndexState};
+use tokio::sync::OwnedRwLockReadGuard;
 
 /// Adds the block `write`, `read`, `read_only` or `metadata`. Returns the indices that did not have it, each with the outcome of waiting
 /// for its writes.

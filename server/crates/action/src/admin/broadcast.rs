@@ -1,14 +1,14 @@
 //! `indices:admin/{refresh,flush,forcemerge}`: broadcasts one request to every shard copy of the given indices.
 
+use crate::ask::ask;
+use crate::requests::{Flush, ForceMerge, Refresh};
+use crate::{Services, ShardsHeader};
 use std::sync::Arc;
 use tandem_cluster::ClusterService;
-use crate::requests::{Flush, ForceMerge, Refresh};
-use crate::ask::ask;
-use crate::{Services, ShardsHeader};
 use tandem_common::error::ShardFailure;
 use tandem_common::{Context, Error, NodeId, Result};
-use tandem_state::{IndexMetadata, IndexState, ShardRouting};
 use tandem_state::resolve::{self, IndexNames, Purpose};
+use tandem_state::{IndexMetadata, IndexState, ShardRouting};
 
 /// The action to run on every copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

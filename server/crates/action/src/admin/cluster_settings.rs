@@ -5,14 +5,13 @@ use crate::security::caller::require_full_admin;
 use crate::{Services, certificates};
 use serde_json::Value;
 use tandem_cluster::transport::{check_remotes, check_rest_remotes};
-use tandem_common::feature_level;
 use tandem_common::settings::catalogue::{
     CLUSTER_READ_ONLY, CLUSTER_READ_ONLY_ALLOW_DELETE, DEFAULT_KEEP_ALIVE, MAX_KEEP_ALIVE, STANDBY_ALLOWED_CLUSTERS, all, scope_of,
     warnings,
 };
 use tandem_common::settings::{SettingScope, SettingValue};
 use tandem_common::units::format_time;
-use tandem_common::{Context, Error, Result, Settings};
+use tandem_common::{Context, Error, Result, Settings, feature_level};
 use tandem_state::command::{Command, UpdateClusterSettings};
 use tandem_state::resolve;
 use tandem_state::settings::{check_backpressure, check_cluster};

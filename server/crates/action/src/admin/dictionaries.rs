@@ -1,12 +1,11 @@
 //! Checks that every data node has the dictionaries of an index before it gets them to open. Its copies would fail on one that lacks them.
 
-use serde_json::Value;
-use crate::requests::BuildAnalyzers;
 use crate::Services;
 use crate::ask::ask;
-use tandem_common::feature_level;
+use crate::requests::BuildAnalyzers;
+use serde_json::Value;
 use tandem_common::settings::analysis::dictionary_probes;
-use tandem_common::{Context, Error, Result, Settings};
+use tandem_common::{Context, Error, Result, Settings, feature_level};
 use tandem_mapping::plugin_analyzers;
 
 /// Makes the data nodes load the dictionaries that these settings and the JSON of this mapping need.

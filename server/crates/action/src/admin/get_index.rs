@@ -1,12 +1,12 @@
 //! `indices:admin/get`, `indices:admin/mappings/get`, `indices:monitor/settings/get`: reads index metadata.
 
+use crate::Services;
 use serde_json::{Map, Value};
 use tandem_cluster::ClusterService;
-use crate::Services;
 use tandem_common::settings::catalogue::of_index;
 use tandem_common::{Context, Error, Result, Settings};
-use tandem_state::{ClusterState, IndexMetadata};
 use tandem_state::resolve::{self, IndexNames, Purpose};
+use tandem_state::{ClusterState, IndexMetadata};
 
 /// The aliases, mappings and settings of one index.
 #[derive(Clone, Debug)]

@@ -1,13 +1,13 @@
 //! `indices:admin/open`, `indices:admin/close`.
 
-use std::sync::Arc;
-use tandem_cluster::ClusterService;
 use super::create_index::{wait_for_copies, wanted_copies};
 use crate::Services;
+use std::sync::Arc;
+use tandem_cluster::ClusterService;
 use tandem_common::{Context, Result};
 use tandem_state::command::{Command, SetIndexState};
-use tandem_state::{IndexMetadata, IndexState};
 use tandem_state::resolve::{self, IndexNames, Purpose};
+use tandem_state::{IndexMetadata, IndexState};
 
 /// The outcome of opening or closing indices.
 #[derive(Clone, Debug, PartialEq, Eq)]

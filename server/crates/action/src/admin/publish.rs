@@ -1,9 +1,9 @@
 //! Commits a change that the client's next request must see, whichever nodes serve that request.
 
-use crate::requests::AwaitApplied;
 use super::Acknowledged;
 use crate::Services;
 use crate::ask::ask;
+use crate::requests::AwaitApplied;
 use tandem_common::{Context, Result};
 use tandem_state::command::Command;
 use tandem_state::resolve;

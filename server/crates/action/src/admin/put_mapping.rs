@@ -1,19 +1,19 @@
 //! `indices:admin/mapping/put`.
 
-use serde_json::Value;
-use std::sync::Arc;
-use tandem_cluster::ClusterService;
 use super::Acknowledged;
 use crate::Services;
 use crate::memory::require_room_for_metadata;
+use serde_json::Value;
+use std::sync::Arc;
 use tandem_analysis::AnalyzerRegistry;
+use tandem_cluster::ClusterService;
 use tandem_common::settings::analysis::PLUGIN_ANALYZERS;
 use tandem_common::{Context, Error, IndexUuid, Result, json};
 use tandem_mapping::field_types::COLLATION_TYPE;
 use tandem_mapping::{ANALYZERS_ADDED, Mapping, MappingRules};
 use tandem_state::command::{Command, PutMapping, ReplaceMapping};
-use tandem_state::{IndexMetadata, index_names};
 use tandem_state::resolve::{self, IndexNames, Purpose};
+use tandem_state::{IndexMetadata, index_names};
 
 /// The attempt limit of `merge_and_replace`, which retries after a concurrent mapping change.
 const MERGE_TRIES_MAX: usize = 50;

@@ -5,12 +5,11 @@ use super::publish::publish;
 use crate::Services;
 use serde_json::Value;
 use tandem_analysis::AnalyzerRegistry;
-use tandem_common::feature_level;
 use tandem_common::settings::catalogue::{
     AUTO_EXPAND_REPLICAS, BLOCKS_METADATA, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, INDEX_ANALYSIS, INDEX_SIMILARITY,
     NUMBER_OF_REPLICAS, READ_CONSISTENCY, SYNCHRONOUS_FOLLOWERS, warnings,
 };
-use tandem_common::{Context, Error, Result, Settings};
+use tandem_common::{Context, Error, Result, Settings, feature_level};
 use tandem_mapping::{Mapping, MappingRules};
 use tandem_state::command::{Command, UpdateIndexSettings};
 use tandem_state::resolve::{self, IndexNames, Purpose};

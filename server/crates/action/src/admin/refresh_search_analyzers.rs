@@ -1,13 +1,11 @@
 //! `indices:admin/refresh_search_analyzers`: makes every copy read the files of its updateable analyzers again.
 
-use std::collections::BTreeSet;
-use crate::requests::ReloadAnalyzers;
 use crate::ask::ask;
-use crate::requests::nodes_of;
+use crate::requests::{ReloadAnalyzers, nodes_of};
 use crate::{Services, ShardsHeader};
+use std::collections::BTreeSet;
 use tandem_common::error::ShardFailure;
-use tandem_common::feature_level;
-use tandem_common::{Context, Result};
+use tandem_common::{Context, Result, feature_level};
 use tandem_state::resolve::{self, IndexNames, Purpose};
 
 /// What was refreshed.
@@ -30,8 +28,7 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
     let mut refreshed = Refreshed::default();
     for index in resolve::indices(&state, &indices, Purpose::Open)? {
         let nodes = nodes_of(&services.cluster, std::slice::from_ref(&index.uuid));
-        let asked =
-            nodes.iter().map(|node| ask(services, context, node, ReloadAnalyzers(index.uuid.clone()), context.remaining()));
+        let asked = nodes.iter().map(|node| ask(services, context, node, ReloadAnalyzers(index.uuid.clone()), context.remaining()));
         let answers = futures::future::join_all(asked).await;
         let (header, mut names, mut is_whole) = (&mut refreshed.shards, BTreeSet::new(), true);
         for (shard, copies) in (0u32..).zip(state.shards(&index.uuid)) {

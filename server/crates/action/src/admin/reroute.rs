@@ -1,10 +1,10 @@
 //! `cluster:admin/reroute`: manual allocation of shard copies.
 
-use std::sync::Arc;
-use std::time::Duration;
-use crate::requests::HasStore;
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
+use crate::requests::HasStore;
+use std::sync::Arc;
+use std::time::Duration;
 use tandem_common::env::{clock, rng};
 use tandem_common::{Backoff, Context, Error, NodeId, Result, log, retry};
 use tandem_state::ClusterState;
@@ -95,7 +95,8 @@ async fn check_data(services: &Services, context: &Context, state: &ClusterState
 /// joined, and until then the node rejects requests.
 async fn ask_joining(services: &Services, context: &Context, node: &NodeId, request: HasStore) -> Result<bool> {
     let attempt = || ask(services, context, node, request.clone(), STATS_TIMEOUT);
-    let asked = retry(Backoff::new(JOINING_FIRST, JOINING_MAX, JOINING_SPREAD), attempt, |error| matches!(error, Error::ShardNotReady { .. }));
+    let asked =
+        retry(Backoff::new(JOINING_FIRST, JOINING_MAX, JOINING_SPREAD), attempt, |error| matches!(error, Error::ShardNotReady { .. }));
     let limit = STATS_TIMEOUT.min(context.remaining());
     let not_yet = || Err(Error::ShardNotReady { reason: format!("the node [{node}] has not joined the cluster yet") });
     clock::timeout(limit, asked).await.unwrap_or_else(not_yet)

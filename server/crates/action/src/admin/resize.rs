@@ -8,12 +8,11 @@ use crate::streams::stats;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_analysis::AnalyzerRegistry;
-use tandem_common::feature_level;
 use tandem_common::settings::catalogue::{
     BLOCKS_METADATA, BLOCKS_READ_ONLY, INDEX_KNN, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS, NUMBER_OF_SHARDS, RESIZE_SOURCE_NAME,
     RESIZE_SOURCE_UUID, ROUTING_PARTITION_SIZE, scope_of, warnings,
 };
-use tandem_common::{Context, Error, IndexUuid, NodeId, Result, SettingScope, Settings, json, units};
+use tandem_common::{Context, Error, IndexUuid, NodeId, Result, SettingScope, Settings, feature_level, json, units};
 use tandem_mapping::{Mapping, MappingRules};
 use tandem_security::access;
 use tandem_state::command::Command;

@@ -1,12 +1,12 @@
 //! `indices:admin/index_template/*`, `cluster:admin/component_template/*`, `indices:admin/template/*`: index templates.
 
+use super::{Acknowledged, template_body};
+use crate::Services;
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_cluster::ClusterService;
-use super::{Acknowledged, template_body};
-use crate::Services;
 use tandem_analysis::AnalyzerRegistry;
+use tandem_cluster::ClusterService;
 use tandem_common::settings::catalogue::{INDEX_HIDDEN, warnings};
 use tandem_common::{Context, Error, Result, Settings, pattern};
 use tandem_mapping::{Mapping, MappingRules, compose};
@@ -326,8 +326,8 @@ fn refuse_bad_names(name: &str, patterns: &[String]) -> Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
     use super::*;
+    use serde_json::json;
 
     fn layers(legacy: bool, mappings: Vec<Value>) -> Layers {
         Layers { legacy, mappings, ..Layers::default() }

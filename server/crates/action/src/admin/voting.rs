@@ -3,8 +3,8 @@
 //! The name of an absent node is only recorded. A member loses its vote, and the request waits for that: the cluster manager picks another
 //! voter, or shrinks the voting configuration.
 
-use tandem_cluster::ClusterService;
 use super::Acknowledged;
+use tandem_cluster::ClusterService;
 use tandem_common::{Context, Error, NodeId, Result};
 use tandem_state::command::{ChangeVotingExclusions, Command};
 use tandem_state::{ClusterState, VotingExclusion};

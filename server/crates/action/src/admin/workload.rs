@@ -1,10 +1,10 @@
 //! `cluster:admin/opensearch/wlm/workload_group/*`: stores workload groups for the tools that manage them. Their limits are not enforced.
 
+use crate::Services;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_cluster::ClusterService;
-use crate::Services;
 use tandem_common::{Context, Error, Result, ids};
 use tandem_state::command::Command;
 use tandem_state::command::workload::WorkloadCommand;

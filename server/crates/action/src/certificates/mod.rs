@@ -8,13 +8,13 @@ pub mod trusted;
 pub(crate) use dual_mode::check_settings;
 pub use dual_mode::start;
 
+use super::Services;
+use super::ask::{STATS_TIMEOUT, ask};
+use crate::requests::GetCertificates;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_cluster::ClusterService;
-use crate::requests::GetCertificates;
-use super::Services;
-use super::ask::{STATS_TIMEOUT, ask};
-use tandem_common::{feature_level, Context, Error, NodeId, Result, blocking, log};
+use tandem_common::{Context, Error, NodeId, Result, blocking, feature_level, log};
 use tandem_proto::cluster as wire;
 use tandem_tls::{Description, Port, Tls};
 

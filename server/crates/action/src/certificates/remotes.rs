@@ -1,13 +1,13 @@
 //! Adds a remote cluster in one step: pairs with it if there is a code, tests the connection, and only then stores the settings.
 
+use super::{pairing, trusted};
+use crate::Services;
+use crate::admin::cluster_settings;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
-use super::{pairing, trusted};
-use crate::Services;
-use crate::admin::cluster_settings;
 use tandem_cluster::transport::{check_remotes, with_port};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{REMOTE_FINGERPRINTS, REMOTE_MODE, REMOTE_PROXY_ADDRESS, REMOTE_SEEDS, REMOTE_SERVER_NAME};

@@ -1,9 +1,9 @@
 //! Lists, describes and removes the clusters that may call this one.
 
+use crate::Services;
 use serde::Deserialize;
 use std::collections::BTreeSet;
 use tandem_cluster::ClusterService;
-use crate::Services;
 use tandem_common::{Context, Error, Result};
 use tandem_state::ClusterState;
 use tandem_state::command::Command;

@@ -1,10 +1,10 @@
 //! The cluster manager polls the disk usage of the data nodes and updates the cluster state when a disk crosses a watermark.
 
+use super::node_stats;
+use crate::Services;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
-use super::node_stats;
-use crate::Services;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{BLOCKS_READ_ONLY_ALLOW_DELETE, DISK_CHECK_INTERVAL, DISK_THRESHOLD};
 use tandem_common::{Action, Context, NodeId, Result, Settings, log};
@@ -72,9 +72,7 @@ async fn release_blocks(cluster: &ClusterService, context: &Context, disks: &BTr
     let uuids: Vec<_> = relieved.map(|index| index.uuid.clone()).collect();
     if !uuids.is_empty() {
         let changes = Settings::from_json(&serde_json::json!({BLOCKS_READ_ONLY_ALLOW_DELETE.key: null}))?;
-        cluster
-            .submit(context, Command::UpdateIndexSettings(UpdateIndexSettings { uuids, changes, preserve_existing: false }))
-            .await?;
+        cluster.submit(context, Command::UpdateIndexSettings(UpdateIndexSettings { uuids, changes, preserve_existing: false })).await?;
     }
     Ok(())
 }

@@ -1,15 +1,15 @@
 //! `cluster:monitor/health`, including the `wait_for_*` conditions.
 
+use super::pending_tasks;
+use crate::Services;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
-use super::pending_tasks;
-use crate::Services;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result};
-use tandem_state::{ClusterState, IndexMetadata, IndexState};
 use tandem_state::health::{self, Health as HealthStatus, NodesOfValue};
 use tandem_state::resolve::{self, IndexNames, IndicesOptions, Purpose};
+use tandem_state::{ClusterState, IndexMetadata, IndexState};
 
 /// How long the cluster manager may take to report its pending tasks.
 const PENDING_LIMIT: Duration = Duration::from_millis(500);

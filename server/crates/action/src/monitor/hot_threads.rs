@@ -1,11 +1,11 @@
 //! `cluster:monitor/nodes/hot_threads`: which threads keep the nodes busy.
 
-use std::collections::BTreeMap;
-use std::time::Duration;
-use crate::requests::GetHotThreads;
 use super::nodes::{self, NodeDescription};
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
+use crate::requests::GetHotThreads;
+use std::collections::BTreeMap;
+use std::time::Duration;
 use tandem_common::env::{clock, machine};
 use tandem_common::{Context, Result, blocking};
 

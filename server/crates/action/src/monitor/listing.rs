@@ -2,9 +2,9 @@
 //!
 //! A page begins after a position, not at an offset, so indices that are created or deleted between two pages shift nothing.
 
+use crate::Services;
 use std::ops::Range;
 use tandem_cluster::ClusterService;
-use crate::Services;
 use tandem_common::Result;
 use tandem_state::resolve::{self, IndexNames, Purpose};
 

@@ -1,12 +1,5 @@
 //! `cluster:monitor/nodes/stats`: node statistics.
 
-use serde::{Deserialize, Serialize};
-use serde_json::Value;
-use std::collections::BTreeMap;
-use std::path::Path;
-use std::sync::atomic::Ordering;
-use tandem_common::build::Build;
-use crate::requests::GetNodeStats;
 use super::nodes::{self, NodeDescription};
 use super::request_stats::RequestStats;
 use super::stats::{self, IndexStats};
@@ -15,8 +8,15 @@ use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
 use crate::memory::MemoryUse;
 use crate::read::replica_selection::ResponseStats;
+use crate::requests::GetNodeStats;
 use crate::task_manager::Usage;
 use crate::vectors::VectorStats;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::atomic::Ordering;
+use tandem_common::build::Build;
 use tandem_common::env::machine::MachineStats;
 use tandem_common::env::{clock, fs, memory, net};
 use tandem_common::settings::catalogue::{DATA_PATH, INDEX_BUFFER_SIZE};

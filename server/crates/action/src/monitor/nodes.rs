@@ -1,7 +1,7 @@
 //! `cluster:monitor/nodes/info`, `cluster:monitor/main`: descriptions of the nodes.
 
-use tandem_cluster::ClusterService;
 use crate::Services;
+use tandem_cluster::ClusterService;
 use tandem_common::{Context, NodeId, Result, SessionId, pattern};
 use tandem_state::DiscoveryNode;
 
@@ -131,11 +131,7 @@ pub fn host_of(address: &str) -> String {
 pub fn main(cluster: &ClusterService) -> ClusterDescription {
     let state = cluster.state();
     let uuid = if state.cluster_uuid.is_empty() { "_na_".to_owned() } else { state.cluster_uuid.clone() };
-    ClusterDescription {
-        node_name: cluster.local_node().name.clone(),
-        cluster_name: state.cluster_name.clone(),
-        cluster_uuid: uuid,
-    }
+    ClusterDescription { node_name: cluster.local_node().name.clone(), cluster_name: state.cluster_name.clone(), cluster_uuid: uuid }
 }
 
 /// Returns the settings without those whose names indicate a secret.

@@ -1,8 +1,8 @@
 //! `cluster:monitor/task`: the cluster state changes queued on the cluster manager.
 
-use crate::requests::GetPendingChanges;
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
+use crate::requests::GetPendingChanges;
 pub use tandem_cluster::service::PendingChange;
 use tandem_common::{Context, Error, Result};
 use tandem_security::access;

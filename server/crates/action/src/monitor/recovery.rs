@@ -1,21 +1,21 @@
 //! `indices:monitor/recovery`, `indices:monitor/shard_stores`: how shard copies were recovered, and which nodes store them.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
-use tandem_cluster::ClusterService;
-use crate::requests::{GetRecoveries, nodes_of};
 use super::nodes::{self, NodeDescription};
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
+use crate::requests::{GetRecoveries, nodes_of};
 use crate::snapshots::origin_of;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
 use tandem_common::{Context, IndexUuid, NodeId, Result, log};
 use tandem_indices::ShardKey;
 use tandem_indices::recovery::progress::RecoveryCounters;
 use tandem_state::health::Health;
-use tandem_state::{DiscoveryNode, IndexMetadata, IndexOrigin, IndexState, ShardRouting};
 use tandem_state::resolve::{self, IndexNames, Purpose};
 use tandem_state::snapshots::SnapshotSource;
+use tandem_state::{DiscoveryNode, IndexMetadata, IndexOrigin, IndexState, ShardRouting};
 
 /// The recovery source of a shard copy, as OpenSearch reports it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -201,7 +201,12 @@ pub type IndexStores = (String, Vec<(u32, Vec<ShardStore>)>);
 /// # Errors
 /// No such index.
 #[tandem_common::boxed]
-pub async fn shard_stores(cluster: &ClusterService, _context: &Context, indices: IndexNames, wanted: &[Health]) -> Result<Vec<IndexStores>> {
+pub async fn shard_stores(
+    cluster: &ClusterService,
+    _context: &Context,
+    indices: IndexNames,
+    wanted: &[Health],
+) -> Result<Vec<IndexStores>> {
     let state = cluster.state();
     let mut found = Vec::new();
     for index in resolve::indices(&state, &indices, Purpose::Metadata)? {

@@ -1,10 +1,9 @@
 //! `indices:monitor/segments`: the segments of each shard copy.
 
-use std::collections::BTreeMap;
-use crate::requests::GetSegments;
 use crate::ask::ask;
-use crate::requests::nodes_of;
+use crate::requests::{GetSegments, nodes_of};
 use crate::{Services, ShardsHeader};
+use std::collections::BTreeMap;
 use tandem_common::{Context, IndexUuid, NodeId, Result};
 use tandem_indices::ShardKey;
 use tandem_shard::SegmentStats;

@@ -1,12 +1,12 @@
 //! The data path and last commit of shard copies. Costs a file read per copy, so only shard-level responses include them.
 
-use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
-use crate::requests::GetStores;
 use super::node_stats::data_path;
 use super::stats::IndexStats;
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
+use crate::requests::GetStores;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::{Context, IndexUuid, NodeId, Result, blocking};
 use tandem_indices::ShardKey;
 use tandem_shard::CommitStats;

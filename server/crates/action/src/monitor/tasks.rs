@@ -3,15 +3,15 @@
 //! Each node tracks its own tasks. Requests have no child tasks; only persistent tasks have a parent. Descriptions and results contain
 //! index names and queries, so they are shown only to the task's user and to users who may see every index.
 
-use tandem_cluster::ClusterService;
-use crate::requests::{GetTask, ListTasks};
 use super::nodes::{self, NodeDescription};
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
+use crate::requests::{GetTask, ListTasks};
 use crate::task_manager::{BY_USER, CLUSTER};
 pub use crate::task_manager::{Finished, Task, TaskFilter, TaskInfo};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
+use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, NodeId, Result, Subject};
 use tandem_security::access;
@@ -173,10 +173,10 @@ pub async fn get(services: &Services, context: &Context, task: &TaskId, wait: Op
         return Err(Error::ResourceNotFound { reason });
     }
     match ask(services, context, node, GetTask(id, wait), STATS_TIMEOUT + wait.unwrap_or_default()).await? {
-            Task::Running(info) => Ok(Task::Running(as_seen(services, context, info))),
-            Task::Finished(finished) if may_see(services, context, &finished.info) => Ok(Task::Finished(finished)),
-            // Without its result, a task that failed would look like one that succeeded.
-            Task::Finished(_) => Err(access::refusal(&services.access, context, &[context.action.0], &[])),
+        Task::Running(info) => Ok(Task::Running(as_seen(services, context, info))),
+        Task::Finished(finished) if may_see(services, context, &finished.info) => Ok(Task::Finished(finished)),
+        // Without its result, a task that failed would look like one that succeeded.
+        Task::Finished(_) => Err(access::refusal(&services.access, context, &[context.action.0], &[])),
     }
 }
 

@@ -1,12 +1,12 @@
 //! `cluster:admin/opensearch/notifications/*`: stores and tests channels.
 
-use serde_json::{Value, json};
-use std::sync::Arc;
-use tandem_cluster::ClusterService;
 use super::webhook::{Format, text};
 use super::{Message, Webhook};
 use crate::Services;
 use crate::admin::publish::publish;
+use serde_json::{Value, json};
+use std::sync::Arc;
+use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result, ids};
 use tandem_state::command::Command;

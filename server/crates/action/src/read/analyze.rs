@@ -1,11 +1,11 @@
 //! `indices:admin/analyze`: runs text through an analyzer.
 
-use tandem_cluster::ClusterService;
 use crate::Services;
 use tandem_analysis::{AnalyzeOutcome, AnalyzeRequest, AnalyzerRegistry, FieldAnalysis};
-use tandem_common::{Context, Error, Result};
+use tandem_cluster::ClusterService;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::settings::catalogue::MAX_TOKEN_COUNT;
+use tandem_common::{Context, Error, Result};
 use tandem_mapping::FieldType;
 use tandem_state::IndexMetadata;
 use tandem_state::resolve::{self, IndexNames, IndicesOptions, Purpose};

@@ -1,24 +1,24 @@
 //! `indices:data/read/get`: one document by its id.
 
+use super::copies::{self, Preference};
+use super::replicated::Unconfirmed;
+use super::{permission, shards};
+use crate::Services;
 use bytes::Bytes;
 use serde_json::{Map, Value};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
-use super::{permission, shards};
-use super::copies::{self, Preference};
-use super::replicated::Unconfirmed;
-use crate::Services;
 use tandem_common::env::clock;
-use tandem_common::{planted, Context, Error, IndexUuid, PrimaryTerm, Result, SeqNo, blocking, budget};
+use tandem_common::{Context, Error, IndexUuid, PrimaryTerm, Result, SeqNo, blocking, budget, planted};
 use tandem_index::stored_document::GetResult;
 use tandem_indices::ShardKey;
 use tandem_proto::shard as wire;
 use tandem_query::{Restriction, SourceFilter, StoredValues};
 use tandem_security::access;
 use tandem_shard::IndexShard;
-use tandem_state::{ClusterState, IndexMetadata};
 use tandem_state::resolve::{self, IndexNames, Purpose};
+use tandem_state::{ClusterState, IndexMetadata};
 
 /// The permission to get a document.
 pub(super) const GET: &str = "indices:data/read/get";
@@ -177,7 +177,9 @@ async fn get_local(
     restriction: Option<&Arc<Restriction>>,
 ) -> Result<Option<GetResult>> {
     match (get_whole(services, context, key, request).await?, restriction) {
-        ((shard, Some(found)), Some(restriction)) => visible_part(&services.cluster, &shard, found, &request.id, Arc::clone(restriction)).await,
+        ((shard, Some(found)), Some(restriction)) => {
+            visible_part(&services.cluster, &shard, found, &request.id, Arc::clone(restriction)).await
+        }
         ((_, found), _) => Ok(found),
     }
 }

@@ -3,8 +3,8 @@
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::Duration;
-use tandem_query::{Aggregations, Query, SearchSource};
 use tandem_common::ShardId;
+use tandem_query::{Aggregations, Query, SearchSource};
 
 /// The time limit of a search on a network thread. After it, the search restarts on another thread.
 pub(super) const LIMIT: Duration = Duration::from_millis(2);

@@ -8,12 +8,11 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::{clock, simulation};
-use tandem_common::planted;
 use tandem_common::settings::Definition;
 use tandem_common::settings::catalogue::{
     MAX_DOCVALUE_FIELDS, MAX_INNER_RESULT_WINDOW, MAX_TERMS_COUNT, QUERY_DEFAULT_FIELD, QUERY_STRING_LENIENT, REQUEST_CACHE_ENABLE,
 };
-use tandem_common::{Checkpoint, Error, NodeId, Result, Settings, budget};
+use tandem_common::{Checkpoint, Error, NodeId, Result, Settings, budget, planted};
 use tandem_index::searcher::ShardSearcher;
 use tandem_query::{
     AggregationLimits, Awaited, HeldMemory, Hit, QueryResult, Restriction, SearchSource, Suggested, fetch_phase, query_phase_limited,

@@ -1,10 +1,10 @@
 //! `indices:data/read/msearch`: several searches in one request.
 
+use super::search::{self, SearchRequest, SearchResponse};
+use crate::Services;
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
 use tandem_cluster::ClusterService;
-use super::search::{self, SearchRequest, SearchResponse};
-use crate::Services;
 use tandem_common::env::clock;
 use tandem_common::{Context, Result};
 

@@ -1,21 +1,21 @@
 //! The two phases of a search on one copy, on this node or on another.
 
-use std::sync::Arc;
-use tandem_cluster::ClusterService;
 use super::contexts::{ContextResponse, Kind, Reader, ReaderContext, Step};
-use super::permission;
 use super::copies::{self, Copy, Preference};
 use super::local_query::{Answered, LocalQuery, QueriedHere};
+use super::permission;
 use super::shards::{self, Target};
 use crate::Services;
 use crate::monitor::slow_log;
 use crate::write::wire::decode;
+use std::sync::Arc;
+use tandem_cluster::ClusterService;
 use tandem_cluster::transport::ShardCalls;
-use tandem_common::{Checkpoint, Context, Error, IndexUuid, NodeId, Result, budget, log};
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
 use tandem_common::json::to_bytes;
+use tandem_common::{Checkpoint, Context, Error, IndexUuid, NodeId, Result, budget, log};
 use tandem_index::searcher::ShardSearcher;
 use tandem_proto::shard as wire;
 use tandem_query::{Hit, QueryResult, Restriction, SearchSource, Suggested, TopDoc, fetch_phase, from_wire, to_wire};
@@ -162,7 +162,9 @@ pub(super) async fn fetch(
     now_millis: i64,
 ) -> Result<Vec<Hit>> {
     match snapshot {
-        Snapshot::Here { shard, searcher } => fetch_here(&services.cluster, shard, searcher, Arc::clone(source), top_docs, now_millis).await,
+        Snapshot::Here { shard, searcher } => {
+            fetch_here(&services.cluster, shard, searcher, Arc::clone(source), top_docs, now_millis).await
+        }
         Snapshot::There { calls, context_id } => {
             let request = wire::FetchRequest { context_id, top_docs: to_bytes(&top_docs)?, source: to_bytes(&**source)?, now_millis };
             let fetched = services.cluster.while_member(calls.address(), calls.fetch(request, context.remaining())).await?;

@@ -1,6 +1,6 @@
 //! `indices:data/read/point_in_time/*`: the lifecycle of a point in time. A search with `pit` reads it.
 
-use super::contexts::{self, ContextResponse, ContextRequest, Kind, OpenRequest, PitInfo, Reader, Step};
+use super::contexts::{self, ContextRequest, ContextResponse, Kind, OpenRequest, PitInfo, Reader, Step};
 use super::permission;
 use crate::monitor::segments::ShardSegments;
 use crate::{Services, ShardsHeader};

@@ -3,17 +3,16 @@
 //! The read itself runs as usual, on any copy. Afterwards the primary of each shard is asked to wait until the end of its translog is
 //! confirmed. That covers every operation that any copy can have returned.
 
-use std::sync::Arc;
-use std::time::Duration;
-use crate::requests::AwaitReplicated;
 use super::copies::{CopyIterator, Preference};
 use crate::Services;
 use crate::ask::ask;
+use crate::requests::AwaitReplicated;
 use crate::write::followers::FollowerWait;
+use std::sync::Arc;
+use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::feature_level;
 use tandem_common::settings::catalogue::READ_CONSISTENCY;
-use tandem_common::{Context, Error, PrimaryTerm, Result, SeqNo};
+use tandem_common::{Context, Error, PrimaryTerm, Result, SeqNo, feature_level};
 use tandem_indices::ShardKey;
 use tandem_state::{ClusterState, IndexMetadata};
 

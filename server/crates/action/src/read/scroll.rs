@@ -1,6 +1,6 @@
 //! `indices:data/read/scroll`: the later pages of a scroll, and its end. A search with `scroll` returns the first page.
 
-use super::contexts::{self, ContextResponse, ContextRequest, Kind, Reader, Step};
+use super::contexts::{self, ContextRequest, ContextResponse, Kind, Reader, Step};
 use super::permission;
 use super::search::{Merge, SearchResponse, query_reader};
 use crate::Services;

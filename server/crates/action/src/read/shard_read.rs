@@ -1,18 +1,17 @@
 //! Runs a read on one copy of a shard, on whichever node has it.
 
+use super::copies::{self, Preference};
+use super::permission;
+use crate::Services;
+use crate::ask::{Request, Rpc, ask};
+use crate::write::wire::decode;
 use futures::future::BoxFuture;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::value::{RawValue, to_raw_value};
 use std::sync::Arc;
-use crate::ask::{Request, Rpc, ask};
-use super::permission;
-use super::copies::{self, Preference};
-use crate::Services;
-use crate::write::wire::decode;
-use tandem_common::feature_level;
-use tandem_common::{Context, Error, IndexUuid, Result, Settings};
 use tandem_common::blocking::{self, Lane};
+use tandem_common::{Context, Error, IndexUuid, Result, Settings, feature_level};
 use tandem_index::searcher::ShardSearcher;
 use tandem_query::Restriction;
 use tandem_state::IndexMetadata;

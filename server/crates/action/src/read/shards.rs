@@ -1,18 +1,18 @@
 //! Resolves the target shards of a search from its index expression and routing values, and applies alias filters.
 
+use crate::Services;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_cluster::ClusterService;
-use crate::Services;
 use tandem_common::error::ShardFailure;
 use tandem_common::settings::catalogue::MAX_CLAUSE_COUNT;
 use tandem_common::{Error, IndexUuid, Result, Settings, pattern};
 use tandem_index::searcher::ShardSearcher;
 use tandem_query::{Query, SearchSource, Slice};
 use tandem_shard::IndexShard;
-use tandem_state::{ClusterState, IndexMetadata};
 use tandem_state::resolve::{self, IndexNames, Purpose};
+use tandem_state::{ClusterState, IndexMetadata};
 
 /// A shard and the search to run on it.
 pub(super) struct Target {

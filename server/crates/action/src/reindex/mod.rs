@@ -20,24 +20,23 @@ pub use progress::{Counts, Status};
 pub use remote::Remote;
 pub use request::{ByScrollRequest, Destination, Operation, Routing, Slices};
 
-use progress::SliceProgress;
-use serde_json::Value;
-use std::collections::BTreeSet;
-use std::sync::Arc;
-use std::time::Duration;
-use worker::{Ended, Worker};
-use crate::requests::Rethrottle;
 use super::Services;
 use super::admin::broadcast::{self, BroadcastAction};
 use super::ask::{STATS_TIMEOUT, ask};
 use super::monitor::nodes;
 use super::monitor::tasks::{self, NodeTasks, TaskId};
 use super::task_manager::TaskGuard;
+use crate::requests::Rethrottle;
+use progress::SliceProgress;
+use serde_json::Value;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
-use tandem_common::feature_level;
-use tandem_common::{Action, Context, Error, Result};
+use tandem_common::{Action, Context, Error, Result, feature_level};
 use tandem_state::resolve::{IndexNames, IndicesOptions};
+use worker::{Ended, Worker};
 
 /// How many of these tasks a node coordinates at a time.
 const RUNNING_MAX: usize = 500;
@@ -165,4 +164,3 @@ pub async fn rethrottle(services: &Services, context: &Context, task: &TaskId, r
     let tasks = found.and_then(|found| Ok(vec![tasks::as_seen(services, context, found.ok_or_else(missing)?)]));
     NodeTasks { node: Ok(node), tasks }
 }
-

@@ -1,9 +1,9 @@
 //! Decides which users may use the security API, and which have its admin level.
 
+use crate::Services;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_cluster::ClusterService;
-use crate::Services;
 use tandem_common::security::{User, UserKind};
 use tandem_common::settings::catalogue::{RESTAPI_ADMIN_ENABLED, RESTAPI_ENDPOINTS_DISABLED, RESTAPI_ROLES_ENABLED};
 use tandem_common::{Context, Error, Result, Settings, Subject};

@@ -1,12 +1,12 @@
 //! The only way to change the security document: edit a copy, submit the difference, and retry after a concurrent change.
 
-use std::sync::Arc;
-use std::time::Duration;
-use crate::requests::AwaitApplied;
 use super::caller::{ADMIN_PERMISSIONS, CONFIG_UPDATE, Caller, expand};
 use super::{Refusal, not_initialized};
 use crate::Services;
 use crate::ask::ask;
+use crate::requests::AwaitApplied;
+use std::sync::Arc;
+use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, blocking};
 use tandem_security::authentication::internal_user;

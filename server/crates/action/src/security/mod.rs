@@ -21,14 +21,13 @@ pub use bootstrap::given_password;
 pub use bootstrap::open;
 pub use entries::Kind;
 
+use super::Services;
+use super::ask::{STATS_TIMEOUT, ask};
+use crate::requests::FlushCredentials;
 use serde_json::Value;
 use std::fmt;
 use std::sync::Arc;
-use crate::requests::FlushCredentials;
-use super::Services;
-use super::ask::{STATS_TIMEOUT, ask};
-use tandem_common::feature_level;
-use tandem_common::{Context, Error, Result};
+use tandem_common::{Context, Error, Result, feature_level};
 use tandem_state::security::SecurityDocument;
 
 /// The outcome of a change, in OpenSearch's words.

@@ -5,8 +5,7 @@ use super::{Kind, Refusal, resources};
 use crate::Services;
 use serde_json::{Map, Value};
 use std::sync::Arc;
-use tandem_common::Context;
-use tandem_common::feature_level;
+use tandem_common::{Context, feature_level};
 use tandem_security::authentication::passwords;
 use tandem_state::security::SecurityDocument;
 

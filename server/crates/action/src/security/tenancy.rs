@@ -1,14 +1,14 @@
 //! Switches the tenants of Dashboards on and off, and lists their indices.
 
+use super::edit::{Edited, Mode, edit};
+use super::shape::Shape::{Flag, Text, Texts};
+use super::shape::{self, Fields, texts};
+use super::{Refusal, document};
+use crate::Services;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_cluster::ClusterService;
-use super::edit::{Edited, Mode, edit};
-use super::shape::Shape::{Flag, Text, Texts};
-use super::{Refusal, document};
-use super::shape::{self, Fields, texts};
-use crate::Services;
 use tandem_common::Context;
 use tandem_state::security::SecurityDocument;
 use tandem_state::security::tenancy::{self, GLOBAL_TENANT, Tenancy, alias_of, owner_of};

@@ -3,15 +3,15 @@
 //! A deposed cluster manager may still be running these jobs. That is harmless: it writes the same data as its successor, and it removes a
 //! snapshot only after the removal is committed to the cluster state.
 
-use futures::stream::{self, StreamExt, TryStreamExt};
-use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
-use crate::requests::AwaitApplied;
 use super::jobs::{commit, context};
 use super::with_time;
 use crate::Services;
 use crate::ask::ask;
 use crate::notifications::events::Event;
+use crate::requests::AwaitApplied;
+use futures::stream::{self, StreamExt, TryStreamExt};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, Result, Settings, log};
 use tandem_mapping::Mapping;
@@ -217,8 +217,7 @@ pub(super) async fn discard(services: &Services, uuid: &str) -> Result<()> {
     let (repository, name) = (&snapshot.repository, &snapshot.header.name);
     log::warn!(repository, snapshot = name, why = ?snapshot.stopped, "snapshot is discarded");
     let waiting = with_time(&context(), STOP_WAIT);
-    let asked: Vec<_> =
-        state.nodes.keys().map(|node| ask(services, &waiting, node, AwaitApplied(state.version), STOP_WAIT)).collect();
+    let asked: Vec<_> = state.nodes.keys().map(|node| ask(services, &waiting, node, AwaitApplied(state.version), STOP_WAIT)).collect();
     futures::future::join_all(asked).await;
     if let Err(error) = remove(services, &state, repository, &BTreeSet::from([uuid.to_owned()])).await {
         log::warn!(repository, snapshot = name, %error, "the files of a discarded snapshot stay until a later cleanup");

@@ -2,11 +2,11 @@
 //!
 //! A job is idempotent, and ends by committing a command that removes it from the cluster state. A job that fails is restarted.
 
+use super::{copy_shard, finish, policies, submit};
+use crate::Services;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
-use super::{copy_shard, finish, policies, submit};
-use crate::Services;
 use tandem_common::env::clock;
 use tandem_common::{Action, AllocationId, Context, Reconciler, Result, log};
 use tandem_state::ClusterState;
@@ -53,7 +53,9 @@ pub fn start(services: &Services) {
         let mut running = Reconciler::restarting(&services.tasks, "snapshot-job");
         loop {
             let state = states.borrow_and_update().clone();
-            running.reconcile(wanted(&services.cluster, &state).into_iter().map(|job| (job, ())), |job, ()| run(services.clone(), job.clone()));
+            running.reconcile(wanted(&services.cluster, &state).into_iter().map(|job| (job, ())), |job, ()| {
+                run(services.clone(), job.clone())
+            });
             drop(state);
             if let Some(Err(_)) = clock::timeout(LOOK_INTERVAL, states.changed()).await {
                 return;

@@ -1,14 +1,13 @@
 //! `cluster:admin/repository/*`: registers, lists, verifies, cleans up and unregisters repositories.
 
-use std::sync::Arc;
-use std::time::Duration;
 use super::{VerifyRepository, with_time};
-use crate::ask::ask;
 use crate::Services;
 use crate::admin::Acknowledged;
 use crate::admin::publish::publish;
-use tandem_common::feature_level;
-use tandem_common::{Context, Error, Result, pattern};
+use crate::ask::ask;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::{Context, Error, Result, feature_level, pattern};
 use tandem_repository::failure;
 use tandem_state::command::Command;
 use tandem_state::command::snapshots::SnapshotCommand;

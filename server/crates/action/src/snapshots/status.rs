@@ -1,10 +1,10 @@
 //! `cluster:admin/snapshot/status`: the progress of each shard of a snapshot, in files and bytes.
 
-use std::collections::BTreeMap;
-use super::{GetProgress, missing};
-use crate::ask::{ask, STATS_TIMEOUT};
 use super::get::{SnapshotInfo, SnapshotState, all};
+use super::{GetProgress, missing};
 use crate::Services;
+use crate::ask::{STATS_TIMEOUT, ask};
+use std::collections::BTreeMap;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::MAX_SNAPSHOT_STATUS_SHARDS;
 use tandem_common::{Context, Error, NodeId, Result};

@@ -2,8 +2,8 @@
 
 use super::data_streams;
 use crate::monitor::stats;
-use crate::requests::copy_stats;
 use crate::read::search::{self, SearchRequest};
+use crate::requests::copy_stats;
 use crate::{Services, ShardsHeader};
 use serde_json::json;
 use tandem_common::{Context, Result, Subject, log};

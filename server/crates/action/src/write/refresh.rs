@@ -1,8 +1,8 @@
 //! Makes a write searchable on every started copy, by forcing a refresh or waiting for one.
 
+use crate::{RefreshPolicy, Services};
 use std::sync::Arc;
 use tandem_cluster::ClusterService;
-use crate::{RefreshPolicy, Services};
 use tandem_common::{Context, Error, Result, SeqNo};
 use tandem_proto::shard as wire;
 use tandem_shard::IndexShard;

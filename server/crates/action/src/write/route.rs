@@ -3,12 +3,12 @@
 //! Every document keeps its operation id over all retries, so a write is not repeated even if its response was lost. A conflict is
 //! therefore always with another write.
 
+use super::shard_bulk::{self, Outcome, ShardBulk, ShardItem};
+use super::{followers, wire};
+use crate::Services;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
-use super::{followers, wire};
-use super::shard_bulk::{self, Outcome, ShardBulk, ShardItem};
-use crate::Services;
 use tandem_common::env::{clock, rng};
 use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_proto::shard as message;
@@ -60,7 +60,14 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
         let outcomes = match primary_of(&services.cluster, &state, &bulk.index.uuid, bulk.shard) {
             Primary::Here => shard_bulk::execute(services, context, attempt, wait_for).await,
             Primary::At(address) => {
-                match unless_primary_moves(&services.cluster, &bulk, &address, send(&services.cluster, context, &attempt, &address, wait_for)).await {
+                match unless_primary_moves(
+                    &services.cluster,
+                    &bulk,
+                    &address,
+                    send(&services.cluster, context, &attempt, &address, wait_for),
+                )
+                .await
+                {
                     Ok(outcomes) => outcomes,
                     Err(error) => attempt.items.into_iter().map(|(position, _)| (position, Err(error.clone()))).collect(),
                 }
@@ -115,7 +122,12 @@ fn final_error(cluster: &ClusterService, bulk: &ShardBulk, context: &Context, er
 }
 
 /// Calls the node of a primary, and aborts the call if the primary moves.
-async fn unless_primary_moves<T>(cluster: &ClusterService, bulk: &ShardBulk, address: &str, call: impl Future<Output = Result<T>>) -> Result<T> {
+async fn unless_primary_moves<T>(
+    cluster: &ClusterService,
+    bulk: &ShardBulk,
+    address: &str,
+    call: impl Future<Output = Result<T>>,
+) -> Result<T> {
     let there = |state: &ClusterState| {
         let primary = primary_of(cluster, state, &bulk.index.uuid, bulk.shard);
         matches!(primary, Primary::At(now) if now == address)
@@ -124,7 +136,13 @@ async fn unless_primary_moves<T>(cluster: &ClusterService, bulk: &ShardBulk, add
     cluster.while_holds(call, there, moved).await
 }
 
-async fn send(cluster: &ClusterService, context: &Context, bulk: &ShardBulk, address: &str, wait_for: Option<&str>) -> Result<Vec<Outcome>> {
+async fn send(
+    cluster: &ClusterService,
+    context: &Context,
+    bulk: &ShardBulk,
+    address: &str,
+    wait_for: Option<&str>,
+) -> Result<Vec<Outcome>> {
     let request = wire::bulk_to_wire(context, bulk, wait_for)?;
     let answer = cluster.peers().shards(address).write(request, context.remaining()).await?;
     outcomes_of(context, bulk, answer)

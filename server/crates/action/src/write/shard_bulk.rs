@@ -4,9 +4,6 @@
 //! Items apply in order, in batches called runs. A run is sequenced together and waits for one translog sync. An update reads its document
 //! first, so it starts a new run if the current run already writes that document.
 
-use std::collections::BTreeSet;
-use std::sync::Arc;
-use tandem_cluster::ClusterService;
 use super::followers::FollowerWait;
 use super::update::{Planned, Planner};
 use super::update_script::UpdateScripts;
@@ -15,10 +12,13 @@ use crate::admin::{block, put_mapping};
 use crate::monitor::slow_log::SlowWrites;
 use crate::read::get::{FoundDocument, GetResponse};
 use crate::{RefreshPolicy, Services, ShardsHeader};
-use tandem_common::{planted, Context, Error, Result, SeqNo, blocking, log, units};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use tandem_cluster::ClusterService;
 use tandem_common::budget::{self, Budget, Limits};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{MIN_IN_SYNC_COPIES, WAIT_FOR_ACTIVE_SHARDS};
+use tandem_common::{Context, Error, Result, SeqNo, blocking, log, planted, units};
 use tandem_mapping::FieldType;
 use tandem_query::SourceFilter;
 use tandem_query::query::StoredQueryCheck;

@@ -1,8 +1,7 @@
 //! Validation of write requests, for bulk items and single documents alike.
 
 use super::{DocumentAction, DocumentWrite, update_body};
-use tandem_common::feature_level;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, feature_level};
 use tandem_shard::Condition;
 use tandem_state::ClusterState;
 

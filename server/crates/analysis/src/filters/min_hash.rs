@@ -1,9 +1,9 @@
 //! `min_hash`: the smallest hashes of all tokens, bucket by bucket.
 
-use std::collections::BTreeSet;
-use tandem_common::hash::murmur3_128;
 use crate::chain::{End, Expander, ExpanderFactory, Queue};
 use crate::token::{TokenKind, Word};
+use std::collections::BTreeSet;
+use tandem_common::hash::murmur3_128;
 
 /// The settings of the filter.
 #[derive(Clone, Copy, Debug)]

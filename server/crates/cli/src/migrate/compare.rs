@@ -27,7 +27,10 @@ pub(super) async fn run(migration: &Migration, file: &Path) -> Result<ExitCode> 
         }
     }
     if searches.is_empty() {
-        return Err(Error::illegal_argument(format!(r#"{} has no line of {{"index": ..., "body": ...}} or of a slow log"#, file.display())));
+        return Err(Error::illegal_argument(format!(
+            r#"{} has no line of {{"index": ..., "body": ...}} or of a slow log"#,
+            file.display()
+        )));
     }
     let (mut outcomes, mut progress) = (Vec::new(), Progress::new("Comparing"));
     for some in searches.chunks(AT_ONCE) {
@@ -55,7 +58,10 @@ fn page(compared: &Value) -> Page {
             _ => (Tone::Plain, "same".to_owned()),
         };
         let took = |key: &str| outcome[key].as_u64().map(millis).unwrap_or_default();
-        (tone, vec![outcome["line"].to_string(), text(&outcome["index"]).to_owned(), took("old_took_millis"), took("new_took_millis"), result])
+        (
+            tone,
+            vec![outcome["line"].to_string(), text(&outcome["index"]).to_owned(), took("old_took_millis"), took("new_took_millis"), result],
+        )
     };
     let mut page = Page::default();
     page.table(&["LINE", "INDEX", "OLD", "NEW", "RESULT"], &items(&compared["searches"]).iter().map(row).collect::<Vec<_>>());

@@ -127,7 +127,10 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         (None, [only]) => text(only).to_owned(),
         (None, []) => {
             let example = "cluster.remote.old.mode: rest and cluster.remote.old.url: http://HOST:9200";
-            return Err(Error::illegal_argument(format!("{} has no connection to an old cluster; start its nodes with {example}", api.url())));
+            return Err(Error::illegal_argument(format!(
+                "{} has no connection to an old cluster; start its nodes with {example}",
+                api.url()
+            )));
         }
         (None, _) => return Err(Error::illegal_argument(format!("--from must name one of {}", all["connections"]))),
     };
@@ -155,11 +158,13 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         }
         Step::Compare { file } => Box::pin(compare::run(&migration, file)).await,
         Step::Cutover { drain_timeout, no_push, keep_versions, consent } => {
-            let body = json!({"drain_timeout": drain_timeout, "push": !no_push, "versions": if *keep_versions { "keep" } else { "sequence" }});
+            let body =
+                json!({"drain_timeout": drain_timeout, "push": !no_push, "versions": if *keep_versions { "keep" } else { "sequence" }});
             Box::pin(migration.change("_cutover", &body, consent, pages::cutover(&migration.alias, !no_push))).await
         }
         Step::Rollback { drain_timeout, consent } => {
-            Box::pin(migration.change("_rollback", &json!({"drain_timeout": drain_timeout}), consent, pages::rollback(&migration.alias))).await
+            Box::pin(migration.change("_rollback", &json!({"drain_timeout": drain_timeout}), consent, pages::rollback(&migration.alias)))
+                .await
         }
         Step::Finish(consent) => Box::pin(migration.change("_finish", &json!({}), consent, pages::finish(&migration.alias))).await,
     }

@@ -27,14 +27,20 @@ pub(super) fn plan(plan: &Value) -> Page {
     let mut page = Page::default();
     let row = |item: &Value| {
         let sizes = [shown(&item["documents"], grouped), shown(&item["size_in_bytes"], format_bytes)];
-        (tone(&item["verdict"]), [words(&item["kind"]), text(&item["name"]).to_owned(), words(&item["verdict"])].into_iter().chain(sizes).collect())
+        (
+            tone(&item["verdict"]),
+            [words(&item["kind"]), text(&item["name"]).to_owned(), words(&item["verdict"])].into_iter().chain(sizes).collect(),
+        )
     };
     page.table(&["KIND", "NAME", "VERDICT", "DOCUMENTS", "SIZE"], &items(&plan["items"]).iter().map(row).collect::<Vec<_>>());
     for item in items(&plan["items"]).iter().filter(|item| !items(&item["notes"]).is_empty()) {
         page.gap();
         page.toned(Tone::Heading, &format!("{} {}", words(&item["kind"]), text(&item["name"])));
         for note in items(&item["notes"]) {
-            page.toned(tone(&note["verdict"]), &format!("  {}: {}: {}", words(&note["verdict"]), text(&note["subject"]), text(&note["reason"])));
+            page.toned(
+                tone(&note["verdict"]),
+                &format!("  {}: {}: {}", words(&note["verdict"]), text(&note["subject"]), text(&note["reason"])),
+            );
         }
     }
     page.gap();

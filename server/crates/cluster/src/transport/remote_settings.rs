@@ -184,7 +184,9 @@ pub fn check_rest_remotes(settings: &Settings, node: &Settings) -> Result<()> {
             "url" if [REST_USERNAME, REST_TOKEN_FILE, REST_AWS_REGION].iter().filter(|setting| has(setting)).count() > 1 => {
                 format!("[{PREFIX}{alias}] takes only one of [username], [token_file] and [aws.region]")
             }
-            "url" if has(&REST_USERNAME) != has(&REST_PASSWORD_FILE) => format!("[{PREFIX}{alias}] needs both [username] and [password_file]"),
+            "url" if has(&REST_USERNAME) != has(&REST_PASSWORD_FILE) => {
+                format!("[{PREFIX}{alias}] needs both [username] and [password_file]")
+            }
             "url" => match urls.iter().try_for_each(|url| http::server_url(url).map(drop)) {
                 Ok(()) => continue,
                 Err(error) => format!("[{key}]: {error}"),

@@ -6,8 +6,8 @@ use crate::config::Config;
 use crate::document::{STRING, cannot_cast};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use std::net::IpAddr;
-use tandem_common::json::Options;
 use tandem_common::Result;
+use tandem_common::json::Options;
 use tandem_script::Value;
 
 const ICMP: u8 = 1;

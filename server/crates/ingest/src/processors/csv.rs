@@ -2,8 +2,8 @@
 
 use super::{Change, Field, change, fail};
 use crate::config::Config;
-use tandem_common::json::Options;
 use tandem_common::Result;
+use tandem_common::json::Options;
 use tandem_script::Value;
 
 struct Dialect {

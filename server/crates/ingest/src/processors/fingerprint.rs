@@ -6,8 +6,8 @@ use crate::document::METADATA;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use md5::{Digest as _, Md5};
 use std::collections::{BTreeMap, BTreeSet};
-use tandem_common::json::Options;
 use tandem_common::Result;
+use tandem_common::json::Options;
 
 pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
     let (fields, excluded) = (names(config, "fields")?, names(config, "exclude_fields")?);

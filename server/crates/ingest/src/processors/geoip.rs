@@ -13,9 +13,9 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_analysis::config_file;
-use tandem_common::json::Options;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::env::fs;
+use tandem_common::json::Options;
 use tandem_common::{Error, Result, budget, log};
 use tandem_script::Value;
 

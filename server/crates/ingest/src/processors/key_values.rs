@@ -3,8 +3,8 @@
 use super::{Change, change, fail};
 use crate::config::Config;
 use crate::document::{Duplicates, STRING, cannot_cast};
-use tandem_common::json::Options;
 use tandem_common::Result;
+use tandem_common::json::Options;
 use tandem_script::TextPattern;
 
 pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {

@@ -1,10 +1,20 @@
 //! The catalogue of aggregations: the parser for each type name.
 
-use super::bucketing::{AdjacencyMatrixAggregation, AutoDateHistogramAggregation, CompositeAggregation, DateHistogramAggregation, FiltersAggregation, GeoDistanceAggregation, GeoGridAggregation, HistogramAggregation, IpRangeAggregation, JoinAggregation, MultiTermsAggregation, NestedAggregation, RangeAggregation, RareTermsAggregation, SamplerAggregation, SignificantTermsAggregation, SignificantTextAggregation, SingleAggregation, TermsAggregation, VariableWidthHistogramAggregation};
-use super::metrics::{CardinalityAggregation, MatrixStatsAggregation, MomentsAggregation, PercentilesAggregation, PlacesAggregation, ScriptedMetricAggregation, TopHitsAggregation, WeightedAvgAggregation};
-use tandem_common::json::{Params, Node};
-use super::pipeline::{BucketMetrics, BucketScript, BucketSort, CumulativeSum, Derivative, MovingAverage, MovingFunction, Pipeline, SerialDifference};
+use super::bucketing::{
+    AdjacencyMatrixAggregation, AutoDateHistogramAggregation, CompositeAggregation, DateHistogramAggregation, FiltersAggregation,
+    GeoDistanceAggregation, GeoGridAggregation, HistogramAggregation, IpRangeAggregation, JoinAggregation, MultiTermsAggregation,
+    NestedAggregation, RangeAggregation, RareTermsAggregation, SamplerAggregation, SignificantTermsAggregation, SignificantTextAggregation,
+    SingleAggregation, TermsAggregation, VariableWidthHistogramAggregation,
+};
+use super::metrics::{
+    CardinalityAggregation, MatrixStatsAggregation, MomentsAggregation, PercentilesAggregation, PlacesAggregation,
+    ScriptedMetricAggregation, TopHitsAggregation, WeightedAvgAggregation,
+};
+use super::pipeline::{
+    BucketMetrics, BucketScript, BucketSort, CumulativeSum, Derivative, MovingAverage, MovingFunction, Pipeline, SerialDifference,
+};
 use super::tree::Aggregation;
+use tandem_common::json::{Node, Params};
 use tandem_common::settings::nearest;
 use tandem_common::{Error, Result};
 

@@ -1,7 +1,7 @@
 //! Geohash cells and map tiles: the grids that `geo_point` values are counted in.
 
 use std::f64::consts::PI;
-use tandem_common::json::{long_of, Node, NodeValue};
+use tandem_common::json::{Node, NodeValue, long_of};
 use tandem_common::{Error, Result};
 use tandem_mapping::distance::meters;
 use tandem_mapping::field_types::GeoPoint;

@@ -2,9 +2,9 @@
 //!
 //! As in OpenSearch, each token is hashed to one byte, and a sequence consists of six tokens.
 
-use tandem_common::hash::murmur3;
 use foldhash::fast::RandomState;
 use std::collections::HashSet;
+use tandem_common::hash::murmur3;
 
 /// How many tokens make a sequence.
 const LENGTH: usize = 6;

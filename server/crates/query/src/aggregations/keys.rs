@@ -2,7 +2,6 @@
 
 use super::collector::{Batch, each_list};
 use super::format::{Format, Printer};
-use tandem_common::hash::{mix64, murmur3};
 use super::memory::Memory;
 use super::partial::{ALLOCATION_BYTES, Key};
 use super::reading::{Doubles, Longs, Read};
@@ -18,6 +17,7 @@ use std::collections::HashMap;
 use std::net::Ipv6Addr;
 use std::ops::Range;
 use std::sync::Arc;
+use tandem_common::hash::{mix64, murmur3};
 use tandem_common::{Error, Result};
 use tandem_index::columns::NumberColumn;
 use tandem_mapping::field_types::split_flat_entry;

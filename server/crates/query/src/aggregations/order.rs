@@ -1,10 +1,10 @@
 //! The order of buckets: `order` of `terms`, histograms and others.
 
-use std::cmp::Ordering;
-use tandem_common::json::{Params, text_of, Node};
 use super::partial::{Bucket, Partial};
 use super::tree::Tree;
 use crate::query::{parsing_at, wrong_kind};
+use std::cmp::Ordering;
+use tandem_common::json::{Node, Params, text_of};
 use tandem_common::{Error, Result};
 
 /// What buckets are ordered by.

@@ -1,11 +1,5 @@
 //! The parsed `aggs` tree of a search request.
 
-use serde::{Deserialize, Serialize};
-use serde_json::Value;
-use std::fmt::Debug;
-use std::sync::Arc;
-use crate::query::{Query, parsing_at};
-use crate::source::SearchSource;
 use super::answer::{AggregationResult, Body};
 use super::catalogue;
 use super::collector::{Collector, CollectorContext};
@@ -13,6 +7,12 @@ use super::memory::{Held, Limits, Memory};
 use super::order::invalid_path;
 use super::partial::{Partial, different_types};
 use super::pipeline::{Pipeline, in_order};
+use crate::query::{Query, parsing_at};
+use crate::source::SearchSource;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::fmt::Debug;
+use std::sync::Arc;
 use tandem_common::json::{Node, parse_tree};
 use tandem_common::script::StoredScripts;
 use tandem_common::{Error, Result, budget};

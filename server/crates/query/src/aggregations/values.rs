@@ -1,19 +1,19 @@
 //! The value sources of aggregations: resolves their parameters against the mapping.
 
-use serde_json::Value;
-use std::sync::Arc;
-use tantivy::schema::Field;
 use super::collector::CollectorContext;
 use super::format::Format;
-use tandem_common::json::Params;
 use super::scripted::ValuesScript;
 use crate::query::{ColumnType, QueryContext, column_type};
 use crate::scripts::Derived;
 use crate::sort::keys::{has_words, no_columns};
+use serde_json::Value;
+use std::sync::Arc;
+use tandem_common::json::Params;
 use tandem_common::{Error, Result};
 use tandem_mapping::field_types::{DateFormat, Rounding, number_of_query, parse_date_math, parse_ip, parse_zone, query_number};
 use tandem_mapping::{FieldType, FieldValue, LeafField};
 use tandem_script::{DecimalFormat, Script};
+use tantivy::schema::Field;
 
 /// The parameters that aggregations over values have in common.
 #[derive(Clone, Debug, Default)]

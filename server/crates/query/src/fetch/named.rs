@@ -1,9 +1,9 @@
 //! `matched_queries`: the named queries that match each hit, and their scores.
 
-use tandem_common::hash::java_hash;
 use super::{DocScorer, Hit};
 use crate::query::{Query, QueryContext};
 use crate::query_phase::TopDoc;
+use tandem_common::hash::java_hash;
 use tandem_common::{Result, budget};
 
 /// The named queries of a search. If several share a name, the last one wins.

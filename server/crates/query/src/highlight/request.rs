@@ -1,10 +1,10 @@
 //! Parses the `highlight` section of a search.
 
+use crate::query::{Query, parsing_at};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::sync::Arc;
-use tandem_common::json::{ObjectField, Node, parse_tree};
-use crate::query::{Query, parsing_at};
+use tandem_common::json::{Node, ObjectField, parse_tree};
 use tandem_common::{Error, Result};
 
 /// The `highlight` section of a search. It is serialized as the JSON that it was parsed from.

@@ -2,8 +2,8 @@
 
 use super::excluded::excluded;
 use super::minimum_should_match::MinimumShouldMatch;
-use super::transparent::Constant;
 use super::to_json::{list, object};
+use super::transparent::Constant;
 use super::{Built, Common, Query, QueryBuilder, QueryContext, everything, failed_clause, failed_field, flag, unknown_field, wrong_kind};
 use serde_json::Value;
 use tandem_common::Result;

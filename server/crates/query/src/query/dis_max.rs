@@ -1,7 +1,7 @@
 //! `dis_max`: the best of several scores, and a share of the others.
 
-use super::transparent::DisMax;
 use super::to_json::{float, object};
+use super::transparent::DisMax;
 use super::{Built, Common, Query, QueryBuilder, QueryContext, number, parsing_at, unsupported};
 use serde_json::{Value, json};
 use tandem_common::json::{Node, NodeValue};

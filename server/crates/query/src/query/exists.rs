@@ -3,8 +3,8 @@
 use super::field::unmapped;
 use super::flat_object::FlatPath;
 use super::text::{field_documents, fields_matching};
-use super::transparent::Constant;
 use super::to_json::object;
+use super::transparent::Constant;
 use super::{Built, Common, Query, QueryBuilder, QueryContext, any_of, constant, everything, nothing, parsing_at, text, unsupported};
 use serde_json::Value;
 use std::ops::Bound;

@@ -7,8 +7,8 @@ use super::fuzzy_query::FuzzyQuery;
 use super::graph_clauses::FieldClauses;
 use super::minimum_should_match::MinimumShouldMatch;
 use super::text::{Word, scored, words};
-use super::token_graph::TokenGraph;
 use super::to_json::{object, of_field, zero_terms};
+use super::token_graph::TokenGraph;
 use super::{
     Built, Common, Query, QueryBuilder, QueryContext, boosted, everything, flag, nothing, parsing_at, single_field, text, text_of,
     unsupported,

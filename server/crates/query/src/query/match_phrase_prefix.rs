@@ -34,7 +34,8 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
         "analyzer" | "slop" | "max_expansions" | "zero_terms_query" => options.take(key, value),
         _ => common.take(key, value),
     })?;
-    common.query(NAME, MatchPhrasePrefixQuery { field: field.to_owned(), text: text.ok_or_else(|| missing("query value"))?.into(), options })
+    common
+        .query(NAME, MatchPhrasePrefixQuery { field: field.to_owned(), text: text.ok_or_else(|| missing("query value"))?.into(), options })
 }
 
 impl QueryBuilder for MatchPhrasePrefixQuery {

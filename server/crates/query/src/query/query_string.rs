@@ -18,11 +18,11 @@ use super::range::RangeQuery;
 use super::regexp::check_regexp_length;
 use super::rewrite::Rewrite;
 use super::text::{boolean_clauses, normalized_for};
-use super::transparent::{Boosted, Constant};
 use super::to_json::{float, object, weighted};
+use super::transparent::{Boosted, Constant};
 use super::{
-    Built, Common, Query, QueryBuilder, QueryContext, boosted, everything, exists, flag, nothing, number, parsing_at, text as shown,
-    texts, unsupported,
+    Built, Common, Query, QueryBuilder, QueryContext, boosted, everything, exists, flag, nothing, number, parsing_at, text as shown, texts,
+    unsupported,
 };
 use serde_json::Value;
 use tandem_common::settings::catalogue::QUERY_STRING_LENIENT;

@@ -4,8 +4,8 @@ use super::exists::any_value;
 use super::field::{FieldTarget, bool_of, normalized, not_searchable};
 use super::range_field::{Relation, range_field_query};
 use super::text::scored;
-use super::transparent::Between;
 use super::to_json::{object, of_field};
+use super::transparent::Between;
 use super::{
     Built, Common, Query, QueryBuilder, QueryContext, any_of, constant, everything, flag, nothing, single_field, text, text_of, unsupported,
 };

@@ -1,6 +1,5 @@
 //! `simple_query_string`: the simplified query syntax over one or several fields, whose scores are summed.
 
-use super::derived;
 use super::excluded::excluded;
 use super::fuzzy::{Fuzziness, FuzzyOptions};
 use super::fuzzy_query::FuzzyQuery;
@@ -14,7 +13,7 @@ use super::simple_syntax::{Flags, Join, Part, Token, parse_simple};
 use super::text::{normalized_for, words};
 use super::to_json::{object, weighted};
 use super::{
-    Built, Common, Query, QueryBuilder, QueryContext, constant, everything, flag, nothing, parsing_at, text as shown, texts,
+    Built, Common, Query, QueryBuilder, QueryContext, constant, derived, everything, flag, nothing, parsing_at, text as shown, texts,
     unsupported,
 };
 use serde_json::Value;

@@ -95,8 +95,7 @@ impl QueryBuilder for TermsSetQuery {
     }
 
     fn to_json(&self, boost: f32) -> Value {
-        let fields =
-            [("terms", Some(self.values.clone().into())), ("minimum_should_match_field", self.minimum.clone().map(Value::from))];
+        let fields = [("terms", Some(self.values.clone().into())), ("minimum_should_match_field", self.minimum.clone().map(Value::from))];
         of_field(&self.field, object(fields, boost))
     }
 

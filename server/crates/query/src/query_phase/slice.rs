@@ -1,6 +1,5 @@
 //! The documents of a slice on one shard. They are hashed as in OpenSearch, so a slice has the same documents in both.
 
-use tandem_common::hash::{mix64, murmur3_32};
 use crate::filter::Filter;
 use crate::query::{Bits, Built, Constant, QueryContext};
 use crate::sort::keys::index_error;
@@ -9,6 +8,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use std::collections::HashMap;
 use std::sync::Arc;
+use tandem_common::hash::{mix64, murmur3_32};
 use tandem_common::{Error, Result};
 use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::FieldType;

@@ -1,8 +1,8 @@
 //! Reproducible random scores. With a seed and a field they are the numbers that OpenSearch gives.
 
 use super::doc_values::{DocValues, is_mapped};
-use tandem_common::hash::{java_hash, murmur3_32};
 use std::fmt::Write as _;
+use tandem_common::hash::{java_hash, murmur3_32};
 use tandem_common::{Error, Result};
 use tandem_index::searcher::ShardSearcher;
 use tandem_script::Value;

@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::cmp::Ordering;
 use std::net::Ipv6Addr;
-use tandem_common::json::{failed_exactly_at, located, unknown_field, wrong_kind, Location, Node, NodeValue, java_double};
+use tandem_common::json::{Location, Node, NodeValue, failed_exactly_at, java_double, located, unknown_field, wrong_kind};
 use tandem_common::{Error, Result};
 use tandem_mapping::field_types::print_ip;
 use tandem_mapping::{FieldType, Mapping};

@@ -1,17 +1,17 @@
 //! `collate`: checks with a query template that a suggested phrase finds a document on the shard.
 
-use serde_json::{Map, Value};
-use std::rc::Rc;
-use tantivy::TERMINATED;
-use tantivy::query::EnableScoring;
 use super::Correction;
 use super::request::unsupported;
 use crate::index_error;
-use tandem_common::json::{ObjectField, Node, parse_tree};
 use crate::query::{Query, QueryContext};
+use serde_json::{Map, Value};
+use std::rc::Rc;
 use tandem_common::Result;
+use tandem_common::json::{Node, ObjectField, parse_tree};
 use tandem_script::Script;
 use tandem_script::mustache::Template;
+use tantivy::TERMINATED;
+use tantivy::query::EnableScoring;
 
 #[derive(Clone, Debug)]
 pub(super) struct Collate {

@@ -3,12 +3,6 @@
 //! Each input is indexed as one term in a separate field. The term consists of the input's context, analyzed form, weight and text. The
 //! inputs that share a prefix therefore form a range of term ordinals.
 
-use serde_json::Value;
-use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashSet};
-use std::ops::Range;
-use tantivy::schema::IndexRecordOption;
-use tantivy::{DocSet as _, InvertedIndexReader, SegmentReader, TERMINATED};
 use super::contexts::ContextFilter;
 use super::prefix::{FuzzyOptions, Prefix};
 use super::request::Common;
@@ -17,12 +11,18 @@ use super::spelling::TOKENS_MAX;
 use super::weights::Weights;
 use super::{Input, Suggested, Suggestion};
 use crate::index_error;
-use tandem_common::json::{ObjectField, Node};
 use crate::query::automaton::{RegexpFlags, RegexpOptions, TermAutomaton};
 use crate::query::join::level;
+use serde_json::Value;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashSet};
+use std::ops::Range;
+use tandem_common::json::{Node, ObjectField};
 use tandem_common::{Error, Result};
 use tandem_mapping::field_types::{completion_key, split_completion_context, split_completion_entry};
 use tandem_mapping::{FieldType, PositionedToken};
+use tantivy::schema::IndexRecordOption;
+use tantivy::{DocSet as _, InvertedIndexReader, SegmentReader, TERMINATED};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct CompletionOptions {

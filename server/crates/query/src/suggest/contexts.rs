@@ -1,14 +1,14 @@
 //! The `contexts` of a completion request: the category values and geohash cells to match, and their boosts.
 
+use super::weights::prefix_end;
+use crate::source::text_of;
 use serde_json::Value;
 use std::collections::BTreeMap;
-use tantivy::termdict::TermDictionary;
-use super::weights::prefix_end;
-use tandem_common::json::{ObjectField, Node, parse_tree};
-use crate::source::text_of;
+use tandem_common::json::{Node, ObjectField, parse_tree};
 use tandem_common::{Error, Result};
 use tandem_mapping::LeafField;
 use tandem_mapping::field_types::{CompletionContext, GeoPoint, geohash, split_completion_context};
+use tantivy::termdict::TermDictionary;
 
 /// Maps entry prefixes to their boosts; `None` for a field without contexts.
 pub(super) struct ContextFilter(Option<BTreeMap<String, u32>>);

@@ -1,11 +1,11 @@
 //! `direct_generator`: proposes the terms that may replace one term of a phrase.
 
-use std::sync::Arc;
 use super::analyzer;
 use super::request::{SIZE_DEFAULT, SIZE_MAX, at_least};
 use super::spelling::{Dictionary, Mode, SpellingOptions};
-use tandem_common::json::{ObjectField, Node};
+use std::sync::Arc;
 use tandem_analysis::Analyzer;
+use tandem_common::json::{Node, ObjectField};
 use tandem_common::{Error, Result};
 use tandem_index::searcher::ShardSearcher;
 

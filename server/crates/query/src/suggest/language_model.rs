@@ -1,10 +1,10 @@
 //! The n-gram language model of the phrase suggester: how likely a term is after the one or two before it.
 
-use foldhash::HashMap;
 use super::generator::Candidate;
 use super::request::unsupported;
 use super::spelling::Dictionary;
-use tandem_common::json::{ObjectField, Node};
+use foldhash::HashMap;
+use tandem_common::json::{Node, ObjectField};
 use tandem_common::{Error, Result};
 
 const DISCOUNT_DEFAULT: f64 = 0.4;

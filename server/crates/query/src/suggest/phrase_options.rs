@@ -5,7 +5,7 @@ use super::generator::GeneratorOptions;
 use super::language_model::Smoothing;
 use super::request::{Common, at_least, float, unsupported};
 use super::spelling::TOKENS_MAX;
-use tandem_common::json::{ObjectField, Node};
+use tandem_common::json::{Node, ObjectField};
 use tandem_common::{Error, Result};
 
 #[derive(Clone, Debug)]

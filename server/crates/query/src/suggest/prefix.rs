@@ -1,13 +1,13 @@
 //! Matches the start of a completion key against an exact prefix, a fuzzy prefix or a regular expression.
 
-use std::ops::Range;
-use tantivy::termdict::TermDictionary;
-use tantivy_fst::Automaton as _;
 use super::weights::prefix_end;
-use tandem_common::json::{ObjectField, Node};
 use crate::query::Fuzziness;
 use crate::query::automaton::TermAutomaton;
+use std::ops::Range;
 use tandem_common::Result;
+use tandem_common::json::{Node, ObjectField};
+use tantivy::termdict::TermDictionary;
+use tantivy_fst::Automaton as _;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct FuzzyOptions {

@@ -1,14 +1,14 @@
 //! Parses the `suggest` section of a search.
 
-use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use super::completion::CompletionOptions;
 use super::phrase_options::PhraseOptions;
 use super::spelling::SpellingOptions;
 use super::wire::WireRequest;
-use tandem_common::json::{ObjectField, Node};
 use crate::query::parsing_at;
 use crate::source::text_of;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use tandem_common::json::{Node, ObjectField};
 use tandem_common::{Error, Result};
 
 pub(super) const SIZE_DEFAULT: usize = 5;

@@ -1,18 +1,18 @@
 //! Finds the indexed terms that a token may be a misspelling of, for the term suggester and the generators of the phrase suggester.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
-use tantivy::query::FuzzyTermQuery;
-use tantivy::schema::Field;
-use tantivy::{InvertedIndexReader, Term};
 use super::Correction;
 use super::distance::StringDistance;
 use super::request::{at_least, float};
 use super::weights::prefix_end;
 use crate::index_error;
+use std::collections::BTreeMap;
+use std::sync::Arc;
 use tandem_common::json::ObjectField;
 use tandem_common::{Error, Result, budget};
 use tandem_index::searcher::ShardSearcher;
+use tantivy::query::FuzzyTermQuery;
+use tantivy::schema::Field;
+use tantivy::{InvertedIndexReader, Term};
 
 /// The maximum number of tokens that one suggester corrects.
 pub(super) const TOKENS_MAX: usize = 1_024;

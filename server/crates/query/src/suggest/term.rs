@@ -3,8 +3,8 @@
 use super::request::{Common, unsupported};
 use super::spelling::{Dictionary, SpellingOptions, TOKENS_MAX};
 use super::{CorrectionEntry, Input, Suggested};
-use tandem_common::json::{ObjectField, Node};
 use tandem_analysis::Token;
+use tandem_common::json::{Node, ObjectField};
 use tandem_common::{Error, Result};
 
 pub(super) fn read(body: &Node<'_>, common: &mut Common) -> Result<SpellingOptions> {

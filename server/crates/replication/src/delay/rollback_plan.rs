@@ -113,7 +113,8 @@ fn deletion_of<'a>(state: &ClusterState, group: &'a Group, name: &str) -> Option
     let members = state.followers_of(group);
     let mut found = Vec::new();
     for (position, pair) in group.moments.kept.windows(2).enumerate() {
-        for (uuid, _) in pair[0].indices.iter().filter(|(uuid, position)| !pair[1].indices.contains_key(*uuid) && is_meant(&position.name)) {
+        for (uuid, _) in pair[0].indices.iter().filter(|(uuid, position)| !pair[1].indices.contains_key(*uuid) && is_meant(&position.name))
+        {
             let Some((_, entry)) = members.iter().find(|(_, entry)| entry.leader_uuid == *uuid) else { continue };
             let is_superseded = state.delays.journals.get(&entry.follower_uuid).is_some_and(|journal| journal.is_superseded);
             found.push(Deletion { is_superseded, position, deleted: uuid });
@@ -260,7 +261,9 @@ impl<'a> Planner<'a> {
                 Some(follower) if is_short(follower) => {
                     warnings.push(format!("[{}] was deleted before all its writes arrived", position.name))
                 }
-                None if self.asked.is_empty() => warnings.push(format!("[{}] is in the moment, and has no follower to open", position.name)),
+                None if self.asked.is_empty() => {
+                    warnings.push(format!("[{}] is in the moment, and has no follower to open", position.name))
+                }
                 _ => {}
             }
         }
@@ -316,7 +319,8 @@ impl<'a> Planner<'a> {
         // Use the metadata of the first moment that includes all these operations, because it has their mapping.
         let first_moment = self.state.delays.journals.get(&index.uuid).map_or(0, |journal| journal.first_moment);
         let has_all = |moment: &&Arc<Moment>| {
-            let has = |(shard, cut_at): (u32, &Option<SeqNo>)| cut_at.is_some() && moment.place(&member.entry.leader_uuid, shard) >= *cut_at;
+            let has =
+                |(shard, cut_at): (u32, &Option<SeqNo>)| cut_at.is_some() && moment.place(&member.entry.leader_uuid, shard) >= *cut_at;
             moment.id >= first_moment && (0u32..).zip(&cut_points).all(has)
         };
         let moment = self.group.moments.kept.iter().find(has_all);

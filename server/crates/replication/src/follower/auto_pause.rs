@@ -1,8 +1,8 @@
 //! Pauses a follower that cannot continue, with a reason. If so configured, deletes a follower whose leader index was deleted.
 
-use tandem_cluster::ClusterService;
 use super::shard_task::{ACTION, CALL_LIMIT, backoff};
 use crate::{CcrServices, delay};
+use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
 use tandem_common::{Context, Error, Result, Subject, log};

@@ -7,8 +7,7 @@ use super::super::resync::{self, ShardPair};
 use super::super::status::{lease_of, shard_ref};
 use super::shard_task::{ACTION, CALL_LIMIT, ShardTask};
 use std::sync::Arc;
-use tandem_common::feature_level;
-use tandem_common::{Context, Error, Result, SeqNo, Subject, log};
+use tandem_common::{Context, Error, Result, SeqNo, Subject, feature_level, log};
 use tandem_indices::history::deltas::read_lineage;
 use tandem_proto::history as wire;
 use tandem_shard::{HistoryState, Lineage};
@@ -51,7 +50,13 @@ fn fork_of(shard: u32, here: &HistoryState, leader: Lineage) -> Option<LeaderFor
     let is_deliberate = end <= fork_point || leader.forks.iter().any(|fork| fork.fork == fork_point);
     let is_shared = here.lineage.last_shared(end, &leader, end) == Some(end.min(fork_point));
     let parents = leader.forks.into_iter().map(|fork| (fork.parent, fork.fork)).collect();
-    (is_deliberate && is_shared).then(|| LeaderFork { shard, left: here.history.clone(), place: fork_point, history: leader.history, parents })
+    (is_deliberate && is_shared).then(|| LeaderFork {
+        shard,
+        left: here.history.clone(),
+        place: fork_point,
+        history: leader.history,
+        parents,
+    })
 }
 
 async fn follow_delayed(

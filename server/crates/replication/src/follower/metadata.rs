@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_cluster::ClusterService;
 use tandem_action::Services;
+use tandem_cluster::ClusterService;
 use tandem_common::settings::SettingScope;
 use tandem_common::settings::catalogue::scope_of;
 use tandem_common::{Action, Context, Error, Result, Settings, log};
@@ -99,8 +99,8 @@ pub(super) fn reopen(services: &Services, state: &ClusterState) {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
     use super::*;
+    use serde_json::json;
     use tandem_common::IndexUuid;
     use tandem_common::settings::catalogue::LEADER_INDEX;
     use tandem_state::IndexOrigin;

@@ -65,7 +65,9 @@ fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut Reconci
     let wanted = wanted(services, state);
     services.following.store(wanted.keys().filter(|task| task.shard.is_some()).count(), Ordering::Relaxed);
     running.reconcile(wanted, |task, (name, entry)| match task.shard {
-        Some(shard) if entry.rest.is_some() => crate::bridge::follower::follow(services.clone(), name.to_owned(), shard, task.epoch).boxed(),
+        Some(shard) if entry.rest.is_some() => {
+            crate::bridge::follower::follow(services.clone(), name.to_owned(), shard, task.epoch).boxed()
+        }
         Some(shard) => shard_task::ShardTask::new(services.clone(), name.to_owned(), shard, task.epoch).run().boxed(),
         None => index_task::begin(services.clone(), name.to_owned(), entry).boxed(),
     });

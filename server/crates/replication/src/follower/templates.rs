@@ -59,8 +59,8 @@ fn differences(patterns: &[String], there: &Templates, here: &Templates) -> Vec<
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
     use super::*;
+    use std::sync::Arc;
     use tandem_state::{ComponentTemplate, IndexTemplate, LegacyTemplate, TemplateParts};
 
     fn names(changes: &[PutTemplate]) -> Vec<&str> {

@@ -1,10 +1,10 @@
 //! Finds the common checkpoint of a group: the newest moment whose operations are all on disk in this cluster.
 
+use super::requests::GetConfirmed;
+use crate::{CcrServices, resync};
 use std::collections::BTreeMap;
 use std::time::Duration;
-use super::requests::GetConfirmed;
 use tandem_action::ask::ask;
-use crate::{CcrServices, resync};
 use tandem_common::{Context, IndexUuid, NodeId, SeqNo};
 use tandem_indices::{Role, ShardKey};
 use tandem_state::ClusterState;
@@ -83,8 +83,8 @@ pub(super) fn reached(moments: &[&Moment], confirmed: &Confirmed, is_exempt: &dy
 
 #[cfg(test)]
 pub(super) mod tests {
-    use std::sync::Arc;
     use super::*;
+    use std::sync::Arc;
     use tandem_common::{AllocationId, HistoryId, PrimaryTerm};
     use tandem_state::{IndexMetadata, IndexOrigin, IndexState, ShardMetadata};
 

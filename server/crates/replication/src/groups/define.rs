@@ -1,13 +1,13 @@
 //! Creates, changes and deletes groups. Putting a group on a former leader is the failback: its indices follow by delta resync.
 
-use std::sync::Arc;
-use std::time::Duration;
 use super::leader_calls::{Purpose, tell};
 use super::{metadata, publish, rejoin, require_whole, submit};
-use crate::{CcrServices, bridge, lead, overrides, roles, standby};
 use crate::rules::{self, RuleRequest};
+use crate::{CcrServices, bridge, lead, overrides, roles, standby};
+use std::sync::Arc;
+use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{feature_level, Context, Error, Result, log};
+use tandem_common::{Context, Error, Result, feature_level, log};
 use tandem_proto::region::TakeMomentResponse;
 use tandem_state::command::groups::{DeleteGroup, GroupCommand, PutGroup};
 use tandem_state::groups::{Group, GroupOptions, Peer};

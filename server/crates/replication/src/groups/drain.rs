@@ -77,7 +77,11 @@ fn has_metadata(services: &CcrServices, state: &ClusterState, group: &Group, mom
         let Some((name, entry)) = members.iter().find(|(_, entry)| entry.leader_uuid == *leader) else {
             let has_failed = attempts.get(&position.name).is_some_and(|attempt| attempt.failure.is_some());
             let is_taken = group.rule.follower_of(&position.name).is_some_and(|name| state.indices.contains_key(&name));
-            return group.takes_metadata() || has_failed || is_taken || position.checkpoints.is_empty() || state.lifecycle.was_deleted(leader);
+            return group.takes_metadata()
+                || has_failed
+                || is_taken
+                || position.checkpoints.is_empty()
+                || state.lifecycle.was_deleted(leader);
         };
         // Below feature level 6 the write aliases come from the newest recorded moment, as does the metadata of a delayed group.
         let noted = group.moments.newest().and_then(|newest| newest.indices.get(leader));

@@ -3,15 +3,15 @@
 //!
 //! A moment lists every index. So after one that brought nothing new, the task only asks whether anything has happened on the leader.
 
+use super::leader_calls::{self, LeaderMoment, Purpose};
+use super::status::GroupProgress;
+use super::{common, submit};
+use crate::{CcrServices, delay};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use super::{common, submit};
-use super::leader_calls::{self, LeaderMoment, Purpose};
-use super::status::GroupProgress;
-use crate::{CcrServices, delay};
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{feature_level, Action, Context, Error, IndexUuid, Reconciler, Result, Subject, log};
+use tandem_common::{Action, Context, Error, IndexUuid, Reconciler, Result, Subject, feature_level, log};
 use tandem_state::ClusterState;
 use tandem_state::command::groups::{GroupCommand, NewMoment, NoteMoment};
 use tandem_state::groups::{Group, Moment};
@@ -198,7 +198,12 @@ fn difference(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> Opt
     let new = NewMoment {
         at_millis: moment.at_millis,
         elapsed_millis: 0,
-        changed: moment.indices.iter().filter(|(uuid, _)| is_changed(uuid)).map(|(uuid, position)| (uuid.clone(), position.clone())).collect(),
+        changed: moment
+            .indices
+            .iter()
+            .filter(|(uuid, _)| is_changed(uuid))
+            .map(|(uuid, position)| (uuid.clone(), position.clone()))
+            .collect(),
         gone: before.into_iter().flat_map(BTreeMap::keys).filter(|uuid| !moment.indices.contains_key(*uuid)).cloned().collect(),
         metadata: moment.metadata.clone(),
         gap_from_millis: None,

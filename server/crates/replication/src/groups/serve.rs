@@ -1,15 +1,15 @@
 //! Serves `Region.TakeMoment` in the leader cluster: moments, and the announcement of a group by its follower.
 
+use super::{publish, submit, take};
+use crate::follower::metadata;
+use crate::{CcrServices, activity, names, standby, synchronous};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
-use super::{publish, submit, take};
-use crate::follower::metadata;
-use crate::{CcrServices, activity, names, standby, synchronous};
 use tandem_common::env::clock;
-use tandem_common::{feature_level, Context, Error, IndexUuid, Result, SeqNo, Subject};
 use tandem_common::json::to_bytes;
+use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, Subject, feature_level};
 use tandem_indices::history::guard::{Follower, VALIDATE};
 use tandem_proto::region as wire;
 use tandem_proto::region::take_moment_request::Purpose;
@@ -188,7 +188,9 @@ impl<'a> Asked<'a> {
         response.at_millis = moment.at_millis;
         for index in self.indices(state)? {
             match state.replications.get(&index.name).and_then(|entry| moment.indices.get(&entry.leader_uuid)) {
-                Some(position) => response.indices.push(self.entry(index, &position.checkpoints, Some(position.write_aliases.as_slice()))?),
+                Some(position) => {
+                    response.indices.push(self.entry(index, &position.checkpoints, Some(position.write_aliases.as_slice()))?)
+                }
                 // The index was deleted upstream but is kept here, so it is reported like a closed index.
                 None if self.known.get(index.uuid.as_str()).is_some_and(|(versions, _)| versions.settings > 0) => {
                     response.indices.push(self.entry(index, &[], None)?);

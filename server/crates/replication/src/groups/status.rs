@@ -1,16 +1,16 @@
 //! The definitions and the status of groups, as far as the caller may see them.
 
+use super::requests::GetProgress;
+use super::{require_whole, take};
+use crate::lead::{self, LeadStatus};
+use crate::status::{FollowerState, ReplicationStatus, of_each};
+use crate::{CcrServices, delay, roles, synchronous};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use super::requests::GetProgress;
 use tandem_action::ask::ask;
-use super::{require_whole, take};
-use crate::{CcrServices, delay, roles, synchronous};
-use crate::lead::{self, LeadStatus};
-use crate::status::{FollowerState, ReplicationStatus, of_each};
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result};
 use tandem_state::ClusterState;

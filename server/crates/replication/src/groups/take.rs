@@ -4,16 +4,15 @@
 //! valid if that state names the same primaries, and either the read finished before any hold could expire or no checkpoint has moved. Then
 //! there was an instant at which the state was current, and no operation above these checkpoints was acknowledged or visible.
 
+use super::requests::{GetCheckpoints, ReleaseHold};
+use crate::CcrServices;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use super::requests::{GetCheckpoints, ReleaseHold};
 use tandem_action::ask::ask;
-use crate::CcrServices;
 use tandem_common::env::{clock, rng};
-use tandem_common::planted;
-use tandem_common::{Action, Context, Error, NodeId, PrimaryTerm, Result, SeqNo, Subject};
+use tandem_common::{Action, Context, Error, NodeId, PrimaryTerm, Result, SeqNo, Subject, planted};
 use tandem_indices::ShardKey;
 use tandem_shard::{CheckpointHold, HOLD_MAX};
 use tandem_state::{ClusterState, IndexMetadata, IndexState};

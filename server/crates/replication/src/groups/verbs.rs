@@ -100,7 +100,12 @@ async fn plan_resume(
 /// # Errors
 /// The group is unknown, led here, paused, or delayed.
 #[tandem_common::boxed]
-pub async fn verify(services: &CcrServices, context: &Context, name: &str, depth: Depth) -> Result<Vec<(String, Result<Vec<VerifiedShard>>)>> {
+pub async fn verify(
+    services: &CcrServices,
+    context: &Context,
+    name: &str,
+    depth: Depth,
+) -> Result<Vec<(String, Result<Vec<VerifiedShard>>)>> {
     let state = services.cluster.state();
     let group = state.followed_group(name)?;
     require_whole(services, context, &state, group, context.action.0)?;

@@ -21,12 +21,12 @@ pub use serve::{answer_renew, answer_take};
 pub use situation::is_ready;
 pub use status::{LeadStatus, Leader, Report, Takeover, leader, status, takeover};
 
+use super::CcrServices;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
-use super::CcrServices;
 use tandem_common::env::clock;
 use tandem_common::{Action, Context, Result, Subject};
 use tandem_state::ClusterState;

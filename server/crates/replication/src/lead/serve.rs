@@ -1,15 +1,14 @@
 //! Serves the failover calls of other clusters: votes, and requests from the other contender.
 
-use bytes::Bytes;
-use std::sync::Arc;
+use super::calls::{self, Call, Configuration};
 use super::requests::{RequestVote, ask_manager};
 use super::{background, commit, configure};
-use super::calls::{self, Call, Configuration};
 use crate::{CcrServices, roles};
-use tandem_common::feature_level;
+use bytes::Bytes;
+use std::sync::Arc;
 use tandem_common::json::to_bytes;
 use tandem_common::settings::catalogue::WITNESS_ALLOWED_CLUSTERS;
-use tandem_common::{Context, Error, Result, Subject, log};
+use tandem_common::{Context, Error, Result, Subject, feature_level, log};
 use tandem_indices::history::guard::{Follower, VALIDATE};
 use tandem_proto::region as wire;
 use tandem_state::ClusterState;

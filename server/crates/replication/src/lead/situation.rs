@@ -1,13 +1,13 @@
 //! What the protocol needs to know about the indices and nodes of this cluster.
 
-use std::sync::Arc;
-use std::time::Duration;
-use crate::groups::requests::GetProgress;
-use tandem_action::ask::{Request as _, ask};
-use tandem_action::requests::AwaitApplied;
 use super::background;
 use super::configure::DELAY_MAX;
+use crate::groups::requests::GetProgress;
 use crate::{CcrServices, readiness};
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_action::ask::{Request as _, ask};
+use tandem_action::requests::AwaitApplied;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
 use tandem_state::groups::Group;

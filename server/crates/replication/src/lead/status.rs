@@ -1,12 +1,12 @@
 //! The leader and the failover status of a group, as this node knows them.
 
+use super::background;
+use super::requests::{GetReport, ask_manager};
+use crate::{CcrServices, readiness};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use super::requests::{GetReport, ask_manager};
-use super::background;
-use crate::{CcrServices, readiness};
 use tandem_cluster::lead::Standing;
 use tandem_common::Context;
 use tandem_security::access;
@@ -92,7 +92,8 @@ pub struct Leader {
 #[tandem_common::boxed]
 pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Option<LeadStatus> {
     let id = services.cluster.state().leads.get(name)?.id.clone();
-    let mut report = ask_manager(services, &background(REPORT_LIMIT.min(context.remaining())), GetReport(id)).await.ok().flatten().unwrap_or_default();
+    let mut report =
+        ask_manager(services, &background(REPORT_LIMIT.min(context.remaining())), GetReport(id)).await.ok().flatten().unwrap_or_default();
     let cluster_state = services.cluster.state();
     let seat = cluster_state.seat(name)?;
     // The leader takes an heir's standing away as soon as it hears of such an index. This cluster knows of it first.

@@ -1,11 +1,11 @@
 //! The task of one operation on the cluster manager. It attempts the current step until that is done, has failed or has waited too long.
 
+use super::calls::{self, Call};
+use super::{ACTION, Attempt, change, follow, handover, rebuilt, switch};
+use crate::CcrServices;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
-use super::{ACTION, Attempt, change, follow, handover, rebuilt, switch};
-use super::calls::{self, Call};
-use crate::CcrServices;
 use tandem_common::backoff::Backoff;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::units::format_time;

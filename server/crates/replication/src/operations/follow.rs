@@ -1,14 +1,14 @@
 //! The steps that make this cluster a follower, and wait until it can be relied on as one.
 
-use std::collections::BTreeMap;
-use std::time::Duration;
-use tandem_cluster::ClusterService;
 use super::Attempt;
 use super::calls::CALL_LIMIT;
-use crate::{CcrServices, lead, readiness, synchronous};
 use crate::api::{self, StartRequest};
 use crate::groups::{self, GroupRequest};
 use crate::rules::{self, RuleRequest};
+use crate::{CcrServices, lead, readiness, synchronous};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tandem_cluster::ClusterService;
 use tandem_common::{Context, Error, Result};
 use tandem_state::operations::{Definition, Kind, Operation, Pairs, Report, Scope, Start, Step};
 use tandem_state::{ClusterState, DeltaOutcome, FollowRule, ShardDelta};

@@ -24,15 +24,15 @@ pub use plan::{OperationRequest, Selection};
 pub(crate) use rebuilt::refuse_empty_leader;
 pub use serve::answer_operate;
 
+use super::CcrServices;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
-use super::CcrServices;
 use tandem_cluster::transport::REGION_UNSUPPORTED;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{feature_level, Action, Context, Error, Result};
+use tandem_common::{Action, Context, Error, Result, feature_level};
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
 use tandem_state::command::operations::{OperationCommand, Progress};
@@ -83,7 +83,9 @@ pub fn start(services: &CcrServices) {
 
 /// Fails until all nodes are upgraded, with the error type of a cluster whose release has no operations.
 fn require_level(state: &ClusterState, feature: &str) -> Result<()> {
-    state.require_feature_level(feature_level::SWITCHOVER, feature).map_err(|error| Error::named(REGION_UNSUPPORTED, 400, error.to_string()))
+    state
+        .require_feature_level(feature_level::SWITCHOVER, feature)
+        .map_err(|error| Error::named(REGION_UNSUPPORTED, 400, error.to_string()))
 }
 
 async fn submit(cluster: &ClusterService, command: OperationCommand) -> Result<Arc<ClusterState>> {

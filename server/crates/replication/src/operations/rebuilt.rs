@@ -192,7 +192,8 @@ pub(super) async fn replace(services: &CcrServices, state: &ClusterState, caller
         }
         lead::configure(services, &Context::background(ACTION), name, None).await?;
     }
-    submit(&services.cluster, OperationCommand::ReplacePeer { group: name.to_owned(), lost: lost.uuid.clone(), peer: caller.clone() }).await?;
+    submit(&services.cluster, OperationCommand::ReplacePeer { group: name.to_owned(), lost: lost.uuid.clone(), peer: caller.clone() })
+        .await?;
     log::warn!(group = name, lost = lost.uuid, by = caller.uuid, name = caller.name, "a rebuilt cluster replaces the follower of a group");
     Ok(())
 }

@@ -89,7 +89,8 @@ pub(super) async fn drain(services: &CcrServices, operation: &Operation) -> Resu
     let is_delayed = group.is_some_and(|group| group.may_hold_back());
     let mut followers = followers(&state, &operation.scope);
     let copies =
-        copy_stats(services, &Context::background(ACTION), followers.values().map(|(_, entry)| entry.follower_uuid.clone()).collect()).await;
+        copy_stats(services, &Context::background(ACTION), followers.values().map(|(_, entry)| entry.follower_uuid.clone()).collect())
+            .await;
     let confirmed = |index: &IndexMetadata, shard| {
         let node = state.primary(&index.uuid, shard).filter(|copy| copy.is_started())?.node.clone()?;
         Some(copies.get(&(node, (index.uuid.clone(), shard)))?.stats.confirmed())

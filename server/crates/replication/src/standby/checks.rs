@@ -3,9 +3,8 @@
 use crate::roles;
 use tandem_action::Services;
 use tandem_action::security::caller::require_full_admin;
-use tandem_common::feature_level;
 use tandem_common::settings::catalogue::DUAL_MODE;
-use tandem_common::{Context, Error, Result};
+use tandem_common::{Context, Error, Result, feature_level};
 use tandem_state::groups::{Group, GroupOptions, Peer};
 use tandem_state::standby::OWN_ADMINISTRATOR;
 use tandem_state::{ClusterState, FollowRule};

@@ -1,21 +1,21 @@
 //! On the follower: records whether the leader's writes wait for an index, and asks the leader before an operation that would block them.
 //! The record in the cluster state is called the note.
 
-use std::time::Duration;
-use tokio::sync::watch;
-use tandem_cluster::ClusterService;
 use super::{ACTION, command};
 use crate::status::shard_ref;
 use crate::{CcrServices, roles};
+use std::time::Duration;
 use tandem_action::Services;
+use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
-use tandem_common::{feature_level, Context, Error, Result, log};
+use tandem_common::{Context, Error, Result, feature_level, log};
 use tandem_indices::history::stream::part_from_wire;
 use tandem_proto::history as wire;
 use tandem_proto::history::change_synchronous_request::Change;
 use tandem_state::command::synchronous::{NotePart, SynchronousCommand};
 use tandem_state::synchronous::NotedPart;
 use tandem_state::{ClusterState, FollowRule, ReplicationEntry};
+use tokio::sync::watch;
 
 /// How long a change on the leader may take.
 const CHANGE_LIMIT: Duration = Duration::from_secs(20);

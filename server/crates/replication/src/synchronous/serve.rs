@@ -1,11 +1,11 @@
 //! On the leader: serves the requests of follower clusters to read or change their synchronous state (their "part").
 
-use std::time::Duration;
-use tandem_cluster::ClusterService;
 use super::command;
 use crate::names;
+use std::time::Duration;
 use tandem_action::Services;
 use tandem_action::admin::publish::publish;
+use tandem_cluster::ClusterService;
 use tandem_common::settings::catalogue::MAY_HOLD_WRITES;
 use tandem_common::{Context, Error, IndexUuid, Result, Subject, log};
 use tandem_indices::history::guard::{CHANGES, Follower};

@@ -134,7 +134,7 @@ fn nodes_json(answers: &[NodeStatsResult], state: &ClusterState) -> Value {
     let processors = sum(&|stats| u64::from(stats.processors));
     let files: Vec<u64> = known.iter().map(|stats| stats.machine.open_files).collect();
     let (files_all, nodes) = (files.iter().sum::<u64>(), known.len());
-    let mut by_version = std::collections::BTreeMap::<&str, usize>::new();
+    let mut by_version = BTreeMap::<&str, usize>::new();
     known.iter().for_each(|stats| *by_version.entry(&stats.build.version).or_default() += 1);
     let versions = by_version.into_iter().map(|(version, count)| {
         json!({

@@ -133,15 +133,9 @@ async fn info(app: App, call: Call) -> Result<Answer> {
 }
 
 /// Renders the responses of nodes, with the `_nodes` header.
-pub(crate) fn answers_json(
-    app: &App,
-    answers: &[NodeStatsResult],
-    mut shown: impl FnMut(&NodeDescription, &NodeStats) -> Value,
-) -> Value {
-    let described: Map<String, Value> = answers
-        .iter()
-        .filter_map(|(node, stats)| stats.as_ref().ok().map(|stats| (node.id.to_string(), shown(node, stats))))
-        .collect();
+pub(crate) fn answers_json(app: &App, answers: &[NodeStatsResult], mut shown: impl FnMut(&NodeDescription, &NodeStats) -> Value) -> Value {
+    let described: Map<String, Value> =
+        answers.iter().filter_map(|(node, stats)| stats.as_ref().ok().map(|stats| (node.id.to_string(), shown(node, stats)))).collect();
     json!({"_nodes": header_json(answers), "cluster_name": nodes::main(&app.services.cluster).cluster_name, "nodes": described})
 }
 

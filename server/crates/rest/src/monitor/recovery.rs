@@ -116,7 +116,7 @@ fn recovery_json(recovery: &ShardRecovery, detailed: bool, human: bool) -> Value
             "total_in_bytes": numbers.bytes_total, "reused_in_bytes": 0, "recovered_in_bytes": numbers.bytes_recovered,
             "percent": percent_text(numbers.bytes_recovered, numbers.bytes_total),
         },
-        "files": files, "total_time_in_millis": took(recovery), "source_throttle_time_in_millis": 0, 
+        "files": files, "total_time_in_millis": took(recovery), "source_throttle_time_in_millis": 0,
         "target_throttle_time_in_millis": numbers.throttle_millis,
     });
     let (total, percent) = translog_total(recovery);

@@ -52,7 +52,8 @@ fn document(mode: Security) -> Result<Value> {
         }
     }
     let description = format!("The REST API of Tandem, which answers as OpenSearch {} does.", root::VERSION);
-    let mut document = json!({"openapi": "3.1.0", "info": {"title": "Tandem", "version": tandem_common::build::VERSION, "description": description}});
+    let mut document =
+        json!({"openapi": "3.1.0", "info": {"title": "Tandem", "version": tandem_common::build::VERSION, "description": description}});
     document["tags"] = Value::Array(tags);
     document["paths"] = paths;
     document["components"]["parameters"] = Value::Object(builder.parameters);

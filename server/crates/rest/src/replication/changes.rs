@@ -18,7 +18,13 @@ const CONSUMER: &str = "/{index}/_changes/{consumer}";
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::new(&[Method::GET, Method::POST], "/{index}/_changes", Action(READ), &[&["consumer", "since", "size", "timeout", "wait"]], read),
+        Route::new(
+            &[Method::GET, Method::POST],
+            "/{index}/_changes",
+            Action(READ),
+            &[&["consumer", "since", "size", "timeout", "wait"]],
+            read,
+        ),
         Route::new(&[Method::PUT], CONSUMER, Action(MANAGE), &[&["timeout"]], put),
         Route::new(&[Method::DELETE], CONSUMER, Action(MANAGE), &[&["timeout"]], delete),
     ]

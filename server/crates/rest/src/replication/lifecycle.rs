@@ -415,7 +415,8 @@ mod tests {
         };
         let mut details = StatusDetails { shards: vec![shard], ..StatusDetails::default() };
         details.deltas = [(0, ShardDelta::Done(Box::new(outcome))), (1, ShardDelta::Wanted { id: 7 })].into();
-        let own = status_json(&ReplicationStatus { status: FollowerState::Bootstrapping, details: Some(details.clone()) }, false)["tandem"].clone();
+        let own = status_json(&ReplicationStatus { status: FollowerState::Bootstrapping, details: Some(details.clone()) }, false)["tandem"]
+            .clone();
         assert_eq!(own["delta"]["state"], "running");
         assert_eq!(own["delta"]["shards"][0]["documents"]["dropped"], 2);
         assert_eq!(own["delta"]["shards"][0]["saved"], "/d/x.ndjson");

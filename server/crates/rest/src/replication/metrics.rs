@@ -12,7 +12,7 @@ use tandem_common::{Action, Context, Result};
 use tandem_replication::followers::{self, Follower};
 use tandem_replication::readiness::{self, LeaderReadiness, Problem};
 use tandem_replication::rule_progress::RuleStats;
-use tandem_replication::stats::{self, CopyingStats, FollowerStats, FollowerState, FollowerStatsResponse, LeaderStats};
+use tandem_replication::stats::{self, CopyingStats, FollowerState, FollowerStats, FollowerStatsResponse, LeaderStats};
 use tandem_replication::synchronous::PartStatus;
 use tandem_replication::{CcrServices, lead};
 use tandem_security::access::{self, Caller};

@@ -20,7 +20,6 @@ use tandem_replication::bridge::migrate::compare::{self, Search};
 use tandem_replication::bridge::migrate::{self, CutoverRequest, DRAIN_TIMEOUT, Plan, Selection, Status};
 use tandem_replication::bridge::translate::Verdict;
 
-
 const PARSER: &str = "migration";
 const STATUS: Action = Action("cluster:monitor/plugins/replication/migration");
 const UPDATE: Action = Action("cluster:admin/plugins/replication/migration/update");
@@ -120,7 +119,12 @@ async fn list(app: App, call: Call) -> Result<Answer> {
 async fn answer(app: &App, call: &Call, waits: bool) -> Result<Answer> {
     let alias = call.value("alias");
     if waits {
-        migrate::wait_until_settled(&app.services, &Context { deadline: clock::now() + call.context.timeout, ..call.context.clone() }, alias).await;
+        migrate::wait_until_settled(
+            &app.services,
+            &Context { deadline: clock::now() + call.context.timeout, ..call.context.clone() },
+            alias,
+        )
+        .await;
     }
     Answer::ok(&status_json(alias, &migrate::status(&app.services, &call.context, alias).await?))
 }

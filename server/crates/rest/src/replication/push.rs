@@ -65,9 +65,7 @@ async fn status(app: App, call: Call) -> Result<Answer> {
         None if shards.iter().any(|shard| shard.position.snapshot.is_some()) => "BOOTSTRAPPING",
         None => "SYNCING",
     };
-    let one = |(number, shard): (usize, &ShardPush)| {
-        json!({"shard": number, "checkpoint": shard.position.snapshot.unwrap_or(shard.position.next) - 1, "pending": shard.pending})
-    };
+    let one = |(number, shard): (usize, &ShardPush)| json!({"shard": number, "checkpoint": shard.position.snapshot.unwrap_or(shard.position.next) - 1, "pending": shard.pending});
     let mut body = json!({
         "status": status,
         "target_alias": push.alias,

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::ops::AddAssign;
 use tandem_common::{Action, Result};
 use tandem_replication::rule_progress::{Attempt, RuleStats};
-use tandem_replication::stats::{self, FollowerStats, FollowerState, FollowerStatsResponse, LeaderStats};
+use tandem_replication::stats::{self, FollowerState, FollowerStats, FollowerStatsResponse, LeaderStats};
 use tandem_state::FollowRule;
 
 /// Returns the routes of this module.

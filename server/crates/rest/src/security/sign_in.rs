@@ -1,13 +1,13 @@
 //! Authenticates a REST request, before it is routed and before its body is read.
 
+use super::Answer;
+use crate::framework::params::Params;
 use http::header::{RETRY_AFTER, WWW_AUTHENTICATE};
 use http::request::Parts;
 use http::{HeaderMap, Method};
 use std::net::{IpAddr, SocketAddr};
-use tandem_cluster::ClusterService;
-use super::Answer;
-use crate::framework::params::Params;
 use tandem_action::Services;
+use tandem_cluster::ClusterService;
 use tandem_security::audit::RequestLine;
 use tandem_security::authentication::{Rejection, Request, SignedIn};
 use tandem_tls::PeerCertificate;

@@ -96,7 +96,9 @@ async fn upgrade_status(app: App, call: Call) -> Result<Answer> {
 /// metadata.
 async fn list_dangling(app: App, call: Call) -> Result<Answer> {
     let answers = node_stats::execute(&app.services, &call.context, "").await?;
-    Answer::ok(&json!({"_nodes": header_json(&answers), "cluster_name": nodes::main(&app.services.cluster).cluster_name, "dangling_indices": []}))
+    Answer::ok(
+        &json!({"_nodes": header_json(&answers), "cluster_name": nodes::main(&app.services.cluster).cluster_name, "dangling_indices": []}),
+    )
 }
 
 async fn find_dangling(_app: App, call: Call) -> Result<Answer> {

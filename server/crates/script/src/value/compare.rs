@@ -1,10 +1,10 @@
 //! `equals`, `hashCode` and `compareTo`.
 
-use std::sync::Arc;
-use tandem_common::hash::java_hash;
 use super::{Object, Value, family};
 use crate::budget;
 use crate::fault::Flow;
+use std::sync::Arc;
+use tandem_common::hash::java_hash;
 
 impl Value {
     /// Java's `equals`: numbers of different types differ.

@@ -1,15 +1,15 @@
 //! Maps and sets, which iterate in the order of their Java class.
 
+use super::nesting::Depth;
+use super::{Value, sorted};
+use crate::budget;
+use crate::fault::Flow;
 use indexmap::IndexMap;
 use parking_lot::RwLock;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use tandem_common::hash::java_hash;
-use super::nesting::Depth;
-use super::{Value, sorted};
-use crate::budget;
-use crate::fault::Flow;
 
 /// The order of iteration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]

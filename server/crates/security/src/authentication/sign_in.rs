@@ -9,10 +9,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
-use tandem_common::feature_level;
 use tandem_common::security::{User, UserKind};
 use tandem_common::settings::catalogue::AUTHCZ_IMPERSONATION;
-use tandem_common::{Action, Context, Subject, Tasks, pattern};
+use tandem_common::{Action, Context, Subject, Tasks, feature_level, pattern};
 use tandem_state::ClusterState;
 
 /// How long a request waits for a starting node to join and to get the security document.

@@ -156,7 +156,7 @@ async fn an_old_leader_becomes_equal_to_the_new_one_by_delta_resync() {
 
 impl DeltaSource {
     fn searcher_digest(&self) -> Digest {
-        super::digest(&self.pinned(), SeqNo(0)..=SeqNo(i64::MAX)).unwrap()
+        super::digest(self.pinned(), SeqNo(0)..=SeqNo(i64::MAX)).unwrap()
     }
 }
 

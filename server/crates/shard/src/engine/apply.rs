@@ -5,7 +5,7 @@ use super::{Engine, failed};
 use crate::delta::DeltaDocument;
 use crate::operation::{LoggedKind, LoggedOperation};
 use tandem_common::env::heap;
-use tandem_common::{planted, Error, Result, SeqNo};
+use tandem_common::{Error, Result, SeqNo, planted};
 use tandem_index::schema::DocumentMeta;
 use tandem_index::vectors::VectorsWriter;
 use tandem_mapping::{ParseMode, ParsedDocument};

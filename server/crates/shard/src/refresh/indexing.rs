@@ -12,8 +12,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::planted;
-use tandem_common::{Error, Result, SeqNo, log};
+use tandem_common::{Error, Result, SeqNo, log, planted};
 use tokio::sync::OwnedMutexGuard;
 
 /// Operations are applied in batches of about this size, so that a refresh or a flush does not wait long for the engine lock.

@@ -8,8 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::planted;
-use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, blocking, checked_file, log};
+use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, blocking, checked_file, log, planted};
 
 /// The size limit of one history read, whatever size was requested.
 const READ_BYTES_MAX: usize = 64 << 20;

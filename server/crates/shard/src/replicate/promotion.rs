@@ -6,8 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::planted;
-use tandem_common::{AllocationId, Error, HistoryId, PrimaryTerm, Result, SeqNo, blocking};
+use tandem_common::{AllocationId, Error, HistoryId, PrimaryTerm, Result, SeqNo, blocking, planted};
 
 /// How long a role change waits for the translog to become durable.
 pub(crate) const DRAIN_WAIT: Duration = Duration::from_secs(60);

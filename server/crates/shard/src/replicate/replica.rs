@@ -14,8 +14,7 @@ use crate::{IndexShard, Inner, Role};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::planted;
-use tandem_common::{Error, PrimaryTerm, Result, SeqNo};
+use tandem_common::{Error, PrimaryTerm, Result, SeqNo, planted};
 
 /// The longest delay per request when the replica's index lags far behind the global checkpoint. The request is never rejected for lag: a
 /// delay throttles the primary, whereas a rejection would fail the copy.

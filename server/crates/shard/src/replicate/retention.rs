@@ -4,10 +4,9 @@
 use crate::Inner;
 use tandem_common::env::clock;
 use tandem_common::env::fs::{self, DiskSpace};
-use tandem_common::planted;
 use tandem_common::settings::catalogue::RETENTION_MAX_BYTES;
 use tandem_common::units::format_bytes;
-use tandem_common::{Result, SeqNo, log};
+use tandem_common::{Result, SeqNo, log, planted};
 
 /// The leases of one shard may retain at most `1 / DISK_SHARE` of the disk.
 const DISK_SHARE: u64 = 4;

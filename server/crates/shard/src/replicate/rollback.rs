@@ -10,8 +10,7 @@ use crate::seqno::Lineage;
 use crate::{IndexShard, Inner, Role};
 use std::path::PathBuf;
 use tandem_common::blocking::{self, Lane};
-use tandem_common::planted;
-use tandem_common::{Error, Result, SeqNo, log};
+use tandem_common::{Error, Result, SeqNo, log, planted};
 
 impl Inner {
     /// Writes the operations above `last` to `file` and makes it durable. Writes nothing if there are no such operations. Blocking.

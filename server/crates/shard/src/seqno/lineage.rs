@@ -74,8 +74,9 @@ impl Lineage {
         let mut boundaries: Vec<SeqNo> = terms.chain(forks).filter(|seq_no| *seq_no >= SeqNo(0)).collect();
         boundaries.sort_unstable();
         let last = end.min(other_end);
-        let differs =
-            |seq_no: &&SeqNo| self.history_at(**seq_no) != other.history_at(**seq_no) || self.op_term_at(**seq_no) != other.op_term_at(**seq_no);
+        let differs = |seq_no: &&SeqNo| {
+            self.history_at(**seq_no) != other.history_at(**seq_no) || self.op_term_at(**seq_no) != other.op_term_at(**seq_no)
+        };
         let parting = boundaries.iter().filter(|seq_no| **seq_no <= last).find(differs);
         Some(parting.map_or(last, |seq_no| SeqNo(seq_no.0 - 1)))
     }

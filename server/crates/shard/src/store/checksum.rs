@@ -6,8 +6,7 @@
 use std::io;
 use std::path::Path;
 use tandem_common::env::fs::File;
-use tandem_common::planted;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, planted};
 
 /// The last bytes of a footer: the length of its JSON and the magic number, four bytes each.
 const FOOTER_END: usize = 8;

@@ -18,8 +18,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tandem_common::env::fs::{self, Contents, File, WeakContents};
-use tandem_common::planted;
-use tandem_common::{Error, Result, blocking, checked_file, log};
+use tandem_common::{Error, Result, blocking, checked_file, log, planted};
 use tantivy::directory::error::{DeleteError, LockError, OpenReadError, OpenWriteError};
 use tantivy::directory::{
     AntiCallToken, Directory, DirectoryLock, FileHandle, Lock, OwnedBytes, TerminatingWrite, WatchCallback, WatchHandle, WritePtr,

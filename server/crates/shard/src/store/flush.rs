@@ -7,8 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock;
-use tandem_common::planted;
-use tandem_common::{Result, SeqNo};
+use tandem_common::{Result, SeqNo, planted};
 
 /// How many times a flush syncs the index files before it pauses indexing. The first pass is slow, and a large merge may finish during it.
 const SYNCS_AHEAD: usize = 2;

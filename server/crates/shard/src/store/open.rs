@@ -1,12 +1,5 @@
 //! Opening and closing a copy: its folder, the folder lock, and crash recovery.
 
-use arc_swap::ArcSwap;
-use parking_lot::Mutex;
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::sync::atomic::AtomicI64;
-use std::time::Duration;
-use tokio::sync::watch;
 use super::directory::segments_of;
 use super::files::META;
 use super::generation;
@@ -22,13 +15,20 @@ use crate::translog::Translog;
 use crate::write::operation_ids::{OperationIds, Sequenced};
 use crate::write::sequencer::Sequencer;
 use crate::{IndexShard, Inner, OpenShard, Role, SELF, Work};
-use tandem_common::{planted, Error, HistoryId, PrimaryTerm, Result, SeqNo, ShardId, checked_file};
+use arc_swap::ArcSwap;
+use parking_lot::Mutex;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::AtomicI64;
+use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock;
 use tandem_common::env::fs::{self, File};
 use tandem_common::settings::catalogue::LEADER_INDEX;
 use tandem_common::sync_queue::SyncQueue;
+use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, ShardId, checked_file, planted};
 use tandem_index::schema::ShardSchema;
+use tokio::sync::watch;
 
 /// How long `close` waits for in-flight work before it gives up on a clean shutdown.
 const CLOSE_WAIT: Duration = Duration::from_secs(30);

@@ -34,8 +34,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::env::fs;
-use tandem_common::planted;
-use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, log};
+use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, log, planted};
 use writer::{LogWriter, Written};
 
 /// The size limit of the in-memory tail of recent operations, which serves realtime gets, indexing and followers.

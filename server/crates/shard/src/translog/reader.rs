@@ -5,8 +5,7 @@ use super::record::{self, Entry, FILE_HEADER, FRAME_HEADER, FileHeader, RECORD_B
 use bytes::{Buf as _, Bytes};
 use std::path::Path;
 use tandem_common::env::fs::File;
-use tandem_common::planted;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, planted};
 
 /// Files are read in pieces of this size.
 const CHUNK_BYTES: usize = 1 << 20;

@@ -8,8 +8,7 @@ use crate::operation::LoggedOperation;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tandem_common::env::fs::{self, File};
-use tandem_common::planted;
-use tandem_common::{Error, Result, SeqNo};
+use tandem_common::{Error, Result, SeqNo, planted};
 
 /// A file position is indexed at least this often, so that a read never scans further.
 const INDEX_STEP_BYTES: u64 = 64 << 10;

@@ -12,8 +12,7 @@ use smallvec::SmallVec;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 use tandem_common::env::clock::Instant;
-use tandem_common::planted;
-use tandem_common::{PrimaryTerm, SeqNo};
+use tandem_common::{PrimaryTerm, SeqNo, planted};
 
 /// Longer than every default request timeout, since a retry arrives within the deadline of its request.
 pub(crate) const RETRY_WINDOW: Duration = Duration::from_secs(90);

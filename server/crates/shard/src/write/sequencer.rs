@@ -15,8 +15,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::planted;
-use tandem_common::{Error, PrimaryTerm, Result, SeqNo, blocking};
+use tandem_common::{Error, PrimaryTerm, Result, SeqNo, blocking, planted};
 use tandem_mapping::{ParseMode, ParsedDocument};
 
 /// The longest time that a throttled write waits.

@@ -24,8 +24,7 @@ use deciders::{Verdict, may_allocate};
 use routing_nodes::{NodeView, RoutingNodes, Subject};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_common::planted;
-use tandem_common::{AllocationId, IndexUuid, NodeId, PrimaryTerm};
+use tandem_common::{AllocationId, IndexUuid, NodeId, PrimaryTerm, planted};
 
 /// After this many failures, a replica's previous node is no longer preferred.
 const HOME_ATTEMPTS: u32 = 3;

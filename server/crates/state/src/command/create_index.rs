@@ -9,8 +9,7 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use tandem_common::feature_level;
-use tandem_common::{Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings};
+use tandem_common::{Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings, feature_level};
 use tandem_mapping::Mapping;
 
 /// Creates an index. The submitter has validated it; only the checks that depend on the state are made here.
@@ -46,7 +45,8 @@ impl CreateIndex {
         let shard =
             |history: &HistoryId| ShardMetadata { primary_term: PrimaryTerm(0), in_sync: BTreeSet::new(), history: history.clone() };
         // An index that begins with the segments of another has that one's rule for field lengths. Older nodes know only the old rule.
-        let discounts_overlaps = state.feature_level >= feature_level::FIELD_LENGTH_RULE && (self.origin == IndexOrigin::Empty || self.mapping.discounts_overlaps());
+        let discounts_overlaps = state.feature_level >= feature_level::FIELD_LENGTH_RULE
+            && (self.origin == IndexOrigin::Empty || self.mapping.discounts_overlaps());
         let mut index = IndexMetadata {
             name: self.name.clone(),
             uuid: self.uuid.clone(),

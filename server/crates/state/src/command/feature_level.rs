@@ -6,10 +6,13 @@ use super::{Command, CreateIndex, NewTemplate};
 use crate::security::Change;
 use crate::security::tenancy::Tenancy;
 use crate::{ClusterState, TemplateParts};
-use tandem_common::{feature_level, Result, Settings, json};
 use tandem_common::settings::SettingValue;
 use tandem_common::settings::analysis::{defines, plugin_components};
-use tandem_common::settings::catalogue::{ALONE_AFTER, APPEND_ONLY, DEFAULT_SEARCH_PIPELINE, INDEX_ANALYSIS, INDEX_KNN, INDEX_SIMILARITY, PERCOLATE_UNMAPPED_AS_TEXT, READ_CONSISTENCY, SYNCHRONOUS_FOLLOWERS};
+use tandem_common::settings::catalogue::{
+    ALONE_AFTER, APPEND_ONLY, DEFAULT_SEARCH_PIPELINE, INDEX_ANALYSIS, INDEX_KNN, INDEX_SIMILARITY, PERCOLATE_UNMAPPED_AS_TEXT,
+    READ_CONSISTENCY, SYNCHRONOUS_FOLLOWERS,
+};
+use tandem_common::{Result, Settings, feature_level, json};
 use tandem_mapping::{Mapping, level_3_feature, level_7_feature, level_8_field_type, plugin_analyzers};
 
 impl Command {
@@ -20,7 +23,8 @@ impl Command {
         level_5_feature(self).map_or(Ok(()), |(level, feature)| state.require_feature_level(level, feature))?;
         level_6_feature(self).map_or(Ok(()), |(level, feature)| state.require_feature_level(level, feature))?;
         level_8_of_plugins(self, state).map_or(Ok(()), |feature| state.require_feature_level(feature_level::NOTIFICATIONS, &feature))?;
-        level_8_of_languages(self, state).map_or(Ok(()), |feature| state.require_feature_level(feature_level::ANALYSIS_PLUGINS, &feature))?;
+        level_8_of_languages(self, state)
+            .map_or(Ok(()), |feature| state.require_feature_level(feature_level::ANALYSIS_PLUGINS, &feature))?;
         if matches!(self, Command::Push(_) | Command::Migration(_)) {
             state.require_feature_level(feature_level::PUSH, "pushes and migrations")?;
         }
@@ -28,7 +32,9 @@ impl Command {
             state.require_feature_level(feature_level::REST_FOLLOWING, "leaders in rest mode")?;
         }
         if let Command::Snapshot(command) = self {
-            command.level_7_feature().map_or(Ok(()), |feature| state.require_feature_level(feature_level::SNAPSHOT_MANAGEMENT, &feature))?;
+            command
+                .level_7_feature()
+                .map_or(Ok(()), |feature| state.require_feature_level(feature_level::SNAPSHOT_MANAGEMENT, &feature))?;
         }
         let feature = (state.feature_level < feature_level::DERIVED_FIELDS).then(|| LEVEL_7.in_command(self)).flatten();
         feature.map_or(Ok(()), |feature| state.require_feature_level(feature_level::DERIVED_FIELDS, &feature))
@@ -128,9 +134,13 @@ fn level_8_of_languages(command: &Command, state: &ClusterState) -> Option<Strin
 fn level_6_feature(command: &Command) -> Option<(u32, &'static str)> {
     match command {
         Command::Operation(_) => Some((feature_level::SWITCHOVER, "switchover, failback and rejoin")),
-        Command::Delay(command) if matches!(**command, DelayCommand::CrossFork(_)) => Some((feature_level::DELAY_ACROSS_FORKS, "delayed followers across a fork")),
+        Command::Delay(command) if matches!(**command, DelayCommand::CrossFork(_)) => {
+            Some((feature_level::DELAY_ACROSS_FORKS, "delayed followers across a fork"))
+        }
         Command::RestoreRetired(_) => Some((feature_level::RETIRED_INDICES, "retired indices")),
-        Command::Group(command) if command.is_about_metadata() => Some((feature_level::GROUP_METADATA, "the metadata of replication groups")),
+        Command::Group(command) if command.is_about_metadata() => {
+            Some((feature_level::GROUP_METADATA, "the metadata of replication groups"))
+        }
         _ => None,
     }
 }
@@ -142,7 +152,9 @@ fn level_5_feature(command: &Command) -> Option<(u32, &'static str)> {
         Command::Group(_) => Some((feature_level::REPLICATION_GROUPS, "replication groups")),
         Command::Delay(_) => Some((feature_level::DELAYED_FOLLOWERS, "delayed followers")),
         Command::Lead(_) => Some((feature_level::AUTOMATIC_FAILOVER, "automatic failover")),
-        _ => index_settings(command).filter(|settings| is_synchronous(settings)).map(|_| (feature_level::SYNCHRONOUS_FOLLOWERS, "synchronous followers")),
+        _ => index_settings(command)
+            .filter(|settings| is_synchronous(settings))
+            .map(|_| (feature_level::SYNCHRONOUS_FOLLOWERS, "synchronous followers")),
     }
 }
 

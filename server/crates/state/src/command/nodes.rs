@@ -5,10 +5,8 @@ use crate::allocation::{Scope, allocate};
 use crate::{ClusterState, DiscoveryNode, FEATURE_LEVEL, Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use tandem_common::feature_level;
-use tandem_common::planted;
 use tandem_common::settings::catalogue::NODE_LEFT_DELAY;
-use tandem_common::{NodeId, Result, SessionId, Settings};
+use tandem_common::{NodeId, Result, SessionId, Settings, feature_level, planted};
 
 /// A node has joined.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

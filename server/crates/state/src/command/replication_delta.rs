@@ -1,14 +1,17 @@
 //! The commands that start and finish delta resyncs of follower shards.
 
-use serde::{Deserialize, Serialize};
-use std::sync::Arc;
 use super::replication::{entry_of, in_use, stale};
 use super::shards::{copies_of, metadata_of};
 use super::{Facts, PrimaryClaim, SyncFollower};
 use crate::allocation::{Scope, allocate};
-use crate::{ClusterState, DeltaOutcome, IndexOrigin, IndexState, ReplicationEntry, ReplicationState, ShardDelta, ShardRouting, Unassigned, UnassignedReason, UseRoles};
-use tandem_common::{feature_level, IndexUuid, Result, Settings};
+use crate::{
+    ClusterState, DeltaOutcome, IndexOrigin, IndexState, ReplicationEntry, ReplicationState, ShardDelta, ShardRouting, Unassigned,
+    UnassignedReason, UseRoles,
+};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
 use tandem_common::settings::catalogue::LEADER_INDEX;
+use tandem_common::{IndexUuid, Result, Settings, feature_level};
 use tandem_mapping::Mapping;
 
 /// Makes an existing index follow a leader whose history it shares. The index rejects client writes from now on. Each shard discards its

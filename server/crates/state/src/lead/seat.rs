@@ -1,9 +1,8 @@
 //! What the stored state of a group allows: whether this cluster may serve it, and whether it may acknowledge a write.
 
 use super::{Lead, Phase, Record, Vote};
-use tandem_common::Error;
 use tandem_common::error::BlockReason;
-use tandem_common::planted;
+use tandem_common::{Error, planted};
 
 /// The id of the block on the indices of a group whose lead this cluster does not hold.
 pub const LEAD_BLOCK: u32 = 1001;

@@ -9,8 +9,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
-use tandem_common::IndexUuid;
-use tandem_common::feature_level;
+use tandem_common::{IndexUuid, feature_level};
 use tandem_tls::sha256;
 
 /// The name of the only definition of a kind.

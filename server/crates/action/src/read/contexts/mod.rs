@@ -7,19 +7,19 @@
 mod cursor;
 mod open;
 mod owner;
-mod requests;
 mod reader;
 mod registry;
 pub(super) mod remote;
+mod requests;
 mod steps;
 
-pub use requests::ContextRequest;
 pub use registry::{PitInfo, ReaderContexts, start};
 pub use remote::{Clusters, answer_remote};
+pub use requests::ContextRequest;
 
 pub(super) use open::{OpenRequest, open};
-pub(super) use requests::{ContextResponse, ask_all};
 pub(super) use reader::{Reader, by_node, decode_id, encode_id, free};
 pub(super) use registry::{Kind, ReaderContext};
 pub(super) use remote::names_remote;
+pub(super) use requests::{ContextResponse, ask_all};
 pub(super) use steps::{Queried, Step};

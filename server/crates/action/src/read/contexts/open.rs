@@ -1,10 +1,10 @@
 //! Opens one reader context for each shard of an index expression.
 
 use super::owner::Requester;
-use super::requests::{ContextResponse, ContextRequest};
 use super::reader::{Host, Reader, free};
 use super::registry::{Kind, ReaderContext};
 use super::remote::{self, Clusters};
+use super::requests::{ContextRequest, ContextResponse};
 use crate::Services;
 use crate::read::copies::{self, Preference};
 use crate::read::replicated::{self, Unconfirmed};
@@ -15,8 +15,7 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::error::ShardFailure;
-use tandem_common::feature_level;
-use tandem_common::{Action, Context, IndexUuid, Result, Subject};
+use tandem_common::{Action, Context, IndexUuid, Result, Subject, feature_level};
 use tandem_query::{Awaited, SearchSource, Slice};
 use tandem_state::resolve::IndexNames;
 

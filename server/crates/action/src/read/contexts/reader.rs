@@ -1,8 +1,8 @@
 //! The address of a reader context. A scroll id or a point in time id is a list of them.
 
-use super::requests::{ContextResponse, ContextRequest};
 use super::registry::Kind;
 use super::remote;
+use super::requests::{ContextRequest, ContextResponse};
 use super::steps::Step;
 use crate::Services;
 use crate::ask::ask;

@@ -5,8 +5,8 @@
 //! connection. Of the user it gets only an identifier, which keeps other users from using the contexts.
 
 use super::open::{OpenRequest, Outcomes, open_in_cluster};
-use super::requests::{ContextResponse, ContextRequest};
 use super::reader::Host;
+use super::requests::{ContextRequest, ContextResponse};
 use crate::Services;
 use crate::ask::ask;
 use crate::read::field_caps::{self, FieldCapsRequest, FieldCapsResponse};
@@ -121,8 +121,7 @@ pub(in crate::read) async fn require_feature_level(
     (level, feature): (u32, &str),
 ) -> Result<()> {
     let cluster = services.remotes.get(&services.cluster.state(), alias)?;
-    match send(&cluster, &RemoteRequest::FeatureLevel, String::new(), context.remaining()).await.and_then(|answer| decode::<u32>(&answer))
-    {
+    match send(&cluster, &RemoteRequest::FeatureLevel, String::new(), context.remaining()).await.and_then(|answer| decode::<u32>(&answer)) {
         Ok(theirs) if theirs >= level => Ok(()),
         Err(error) if error.is_retryable() => Err(error),
         _ => Err(Error::illegal_argument(format!("{feature} cannot be used until all nodes of the remote cluster [{alias}] are upgraded"))),

@@ -1,14 +1,14 @@
 //! The requests about reader contexts that a node answers.
 
-use futures::future::BoxFuture;
-use serde::{Deserialize, Serialize};
-use tandem_common::{feature_level, Context, Error, Result};
-use crate::ask::{Request, Rpc, STATS_TIMEOUT, ask};
 use super::open::OpenShard;
 use super::owner::Requester;
 use super::registry::{Kind, PitInfo};
 use super::steps::{self, Queried, Step};
 use crate::Services;
+use crate::ask::{Request, Rpc, STATS_TIMEOUT, ask};
+use futures::future::BoxFuture;
+use serde::{Deserialize, Serialize};
+use tandem_common::{Context, Error, Result, feature_level};
 use tandem_query::{Hit, Statistics};
 use tandem_shard::SegmentStats;
 

@@ -2,8 +2,8 @@
 
 use super::cursor::Cursor;
 use super::owner::ContextAuthorizer;
-use super::requests::ContextResponse;
 use super::registry::{Kind, ReaderContext};
+use super::requests::ContextResponse;
 use crate::Services;
 use crate::read::local_query::{Answered, LocalQuery};
 use crate::read::{permission, phases, shards};

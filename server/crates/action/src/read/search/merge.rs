@@ -6,8 +6,7 @@ use crate::read::phases::{self, Found, Snapshot};
 use crate::{Services, ShardsHeader};
 use std::sync::Arc;
 use tandem_common::error::ShardFailure;
-use tandem_common::feature_level;
-use tandem_common::{Context, Error, NodeId, Result, budget};
+use tandem_common::{Context, Error, NodeId, Result, budget, feature_level};
 use tandem_query::{Hit, HitOrigin, QueryResult, SearchSource, TopDoc, check_sort_types, compare_shards, reduce, reduce_suggestions};
 
 /// A shard with its query phase result.

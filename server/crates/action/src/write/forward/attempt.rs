@@ -1,11 +1,11 @@
 //! One attempt to write the items of a shard at their destination.
 
-use std::sync::Arc;
-use tandem_cluster::ClusterService;
 use super::destination::{self, Destination, Target};
 use crate::write::shard_bulk::{Outcome, ShardBulk};
 use crate::write::{refresh, route, wire};
 use crate::{RefreshPolicy, Services};
+use std::sync::Arc;
+use tandem_cluster::ClusterService;
 use tandem_cluster::transport::RemoteCluster;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result};

@@ -23,8 +23,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::ids::operation_id;
-use tandem_common::planted;
-use tandem_common::{Backoff, Context, Error};
+use tandem_common::{Backoff, Context, Error, planted};
 use tandem_state::lead::is_lead_block;
 use tandem_state::{ClusterState, IndexMetadata, REPLICATION_BLOCK};
 

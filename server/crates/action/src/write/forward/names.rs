@@ -89,9 +89,8 @@ pub(in crate::write) async fn create_on_leader(
     name: &str,
     path: &[String],
 ) -> Result<()> {
-    let unavailable = |why: &str| Error::NothingWritten {
-        reason: format!("[{name}] is not followed by replication group [{}] {why}", group.name),
-    };
+    let unavailable =
+        |why: &str| Error::NothingWritten { reason: format!("[{name}] is not followed by replication group [{}] {why}", group.name) };
     if group.is_paused() {
         return Err(unavailable("while that is paused"));
     }

@@ -6,8 +6,7 @@ use super::{Ask, Reply, Request};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::Instant;
-use tandem_common::planted;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, planted};
 use tandem_state::lead::{COUNT_MAX, Change, Phase, Record, Vote};
 
 /// The cluster manager's in-memory state as the voter of one group.

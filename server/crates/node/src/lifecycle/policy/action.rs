@@ -188,7 +188,8 @@ fn alias_action(value: &Value) -> Result<AliasAction> {
         return Err(Error::illegal_argument("Alias action can only work on its applied index so don't accept index/indices parameter."));
     }
     let fields = Fields::of(body, "alias", &KNOWN)?;
-    let aliases: Vec<String> = fields.texts("aliases")?.into_iter().flatten().chain(fields.optional_text("alias")?.map(str::to_owned)).collect();
+    let aliases: Vec<String> =
+        fields.texts("aliases")?.into_iter().flatten().chain(fields.optional_text("alias")?.map(str::to_owned)).collect();
     aliases::read(aliases.first().ok_or_else(|| Error::illegal_argument("At least one alias needs to be specified."))?, body)?;
     Ok(match kind.as_str() {
         "add" => AliasAction::Add { indices: Vec::new(), aliases, body: body.clone() },

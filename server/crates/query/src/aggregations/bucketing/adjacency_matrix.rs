@@ -1,15 +1,15 @@
 //! `adjacency_matrix`: a bucket for each filter, and for each intersection of two.
 
-use serde_json::Map;
 use super::numbered::Numbered;
 use crate::aggregations::answer::{Body, BucketList, Row};
 use crate::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::aggregations::filter::Filter;
-use tandem_common::json::Params;
 use crate::aggregations::partial::{Key, Partial};
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::filter::SegmentContext;
 use crate::query::{Query, failed_at};
+use serde_json::Map;
+use tandem_common::json::Params;
 use tandem_common::{Error, Result};
 
 /// `index.max_adjacency_matrix_filters`, which supports only its default.

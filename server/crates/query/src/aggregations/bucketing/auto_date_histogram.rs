@@ -3,8 +3,6 @@
 //! A shard starts with the finest rounding and switches to coarser ones when its buckets become too many or span too much time. Buckets of
 //! finer roundings are merged only when the shard builds its result.
 
-use jiff::tz::TimeZone;
-use std::collections::BTreeSet;
 use super::fill::fill;
 use super::histogram::finish_buckets;
 use super::parameter_checks::whole;
@@ -15,12 +13,14 @@ use crate::aggregations::format::Format;
 use crate::aggregations::keys::code_of_long;
 use crate::aggregations::metrics::Unmapped;
 use crate::aggregations::order::{Order, by_key};
-use tandem_common::json::Params;
 use crate::aggregations::partial::{Bucket, Buckets, Key, Partial};
 use crate::aggregations::reading::Longs;
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::{Accepts, ValuesParams};
 use crate::filter::SegmentContext;
+use jiff::tz::TimeZone;
+use std::collections::BTreeSet;
+use tandem_common::json::Params;
 use tandem_common::{Error, Result};
 use tandem_mapping::field_types::{DateInterval, DateRounding, parse_zone};
 

@@ -1,10 +1,5 @@
 //! `composite`: all combinations of the values of several sources, a page at a time.
 
-use jiff::tz::TimeZone;
-use serde_json::{Map, Value};
-use std::cmp::Ordering;
-use std::ops::Range;
-use tantivy::DocId;
 use super::composite_page::{OrderedSource, PageBounds, RawKeys};
 use super::date_histogram::read_interval;
 use crate::Query;
@@ -16,16 +11,21 @@ use crate::aggregations::combinations::{Combinations, Field, Part};
 use crate::aggregations::format::{Format, Printer};
 use crate::aggregations::keys::Keys;
 use crate::aggregations::order::by_key;
-use tandem_common::json::{Params, text_of, Node};
 use crate::aggregations::partial::{Bucket, Buckets, Key, Partial};
 use crate::aggregations::reading::{Doubles, Longs, Points};
 use crate::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::aggregations::values::{Accepts, ValuesField, ValuesKind, ValuesParams, ip_of};
 use crate::filter::SegmentContext;
 use crate::query::parsing_at;
+use jiff::tz::TimeZone;
+use serde_json::{Map, Value};
+use std::cmp::Ordering;
+use std::ops::Range;
+use tandem_common::json::{Node, Params, text_of};
 use tandem_common::{Error, Result, budget, units};
 use tandem_index::columns::BLOCK;
 use tandem_mapping::field_types::{DateRounding, Rounding, parse_date_math, parse_zone};
+use tantivy::DocId;
 
 const SIZE_DEFAULT: i32 = 10;
 

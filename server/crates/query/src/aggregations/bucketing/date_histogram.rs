@@ -1,8 +1,5 @@
 //! `date_histogram`: buckets dates by calendar or fixed intervals, in a time zone.
 
-use jiff::tz::TimeZone;
-use std::ops::Range;
-use tantivy::DocId;
 use super::composite::offset_millis;
 use super::fill::{Bounds, fill, outside};
 use super::histogram::{finish_buckets, min_doc_count};
@@ -14,15 +11,18 @@ use crate::aggregations::format::Format;
 use crate::aggregations::keys::code_of_long;
 use crate::aggregations::metrics::Unmapped;
 use crate::aggregations::order::{Order, by_key};
-use tandem_common::json::{Params, text_of};
 use crate::aggregations::partial::{Buckets, Key, Partial};
 use crate::aggregations::reading::{Longs, has_repeats};
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::{Accepts, ValuesField, ValuesParams};
 use crate::filter::SegmentContext;
 use crate::matches::BLOCK;
+use jiff::tz::TimeZone;
+use std::ops::Range;
+use tandem_common::json::{Params, text_of};
 use tandem_common::{Error, Result, units};
 use tandem_mapping::field_types::{DateInterval, DateRounding, parse_zone};
+use tantivy::DocId;
 
 /// `date_histogram` with its parameters.
 #[derive(Debug)]

@@ -1,9 +1,9 @@
 //! The bounds of histograms, and the empty buckets between those that have documents.
 
-use serde_json::Value;
-use tandem_common::json::{Params, java_double};
 use crate::aggregations::partial::{Bucket, Key, Partial};
 use crate::aggregations::tree::{Reducing, Tree};
+use serde_json::Value;
+use tandem_common::json::{Params, java_double};
 use tandem_common::{Error, Result};
 
 /// `extended_bounds` or `hard_bounds`, as they were given.

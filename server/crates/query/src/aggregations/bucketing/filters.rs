@@ -1,15 +1,15 @@
 //! `filters`: a bucket for each of several queries.
 
-use serde_json::Map;
 use crate::aggregations::answer::{Body, BucketList, Row};
 use crate::aggregations::buckets::BucketTable;
 use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
 use crate::aggregations::filter::Filter;
-use tandem_common::json::{Params, NodeValue};
 use crate::aggregations::partial::{Buckets, Key, Partial};
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::filter::SegmentContext;
 use crate::query::{Query, parsing_at};
+use serde_json::Map;
+use tandem_common::json::{NodeValue, Params};
 use tandem_common::{Error, Result, budget};
 
 /// The default `other_bucket_key`.

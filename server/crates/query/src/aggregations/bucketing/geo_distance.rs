@@ -1,17 +1,17 @@
 //! `geo_distance`: a bucket for each range of distances from an origin.
 
-use serde_json::Map;
 use super::numbered::{Numbered, by_number};
 use crate::aggregations::answer::{Body, BucketList, Row};
 use crate::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::aggregations::format::number;
-use tandem_common::json::{Params, double_of, text_of, Node, NodeValue, java_double};
 use crate::aggregations::partial::{Key, Partial};
 use crate::aggregations::reading::Points;
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::{Accepts, ValuesParams};
 use crate::filter::SegmentContext;
 use crate::query::{failed_at, parsing_at};
+use serde_json::Map;
+use tandem_common::json::{Node, NodeValue, Params, double_of, java_double, text_of};
 use tandem_common::{Error, Result};
 use tandem_mapping::distance::{EARTH_RADIUS, UNITS, distance};
 use tandem_mapping::field_types::GeoPoint;

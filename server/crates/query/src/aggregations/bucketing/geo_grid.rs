@@ -1,7 +1,5 @@
 //! `geohash_grid` and `geotile_grid`: a bucket for each grid cell that contains points or touches shapes. The largest buckets are returned.
 
-use serde_json::Map;
-use std::cmp::Ordering;
 use super::parameter_checks::{positive, shard_size_of};
 use crate::aggregations::answer::{Body, BucketList, Row};
 use crate::aggregations::buckets::BucketTable;
@@ -9,13 +7,15 @@ use crate::aggregations::cells::Cells;
 use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
 use crate::aggregations::metrics::Unmapped;
 use crate::aggregations::order::by_key;
-use tandem_common::json::{Params, double_of, Node, NodeValue};
 use crate::aggregations::partial::{Bucket, Buckets, Key, Partial};
 use crate::aggregations::shapes::Geometries;
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::ValuesParams;
 use crate::filter::SegmentContext;
 use crate::query::{touching, wrong_kind};
+use serde_json::Map;
+use std::cmp::Ordering;
+use tandem_common::json::{Node, NodeValue, Params, double_of};
 use tandem_common::{Error, Result};
 use tandem_mapping::field_types::GeoPoint;
 use tandem_mapping::geometry::{self, Point};

@@ -1,6 +1,6 @@
 //! Significance heuristics: how much more frequent a term is in a subset of the documents than in the background.
 
-use tandem_common::json::{Params, Node};
+use tandem_common::json::{Node, Params};
 use tandem_common::script::StoredScripts;
 use tandem_common::{Error, Result};
 use tandem_script::{NoDocument, Runner, Script, contexts};
@@ -62,7 +62,9 @@ impl Heuristic {
             "percentage" => Heuristic::Percentage,
             "mutual_information" => Heuristic::Mutual(comparison(true)?),
             "chi_square" => Heuristic::ChiSquare(comparison(true)?),
-            "script_heuristic" => Heuristic::Script(params.parsed("script", Script::parse)?.ok_or_else(|| params.required(&["script"]))?.into()),
+            "script_heuristic" => {
+                Heuristic::Script(params.parsed("script", Script::parse)?.ok_or_else(|| params.required(&["script"]))?.into())
+            }
             "gnd" => Heuristic::Distance(comparison(false)?),
             _ => return Ok(None),
         };

@@ -1,6 +1,5 @@
 //! `histogram`: buckets numbers by fixed-width intervals.
 
-use serde_json::{Map, Value};
 use super::fill::{Bounds, fill, outside};
 use super::range_histogram::{Intervals, Ranges};
 use super::terms::keyed_row;
@@ -11,13 +10,14 @@ use crate::aggregations::format::Format;
 use crate::aggregations::keys::{code_of_interval, interval_of_code};
 use crate::aggregations::metrics::Unmapped;
 use crate::aggregations::order::{Order, by_key};
-use tandem_common::json::Params;
 use crate::aggregations::partial::{Buckets, Key, Partial};
 use crate::aggregations::reading::Doubles;
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::{Accepts, ValuesParams};
 use crate::filter::SegmentContext;
 use crate::sort::keys::text_of;
+use serde_json::{Map, Value};
+use tandem_common::json::Params;
 use tandem_common::{Error, Result};
 
 /// `histogram` with its parameters.

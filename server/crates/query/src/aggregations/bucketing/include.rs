@@ -1,15 +1,15 @@
 //! `include` and `exclude` of the `terms` aggregation: a regex, a list of values, or a hash partition.
 
-use serde_json::Value;
-use std::collections::HashSet;
-use std::sync::Arc;
 use crate::aggregations::collector::CollectorContext;
-use tandem_common::hash::{mix64, murmur3_32};
-use tandem_common::json::{Params, text_of, Node, NodeValue};
 use crate::aggregations::partial::Key;
 use crate::aggregations::values::{ValuesField, ValuesKind, ip_of};
 use crate::query::automaton::{RegexpOptions, TermAutomaton};
 use crate::query::wrong_kind;
+use serde_json::Value;
+use std::collections::HashSet;
+use std::sync::Arc;
+use tandem_common::hash::{mix64, murmur3_32};
+use tandem_common::json::{Node, NodeValue, Params, text_of};
 use tandem_common::{Error, Result};
 
 /// The seed of the hash that assigns strings and IP addresses to partitions.

@@ -1,17 +1,17 @@
 //! `ip_range`: a bucket for each range of IP addresses. Ranges may overlap.
 
-use serde_json::Map;
-use std::net::Ipv6Addr;
 use super::numbered::{Numbered, by_number};
 use crate::aggregations::answer::{Body, BucketList, Row};
 use crate::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::aggregations::keys::Keys;
-use tandem_common::json::{Params, text_of, Node};
 use crate::aggregations::partial::{Key, Partial};
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::{Accepts, ValuesKind, ValuesParams};
 use crate::filter::SegmentContext;
 use crate::query::{failed_at, parsing_at};
+use serde_json::Map;
+use std::net::Ipv6Addr;
+use tandem_common::json::{Node, Params, text_of};
 use tandem_common::{Error, Result};
 use tandem_mapping::field_types::{parse_cidr, parse_ip, print_ip};
 

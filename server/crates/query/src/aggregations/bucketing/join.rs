@@ -3,24 +3,24 @@
 //! Related documents may be in any segment. So collection only records the parent ids of each bucket. The documents on the other side of
 //! the relation are visited when the first result is taken.
 
-use std::sync::Arc;
-use tantivy::Term;
 use super::single::finish_single;
 use crate::aggregations::answer::Body;
 use crate::aggregations::buckets::Counts;
 use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
 use crate::aggregations::memory::Memory;
 use crate::aggregations::metrics::Unmapped;
-use tandem_common::json::Params;
 use crate::aggregations::partial::{Partial, Single};
 use crate::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::filter::SegmentContext;
 use crate::query::join::{Bits, GlobalOrdinals, Join, SegmentOrdinals, bits_of};
 use crate::query::parsing_at;
 use crate::sort::keys::index_error;
+use std::sync::Arc;
 use tandem_common::Result;
+use tandem_common::json::Params;
 use tandem_index::columns::BLOCK;
 use tandem_index::searcher::ShardSearcher;
+use tantivy::Term;
 
 /// `children` or `parent` with the name of the child relation.
 #[derive(Debug)]

@@ -1,7 +1,5 @@
 //! `multi_terms`: a bucket for each combination of the values of several fields.
 
-use serde_json::{Map, Value};
-use std::collections::HashSet;
 use super::terms::{Thresholds, check_collect_mode, finish_terms};
 use crate::aggregations::answer::{Body, BucketList, Row};
 use crate::aggregations::buckets::BucketTable;
@@ -10,11 +8,13 @@ use crate::aggregations::combinations::{Combinations, Field, Part};
 use crate::aggregations::format::{Format, Printer};
 use crate::aggregations::keys::Keys;
 use crate::aggregations::order::{Order, by_key};
-use tandem_common::json::Params;
 use crate::aggregations::partial::{Bucket, Buckets, Key, Partial};
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::{Accepts, ValuesParams};
 use crate::filter::SegmentContext;
+use serde_json::{Map, Value};
+use std::collections::HashSet;
+use tandem_common::json::Params;
 use tandem_common::{Error, Result};
 
 /// `multi_terms` with its parameters.

@@ -1,21 +1,21 @@
 //! `nested` and `reverse_nested`: join from parent documents to their nested documents, and back.
 
-use foldhash::fast::RandomState;
-use std::collections::HashMap;
-use tantivy::schema::Field;
-use tantivy::{DocId, Term};
 use super::single::finish_single;
 use crate::aggregations::answer::Body;
 use crate::aggregations::buckets::Counts;
 use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
 use crate::aggregations::metrics::Unmapped;
-use tandem_common::json::{Params, NodeValue};
 use crate::aggregations::partial::{Partial, Single};
 use crate::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::filter::SegmentContext;
 use crate::query::{Bits, QueryContext, around, bits_of, parsing_at};
 use crate::sort::keys::index_error;
+use foldhash::fast::RandomState;
+use std::collections::HashMap;
+use tandem_common::json::{NodeValue, Params};
 use tandem_common::{Error, Result};
+use tantivy::schema::Field;
+use tantivy::{DocId, Term};
 
 /// `nested` or `reverse_nested` with its path.
 #[derive(Debug)]

@@ -1,19 +1,19 @@
 //! `range` and `date_range`: a bucket for each range. Ranges may overlap.
 
-use serde_json::{Map, Value};
-use std::ops::Range;
 use crate::aggregations::answer::{Body, BucketList, Row};
 use crate::aggregations::buckets::BucketTable;
 use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Owning, Subs};
 use crate::aggregations::format::{Format, Printer, number};
-use tandem_common::json::{Params, Node, java_double};
 use crate::aggregations::partial::{Bucket, Buckets, Key, Partial};
 use crate::aggregations::reading::{Doubles, has_repeats};
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::{Accepts, ValuesField, ValuesParams};
 use crate::filter::SegmentContext;
 use crate::sort::keys::text_of;
+use serde_json::{Map, Value};
+use std::ops::Range;
 use tandem_common::env::clock;
+use tandem_common::json::{Node, Params, java_double};
 use tandem_common::{Error, Result, budget};
 use tandem_script::DecimalFormat;
 

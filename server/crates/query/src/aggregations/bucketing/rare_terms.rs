@@ -2,7 +2,6 @@
 //!
 //! A term that is rare on one shard may be frequent on others. So shards also return their frequent terms, without sub-aggregations.
 
-use serde_json::Map;
 use super::include::Include;
 use super::included::Included;
 use super::parameter_checks::whole;
@@ -14,11 +13,12 @@ use crate::aggregations::format::Format;
 use crate::aggregations::keys::Keys;
 use crate::aggregations::metrics::Unmapped;
 use crate::aggregations::order::by_key;
-use tandem_common::json::Params;
 use crate::aggregations::partial::{Bucket, Buckets, Partial};
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::{Accepts, ValuesKind, ValuesParams};
 use crate::filter::SegmentContext;
+use serde_json::Map;
+use tandem_common::json::Params;
 use tandem_common::{Error, Result};
 
 /// The upper limit of `max_doc_count`.

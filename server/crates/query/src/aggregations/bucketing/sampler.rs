@@ -1,10 +1,5 @@
 //! `sampler` and `diversified_sampler`: sub-aggregations see only the top-scoring documents of each shard.
 
-use foldhash::fast::RandomState;
-use std::cmp::Ordering;
-use std::collections::HashMap;
-use std::sync::Arc;
-use tantivy::{DocId, Score};
 use super::parameter_checks::not_negative;
 use super::single::finish_single;
 use crate::aggregations::answer::{Body, SingleBucket};
@@ -12,15 +7,20 @@ use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext,
 use crate::aggregations::keys::Keys;
 use crate::aggregations::memory::Memory;
 use crate::aggregations::metrics::Unmapped;
-use tandem_common::json::{Params, long_of, NodeValue};
 use crate::aggregations::partial::{Partial, Single};
 use crate::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::aggregations::values::{Accepts, ValuesKind, ValuesParams};
 use crate::filter::SegmentContext;
 use crate::matches::BLOCK;
 use crate::query::{QueryContext, parsing_at};
+use foldhash::fast::RandomState;
+use std::cmp::Ordering;
+use std::collections::HashMap;
+use std::sync::Arc;
+use tandem_common::json::{NodeValue, Params, long_of};
 use tandem_common::{Error, Result};
 use tandem_index::columns::{NumberColumn, seq_no_of};
+use tantivy::{DocId, Score};
 
 /// The default `shard_size`.
 const SIZE_DEFAULT: i64 = 100;

@@ -1,6 +1,5 @@
 //! `significant_terms`: terms that are unusually frequent in a bucket, compared with the whole index.
 
-use serde_json::Map;
 use super::background::Background;
 use super::heuristic::{Frequencies, Heuristic};
 use super::include::Include;
@@ -14,13 +13,14 @@ use crate::aggregations::format::{Format, Printer, number};
 use crate::aggregations::keys::Keys;
 use crate::aggregations::metrics::Unmapped;
 use crate::aggregations::order::by_key;
-use tandem_common::json::Params;
 use crate::aggregations::partial::{Bucket, Buckets, Partial};
 use crate::aggregations::ranking::{best_first, map_order};
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::{Accepts, ValuesKind, ValuesParams};
 use crate::filter::SegmentContext;
 use crate::query::Query;
+use serde_json::Map;
+use tandem_common::json::Params;
 use tandem_common::script::StoredScripts;
 use tandem_common::{Error, Result};
 

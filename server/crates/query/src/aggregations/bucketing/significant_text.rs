@@ -2,12 +2,6 @@
 //!
 //! Text fields have no doc values, so the `_source` of each document is analyzed again.
 
-use foldhash::fast::RandomState;
-use serde_json::Value;
-use std::collections::{HashMap, HashSet};
-use std::sync::Arc;
-use tantivy::DocAddress;
-use crate::query::{Query, QueryContext, normalized_by};
 use super::background::Background;
 use super::include::Include;
 use super::significant_terms::{Found, Significance};
@@ -17,14 +11,20 @@ use crate::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::aggregations::duplicate_text::Repeats;
 use crate::aggregations::format::Format;
 use crate::aggregations::memory::Memory;
-use tandem_common::json::{Params, text_of};
 use crate::aggregations::partial::{Bucket, Key, Partial};
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::{ValuesField, ValuesKind};
 use crate::filter::SegmentContext;
+use crate::query::{Query, QueryContext, normalized_by};
+use foldhash::fast::RandomState;
+use serde_json::Value;
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
 use tandem_analysis::AnalyzerRegistry;
+use tandem_common::json::{Params, text_of};
 use tandem_common::{Error, Result};
 use tandem_mapping::{FieldType, LeafField};
+use tantivy::DocAddress;
 
 /// `significant_text` with its parameters.
 #[derive(Debug)]
@@ -234,8 +234,8 @@ impl Collector for SignificantTextCollector<'_> {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
     use super::*;
+    use serde_json::json;
 
     #[test]
     fn texts_are_found_under_dotted_and_nested_paths() {

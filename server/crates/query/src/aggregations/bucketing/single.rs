@@ -1,19 +1,19 @@
 //! The single-bucket aggregations `filter`, `missing` and `global`.
 
-use std::ops::Range;
-use tantivy::DocId;
 use crate::aggregations::answer::{Body, SingleBucket};
 use crate::aggregations::buckets::Counts;
 use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
 use crate::aggregations::filter::Filter;
-use tandem_common::json::Params;
 use crate::aggregations::partial::{Partial, Single};
 use crate::aggregations::presence::Presence;
 use crate::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::aggregations::values::{Accepts, ValuesParams};
 use crate::filter::SegmentContext;
 use crate::query::Query;
+use std::ops::Range;
+use tandem_common::json::Params;
 use tandem_common::{Error, Result};
+use tantivy::DocId;
 
 /// `filter`, `missing` or `global` with its parameters.
 #[derive(Debug)]

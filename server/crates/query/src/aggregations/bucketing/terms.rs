@@ -1,9 +1,5 @@
 //! `terms`: a bucket for each value of a field. The top buckets are returned.
 
-use serde_json::Map;
-use std::collections::HashSet;
-use std::ops::Range;
-use tantivy::DocId;
 use super::include::Include;
 use super::top_keywords;
 use crate::aggregations::answer::{Body, BucketList, Row};
@@ -13,13 +9,17 @@ use crate::aggregations::format::Printer;
 use crate::aggregations::keys::Keys;
 use crate::aggregations::metrics::Unmapped;
 use crate::aggregations::order::{Order, by_key};
-use tandem_common::json::Params;
 use crate::aggregations::partial::{Bucket, Buckets, Partial};
 use crate::aggregations::reading::has_repeats;
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::{Accepts, ValuesKind, ValuesParams};
 use crate::filter::SegmentContext;
+use serde_json::Map;
+use std::collections::HashSet;
+use std::ops::Range;
+use tandem_common::json::Params;
 use tandem_common::{Error, Result};
+use tantivy::DocId;
 
 /// The default `size`.
 const SIZE_DEFAULT: i32 = 10;

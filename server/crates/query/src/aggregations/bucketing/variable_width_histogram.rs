@@ -1,8 +1,5 @@
 //! `variable_width_histogram`: numbers in buckets whose bounds follow the clusters of the data.
 
-use serde_json::Map;
-use std::collections::BTreeSet;
-use std::sync::Arc;
 use super::parameter_checks::whole;
 use crate::aggregations::answer::{Body, BucketList, Row};
 use crate::aggregations::clusters::Clusters;
@@ -11,12 +8,15 @@ use crate::aggregations::format::{Format, Printer, number};
 use crate::aggregations::memory::Memory;
 use crate::aggregations::metrics::Unmapped;
 use crate::aggregations::order::by_key;
-use tandem_common::json::Params;
 use crate::aggregations::partial::{Bucket, Buckets, Key, Partial};
 use crate::aggregations::reading::Doubles;
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::{Accepts, ValuesKind, ValuesParams};
 use crate::filter::SegmentContext;
+use serde_json::Map;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use tandem_common::json::Params;
 use tandem_common::{Error, Result};
 
 /// The default `buckets`.

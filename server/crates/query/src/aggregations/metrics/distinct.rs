@@ -3,24 +3,24 @@
 //! The hashes and their encoding are OpenSearch's, so low cardinalities match it exactly. Above the threshold Ertl's estimator is used,
 //! which needs no bias tables and has a relative error of about 1.04 / sqrt(2^precision).
 
-use foldhash::fast::RandomState;
-use serde::{Deserialize, Serialize};
-use std::collections::HashSet;
-use std::ops::Range;
-use std::sync::Arc;
-use tantivy::DocId;
 use super::seen_terms::SeenTerms;
 use crate::aggregations::answer::{Body, Metric};
 use crate::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::aggregations::keys::Keys;
 use crate::aggregations::memory::Memory;
-use tandem_common::json::Params;
 use crate::aggregations::partial::Partial;
 use crate::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::aggregations::values::{Accepts, ValuesParams};
 use crate::filter::SegmentContext;
+use foldhash::fast::RandomState;
+use serde::{Deserialize, Serialize};
+use std::collections::HashSet;
+use std::ops::Range;
+use std::sync::Arc;
+use tandem_common::json::Params;
 use tandem_common::{Error, Result};
 use tandem_index::searcher::ShardSearcher;
+use tantivy::DocId;
 
 /// The default `precision_threshold`.
 const THRESHOLD_DEFAULT: i64 = 3_000;

@@ -1,20 +1,20 @@
 //! `geo_bounds` and `geo_centroid`: the bounding box and the centroid of geo points.
 
-use serde::{Deserialize, Serialize};
-use serde_json::{Map, json};
-use std::sync::Arc;
 use super::Unmapped;
 use super::moments::Sum;
 use crate::aggregations::answer::{Body, Metric};
 use crate::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::aggregations::memory::Memory;
-use tandem_common::json::Params;
 use crate::aggregations::partial::Partial;
 use crate::aggregations::shapes::Geometries;
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::ValuesParams;
 use crate::filter::SegmentContext;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, json};
+use std::sync::Arc;
 use tandem_common::Result;
+use tandem_common::json::Params;
 use tandem_mapping::field_types::GeoPoint;
 use tandem_mapping::geometry::Bounds;
 

@@ -3,15 +3,11 @@
 //! The moments are updated incrementally and merged across shards in a numerically stable way (Pébay, Formulas
 //! for Robust, One-Pass Parallel Computation of Covariances and Arbitrary-Order Statistical Moments).
 
-use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value, json};
-use std::sync::Arc;
 use super::Unmapped;
 use crate::aggregations::answer::{Body, Metric};
 use crate::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::aggregations::format::number;
 use crate::aggregations::memory::Memory;
-use tandem_common::json::{Params, text_of, Node, NodeValue};
 use crate::aggregations::partial::Partial;
 use crate::aggregations::ranking::map_order;
 use crate::aggregations::reading::Doubles;
@@ -19,6 +15,10 @@ use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::{Accepts, ValuesKind, ValuesParams};
 use crate::filter::SegmentContext;
 use crate::query::parsing_at;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
+use std::sync::Arc;
+use tandem_common::json::{Node, NodeValue, Params, text_of};
 use tandem_common::{Error, Result};
 
 /// The statistics of several fields over the documents that have all of them.

@@ -1,18 +1,18 @@
 //! `avg`, `sum`, `min`, `max`, `value_count`, `stats` and `extended_stats`: metrics derived from count, sums, minimum and maximum.
 
-use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value, json};
-use std::sync::Arc;
 use crate::aggregations::answer::{Body, Metric};
 use crate::aggregations::collector::{Batch, Collector, CollectorContext, Owning};
 use crate::aggregations::format::{Format, Printer, number};
 use crate::aggregations::memory::Memory;
-use tandem_common::json::Params;
 use crate::aggregations::partial::Partial;
 use crate::aggregations::reading::{Doubles, has_repeats};
 use crate::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::aggregations::values::{Accepts, ValuesParams};
 use crate::filter::SegmentContext;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
+use std::sync::Arc;
+use tandem_common::json::Params;
 use tandem_common::{Error, Result};
 
 /// The count, sum, sum of squares, minimum and maximum of a set of values.

@@ -1,8 +1,5 @@
 //! `percentiles`, `percentile_ranks` and `median_absolute_deviation`: how values are distributed.
 
-use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value, json};
-use std::sync::Arc;
 use super::Unmapped;
 use super::hdr::Hdr;
 use super::tdigest::TDigest;
@@ -10,12 +7,15 @@ use crate::aggregations::answer::{Body, Metric};
 use crate::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::aggregations::format::{Format, Printer, number};
 use crate::aggregations::memory::Memory;
-use tandem_common::json::{Params, java_double};
 use crate::aggregations::partial::Partial;
 use crate::aggregations::reading::Doubles;
 use crate::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::aggregations::values::{Accepts, ValuesKind, ValuesParams};
 use crate::filter::SegmentContext;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
+use std::sync::Arc;
+use tandem_common::json::{Params, java_double};
 use tandem_common::{Error, Result};
 
 /// The default `percents`.

@@ -1,15 +1,15 @@
 //! `scripted_metric`: scripts that build a state per bucket and shard, and reduce the states to one value.
 
-use serde_json::Map;
-use std::sync::Arc;
 use crate::aggregations::answer::{Body, Metric};
 use crate::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::aggregations::memory::Memory;
-use tandem_common::json::Params;
 use crate::aggregations::partial::Partial;
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::filter::SegmentContext;
 use crate::scripts::{SegmentScript, ShardScript};
+use serde_json::Map;
+use std::sync::Arc;
+use tandem_common::json::Params;
 use tandem_common::{Error, Result};
 use tandem_script::{NoDocument, Runner, Script, Value, WireValue, contexts};
 

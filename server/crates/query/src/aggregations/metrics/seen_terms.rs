@@ -1,10 +1,10 @@
 //! The term ordinals of one segment that each bucket has met. Only these are hashed, once and in the order of the dictionary.
 
 use crate::aggregations::collector::Batch;
-use tandem_common::hash::murmur3;
 use crate::aggregations::reading::Read;
 use crate::dictionary::each_term;
 use std::sync::Arc;
+use tandem_common::hash::murmur3;
 use tandem_common::{Result, budget};
 use tandem_index::columns::{NumberColumn, set_bits};
 use tantivy::columnar::StrColumn;

@@ -1,13 +1,8 @@
 //! `top_hits`: collects and fetches the top docs of each bucket.
 
-use serde::{Deserialize, Serialize};
-use serde_json::Value;
-use std::cmp::Ordering;
-use std::sync::Arc;
 use crate::aggregations::answer::{Body, TopHits};
 use crate::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::aggregations::memory::Memory;
-use tandem_common::json::Params;
 use crate::aggregations::partial::Partial;
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::fetch::{Fetcher, Hit, HitFormat, HitOrigin, RenderedHit, Selector};
@@ -19,6 +14,11 @@ use crate::sort::keys::{SortKey, all_keys};
 use crate::sort::{SortSpec, SortValue};
 use crate::source::SearchSource;
 use crate::top_docs::collect::{Best, Candidate};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::cmp::Ordering;
+use std::sync::Arc;
+use tandem_common::json::Params;
 use tandem_common::{Error, Result};
 use tandem_index::columns::{NumberColumn, seq_no_of};
 use tandem_index::searcher::ShardSearcher;

@@ -1,19 +1,19 @@
 //! `weighted_avg`: the mean of one field, weighted by another.
 
-use serde::{Deserialize, Serialize};
-use std::sync::Arc;
 use super::Unmapped;
 use super::moments::Sum;
 use crate::aggregations::answer::{Body, Metric};
 use crate::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::aggregations::format::Format;
 use crate::aggregations::memory::Memory;
-use tandem_common::json::Params;
 use crate::aggregations::partial::Partial;
 use crate::aggregations::reading::Doubles;
 use crate::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::aggregations::values::{Accepts, ValuesParams};
 use crate::filter::SegmentContext;
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use tandem_common::json::Params;
 use tandem_common::{Error, Result};
 
 /// The numerator and denominator of a weighted mean.

@@ -1,12 +1,12 @@
 //! `bucket_script` and `bucket_selector`: run a script on the metrics of each bucket.
 
-use serde_json::Value;
 use super::parents::add;
 use super::{GapPolicy, Pipeline, format, lacking, simple};
 use crate::aggregations::answer::{BucketList, Row};
-use tandem_common::json::{Params, text_of, Node};
 use crate::aggregations::tree::{Entry, Reducing, Tree};
 use crate::query::parsing_at;
+use serde_json::Value;
+use tandem_common::json::{Node, Params, text_of};
 use tandem_common::{Error, Result};
 use tandem_script::{DecimalFormat, NoDocument, Runner, Script, contexts};
 

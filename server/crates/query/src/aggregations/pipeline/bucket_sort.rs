@@ -1,12 +1,12 @@
 //! `bucket_sort`: sorts and truncates the buckets of its parent aggregation.
 
-use serde_json::Value;
-use std::cmp::Ordering;
 use super::{GapPolicy, Pipeline, lacking};
 use crate::aggregations::answer::BucketList;
-use tandem_common::json::Params;
 use crate::aggregations::tree::{Entry, Reducing, Tree};
 use crate::sort::{SortOrder, SortSpec};
+use serde_json::Value;
+use std::cmp::Ordering;
+use tandem_common::json::Params;
 use tandem_common::{Error, Result};
 
 /// `bucket_sort` with its parameters.

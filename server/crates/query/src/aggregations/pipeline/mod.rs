@@ -14,13 +14,13 @@ pub(super) use moving_fn::MovingFunction;
 pub(super) use parents::{CumulativeSum, Derivative, SerialDifference};
 pub(super) use siblings::BucketMetrics;
 
+use super::answer::{AggregationResult, Body, BucketList, Found, Metric, Row};
+use super::tree::{Entry, PipelineEntry, Reducing, Tree};
+use crate::query::parsing_at;
 use serde_json::Value;
 use std::collections::HashSet;
 use std::fmt::Debug;
-use super::answer::{AggregationResult, Body, BucketList, Found, Metric, Row};
-use tandem_common::json::{Params, text_of, NodeValue};
-use super::tree::{Entry, PipelineEntry, Reducing, Tree};
-use crate::query::parsing_at;
+use tandem_common::json::{NodeValue, Params, text_of};
 use tandem_common::{Error, Result, budget};
 use tandem_script::DecimalFormat;
 

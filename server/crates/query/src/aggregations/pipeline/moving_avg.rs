@@ -1,13 +1,13 @@
 //! `moving_avg`: a moving average over the buckets of a histogram, by one of several models, with predictions.
 
-use serde_json::{Map, Value};
 use super::{GapPolicy, Pipeline, format, lacking, not_in_histogram, simple};
 use crate::aggregations::answer::{AggregationResult, Body, BucketList, Row};
 use crate::aggregations::format::number;
-use tandem_common::json::{Params, long_of, text_of, Node, NodeValue, java_double};
 use crate::aggregations::partial::Key;
 use crate::aggregations::tree::{Entry, Reducing, Tree};
 use crate::query::parsing_at;
+use serde_json::{Map, Value};
+use tandem_common::json::{Node, NodeValue, Params, java_double, long_of, text_of};
 use tandem_common::{Error, Result};
 use tandem_script::DecimalFormat;
 use tandem_script::smoothing::Model;

@@ -3,9 +3,9 @@
 use super::parents::add;
 use super::{GapPolicy, Pipeline, format, lacking, not_in_histogram, simple};
 use crate::aggregations::answer::BucketList;
-use tandem_common::json::Params;
 use crate::aggregations::tree::{Entry, Reducing, Tree};
 use tandem_common::Result;
+use tandem_common::json::Params;
 use tandem_script::{DecimalFormat, NoDocument, Script, Value, contexts};
 
 /// `moving_fn` with its parameters.

@@ -1,12 +1,12 @@
 //! `cumulative_sum`, `derivative` and `serial_diff`: parent pipeline aggregations, computed from each bucket and its predecessors.
 
-use serde_json::Value;
 use super::{GapPolicy, Pipeline, buckets_path, format, lacking, not_in_histogram, simple};
 use crate::aggregations::answer::{AggregationResult, Body, BucketList, Metric, Row};
 use crate::aggregations::bucketing::calendar_interval;
 use crate::aggregations::format::number;
-use tandem_common::json::Params;
 use crate::aggregations::tree::{Entry, Reducing, Tree};
+use serde_json::Value;
+use tandem_common::json::Params;
 use tandem_common::{Error, Result, units};
 use tandem_mapping::field_types::DateInterval;
 use tandem_script::DecimalFormat;

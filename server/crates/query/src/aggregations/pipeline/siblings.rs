@@ -1,13 +1,13 @@
 //! `avg_bucket`, `sum_bucket`, `min_bucket`, `max_bucket`, `stats_bucket`, `extended_stats_bucket` and `percentiles_bucket`:
 //! metrics over all buckets of a sibling aggregation.
 
-use serde_json::{Map, Value};
 use super::{GapPolicy, Pipeline, buckets_path, first_name, format, into_buckets, lacking, simple};
 use crate::aggregations::answer::{AggregationResult, Body, Metric};
 use crate::aggregations::format::{Printer, number};
 use crate::aggregations::metrics::{Moments, extended, stats};
-use tandem_common::json::{Params, java_double};
 use crate::aggregations::tree::{Entry, Tree};
+use serde_json::{Map, Value};
+use tandem_common::json::{Params, java_double};
 use tandem_common::{Error, Result};
 use tandem_script::DecimalFormat;
 

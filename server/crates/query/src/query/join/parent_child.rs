@@ -72,7 +72,10 @@ fn parse(side: Side, body: &Node<'_>, depth: usize) -> Result<Query> {
     if max < min {
         return Err(refused("'max_children' is less than 'min_children'"));
     }
-    common.query(side.names().0, ParentChildQuery { side, relation, query, score_mode, counts: min.max(1)..=max, ignore_unmapped, inner_hits })
+    common.query(
+        side.names().0,
+        ParentChildQuery { side, relation, query, score_mode, counts: min.max(1)..=max, ignore_unmapped, inner_hits },
+    )
 }
 
 impl ParentChildQuery {

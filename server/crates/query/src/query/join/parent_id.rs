@@ -29,7 +29,10 @@ pub(crate) fn parse(body: &Node<'_>) -> Result<Query> {
         }
     }
     let required = |key: &str| Error::illegal_argument(format!("[parent_id] requires '{key}' field"));
-    common.query("parent_id", ParentIdQuery { child: child.ok_or_else(|| required("type"))?, id: id.ok_or_else(|| required("id"))?, ignore_unmapped })
+    common.query(
+        "parent_id",
+        ParentIdQuery { child: child.ok_or_else(|| required("type"))?, id: id.ok_or_else(|| required("id"))?, ignore_unmapped },
+    )
 }
 
 impl QueryBuilder for ParentIdQuery {

@@ -70,9 +70,7 @@ impl Condition {
     pub(super) fn of(query: &Query, context: &QueryContext<'_>) -> Condition {
         let each = |queries: &[Query]| queries.iter().map(|query| Condition::of(query, context)).collect::<Vec<_>>();
         match query.downcast::<BoolQuery>() {
-            Some(bool) if bool.must.is_empty() && bool.filter.is_empty() && !bool.should.is_empty() => {
-                Condition::Any(each(&bool.should))
-            }
+            Some(bool) if bool.must.is_empty() && bool.filter.is_empty() && !bool.should.is_empty() => Condition::Any(each(&bool.should)),
             Some(bool) => {
                 let needs_should =
                     bool.minimum_should_match.as_ref().is_some_and(|minimum| minimum.of(bool.should.len()).is_ok_and(|count| count > 0));

@@ -56,9 +56,7 @@ impl<'a> StoredQueryCheck<'a> {
 fn check_query(words: &[u64], context: &QueryContext<'_>) -> Result<()> {
     let query = parse_stored(words.iter().copied())?;
     let mut unsupported = None;
-    query.visit(&mut |inner| {
-        unsupported = unsupported.or(Some(inner.type_name).filter(|name| UNSUPPORTED.contains(name)))
-    });
+    query.visit(&mut |inner| unsupported = unsupported.or(Some(inner.type_name).filter(|name| UNSUPPORTED.contains(name))));
     if let Some(name) = unsupported {
         return Err(Error::illegal_argument(format!("the [{name}] query is unsupported inside a percolator query")));
     }

@@ -31,11 +31,14 @@ pub(in crate::query) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
         }
     }
     let requires = |what: &str| parsing_at(body.close, format!("[boosting] query requires {what}'"));
-    common.query("boosting", BoostingQuery {
-        positive: positive.ok_or_else(|| requires("'positive' query to be set"))?,
-        negative: negative.ok_or_else(|| requires("'negative' query to be set"))?,
-        negative_boost: negative_boost.ok_or_else(|| requires("'negative_boost' to be set to be a positive value"))?,
-    })
+    common.query(
+        "boosting",
+        BoostingQuery {
+            positive: positive.ok_or_else(|| requires("'positive' query to be set"))?,
+            negative: negative.ok_or_else(|| requires("'negative' query to be set"))?,
+            negative_boost: negative_boost.ok_or_else(|| requires("'negative_boost' to be set to be a positive value"))?,
+        },
+    )
 }
 
 impl QueryBuilder for BoostingQuery {

@@ -1,15 +1,15 @@
 //! `random_score`: a uniformly distributed number in [0, 1).
 
-use serde_json::Value;
-use tantivy::{Score, SegmentReader};
-use tandem_common::hash::java_hash;
 use super::function::{Function, FunctionBuilder};
 use crate::explain::{Explainer, Explanation};
 use crate::query::{QueryContext, parsing_at, text};
 use crate::scripts::{Evaluate, RandomScores};
+use serde_json::Value;
 use tandem_common::Result;
+use tandem_common::hash::java_hash;
 use tandem_common::json::Node;
 use tandem_index::searcher::ShardSearcher;
+use tantivy::{Score, SegmentReader};
 
 #[derive(Debug, Default)]
 struct RandomScore {

@@ -7,8 +7,7 @@ use super::{Change, LEASE_PREFIX, Start};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use tandem_common::env::clock;
-use tandem_common::planted;
-use tandem_common::{Error, Result, SeqNo};
+use tandem_common::{Error, Result, SeqNo, planted};
 use tandem_shard::{IndexShard, Lineage, LoggedKind};
 use tandem_state::push::FeedPosition;
 
@@ -80,11 +79,17 @@ pub(crate) async fn retain(shard: &IndexShard, id: &str, position: FeedPosition)
     let (retaining, leases) = (SeqNo(position.next), shard.leases());
     let source = position.snapshot.map_or_else(|| SOURCE.to_owned(), |from| format!("{SNAPSHOT_SOURCE}{from}"));
     let changed = match leases.iter().find(|lease| lease.id == id) {
-        Some(lease) if lease.retaining_seq_no == retaining && lease.source == source && clock::wall_millis() - lease.timestamp < RENEW_AFTER_MILLIS => {
+        Some(lease)
+            if lease.retaining_seq_no == retaining
+                && lease.source == source
+                && clock::wall_millis() - lease.timestamp < RENEW_AFTER_MILLIS =>
+        {
             return Ok(());
         }
         Some(_) => shard.renew_lease(id, retaining, &source).await,
-        None if id.starts_with(LEASE_PREFIX) && leases.iter().filter(|lease| lease.id.starts_with(LEASE_PREFIX)).count() >= CONSUMERS_MAX => {
+        None if id.starts_with(LEASE_PREFIX)
+            && leases.iter().filter(|lease| lease.id.starts_with(LEASE_PREFIX)).count() >= CONSUMERS_MAX =>
+        {
             return Err(Error::illegal_argument(format!("an index may have at most [{CONSUMERS_MAX}] consumers")));
         }
         None => shard.add_lease(id, retaining, &source).await,

@@ -30,7 +30,8 @@ impl Token {
     }
 
     pub(super) fn decode(text: &str, index: &IndexMetadata) -> Result<Self> {
-        let token = Self::parse(text).ok_or_else(|| Error::illegal_argument("[since] is neither a token of [_changes], [now] nor [snapshot]"))?;
+        let token =
+            Self::parse(text).ok_or_else(|| Error::illegal_argument("[since] is neither a token of [_changes], [now] nor [snapshot]"))?;
         if token.positions.len() != index.shards.len() {
             return Err(gone(format!("the token is of an index with [{}] shards, and [{}] is another", token.positions.len(), index.name)));
         }
@@ -41,7 +42,8 @@ impl Token {
         let bytes = URL_SAFE_NO_PAD.decode(text).ok()?;
         let (bytes, _) = bytes.split_last_chunk().filter(|(bytes, checksum)| crc32fast::hash(bytes).to_le_bytes() == **checksum)?;
         let token: Self = postcard::from_bytes(bytes.strip_prefix(&[FORMAT])?).ok()?;
-        let is_possible = |at: &FeedPosition| (0..SEQ_NO_MAX).contains(&at.next) && at.snapshot.is_none_or(|from| (0..at.next).contains(&from));
+        let is_possible =
+            |at: &FeedPosition| (0..SEQ_NO_MAX).contains(&at.next) && at.snapshot.is_none_or(|from| (0..at.next).contains(&from));
         token.positions.iter().all(is_possible).then_some(token)
     }
 }

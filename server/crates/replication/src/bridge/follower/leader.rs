@@ -24,7 +24,8 @@ const HOLD_PAUSE_MAX: Duration = Duration::from_secs(1);
 /// How many routing values are tried to find one that leads to a shard.
 const ROUTINGS_MAX: u32 = 1 << 20;
 /// The parts of the cluster state that change with the mapping, the settings or the aliases of an index.
-pub(super) const VERSIONS: &str = "metadata.indices.*.mapping_version,metadata.indices.*.settings_version,metadata.indices.*.aliases_version";
+pub(super) const VERSIONS: &str =
+    "metadata.indices.*.mapping_version,metadata.indices.*.settings_version,metadata.indices.*.aliases_version";
 
 /// The versions of an index's mapping, settings and aliases. Elasticsearch 6.8 shows none.
 pub(super) type Versions = Option<[u64; 3]>;
@@ -144,8 +145,10 @@ impl LeaderShard {
         let has_pipelines = version.product == Product::OpenSearch && (version.major, version.minor) >= (2, 9);
         let pipeline = if has_pipelines { "&search_pipeline=_none" } else { "" };
         // With `filter_path` the leader would parse and rewrite each source.
-        let target =
-            format!("/{}/_search?preference={preference}&allow_partial_search_results=false&request_cache=false{pipeline}", encode(&self.index));
+        let target = format!(
+            "/{}/_search?preference={preference}&allow_partial_search_results=false&request_cache=false{pipeline}",
+            encode(&self.index)
+        );
         let each = ranges.iter().map(|range| match *range.end() {
             i64::MAX => json!({"range": {"_seq_no": {"gte": range.start()}}}),
             end => json!({"range": {"_seq_no": {"gte": range.start(), "lte": end}}}),
@@ -231,7 +234,8 @@ mod tests {
     #[test]
     fn a_source_keeps_its_bytes() {
         let source = r#"{"b": 1.10, "a": 0.12345678901234567890123, "c": "\u00e9"}"#;
-        let is_kept = || read(ONE_SHARD, &format!(r#"{{"_id":"1","_seq_no":3,"_version":1,"_source":{source}}}"#)).unwrap()[0].source == source;
+        let is_kept =
+            || read(ONE_SHARD, &format!(r#"{{"_id":"1","_seq_no":3,"_version":1,"_source":{source}}}"#)).unwrap()[0].source == source;
         assert!(is_kept());
         assert!(!cfg!(debug_assertions) || !planted::with(Bug::SourceRewritten, is_kept));
     }

@@ -168,9 +168,7 @@ mod tests {
 
     #[test]
     fn only_the_active_primary_of_the_followed_index_counts() {
-        let copy = |node: &str, primary: bool, state: &str| {
-            json!({"routing": {"node": node, "primary": primary, "state": state}, "seq_no": {"global_checkpoint": 4, "max_seq_no": 5}})
-        };
+        let copy = |node: &str, primary: bool, state: &str| json!({"routing": {"node": node, "primary": primary, "state": state}, "seq_no": {"global_checkpoint": 4, "max_seq_no": 5}});
         let shards = json!({
             "0": [copy("a", false, "STARTED"), copy("b", true, "INITIALIZING"), copy("c", true, "RELOCATING")],
             "1": [copy("a", false, "STARTED")],

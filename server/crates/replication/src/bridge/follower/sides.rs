@@ -62,7 +62,11 @@ impl<T> Answer<T> {
     /// Returns the result, unless it is partial.
     pub(super) fn complete(self) -> Result<T> {
         tandem_common::planted!(EmptyAnswerTrusted, return Ok(self.value));
-        if self.is_complete { Ok(self.value) } else { Err(Error::NoShardAvailable { reason: "the leader answered a search in part".into() }) }
+        if self.is_complete {
+            Ok(self.value)
+        } else {
+            Err(Error::NoShardAvailable { reason: "the leader answered a search in part".into() })
+        }
     }
 }
 

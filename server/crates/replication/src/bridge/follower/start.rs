@@ -82,7 +82,12 @@ async fn histories(connection: &Connection, index: &IndexMetadata) -> Result<Vec
 /// # Errors
 /// The leader does not answer, or its index cannot be followed; without `force`, it was restored or made anew.
 #[tandem_common::boxed]
-pub(crate) async fn plan_resume(services: &CcrServices, name: &str, entry: &ReplicationEntry, force: bool) -> Result<Option<ResumeReplication>> {
+pub(crate) async fn plan_resume(
+    services: &CcrServices,
+    name: &str,
+    entry: &ReplicationEntry,
+    force: bool,
+) -> Result<Option<ResumeReplication>> {
     let connection = Connection::get(services, &entry.leader_alias)?;
     let leader = describe::describe(&connection, &entry.leader_index).await?.index;
     let histories = histories(&connection, &leader).await?;

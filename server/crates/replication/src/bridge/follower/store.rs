@@ -159,7 +159,10 @@ impl Store for LocalShard {
         let (state, number) = (self.services.cluster.state(), self.shard.shard_id().shard);
         let index = state.index_by_uuid(&self.entry.follower_uuid).ok_or_else(|| super::not_here(&self.name))?;
         if let Some(hit) = hits.iter().find(|hit| shard_of(index, &hit.id, hit.routing.as_deref()) != number) {
-            return Err(cannot_follow(format!("the leader has document [{}] in shard [{number}], to which its routing does not lead", hit.id)));
+            return Err(cannot_follow(format!(
+                "the leader has document [{}] in shard [{number}], to which its routing does not lead",
+                hit.id
+            )));
         }
         let mut operations = Vec::with_capacity(hits.len());
         for Hit { seq_no, id, routing, version, source } in hits.iter().cloned() {

@@ -52,7 +52,10 @@ pub(crate) async fn verify_shard(services: &CcrServices, index: &str, number: u3
 /// Returns the number up to which the follower has everything.
 async fn drain(local: &LocalShard) -> Result<i64> {
     if local.entry.state != ReplicationState::Running {
-        return Err(Error::illegal_argument(format!("index [{}] cannot be verified while it is paused: {}", local.name, local.entry.reason)));
+        return Err(Error::illegal_argument(format!(
+            "index [{}] cannot be verified while it is paused: {}",
+            local.name, local.entry.reason
+        )));
     }
     let position = local.services.rest_followers.position(&(local.entry.follower_uuid.clone(), local.shard.shard_id().shard));
     if !position.drain(DRAIN_LIMIT).await {
@@ -62,7 +65,12 @@ async fn drain(local: &LocalShard) -> Result<i64> {
 }
 
 /// Looks up each document of the leader up to `checkpoint`.
-async fn first_difference(leader: &impl Leader, node: Option<&str>, searcher: ShardSearcher, checkpoint: i64) -> Result<Option<Difference>> {
+async fn first_difference(
+    leader: &impl Leader,
+    node: Option<&str>,
+    searcher: ShardSearcher,
+    checkpoint: i64,
+) -> Result<Option<Difference>> {
     let (mut cursor, mut size, mut may_shrink) = (Cursor::resume(BTreeSet::new()), PAGE, true);
     cursor.note_refresh(checkpoint);
     while cursor.sealed() < checkpoint {
@@ -84,8 +92,13 @@ async fn first_difference(leader: &impl Leader, node: Option<&str>, searcher: Sh
         let differing = blocking::run(move || {
             for Hit { seq_no, id, routing, version, source } in batch.hits.into_iter().filter(|hit| hit.seq_no <= checkpoint) {
                 let ours = searcher.get(&id)?;
-                if !ours.as_ref().is_some_and(|ours| (&ours.routing, ours.version, &ours.source) == (&routing, version, &source)) {
-                    return Ok(Some(Difference { from: seq_no, to: seq_no, leader_documents: 1, follower_documents: ours.is_some().into() }));
+                if ours.as_ref().is_none_or(|ours| (&ours.routing, ours.version, &ours.source) != (&routing, version, &source)) {
+                    return Ok(Some(Difference {
+                        from: seq_no,
+                        to: seq_no,
+                        leader_documents: 1,
+                        follower_documents: ours.is_some().into(),
+                    }));
                 }
             }
             Ok(None)

@@ -99,7 +99,8 @@ fn judge(body: &Value, old: Result<Value>, new: Result<Value>) -> Compared {
     };
     let (theirs, ours) = (hits(&old), hits(&new));
     let sort = body["sort"].to_string();
-    let is_sorted = theirs.iter().all(|hit| hit.get("sort").is_some()) && !["\"_score", "\"_doc\"", "\"_shard_doc"].iter().any(|by| sort.contains(by));
+    let is_sorted =
+        theirs.iter().all(|hit| hit.get("sort").is_some()) && !["\"_score", "\"_doc\"", "\"_shard_doc"].iter().any(|by| sort.contains(by));
     let is_whole = exact_total(&old).is_some_and(|total| total <= theirs.len() as u64);
     let is_ranked = !is_sorted && theirs.windows(2).any(|pair| pair[0]["_score"] != pair[1]["_score"]);
     let common = ids(theirs).intersection(&ids(ours)).count();
@@ -170,7 +171,11 @@ fn differ(path: &str, old: &Value, new: &Value) -> Option<String> {
             theirs.iter().zip(ours).enumerate().find_map(|(place, (old, new))| differ(&format!("{path}[{place}]"), old, new))
         }
         _ if old == new => None,
-        _ if (old.is_f64() || new.is_f64()) && old.as_f64().zip(new.as_f64()).is_some_and(|(a, b)| (a - b).abs() <= TOLERANCE * a.abs()) => None,
+        _ if (old.is_f64() || new.is_f64())
+            && old.as_f64().zip(new.as_f64()).is_some_and(|(a, b)| (a - b).abs() <= TOLERANCE * a.abs()) =>
+        {
+            None
+        }
         _ => {
             let shown = |value: &Value| value.to_string().chars().take(SHOWN_CHARS_MAX).collect::<String>();
             Some(format!("{path}: [{}] there, [{}] here", shown(old), shown(new)))

@@ -193,7 +193,12 @@ pub(super) async fn promote(attempt: &Attempt<'_>) -> Result<Step> {
         }
         blocked.extend(was_blocked(noted).then(|| name.clone()));
         if let Some(policy) = noted.policy.clone().filter(|policy| migration.policies.contains_key(policy)) {
-            commands.push(LifecycleCommand::Attach { indices: vec![index.uuid.clone()], policy, user: migration.user.clone(), is_inherited: false });
+            commands.push(LifecycleCommand::Attach {
+                indices: vec![index.uuid.clone()],
+                policy,
+                user: migration.user.clone(),
+                is_inherited: false,
+            });
         }
     }
     if !actions.is_empty() {
@@ -214,7 +219,9 @@ pub(super) async fn start_push(attempt: &Attempt<'_>) -> Result<Step> {
     clock::sleep(BLOCK_LINGERS.saturating_sub(attempt.elapsed())).await;
     let (services, context, state) = (attempt.services, &attempt.context, attempt.services.cluster.state());
     let mut waiting = attempt.names();
-    waiting.retain(|name| state.indices.get(name).and_then(|index| state.pushes.get(&index.uuid)).is_some_and(|found| push::has_not_begun(found)));
+    waiting.retain(|name| {
+        state.indices.get(name).and_then(|index| state.pushes.get(&index.uuid)).is_some_and(|found| push::has_not_begun(found))
+    });
     for_each(waiting, |name| async move { push::begin(services, context, &name).await }).await?;
     Ok(Step::Next(Phase::Moved))
 }

@@ -78,17 +78,23 @@ pub(super) async fn judge(services: &CcrServices, connection: &Connection, patte
         }
         match connection.json(Method::GET, target, None).await {
             Ok(answer) => found.extend(named(kind, &answer).into_iter().map(|(name, body)| (kind, name, body))),
-            Err(error) if matches!(error.status(), 401 | 403) => items.push(Item::new(kind, "*", vec![Note::refused("listing", &error)], Value::Null)),
+            Err(error) if matches!(error.status(), 401 | 403) => {
+                items.push(Item::new(kind, "*", vec![Note::refused("listing", &error)], Value::Null))
+            }
             // There are none, or the server does not have the kind.
             Err(error) if matches!(error.status(), 400 | 404 | 405) => {}
             Err(error) => return Err(error),
         }
     }
-    let is_built_in = |name: &str, body: &Value| name == FENCE || body["_meta"]["managed"] == true || body["policy"]["_meta"]["managed"] == true;
+    let is_built_in =
+        |name: &str, body: &Value| name == FENCE || body["_meta"]["managed"] == true || body["policy"]["_meta"]["managed"] == true;
     let is_selected = |name: &str, body: &Value| selects(patterns, name) && !is_built_in(name, body);
     let composed = found.iter().filter(|(kind, name, body)| *kind == INDEX_TEMPLATE && is_selected(name, body));
-    let parts: BTreeSet<String> =
-        composed.filter_map(|(.., body)| body["composed_of"].as_array()).flatten().filter_map(|name| Some(name.as_str()?.to_owned())).collect();
+    let parts: BTreeSet<String> = composed
+        .filter_map(|(.., body)| body["composed_of"].as_array())
+        .flatten()
+        .filter_map(|name| Some(name.as_str()?.to_owned()))
+        .collect();
     let mut scripts = StoredScripts::clone(&services.cluster.state().scripts);
     for (kind, name, mut body) in found {
         budget::tick();
@@ -111,11 +117,18 @@ fn translate_definition(version: ServerVersion, kind: &str, body: &mut Value, ea
     let place = match kind {
         COMPONENT_TEMPLATE | INDEX_TEMPLATE => "/template",
         LEGACY_TEMPLATE => "",
-        ILM_POLICY => return vec![Note::new(Verdict::WithoutEffect, "definition", "ILM is not moved; write a policy of index state management")],
+        ILM_POLICY => {
+            return vec![Note::new(Verdict::WithoutEffect, "definition", "ILM is not moved; write a policy of index state management")];
+        }
         _ => return notes,
     };
     for (parent, key) in ONLY_THERE {
-        if body.pointer_mut(parent).and_then(Value::as_object_mut).and_then(|parent| parent.shift_remove(key)).is_some_and(|was| was != false) {
+        if body
+            .pointer_mut(parent)
+            .and_then(Value::as_object_mut)
+            .and_then(|parent| parent.shift_remove(key))
+            .is_some_and(|was| was != false)
+        {
             notes.push(Note::new(Verdict::WithoutEffect, format!("option [{key}]"), "there is no such option"));
         }
     }

@@ -63,9 +63,11 @@ pub fn start_driver(services: &CcrServices) {
         loop {
             let state = Arc::clone(&states.borrow_and_update());
             let is_at_end = |migration: &Migration| matches!(migration.phase, Phase::RolledBack | Phase::Finished);
-            let open: Vec<(String, ())> = state.migrations.iter().filter(|(_, one)| !is_at_end(one)).map(|(alias, _)| (alias.clone(), ())).collect();
+            let open: Vec<(String, ())> =
+                state.migrations.iter().filter(|(_, one)| !is_at_end(one)).map(|(alias, _)| (alias.clone(), ())).collect();
             let limit = if open.is_empty() { SETTLED_INTERVAL } else { LOOK_INTERVAL };
-            running.reconcile(open.into_iter().filter(|_| services.cluster.is_manager()), |alias, ()| drive(services.clone(), alias.clone()));
+            running
+                .reconcile(open.into_iter().filter(|_| services.cluster.is_manager()), |alias, ()| drive(services.clone(), alias.clone()));
             if let Some(Err(_)) = clock::timeout(limit, states.changed()).await {
                 return;
             }
@@ -146,7 +148,9 @@ fn decide(migration: Migration, outcome: Result<Step>, waited: Duration) -> Migr
     };
     let failure = match detail {
         detail if is_lasting => detail,
-        detail if waited >= limit => Some(format!("[drain_timeout] of [{}] has passed: {}", format_time(limit), detail.unwrap_or_default())),
+        detail if waited >= limit => {
+            Some(format!("[drain_timeout] of [{}] has passed: {}", format_time(limit), detail.unwrap_or_default()))
+        }
         detail => return Migration { detail, ..migration },
     };
     Migration { failure, ..entering(&migration, retreat) }

@@ -34,7 +34,8 @@ pub(super) async fn list(connection: &Connection, patterns: &[String]) -> Result
     let version = connection.version().await?;
     let has_hidden = version.product == Product::OpenSearch || (version.major, version.minor) >= (7, 7);
     let wildcards = if has_hidden { "&expand_wildcards=all" } else { "" };
-    let rows = connection.json(Method::GET, &format!("/_cat/indices?format=json&bytes=b&h=index,status,pri.store.size{wildcards}"), None).await?;
+    let rows =
+        connection.json(Method::GET, &format!("/_cat/indices?format=json&bytes=b&h=index,status,pri.store.size{wildcards}"), None).await?;
     let listed = |row: &Value| {
         let name = row["index"].as_str().filter(|name| selects_index(patterns, name))?;
         let bytes = row["pri.store.size"].as_str().and_then(|bytes| bytes.parse().ok());
@@ -50,8 +51,13 @@ pub(super) fn is_followed(state: &ClusterState, alias: &str, name: &str) -> bool
 
 /// Whether the index of this name is what a rollback has left, and nobody has opened it for writes since.
 pub(super) fn is_rolled_back(state: &ClusterState, alias: &str, name: &str) -> bool {
-    let copy = state.migrations.get(alias).filter(|migration| migration.phase == Phase::RolledBack).and_then(|migration| migration.indices.get(name));
-    copy.zip(state.indices.get(name)).is_some_and(|(copy, index)| copy.uuid.as_ref() == Some(&index.uuid) && BLOCKS_WRITE.get(&index.settings))
+    let copy = state
+        .migrations
+        .get(alias)
+        .filter(|migration| migration.phase == Phase::RolledBack)
+        .and_then(|migration| migration.indices.get(name));
+    copy.zip(state.indices.get(name))
+        .is_some_and(|(copy, index)| copy.uuid.as_ref() == Some(&index.uuid) && BLOCKS_WRITE.get(&index.settings))
 }
 
 /// Finds every reason why an index would not be the same here.
@@ -65,7 +71,8 @@ pub(super) async fn judge(services: &CcrServices, connection: &Connection, name:
     if listed.is_open {
         documents = ask(connection, &format!("/{path}/_count"), "searching it", &mut notes).await?["count"].as_u64();
         ask(connection, &format!("/{path}/_stats/docs?level=shards"), "reading its statistics", &mut notes).await?;
-        ask(connection, &format!("/_cluster/state/metadata/{path}?filter_path=cluster_uuid"), "reading the cluster state", &mut notes).await?;
+        ask(connection, &format!("/_cluster/state/metadata/{path}?filter_path=cluster_uuid"), "reading the cluster state", &mut notes)
+            .await?;
     } else {
         notes.push(Note::new(Verdict::Refused, "state", "it is closed; open it, or leave it out"));
     }
@@ -74,7 +81,11 @@ pub(super) async fn judge(services: &CcrServices, connection: &Connection, name:
     let named = index_names::validate(name).and_then(|()| if is_ours { Ok(()) } else { index_names::refuse_taken(&state, name) });
     notes.extend(named.err().map(|error| Note::refused("its name in this cluster", &error)));
     if described["data_stream"].as_str().is_some_and(|stream| split_backing_name(name).is_none_or(|(named, _)| named != stream)) {
-        notes.push(Note::new(Verdict::Refused, "name", "a backing index must be called [.ds-<stream>-<generation>]; reindex the data stream"));
+        notes.push(Note::new(
+            Verdict::Refused,
+            "name",
+            "a backing index must be called [.ds-<stream>-<generation>]; reindex the data stream",
+        ));
     }
     let version = connection.version().await?;
     let translated = blocking::run(move || {

@@ -56,7 +56,11 @@ fn require_administrator(services: &CcrServices, context: &Context) -> Result<()
 }
 
 fn migration_of(state: &ClusterState, alias: &str) -> Result<Arc<Migration>> {
-    state.migrations.get(alias).cloned().ok_or_else(|| Error::ResourceNotFound { reason: format!("no migration from [{alias}] was started") })
+    state
+        .migrations
+        .get(alias)
+        .cloned()
+        .ok_or_else(|| Error::ResourceNotFound { reason: format!("no migration from [{alias}] was started") })
 }
 
 /// Returns the migration that a request is about to change.
@@ -147,7 +151,9 @@ pub async fn cutover(services: &CcrServices, context: &Context, alias: &str, req
     let migration = to_change(services, context, alias)?;
     match migration.phase {
         Phase::Following => {}
-        Phase::CatchingUp | Phase::StoppingWrites | Phase::Draining | Phase::Promoting | Phase::StartingPush | Phase::Moved => return Ok(()),
+        Phase::CatchingUp | Phase::StoppingWrites | Phase::Draining | Phase::Promoting | Phase::StartingPush | Phase::Moved => {
+            return Ok(());
+        }
         phase => return Err(not_now("cutover", alias, phase)),
     }
     let selection = Selection::of(&migration);
@@ -163,7 +169,8 @@ pub async fn cutover(services: &CcrServices, context: &Context, alias: &str, req
     let CutoverRequest { drain_timeout, pushes, keeps_versions } = request;
     let user = if let Subject::User(user) = &context.subject { Some((**user).clone()) } else { None };
     let policies = definitions::policies(&plan);
-    let next = Migration { drain_timeout, pushes, keeps_versions, policies, user, failure: None, ..entering(&migration, Phase::CatchingUp) };
+    let next =
+        Migration { drain_timeout, pushes, keeps_versions, policies, user, failure: None, ..entering(&migration, Phase::CatchingUp) };
     store(services, context, alias, Some(migration.revision), Some(next)).await
 }
 
@@ -178,7 +185,9 @@ pub async fn rollback(services: &CcrServices, context: &Context, alias: &str, dr
         Phase::CatchingUp => Phase::Following,
         Phase::StoppingWrites | Phase::Draining => Phase::Unblocking,
         Phase::Moved if migration.pushes => Phase::DrainingPush,
-        Phase::Moved => return Err(Error::illegal_argument(format!("the cut-over was made without a push, so [{alias}] lacks the writes since"))),
+        Phase::Moved => {
+            return Err(Error::illegal_argument(format!("the cut-over was made without a push, so [{alias}] lacks the writes since")));
+        }
         Phase::Unblocking | Phase::DrainingPush | Phase::Restoring | Phase::RolledBack => return Ok(()),
         phase => return Err(not_now("rollback", alias, phase)),
     };
@@ -221,5 +230,8 @@ pub async fn forget(services: &CcrServices, context: &Context, alias: &str) -> R
 
 /// Waits until a migration is in a phase that lasts, or the context's time is up.
 pub async fn wait_until_settled(services: &CcrServices, context: &Context, alias: &str) {
-    services.cluster.wait_for(context, |state| state.migrations.get(alias).is_none_or(|found| found.phase.is_settled()).then_some(())).await;
+    services
+        .cluster
+        .wait_for(context, |state| state.migrations.get(alias).is_none_or(|found| found.phase.is_settled()).then_some(()))
+        .await;
 }

@@ -114,7 +114,8 @@ async fn warnings(connection: &Connection) -> Vec<String> {
     let has_plugin = plugins.iter().any(|name| SECURITY_PLUGINS.iter().any(|security| name.starts_with(security)));
     if has_plugin || connection.json(Method::GET, "/_security/_authenticate", None).await.is_ok() {
         warnings.push("Users and roles are not moved.".to_owned());
-        warnings.push("What document- or field-level security hides from the connection's user is left behind without an error.".to_owned());
+        warnings
+            .push("What document- or field-level security hides from the connection's user is left behind without an error.".to_owned());
     }
     if connection.version().await.is_ok_and(|version| version.product == Product::Elasticsearch) {
         warnings.push("Elasticsearch's own clients refuse other servers from 7.14 on; use those of OpenSearch.".to_owned());

@@ -52,7 +52,8 @@ fn is_blocked(index: &IndexMetadata) -> bool {
 
 /// Returns the indices of a migration that still exist here.
 fn present(state: &ClusterState, migration: &Migration) -> Vec<String> {
-    let is_there = |name: &String, noted: &MigratedIndex| state.indices.get(name).is_some_and(|index| noted.uuid.as_ref() == Some(&index.uuid));
+    let is_there =
+        |name: &String, noted: &MigratedIndex| state.indices.get(name).is_some_and(|index| noted.uuid.as_ref() == Some(&index.uuid));
     migration.indices.iter().filter(|(name, noted)| is_there(name, noted)).map(|(name, _)| name.clone()).collect()
 }
 
@@ -80,14 +81,20 @@ async fn push_new(attempt: &mut Attempt<'_>, index: &IndexMetadata) -> Result<()
         match attempt.connection.json(Method::GET, &format!("/{}/_count", encode(name)), None).await {
             Err(Error::IndexNotFound { .. }) => create_backing_index(attempt, index).await?,
             Ok(counted) if counted["count"] == 0 => {}
-            Ok(_) => return Err(failed(format!("[{name}] is new here and cannot be pushed: the old cluster has another index of that name"))),
+            Ok(_) => {
+                return Err(failed(format!("[{name}] is new here and cannot be pushed: the old cluster has another index of that name")));
+            }
             Err(error) => return Err(error),
         }
         let (alias, keeps_versions) = (attempt.connection.alias().to_owned(), attempt.migration.keeps_versions);
-        push::put(services, &attempt.context, name, &PushRequest { alias, target: name.clone(), start: Start::Snapshot, keeps_versions }).await?;
+        push::put(services, &attempt.context, name, &PushRequest { alias, target: name.clone(), start: Start::Snapshot, keeps_versions })
+            .await?;
     }
     let former_settings = services.cluster.state().pushes.get(&index.uuid).map(|push| push.former_settings.clone()).unwrap_or_default();
-    attempt.migration.indices.insert(name.clone(), MigratedIndex { uuid: Some(index.uuid.clone()), former_settings, ..MigratedIndex::default() });
+    attempt
+        .migration
+        .indices
+        .insert(name.clone(), MigratedIndex { uuid: Some(index.uuid.clone()), former_settings, ..MigratedIndex::default() });
     Ok(())
 }
 
@@ -141,7 +148,10 @@ pub(super) async fn drain(attempt: &mut Attempt<'_>) -> Result<Step> {
         block::add(services, context, IndexNames { names: open, ..IndexNames::default() }, "write").await?;
     }
     let blocked = &*services.cluster.state();
-    for_each(present(blocked, &attempt.migration), |name| async move { block::drain(services, context, blocked, &blocked.indices[&name]).await }).await?;
+    for_each(present(blocked, &attempt.migration), |name| async move {
+        block::drain(services, context, blocked, &blocked.indices[&name]).await
+    })
+    .await?;
     Ok(behind(attempt, &names, 0).await?.map_or(Step::Next(Phase::Restoring), |detail| Step::Stay(Some(detail))))
 }
 
@@ -185,7 +195,8 @@ async fn move_aliases(attempt: &Attempt<'_>) -> Result<()> {
             Err(error) => return Err(error),
         }
     }
-    let grown: BTreeSet<&String> = indices.iter().flat_map(|(index, there)| index.aliases.keys().filter(|alias| there.get(*alias).is_none())).collect();
+    let grown: BTreeSet<&String> =
+        indices.iter().flat_map(|(index, there)| index.aliases.keys().filter(|alias| there.get(*alias).is_none())).collect();
     let mut actions: Vec<Value> = Vec::new();
     for (index, there) in &indices {
         for alias in &grown {

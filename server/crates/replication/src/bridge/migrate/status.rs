@@ -67,8 +67,10 @@ pub async fn status(services: &CcrServices, context: &Context, alias: &str) -> R
         migration.indices.retain(|name, _| access::sees(&services.access, context, name));
     }
     let context = &Context { deadline: clock::now() + ASK_LIMIT, ..context.clone() };
-    let indices = for_each(migration.indices.keys().cloned().collect(), |name| async move { Ok(of_index(services, context, name).await) }).await?;
-    let (copied, total) = indices.iter().fold((0, 0), |(copied, total), index| (copied + index.copied_documents, total + index.total_documents));
+    let indices =
+        for_each(migration.indices.keys().cloned().collect(), |name| async move { Ok(of_index(services, context, name).await) }).await?;
+    let (copied, total) =
+        indices.iter().fold((0, 0), |(copied, total), index| (copied + index.copied_documents, total + index.total_documents));
     let elapsed = Duration::from_millis(u64::try_from(clock::wall_millis() - migration.started_millis).unwrap_or(0));
     let time_left = time_left(elapsed, copied, total).filter(|_| indices.iter().any(|index| index.state == "copying"));
     Ok(Status { migration, indices, time_left })

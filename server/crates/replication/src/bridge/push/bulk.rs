@@ -5,8 +5,7 @@ use crate::bridge::changes::Change;
 use crate::bridge::{Body, Connection, Method, encode};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use tandem_common::planted;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, planted};
 use tandem_state::push::{Push, PushVersions};
 
 /// The changes of one page that the target has not settled yet.
@@ -45,13 +44,15 @@ impl Batch {
         self.changes.iter().try_for_each(|change| write(push, change, &mut body))?;
         let answer: Value = connection.send(Method::POST, "/_bulk?pipeline=_none", Body::Lines(body.into())).await?.json()?;
         let items = answer["items"].as_array().filter(|items| items.len() == self.changes.len());
-        let items = items.ok_or_else(|| Error::named("status_exception", 502, "the answer to a bulk request does not have all its items"))?;
+        let items =
+            items.ok_or_else(|| Error::named("status_exception", 502, "the answer to a bulk request does not have all its items"))?;
         let (mut left, mut first) = (Vec::new(), None);
         for (change, item) in self.changes.iter().zip(items) {
             planted!(BulkItemErrorIgnored, continue);
             let item = item.as_object().and_then(|item| item.values().next()).unwrap_or(&Value::Null);
             let why = || {
-                let (kind, reason) = (item["error"]["type"].as_str().unwrap_or_default(), item["error"]["reason"].as_str().unwrap_or_default());
+                let (kind, reason) =
+                    (item["error"]["type"].as_str().unwrap_or_default(), item["error"]["reason"].as_str().unwrap_or_default());
                 format!("[{}] answered [{}] for the document [{}]: {kind}: {reason}", push.target, item["status"], change.id)
             };
             match outcome(item) {
@@ -129,7 +130,8 @@ fn outcome(item: &Value) -> Outcome {
 async fn is_there(connection: &Connection, push: &Push, change: &Change) -> Result<bool> {
     let routing = change.routing.as_ref().map(|routing| format!("?routing={}", encode(routing))).unwrap_or_default();
     let type_name = encode(push.target_type.as_deref().unwrap_or("_doc"));
-    let reply = connection.send(Method::GET, &format!("/{}/{type_name}/{}{routing}", encode(&push.target), encode(&change.id)), Body::None).await?;
+    let reply =
+        connection.send(Method::GET, &format!("/{}/{type_name}/{}{routing}", encode(&push.target), encode(&change.id)), Body::None).await?;
     if reply.status == 404 {
         return Ok(change.source.is_none());
     }

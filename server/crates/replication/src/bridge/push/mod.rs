@@ -114,7 +114,13 @@ pub async fn put(services: &CcrServices, context: &Context, index: &str, request
 /// # Errors
 /// The index is no follower over a connection in `rest` mode; otherwise as [`put`].
 #[tandem_common::boxed]
-pub(crate) async fn prepare_back(services: &CcrServices, context: &Context, before: &ClusterState, index: &str, keeps_versions: bool) -> Result<()> {
+pub(crate) async fn prepare_back(
+    services: &CcrServices,
+    context: &Context,
+    before: &ClusterState,
+    index: &str,
+    keeps_versions: bool,
+) -> Result<()> {
     let entry = crate::api::entry_of(before, index)?;
     if !super::is_rest(&services.settings, &entry.leader_alias) {
         return Err(Error::illegal_argument("[push_back] needs a connection in [rest] mode; a Tandem cluster follows back with [_rejoin]"));
@@ -168,7 +174,8 @@ async fn prepare(services: &CcrServices, context: &Context, name: &str, request:
     let max_seq_nos = target::max_seq_nos(&connection, &request.target, &target.uuid).await?;
     // The lease of an earlier push stays if its primary was not active when that ended.
     ask_primaries(services, context, &index, |uuid, number| EndFeed(uuid, number, LEASE.to_owned())).await?;
-    let starts = ask_primaries(services, context, &index, |uuid, number| BeginFeed(uuid, number, request.start, Some(LEASE.to_owned()))).await?;
+    let starts =
+        ask_primaries(services, context, &index, |uuid, number| BeginFeed(uuid, number, request.start, Some(LEASE.to_owned()))).await?;
     let push = Push {
         epoch: 0,
         paused: Some(NOT_BEGUN.to_owned()),
@@ -231,7 +238,8 @@ pub async fn pause(services: &CcrServices, context: &Context, index: &str) -> Re
     if push.paused.is_some() {
         return Err(Error::AlreadyExists { reason: format!("the push of [{}] is already paused", index.name) });
     }
-    change(services, context, &index.uuid, Some(push.epoch), Some(Push { paused: Some("User initiated".into()), ..Push::clone(&push) })).await
+    change(services, context, &index.uuid, Some(push.epoch), Some(Push { paused: Some("User initiated".into()), ..Push::clone(&push) }))
+        .await
 }
 
 /// Resumes a push. What others have written to the target until now is accepted.

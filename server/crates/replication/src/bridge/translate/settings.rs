@@ -2,8 +2,7 @@
 
 use super::{Note, ServerVersion, Translated, Verdict};
 use tandem_common::Settings;
-use tandem_common::settings::catalogue;
-use tandem_common::settings::{Effect, SettingScope};
+use tandem_common::settings::{Effect, SettingScope, catalogue};
 use tandem_state::settings::check_create;
 
 /// The beginnings of the keys that a server sets by itself, or that describe the present state of an index. They go without a note.

@@ -43,7 +43,8 @@ fn types_with_a_counterpart_are_translated_wherever_they_are() {
 
 #[test]
 fn a_mapping_of_elasticsearch_6_loses_its_type_and_its_old_names() {
-    let analysis = json!({"filter": {"f": {"type": "edgeNGram"}}, "analyzer": {"a": {"tokenizer": "standard", "filter": ["standard", "f"]}}});
+    let analysis =
+        json!({"filter": {"f": {"type": "edgeNGram"}}, "analyzer": {"a": {"tokenizer": "standard", "filter": ["standard", "f"]}}});
     let mappings = json!({"order": {"_all": {"enabled": false}, "properties": {"t": {"type": "text", "analyzer": "a"}}}});
     let mut translated = index(elasticsearch(6, 8), &json!({"analysis": analysis}), &mappings);
     translated.check_analysis();
@@ -62,7 +63,8 @@ fn a_template_may_use_the_analyzer_of_its_component() {
 
 #[test]
 fn every_reason_for_a_refusal_is_named() {
-    let settings = json!({"routing_partition_size": "2", "analysis": {"filter": {"f": {"type": "unheard_of"}, "g": {"type": "lowercase"}}}});
+    let settings =
+        json!({"routing_partition_size": "2", "analysis": {"filter": {"f": {"type": "unheard_of"}, "g": {"type": "lowercase"}}}});
     let mappings = json!({"_source": {"excludes": ["x"]}, "runtime": {}, "properties": {
         "a": {"type": "histogram"}, "b": {"properties": {"c": {"type": "unheard_of"}}}, "d": {"type": "text", "analyzer": "absent"},
     }});

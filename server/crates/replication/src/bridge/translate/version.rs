@@ -30,7 +30,8 @@ impl ServerVersion {
         let mut numbers = root["version"]["number"].as_str()?.split(['.', '-']).map(str::parse::<u32>);
         let (major, minor) = (numbers.next()?.ok()?, numbers.next()?.ok()?);
         // With `compatibility.override_main_response_version`, OpenSearch calls itself 7.10.2, and its API is that release's.
-        let product = if root["version"]["distribution"] == "opensearch" || major < 5 { Product::OpenSearch } else { Product::Elasticsearch };
+        let product =
+            if root["version"]["distribution"] == "opensearch" || major < 5 { Product::OpenSearch } else { Product::Elasticsearch };
         Some(Self { product, major, minor })
     }
 

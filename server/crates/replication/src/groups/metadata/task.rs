@@ -1,14 +1,14 @@
 //! The task that takes the metadata of a followed group. It runs on the cluster manager, and belongs to one epoch of its group.
 
-use std::time::Duration;
-use tandem_cluster::ClusterService;
 use super::super::{moment_task, submit};
 use super::plan::{Plan, plan};
 use super::watch::{Cursor, LeaderState, known, watch};
 use crate::{CcrServices, standby, synchronous};
+use std::time::Duration;
+use tandem_cluster::ClusterService;
 use tandem_cluster::transport::REGION_UNSUPPORTED;
 use tandem_common::env::clock;
-use tandem_common::{feature_level, planted, Action, Context, Error, IndexUuid, Result, Subject, log};
+use tandem_common::{Action, Context, Error, IndexUuid, Result, Subject, feature_level, log, planted};
 use tandem_state::command::groups::{GroupCommand, TakeMetadata, TakeStep};
 use tandem_state::groups::Group;
 use tandem_state::standby::Kind;
@@ -37,7 +37,11 @@ pub(in crate::groups) async fn run(services: &CcrServices, name: &str) {
     loop {
         let state = services.cluster.state();
         let Ok(group) = state.followed_group(name) else { return };
-        let outcome = if state.feature_level >= feature_level::GROUP_METADATA { round(services, &state, group, &mut cursor).await } else { Err(unsupported()) };
+        let outcome = if state.feature_level >= feature_level::GROUP_METADATA {
+            round(services, &state, group, &mut cursor).await
+        } else {
+            Err(unsupported())
+        };
         let failure = outcome.as_ref().err().filter(|error| !is_unsupported(error));
         moment_task::note_metadata_failure(services, name, failure.cloned());
         // The task of the moments reports a leader that cannot be reached.

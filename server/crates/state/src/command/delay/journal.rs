@@ -6,8 +6,7 @@ use crate::delay::Journal;
 use crate::{ClusterState, IndexMetadata};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use tandem_common::feature_level;
-use tandem_common::{IndexUuid, Result, SeqNo};
+use tandem_common::{IndexUuid, Result, SeqNo, feature_level};
 
 /// Adds the leader's metadata to a journal. A shard submits this before it stores an operation that needs the mapping, so that its whole
 /// translog can be applied without the leader.
@@ -88,7 +87,11 @@ pub(in crate::command) fn note_moment(state: &mut ClusterState, group: &str, cha
 /// Starts the journal of an index that follows again. The moments that its group has by now may be of the history that it gave up.
 pub(in crate::command) fn note_following_again(state: &mut ClusterState, name: &str) {
     let Some(first_moment) = state.group_of_follower(name).map(|group| group.moments.last_id + 1) else { return };
-    let Some(follower) = state.indices.get(name).filter(|_| state.feature_level >= feature_level::DELAY_ACROSS_FORKS).map(|index| index.uuid.clone()) else { return };
+    let Some(follower) =
+        state.indices.get(name).filter(|_| state.feature_level >= feature_level::DELAY_ACROSS_FORKS).map(|index| index.uuid.clone())
+    else {
+        return;
+    };
     if state.delays.journals.contains_key(&follower) {
         // It has followed another leader until now.
         Arc::make_mut(&mut state.delays).journals.remove(&follower);

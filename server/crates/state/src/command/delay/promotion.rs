@@ -8,8 +8,7 @@ use crate::groups::{Group, Moment};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_common::feature_level;
-use tandem_common::{Error, IndexUuid, Result, SeqNo};
+use tandem_common::{Error, IndexUuid, Result, SeqNo, feature_level};
 
 /// The point in time to which the indices of a delayed group are promoted.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -6,8 +6,7 @@ use crate::groups::{Group, MetadataPart, Side};
 use crate::{ClusterState, FollowRule, ReplicationState};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use tandem_common::feature_level;
-use tandem_common::{IndexUuid, Result};
+use tandem_common::{IndexUuid, Result, feature_level};
 
 /// Creates or changes a group that this cluster follows. If this cluster led the group, the direction of replication is reversed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -9,8 +9,7 @@ use crate::groups::{MetadataPart, Side};
 use crate::{ClusterState, FollowRule, ShardRouting, Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use tandem_common::feature_level;
-use tandem_common::{IndexUuid, PrimaryTerm, Result};
+use tandem_common::{IndexUuid, PrimaryTerm, Result, feature_level};
 
 /// The reason that a member shows if its group was promoted without it.
 const LEFT_BEHIND: &str = "Its group was promoted at a moment without it";

@@ -11,8 +11,7 @@ use crate::{ClusterState, IndexMetadata, ReplicationState};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_common::planted;
-use tandem_common::{IndexUuid, PrimaryTerm, Result};
+use tandem_common::{IndexUuid, PrimaryTerm, Result, planted};
 
 /// Takes the leader's metadata. The submitter has compared it with this cluster's.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

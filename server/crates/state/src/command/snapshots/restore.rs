@@ -10,9 +10,8 @@ use crate::snapshots::{RESTORED, Restore};
 use crate::{AllocationAttempt, ClusterState, IndexMetadata, IndexRouting, IndexState, ShardRouting, Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use tandem_common::feature_level;
 use tandem_common::settings::catalogue::INDEX_UUID;
-use tandem_common::{Error, HistoryId, Result};
+use tandem_common::{Error, HistoryId, Result, feature_level};
 
 /// Starts a restore. The submitter has validated everything that does not depend on the state.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -8,9 +8,8 @@ use crate::standby::{Change, Kind, Member, OWN_ADMINISTRATOR, OwnEntries};
 use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_common::planted;
 use tandem_common::settings::catalogue::CREATION_DATE;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, planted};
 
 /// The built-in roles with which the own administrator may do everything, whatever the leader's role mappings say.
 const ADMINISTRATOR_ROLES: [&str; 2] = ["all_access", "security_rest_api_full_access"];

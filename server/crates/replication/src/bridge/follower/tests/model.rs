@@ -256,7 +256,8 @@ impl Store for Model {
             if world.is_faulty() {
                 return Err(Error::Timeout { reason: "not stored".into() });
             }
-            let deletes_it = |other: &Hit| other.id == hit.id && other.source.is_empty() && (hit.seq_no..=world.checkpoint).contains(&other.seq_no);
+            let deletes_it =
+                |other: &Hit| other.id == hit.id && other.source.is_empty() && (hit.seq_no..=world.checkpoint).contains(&other.seq_no);
             if !world.log.iter().flatten().any(deletes_it) {
                 world.break_promise(format!("{hit:?} is deleted although the leader has it"));
             }
