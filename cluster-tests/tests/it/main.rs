@@ -27,6 +27,7 @@ mod lead;
 mod lifecycle;
 mod limits;
 mod long_polls;
+mod mappings;
 mod members;
 mod metadata;
 mod migration;

@@ -11,9 +11,10 @@ use tandem_common::settings::analysis::PLUGIN_ANALYZERS;
 use tandem_common::{Context, Error, IndexUuid, Result, json};
 use tandem_mapping::field_types::COLLATION_TYPE;
 use tandem_mapping::{ANALYZERS_ADDED, Mapping, MappingRules};
+use tandem_shard::IndexShard;
 use tandem_state::command::{Command, PutMapping, ReplaceMapping};
 use tandem_state::resolve::{self, IndexNames, Purpose};
-use tandem_state::{IndexMetadata, index_names};
+use tandem_state::{ClusterState, IndexMetadata, index_names};
 
 /// The attempt limit of `merge_and_replace`, which retries after a concurrent mapping change.
 const MERGE_TRIES_MAX: usize = 50;
@@ -47,6 +48,18 @@ pub fn write_indices(cluster: &ClusterService, indices: IndexNames) -> Result<In
     let state = cluster.state();
     let written = |name: &String| index_names::write_index(&state, name).map(|index| index.name.clone());
     Ok(IndexNames { names: indices.names.iter().map(written).collect::<Result<_>>()?, ..indices })
+}
+
+/// Gives a shard the mapping of `state`. A mapping is acknowledged once it is in the cluster state, which may be before the shard has it.
+pub(crate) fn apply_to_shard(state: &ClusterState, shard: &IndexShard) {
+    let id = shard.shard_id();
+    let index = state.indices.get(&id.index).filter(|index| index.uuid == id.index_uuid);
+    // A follower may have to be reopened first, for the analyzers that came with the mapping.
+    if let Some(index) =
+        index.filter(|index| index.mapping.version > shard.mapping().version && !state.replications.contains_key(&index.name))
+    {
+        shard.set_mapping(Arc::clone(&index.mapping));
+    }
 }
 
 /// Adds the dynamically mapped fields of a document.

@@ -133,16 +133,9 @@ pub(super) fn index_settings(cluster: &ClusterService, uuid: &IndexUuid) -> Resu
     settings.ok_or_else(|| Error::ShardNotReady { reason: format!("the index [{uuid}] is not known here") })
 }
 
-/// Lets the searcher of a shard catch up. A mapping is acknowledged once it is in the cluster state, which may be before the shard has it.
+/// Lets the mapping and the searcher of a shard catch up.
 pub(super) async fn begin_search(state: &ClusterState, shard: &IndexShard) {
-    let id = shard.shard_id();
-    let index = state.indices.get(&id.index).filter(|index| index.uuid == id.index_uuid);
-    // A follower may have to be reopened first, for the analyzers that came with the mapping.
-    if let Some(index) =
-        index.filter(|index| index.mapping.version > shard.mapping().version && !state.replications.contains_key(&index.name))
-    {
-        shard.set_mapping(Arc::clone(&index.mapping));
-    }
+    crate::admin::put_mapping::apply_to_shard(state, shard);
     shard.begin_search().await;
 }
 

@@ -302,6 +302,7 @@ impl Writer<'_> {
         }
         let slow = SlowWrites::begin(&self.index, self.number, &operations);
         let _running = self.shard.running_writes(&operations);
+        put_mapping::apply_to_shard(&self.services.cluster.state(), &self.shard);
         let mut parsed = parse_all(&self.shard, operations, self.services.background_limits()).await;
         if self.fixed_mapping {
             for outcome in parsed.iter_mut().filter(|outcome| outcome.as_ref().is_ok_and(|parsed| parsed.dynamic_update().is_some())) {
