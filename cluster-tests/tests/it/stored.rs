@@ -30,13 +30,16 @@ fn unpack(format: u32) -> tempfile::TempDir {
 impl Sample {
     fn open(format: u32) -> Self {
         let folder = unpack(format);
-        let [east, west] = ["east", "west"].map(|name| {
-            let mut node = TestNode::new(NODE, name, name, Vec::new());
+        let start = |name: &str, settings: Vec<String>| {
+            let mut node = TestNode::new(NODE, name, name, settings);
             fs::rename(folder.path().join(name), node.data()).unwrap();
             node.restart();
             node.must(200, "GET", "/_cluster/health?wait_for_status=green&timeout=20s", None);
             node
-        });
+        };
+        let east = start("east", Vec::new());
+        // A connection in `rest` mode is a node setting. A push pauses on a node that starts without its connection.
+        let west = start("west", if format >= 9 { vec![format!("cluster.remote.old.url={}", east.url())] } else { Vec::new() });
         west.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote.east.seeds": [east.seed()]}})));
         Self { east, west, answers: serde_json::from_slice(&fs::read(folder.path().join("answers.json")).unwrap()).unwrap() }
     }
@@ -195,10 +198,7 @@ fn a_standby_of_the_sixth_format_keeps_its_retired_indices_and_can_be_promoted()
 
 #[test]
 fn the_migration_the_push_and_the_consumer_of_the_ninth_format_go_on() {
-    let Sample { east, mut west, .. } = Sample::open(9);
-    west.kill();
-    west.configure([format!("cluster.remote.old.url={}", east.url())]);
-    west.restart();
+    let Sample { east, west, .. } = Sample::open(9);
     assert_eq!(west.must(200, "GET", "/_plugins/_replication/_migration/old", None)["phase"], "following");
     east.must(200, "DELETE", "/ninth/_doc/0", None);
     east.must(201, "PUT", "/ninth/_doc/4", Some(&json!({"n": 4})));
