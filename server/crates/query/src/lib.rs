@@ -1,9 +1,9 @@
 //! The query DSL, the search phases on one shard, and the reduction of shard results.
 //!
-//! - *What it is*: [`query_phase`] finds the top documents of a shard, [`reduce`] merges those of several shards, [`fetch_phase`] loads
-//!   the hits.
+//! - *What it is*: [`query_phase()`] finds the top documents of a shard, [`reduce()`] merges those of several shards, [`fetch_phase`]
+//!   loads the hits.
 //! - *Types to know*: [`SearchSource`], [`Query`], [`QueryResult`], [`TopDoc`], [`Hit`], [`SourceFilter`].
-//! - **Invariants**: the phases are synchronous and run on the blocking pool; only [`reduce`] and searches that a time slice keeps short
+//! - **Invariants**: the phases are synchronous and run on the blocking pool; only [`reduce()`] and searches that a time slice keeps short
 //!   run inline. A [`TopDoc`] is valid only for the searcher that found it, so both phases use the same one. Ties are broken by shard,
 //!   then by index sort, then by sequence number.
 //! - *How it fails*: an invalid request body gives OpenSearch's parsing errors. A query that does not fit the mapping gives
