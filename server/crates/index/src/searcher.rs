@@ -13,7 +13,7 @@ pub use origins::Origin;
 pub use restricted::Shown;
 pub use statistics::VisibleCounts;
 
-use super::columns::{Derived, SegmentView, SegmentViews};
+use super::columns::{Derived, LiveDocs, SegmentView, SegmentViews};
 use super::field_data::FieldDataCache;
 use super::schema::ShardSchema;
 use crate::stored_document::GetResult;
@@ -68,11 +68,12 @@ pub struct ShardSearcher {
     restrictions: Arc<Derived>,
 }
 
-/// A segment's readers for lookups by id. Cached, because opening them costs more than a lookup.
+/// The readers of a segment that belong to one searcher. Cached, because opening them costs more than a lookup.
 #[derive(Default)]
 struct Opened {
     ids: OnceLock<Arc<InvertedIndexReader>>,
     operations: OnceLock<OperationColumns>,
+    live_docs: OnceLock<LiveDocs>,
 }
 
 /// The doc values that describe the last operation on each document of a segment.
@@ -158,6 +159,12 @@ impl ShardSearcher {
     /// Returns the cached segment views, in segment order.
     pub fn views(&self) -> &[Arc<SegmentView>] {
         &self.views
+    }
+
+    /// Returns the live documents of the segment with this ordinal, or `None` if it has no deleted ones.
+    pub fn live_docs(&self, ord: u32) -> Option<&LiveDocs> {
+        let alive = self.searcher.segment_readers().get(ord as usize)?.alive_bitset()?;
+        Some(self.opened.get(ord as usize)?.live_docs.get_or_init(|| LiveDocs::new(alive)))
     }
 
     fn ids<'a>(&self, segment: &SegmentReader, opened: &'a Opened) -> Result<&'a InvertedIndexReader> {

@@ -9,6 +9,7 @@
 mod derived;
 mod files;
 mod filter_cache;
+mod live_docs;
 mod masked;
 mod numbers;
 mod packed;
@@ -20,8 +21,10 @@ pub(crate) use derived::Derived;
 pub use filter_cache::CacheLookup;
 pub use filter_cache::CachedMatches;
 pub(crate) use filter_cache::FilterCache;
+pub use live_docs::LiveDocs;
 pub(crate) use masked::MaskedColumn;
 pub use numbers::BlockBits;
+pub use numbers::BlockValues;
 pub use numbers::GROUP;
 pub use numbers::NumberColumn;
 pub use numbers::first_bits;

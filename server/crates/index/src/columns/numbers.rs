@@ -7,7 +7,7 @@ use super::packed::{BLOCK, Packed, Steps};
 use std::io;
 use std::sync::{Arc, OnceLock};
 use tantivy::DocId;
-use tantivy::columnar::column_index::MultiValueIndex;
+use tantivy::columnar::column_index::{MultiValueIndex, Set as _};
 use tantivy::columnar::column_values::CompactSpaceU64Accessor;
 use tantivy::columnar::{Cardinality, Column, ColumnIndex, ColumnType, ColumnValues, DynamicColumnHandle};
 use tantivy::directory::OwnedBytes;
@@ -181,6 +181,18 @@ impl NumberColumn {
         }
     }
 
+    /// Appends the values of some rows of one block. The rows must exist.
+    pub fn gather(&self, block: usize, rows: &[u32], into: &mut Vec<u64>) {
+        match &self.values {
+            Values::Packed(packed) => packed.gather(block, rows, into),
+            Values::Library(values) => {
+                let before = into.len();
+                into.resize(before + rows.len(), 0);
+                values.get_vals(rows, &mut into[before..]);
+            }
+        }
+    }
+
     /// Returns a reader of the values as steps above the minimum, if the steps fit in 32 bits. Steps take half the work to compare and sum.
     pub fn steps(&self) -> Option<StepReader<'_>> {
         match &self.values {
@@ -277,6 +289,9 @@ impl NumberColumn {
         match &self.index {
             ColumnIndex::Empty { .. } => {}
             ColumnIndex::Optional(index) => index.iter_non_null_docs().for_each(&mut set),
+            ColumnIndex::Multivalued(MultiValueIndex::MultiValueIndexV2(index)) => {
+                index.optional_index.iter_non_null_docs().for_each(&mut set);
+            }
             ColumnIndex::Full | ColumnIndex::Multivalued(_) => {
                 (0..self.documents).filter(|doc| self.index.has_value(*doc)).for_each(&mut set);
             }
@@ -295,18 +310,10 @@ impl NumberColumn {
             ColumnIndex::Full => self.read(first, into.get_mut(..(end - first) as usize).unwrap_or_default()),
             ColumnIndex::Optional(_) => {
                 let rows = self.index.docid_range_to_rowids(first..end);
-                let mut row = rows.len();
-                self.read(rows.start, into.get_mut(..row).unwrap_or_default());
-                // Work backwards, because a row's index is at most that of its document.
-                for (at, word) in present.iter().enumerate().rev() {
-                    let mut word = *word;
-                    while word != 0 && row > 0 {
-                        let bit = 63 - word.leading_zeros() as usize;
-                        row -= 1;
-                        into.copy_within(row..=row, at * 64 + bit);
-                        word ^= 1 << bit;
-                    }
-                }
+                let mut values = [0; BLOCK];
+                self.read(rows.start, values.get_mut(..rows.len()).unwrap_or_default());
+                let mut values = values.iter();
+                set_bits(&present).for_each(|at| into[at % BLOCK] = values.next().copied().unwrap_or_default());
             }
             ColumnIndex::Multivalued(_) => {
                 for (doc, into) in (first..end).zip(into) {
@@ -315,6 +322,53 @@ impl NumberColumn {
             }
         }
         present
+    }
+
+    /// Reads all values of a block's documents.
+    pub fn read_block(&self, block: usize, into: &mut BlockValues) {
+        let first = u32::try_from(block * BLOCK).unwrap_or(u32::MAX).min(self.documents);
+        let end = first.saturating_add(BLOCK as u32).min(self.documents);
+        let (rows, present) = (self.index.docid_range_to_rowids(first..end), self.present(block));
+        into.values.resize(rows.len(), 0);
+        self.read(rows.start, &mut into.values);
+        // The row after the last value of each document that has one.
+        let mut ends = [0; BLOCK];
+        let ends = &mut ends[..present.iter().map(|word| word.count_ones() as usize).sum()];
+        match &self.index {
+            ColumnIndex::Multivalued(MultiValueIndex::MultiValueIndexV2(index)) if !ends.is_empty() => {
+                index.start_index_column.get_range(u64::from(index.optional_index.rank(first)) + 1, ends);
+            }
+            ColumnIndex::Multivalued(_) => {
+                ends.iter_mut().zip(set_bits(&present)).for_each(|(end, at)| *end = self.index.value_row_ids(first + at as u32).end);
+            }
+            _ => ends.iter_mut().zip(rows.clone()).for_each(|(end, row)| *end = row + 1),
+        }
+        let mut passed = 0_usize;
+        into.starts.clear();
+        into.starts.push(0);
+        into.starts.extend((0..BLOCK).map(|at| {
+            passed += (present[at / 64] >> (at % 64) & 1) as usize;
+            ends.get(passed.wrapping_sub(1)).map_or(0, |end| end.wrapping_sub(rows.start))
+        }));
+    }
+}
+
+/// All values of the documents of a block.
+#[derive(Default)]
+pub struct BlockValues {
+    /// Where the values of each document start, followed by the end of the last.
+    starts: Vec<u32>,
+    values: Vec<u64>,
+}
+
+impl BlockValues {
+    /// Returns the values of the document at index `at` of the block, in no order.
+    #[inline]
+    pub fn of(&self, at: usize) -> &[u64] {
+        match self.starts.get(at..) {
+            Some([start, end, ..]) => self.values.get(*start as usize..*end as usize).unwrap_or_default(),
+            _ => &[],
+        }
     }
 }
 

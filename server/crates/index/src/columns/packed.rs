@@ -18,6 +18,9 @@ pub type Steps = [u32; BLOCK];
 /// How many numbers are unpacked at once.
 const GROUP: usize = BitPacker1x::BLOCK_LEN;
 
+/// Unpacking a whole block costs as much as reading this many single values.
+const SINGLE_MAX: usize = 80;
+
 /// The ids of the two codecs in use: bit-packed and blockwise linear.
 const PLAIN: u8 = 0;
 const LINES: u8 = 2;
@@ -52,6 +55,12 @@ impl Head {
         }
     }
 
+    /// Returns the steps at index `at` of the block, whose packed data begin with `data`.
+    #[inline]
+    fn value(&self, data: &[u8], at: usize) -> u64 {
+        self.line(at).wrapping_add(bits_at(data, at.wrapping_mul(usize::from(self.bits)), self.bits))
+    }
+
     /// Evaluates the line at index `at` of the block. Negative results wrap.
     fn line(&self, at: usize) -> u64 {
         let rise = ((at as u64).wrapping_mul(self.slope) >> 32) as u32 as i32;
@@ -81,6 +90,7 @@ fn mask(bits: u8) -> u64 {
 }
 
 /// Reads `bits` bits at bit offset `at`. tantivy never uses widths of 57 to 63, so a value spans at most eight bytes.
+#[inline]
 fn bits_at(data: &[u8], at: usize, bits: u8) -> u64 {
     let bytes = data.get(at / 8..).unwrap_or_default();
     let word = match bytes.first_chunk::<8>() {
@@ -194,16 +204,10 @@ impl Packed {
         (self.divisor == 1 && head.bits == 0 && rises).then(|| self.number(head.intercept))
     }
 
-    fn steps_at(&self, row: usize) -> u64 {
-        let head = self.head(row / BLOCK);
-        let at = row % BLOCK;
-        let packed = bits_at(self.data.get(head.start..).unwrap_or_default(), at * usize::from(head.bits), head.bits);
-        head.line(at).wrapping_add(packed)
-    }
-
     /// Returns the value of one row.
     pub(super) fn get(&self, row: u32) -> u64 {
-        self.number(self.steps_at(row as usize))
+        let head = self.head(row as usize / BLOCK);
+        self.number(head.value(self.data.get(head.start..).unwrap_or_default(), row as usize % BLOCK))
     }
 
     /// Decodes the steps of a block and returns their count. Requires `has_steps`.
@@ -250,15 +254,18 @@ impl Packed {
     pub(super) fn read(&self, first_row: u32, into: &mut [u64]) {
         let mut row = first_row as usize;
         let mut rest = into;
-        let mut steps = [0; BLOCK];
         while !rest.is_empty() {
             let at = row % BLOCK;
             let (part, after) = rest.split_at_mut(rest.len().min(BLOCK - at));
-            // Unpacking a whole block costs as much as reading about 80 single values.
-            if self.has_steps() && part.len() > 80 {
+            if self.has_steps() && part.len() > SINGLE_MAX {
+                let mut steps = [0; BLOCK];
                 self.read_steps(row / BLOCK, &mut steps);
-                let read = steps.get(at..).unwrap_or_default();
-                part.iter_mut().zip(read).for_each(|(to, step)| *to = self.number(u64::from(*step)));
+                let (pairs, least) = (part.iter_mut().zip(steps.get(at..).unwrap_or_default()), self.least);
+                // Vector instructions multiply only 32-bit factors.
+                match u32::try_from(self.divisor) {
+                    Ok(divisor) => pairs.for_each(|(to, step)| *to = least.wrapping_add(u64::from(*step) * u64::from(divisor))),
+                    Err(_) => pairs.for_each(|(to, step)| *to = self.number(u64::from(*step))),
+                }
             } else {
                 self.read_one_by_one(row, part);
             }
@@ -267,12 +274,26 @@ impl Packed {
         }
     }
 
+    /// Appends the values of some rows of one block.
+    pub(super) fn gather(&self, block: usize, rows: &[u32], into: &mut Vec<u64>) {
+        let places = rows.iter().map(|row| *row as usize % BLOCK);
+        if self.has_steps() && rows.len() > SINGLE_MAX {
+            let mut steps = [0; BLOCK];
+            self.read_steps(block, &mut steps);
+            into.extend(places.map(|at| self.number(u64::from(steps[at]))));
+        } else {
+            let head = self.head(block);
+            let data = self.data.get(head.start..).unwrap_or_default();
+            into.extend(places.map(|at| self.number(head.value(data, at))));
+        }
+    }
+
     /// As [`Self::read`], within a block.
     fn read_one_by_one(&self, first_row: usize, into: &mut [u64]) {
         let head = self.head(first_row / BLOCK);
         let data = self.data.get(head.start..).unwrap_or_default();
         for (at, to) in (first_row % BLOCK..).zip(into) {
-            *to = self.number(head.line(at).wrapping_add(bits_at(data, at * usize::from(head.bits), head.bits)));
+            *to = self.number(head.value(data, at));
         }
     }
 }

@@ -55,6 +55,11 @@ proptest! {
         for (block, part) in numbers.chunks(BLOCK).enumerate() {
             let (low, high) = packed.bounds(block);
             prop_assert!(part.iter().all(|number| (low..=high).contains(number)), "{}..={}", low, high);
+            for step in [2, 50] {
+                let (rows, mut gathered) = (((block * BLOCK) as u32..).take(part.len()).step_by(step).collect::<Vec<_>>(), Vec::new());
+                packed.gather(block, &rows, &mut gathered);
+                prop_assert!(gathered.iter().eq(part.iter().step_by(step)));
+            }
             if let Some(first) = packed.counted_from(block) {
                 prop_assert!(part.iter().zip(first..).all(|(number, counted)| *number == counted));
             }
@@ -98,11 +103,14 @@ proptest! {
             for block in 0..documents.len().div_ceil(BLOCK) {
                 let mut read = [0; BLOCK];
                 let present = column.read_documents(block, &mut read);
+                let mut all = super::BlockValues::default();
+                column.read_block(block, &mut all);
                 for (at, read) in read.iter().enumerate() {
                     let doc = (block * BLOCK + at) as u32;
                     let expected = if (doc as usize) < documents.len() { library.first(doc) } else { None };
                     prop_assert_eq!((present[at / 64] >> (at % 64) & 1 == 1).then_some(*read), expected);
                     prop_assert_eq!(column.first(doc), expected);
+                    prop_assert_eq!(all.of(at), column.values(doc).collect::<Vec<_>>());
                 }
             }
         }

@@ -9,7 +9,7 @@ use serde_json::Value;
 use std::ops::Range;
 use std::sync::Arc;
 use tandem_common::Result;
-use tandem_index::columns::{BLOCK, NumberColumn};
+use tandem_index::columns::{BLOCK, BlockValues, NumberColumn};
 use tandem_mapping::field_types::{GeoPoint, Moment};
 use tantivy::columnar::Cardinality;
 use tantivy::{DocId, InvertedIndexReader};
@@ -25,59 +25,80 @@ pub(super) struct Read<T> {
     /// For each value, the index of its document in the batch.
     pub(super) at: Vec<u32>,
     pub(super) values: Vec<T>,
+    block: BlockValues,
 }
 
 impl<T> Default for Read<T> {
     fn default() -> Self {
-        Read { at: Vec::new(), values: Vec::new() }
+        Read { at: Vec::new(), values: Vec::new(), block: BlockValues::default() }
     }
 }
 
 impl Read<u64> {
-    /// Reads the raw doc values of `docs`, which must be in ascending order.
+    /// Reads the raw doc values of `docs`.
     pub(super) fn read(&mut self, column: Option<&NumberColumn>, docs: &[DocId]) {
         self.at.clear();
         self.values.clear();
         let Some(column) = column else { return };
-        let cardinality = column.cardinality();
-        let mut numbers = [0; BLOCK];
-        let mut from = 0;
-        for part in docs.chunk_by(|a, b| a / BLOCK as DocId == b / BLOCK as DocId) {
+        let (cardinality, mut from) = (column.cardinality(), 0);
+        while let Some((first, rest)) = docs.get(from..).and_then(|rest| Some((*rest.first()?, rest))) {
+            let is_beside = |doc: &DocId| doc ^ first < BLOCK as DocId;
+            // Usually the whole batch is in one block, which a loop without an early exit finds out much faster.
+            let is_one_block = from == 0 && rest.iter().fold(true, |all, doc| all & is_beside(doc));
+            let part = if is_one_block { rest } else { &rest[..rest.iter().take_while(|doc| is_beside(doc)).count()] };
             let places = from as u32..(from + part.len()) as u32;
             from += part.len();
-            let Some(first) = part.first().copied() else { continue };
-            if cardinality == Cardinality::Full {
-                self.at.extend(places);
-                if is_run(part) {
-                    let before = self.values.len();
-                    self.values.resize(before + part.len(), 0);
-                    column.read(first, self.values.get_mut(before..).unwrap_or_default());
-                    continue;
-                }
-                if part.len() < SINGLE_MAX {
-                    self.values.extend(part.iter().map(|doc| column.get(*doc)));
-                    continue;
-                }
-                column.read_documents(first as usize / BLOCK, &mut numbers);
-                self.values.extend(part.iter().filter_map(|doc| numbers.get(*doc as usize % BLOCK)));
-            } else if cardinality == Cardinality::Optional && part.len() >= SINGLE_MAX {
-                let present = column.read_documents(first as usize / BLOCK, &mut numbers);
-                for (at, doc) in places.zip(part) {
-                    let place = *doc as usize % BLOCK;
-                    if present.get(place / 64).is_some_and(|word| word >> (place % 64) & 1 == 1) {
-                        self.at.push(at);
-                        self.values.extend(numbers.get(place));
+            match cardinality {
+                Cardinality::Full => self.read_full(column, part, places),
+                _ if part.len() < SINGLE_MAX => {
+                    for (at, doc) in places.zip(part) {
+                        self.values.extend(column.values(*doc));
+                        self.at.resize(self.values.len(), at);
                     }
                 }
-            } else {
-                for (at, doc) in places.zip(part) {
-                    self.values.extend(column.values(*doc));
-                    self.at.resize(self.values.len(), at);
-                }
+                Cardinality::Optional => self.read_optional(column, part, places),
+                Cardinality::Multivalued => self.read_multivalued(column, part, places),
             }
         }
         if cardinality == Cardinality::Multivalued {
             self.sort_each();
+        }
+    }
+
+    /// Like the next two, appends the values of `docs`, which are in one block and have the indexes `places` in their batch.
+    fn read_full(&mut self, column: &NumberColumn, docs: &[DocId], places: Range<u32>) {
+        self.at.extend(places);
+        if is_run(docs) {
+            let before = self.values.len();
+            self.values.resize(before + docs.len(), 0);
+            column.read(docs[0], &mut self.values[before..]);
+        } else {
+            column.gather(docs[0] as usize / BLOCK, docs, &mut self.values);
+        }
+    }
+
+    fn read_optional(&mut self, column: &NumberColumn, docs: &[DocId], places: Range<u32>) {
+        let mut numbers = [0; BLOCK];
+        let present = column.read_documents(docs[0] as usize / BLOCK, &mut numbers);
+        let mut length = self.at.len();
+        self.at.resize(length + docs.len(), 0);
+        self.values.resize(length + docs.len(), 0);
+        // Each document is written, and overwritten if it has no value: a branch would be mispredicted.
+        for (at, place) in places.zip(docs.iter().map(|doc| *doc as usize % BLOCK)) {
+            (self.at[length], self.values[length]) = (at, numbers[place]);
+            length += (present[place / 64] >> (place % 64) & 1) as usize;
+        }
+        self.at.truncate(length);
+        self.values.truncate(length);
+    }
+
+    fn read_multivalued(&mut self, column: &NumberColumn, docs: &[DocId], places: Range<u32>) {
+        column.read_block(docs[0] as usize / BLOCK, &mut self.block);
+        for (at, doc) in places.zip(docs) {
+            for value in self.block.of(*doc as usize % BLOCK) {
+                self.at.push(at);
+                self.values.push(*value);
+            }
         }
     }
 }
@@ -87,7 +108,7 @@ impl<T: Copy + PartialOrd> Read<T> {
         let mut rest = &mut *self.values;
         for document in self.at.chunk_by(|a, b| a == b) {
             let (values, others) = rest.split_at_mut(document.len());
-            if values.len() > 1 {
+            if !values.is_sorted() {
                 values.sort_by(|a, b| a.partial_cmp(b).unwrap_or(std::cmp::Ordering::Equal));
             }
             rest = others;
@@ -104,25 +125,37 @@ impl<T: Copy + PartialOrd> Read<T> {
 
     /// Keeps only the values that satisfy `keeps`.
     pub(super) fn retain(&mut self, keeps: impl Fn(T) -> bool) {
-        let kept = self.at.iter().copied().zip(self.values.iter().copied()).filter(|(_, value)| keeps(*value));
-        let (at, values) = kept.unzip();
-        self.at = at;
-        self.values = values;
+        self.compact(|read, next, _| keeps(read.values[next]));
     }
 
     /// Removes duplicate values within each document.
     pub(super) fn dedup_each(&mut self) {
-        if !has_repeats(&self.at) {
-            return;
+        if has_repeats(&self.at) {
+            self.compact(|read, next, kept| kept == 0 || (read.at[kept - 1] != read.at[next]) | (read.values[kept - 1] != read.values[next]));
         }
-        let mut pairs: Vec<(u32, T)> = self.at.iter().copied().zip(self.values.iter().copied()).collect();
-        pairs.dedup();
-        (self.at, self.values) = pairs.into_iter().unzip();
+    }
+
+    /// Keeps the values for which `keeps` holds. It is given the index of a value, and how many have been kept before it.
+    fn compact(&mut self, keeps: impl Fn(&Self, usize, usize) -> bool) {
+        let mut kept = 0;
+        for next in 0..self.at.len() {
+            let is_kept = keeps(self, next, kept);
+            (self.at[kept], self.values[kept]) = (self.at[next], self.values[next]);
+            kept += usize::from(is_kept);
+        }
+        self.at.truncate(kept);
+        self.values.truncate(kept);
     }
 
     /// Assigns `missing` to the documents without a value.
     pub(super) fn fill(&mut self, documents: usize, missing: T) {
-        if documents == 0 || (self.at.len() >= documents && !has_repeats(&self.at)) {
+        if self.has_one_each(documents) {
+            return;
+        }
+        if !has_repeats(&self.at) {
+            let (at, values) = (std::mem::take(&mut self.at), std::mem::take(&mut self.values));
+            self.all(documents, missing);
+            at.iter().zip(values).for_each(|(at, value)| self.values[*at as usize] = value);
             return;
         }
         let mut filled = Read::<T>::default();
@@ -144,6 +177,11 @@ impl<T: Copy + PartialOrd> Read<T> {
 }
 
 impl<T> Read<T> {
+    /// Whether each of a batch's documents has exactly one value.
+    pub(super) fn has_one_each(&self, documents: usize) -> bool {
+        self.at.len() == documents && !has_repeats(&self.at)
+    }
+
     /// Replaces the contents with the converted values of `other`, and takes its document indexes.
     pub(super) fn take_over<U: Copy>(&mut self, other: &mut Read<U>, convert: impl Fn(U) -> T) {
         std::mem::swap(&mut self.at, &mut other.at);
@@ -159,11 +197,9 @@ pub(super) fn has_repeats(places: &[u32]) -> bool {
 
 /// Whether the doc ids are consecutive.
 fn is_run(docs: &[DocId]) -> bool {
-    match (docs.first(), docs.last()) {
-        // The length check alone is not enough: a duplicate can hide a gap.
-        (Some(first), Some(last)) => (last - first) as usize + 1 == docs.len() && !has_repeats(docs),
-        _ => true,
-    }
+    let (Some(first), Some(last)) = (docs.first(), docs.last()) else { return true };
+    // The length alone is not enough: repeated documents can hide a gap.
+    last.wrapping_sub(*first) as usize + 1 == docs.len() && docs.iter().zip(&docs[1..]).fold(true, |all, (a, b)| all & (a.wrapping_add(1) == *b))
 }
 
 fn column_of(field: &ValuesField, place: SegmentContext<'_>) -> Result<Option<Arc<NumberColumn>>> {

@@ -3,31 +3,32 @@
 use super::matcher::{Matcher, NO_BLOCK, count};
 use std::sync::Arc;
 use tandem_common::Result;
-use tandem_index::columns::{BLOCK, BlockBits, GROUP, NumberColumn, Steps, set_bits};
+use tandem_index::columns::{BLOCK, BlockBits, BlockValues, GROUP, NumberColumn, Steps, set_bits};
 use tantivy::columnar::Cardinality;
 
 /// Decoding a whole block costs as much as this many single-value lookups.
 const SINGLE_MAX: u32 = 32;
 
-/// Matches the range `low..=high` in a single-valued column.
+/// Matches the documents with a value in `low..=high`.
 pub(super) struct InColumn {
     column: Arc<NumberColumn>,
     low: u64,
     high: u64,
     /// The range in the column's 32-bit `Steps` encoding. `None` if the column lacks that encoding or can hold no value in the range.
     steps: Option<(u32, u32)>,
-    is_full: bool,
+    cardinality: Cardinality,
     blocks: usize,
     most: u32,
     read_steps: Box<Steps>,
     read_numbers: Box<[u64; BLOCK]>,
+    read_values: BlockValues,
 }
 
 impl InColumn {
     pub(super) fn new(column: Arc<NumberColumn>, (low, high): (u64, u64), documents: u32) -> Self {
         let mut matcher = InColumn {
             steps: column.steps().and_then(|steps| steps.between(low, high)),
-            is_full: column.cardinality() == Cardinality::Full,
+            cardinality: column.cardinality(),
             blocks: (documents as usize).div_ceil(BLOCK),
             column,
             low,
@@ -35,11 +36,10 @@ impl InColumn {
             most: documents,
             read_steps: Box::new([0; BLOCK]),
             read_numbers: Box::new([0; BLOCK]),
+            read_values: BlockValues::default(),
         };
-        if matcher.is_full {
-            let blocks = matcher.candidates(0).count();
-            matcher.most = documents.min(u32::try_from(blocks * BLOCK).unwrap_or(u32::MAX));
-        }
+        let blocks = matcher.candidates(0).count();
+        matcher.most = documents.min(u32::try_from(blocks * BLOCK).unwrap_or(u32::MAX));
         matcher
     }
 
@@ -57,7 +57,7 @@ impl InColumn {
 
     /// Checks the block's bounds: `Some(true)` if all its values match, `Some(false)` if none do, `None` if they must be read.
     fn check_bounds(&self, block: usize) -> Option<bool> {
-        let (low, high) = self.column.bounds(block);
+        let Some((low, high)) = self.column.document_bounds(block).0 else { return Some(false) };
         if high < self.low || low > self.high {
             return Some(false);
         }
@@ -85,14 +85,16 @@ fn keep_fitting<T: Copy>(bits: &mut BlockBits, values: &[T; BLOCK], fits: impl F
     }
 }
 
+/// Clears the set bits whose positions fail `fits`.
+fn keep_each(bits: &mut BlockBits, fits: impl Fn(usize) -> bool) {
+    let asked = *bits;
+    set_bits(&asked).for_each(|at| bits[at / 64] ^= u64::from(!fits(at)) << (at % 64));
+}
+
 impl Matcher for InColumn {
     fn keep(&mut self, block: usize, bits: &mut BlockBits) -> Result<()> {
-        if !self.is_full {
-            let present = self.column.read_documents(block, &mut self.read_numbers);
-            let (low, high) = (self.low, self.high);
-            keep_fitting(bits, &self.read_numbers, |number| number >= low && number <= high);
-            bits.iter_mut().zip(present).for_each(|(bits, present)| *bits &= present);
-            return Ok(());
+        if self.cardinality != Cardinality::Full {
+            bits.iter_mut().zip(self.column.present(block)).for_each(|(bits, present)| *bits &= present);
         }
         match self.check_bounds(block) {
             Some(true) => return Ok(()),
@@ -103,16 +105,15 @@ impl Matcher for InColumn {
             None => {}
         }
         if count(bits) < SINGLE_MAX {
-            let asked = *bits;
-            for place in set_bits(&asked) {
-                let row = u32::try_from(block * BLOCK + place).unwrap_or(u32::MAX);
-                if !self.has(self.column.get(row))
-                    && let Some(word) = bits.get_mut(place / 64)
-                {
-                    *word &= !(1 << (place % 64));
-                }
+            let first = block * BLOCK;
+            match self.cardinality {
+                Cardinality::Full => keep_each(bits, |at| self.has(self.column.get((first + at) as u32))),
+                _ => keep_each(bits, |at| self.column.values((first + at) as u32).any(|number| self.has(number))),
             }
-        } else if let Some(reader) = self.column.steps() {
+        } else if self.cardinality == Cardinality::Multivalued {
+            self.column.read_block(block, &mut self.read_values);
+            keep_each(bits, |at| self.read_values.of(at).iter().fold(false, |found, number| found | self.has(*number)));
+        } else if let (Some(reader), Cardinality::Full) = (self.column.steps(), self.cardinality) {
             let Some((low, high)) = self.steps else {
                 bits.fill(0);
                 return Ok(());
@@ -129,9 +130,6 @@ impl Matcher for InColumn {
     }
 
     fn next(&mut self, block: usize) -> usize {
-        if !self.is_full {
-            return if block < self.blocks { block } else { NO_BLOCK };
-        }
         self.candidates(block).next().unwrap_or(NO_BLOCK)
     }
 

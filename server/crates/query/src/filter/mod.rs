@@ -20,10 +20,9 @@ use std::net::Ipv6Addr;
 use std::ops::Bound;
 use std::sync::Arc;
 use tandem_common::{Result, budget};
-use tandem_index::columns::{BLOCK, BlockBits, CacheLookup, CachedMatches, NumberColumn, SegmentView, first_bits, set_bits};
+use tandem_index::columns::{BLOCK, BlockBits, CacheLookup, CachedMatches, LiveDocs, NumberColumn, SegmentView, first_bits};
 use tandem_index::searcher::ShardSearcher;
 use tantivy::columnar::Cardinality;
-use tantivy::fastfield::AliveBitSet;
 use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, EnableScoring, Occur, Query as IndexQuery, TermQuery, Weight};
 use tantivy::schema::Type;
 use tantivy::{SegmentReader, Term};
@@ -40,11 +39,11 @@ pub(crate) enum Filter {
     Same(bool),
     Term(Term),
     /// An inclusive numeric range over doc values.
-    Numbers(String, (u64, u64), Between),
+    Numbers(String, (u64, u64)),
     /// A term range over doc values.
     Texts(String, Between),
     /// An inclusive IP range over doc values.
-    Addresses(String, (Ipv6Addr, Ipv6Addr), Between),
+    Addresses(String, (Ipv6Addr, Ipv6Addr)),
     /// A wildcard pattern over doc values, with the equivalent tantivy query as a fallback.
     Fitting(String, Glob, Arc<dyn IndexQuery>),
     /// A cacheable filter with its cache key.
@@ -171,9 +170,9 @@ impl Filter {
         match self {
             Filter::Same(_) | Filter::Library(_) => None,
             Filter::Term(term) => Some(format!("{term:?}")),
-            Filter::Numbers(path, bounds, _) => Some(format!("{path:?}{bounds:?}")),
+            Filter::Numbers(path, bounds) => Some(format!("{path:?}{bounds:?}")),
             Filter::Texts(path, between) => Some(format!("{path:?}{between:?}")),
-            Filter::Addresses(path, bounds, _) => Some(format!("{path:?}{bounds:?}")),
+            Filter::Addresses(path, bounds) => Some(format!("{path:?}{bounds:?}")),
             Filter::Fitting(path, glob, _) => Some(format!("{path:?}{glob:?}")),
             Filter::Recurring(_, key) => Some(key.to_string()),
             Filter::Every(parts) => all(parts).map(|keys| format!("every({keys})")),
@@ -199,8 +198,7 @@ impl Filter {
             CacheLookup::Seldom => Ok(None),
             CacheLookup::Cached(matches) => Ok(Some(matches)),
             CacheLookup::Often => {
-                let documents = place.segment.max_doc();
-                let mut matches = Matches { matcher: self.matcher(place, Order::Ascending)?, alive: None, documents, counted: Vec::new() };
+                let mut matches = Matches { live_docs: None, deleted: 0, ..self.open(place, Order::Ascending)? };
                 let blocks = (0..matches.blocks()).map(|block| matches.block(block)).collect::<Result<_>>()?;
                 let matches = CachedMatches::new(blocks);
                 matches.iter().for_each(|matches| place.view.filters.keep(key, matches));
@@ -228,7 +226,7 @@ impl Filter {
                 Bound::Excluded(_) | Bound::Unbounded => None,
             };
             let bounds = (address(&between.lower)?, address(&between.upper)?);
-            return Some(Filter::Addresses(path, bounds, between.clone()).cacheable());
+            return Some(Filter::Addresses(path, bounds).cacheable());
         }
         let number = |bound: &Bound<Term>| match bound {
             Bound::Included(term) => number_of(term).map(Bound::Included),
@@ -236,7 +234,7 @@ impl Filter {
             Bound::Unbounded => Some(Bound::Unbounded),
         };
         let bounds = number_bounds(number(&between.lower)?, number(&between.upper)?);
-        Some(Filter::Numbers(path, bounds, between.clone()))
+        Some(Filter::Numbers(path, bounds))
     }
 
     fn boolean(shard: &ShardSearcher, query: &BooleanQuery) -> Result<Option<Filter>> {
@@ -281,8 +279,13 @@ impl Filter {
     /// # Errors
     /// The index cannot be read.
     pub(crate) fn open<'s>(&self, place: SegmentContext<'s>, order: Order) -> Result<Matches<'s>> {
-        let matcher = self.matcher(place, order)?;
-        Ok(Matches { matcher, alive: place.segment.alive_bitset(), documents: place.segment.max_doc(), counted: Vec::new() })
+        Ok(Matches {
+            matcher: self.matcher(place, order)?,
+            live_docs: place.shard.live_docs(place.ord),
+            deleted: place.segment.num_deleted_docs(),
+            documents: place.segment.max_doc(),
+            counted: Vec::new(),
+        })
     }
 
     fn matcher<'s>(&self, place: SegmentContext<'s>, order: Order) -> Result<Box<dyn Matcher + 's>> {
@@ -305,8 +308,7 @@ impl Filter {
                     None => same(false),
                 }
             }
-            Filter::Numbers(path, bounds, between) => match place.view.numbers(place.segment, path)? {
-                Some(column) if column.cardinality() == Cardinality::Multivalued => Self::scan(place, between),
+            Filter::Numbers(path, bounds) => match place.view.numbers(place.segment, path)? {
                 Some(column) if column.most() < bounds.0 || column.least() > bounds.1 => same(false),
                 Some(column) if column.cardinality() == Cardinality::Full && column.least() >= bounds.0 && column.most() <= bounds.1 => {
                     same(true)
@@ -315,7 +317,6 @@ impl Filter {
                 None => same(false),
             },
             Filter::Texts(path, between) => match place.view.numbers(place.segment, path)?.zip(place.view.texts(place.segment, path)?) {
-                Some((column, _)) if column.cardinality() == Cardinality::Multivalued => Self::scan(place, between),
                 Some((column, texts)) => {
                     let bytes =
                         |bound: &Bound<Term>| bound.as_ref().map(|term| term.value().as_str().unwrap_or_default().as_bytes().to_vec());
@@ -324,8 +325,7 @@ impl Filter {
                 }
                 None => same(false),
             },
-            Filter::Addresses(path, (low, high), between) => match place.view.numbers(place.segment, path)? {
-                Some(column) if column.cardinality() == Cardinality::Multivalued => Self::scan(place, between),
+            Filter::Addresses(path, (low, high)) => match place.view.numbers(place.segment, path)? {
                 Some(column) => {
                     // Find the segment's first address at or above `low`, and its last at or below `high`.
                     let (OrdinalLookup::At(first) | OrdinalLookup::Before(first)) = spot_of_address(Some(&column), *low);
@@ -402,11 +402,6 @@ impl Filter {
         }
         Ok(Box::new(AmongTexts::new(column, chosen, documents)))
     }
-
-    fn scan<'s>(place: SegmentContext<'s>, query: &Between) -> Result<Box<dyn Matcher + 's>> {
-        let scoring = EnableScoring::disabled_from_searcher(&place.shard.searcher);
-        scan(&*query.weight(scoring).map_err(index_error)?, place.segment)
-    }
 }
 
 /// A segment whose matches are opened lazily.
@@ -468,7 +463,8 @@ pub(crate) fn are_rare(segments: &mut [Segment<'_>], total: Option<u64>, one_in:
 /// The matching documents of one segment.
 pub(crate) struct Matches<'s> {
     matcher: Box<dyn Matcher + 's>,
-    alive: Option<&'s AliveBitSet>,
+    live_docs: Option<&'s LiveDocs>,
+    deleted: u32,
     documents: u32,
     /// The matches of the leading blocks, cached by `count`.
     counted: Vec<BlockBits>,
@@ -508,15 +504,8 @@ impl Matches<'_> {
             return Ok(bits);
         }
         self.matcher.keep(block, &mut bits)?;
-        if let Some(alive) = self.alive {
-            let found = bits;
-            for place in set_bits(&found) {
-                if !alive.is_alive(u32::try_from(block * BLOCK + place).unwrap_or(u32::MAX))
-                    && let Some(word) = bits.get_mut(place / 64)
-                {
-                    *word &= !(1 << (place % 64));
-                }
-            }
+        if let Some(live_docs) = self.live_docs {
+            live_docs.keep(block, &mut bits);
         }
         Ok(bits)
     }
@@ -528,8 +517,7 @@ impl Matches<'_> {
 
     /// Returns a lower bound on the number of matches.
     pub(crate) fn least(&self) -> u32 {
-        let deleted = self.alive.map_or(0, |alive| self.documents.saturating_sub(u32::try_from(alive.num_alive_docs()).unwrap_or(0)));
-        self.matcher.least().saturating_sub(deleted)
+        self.matcher.least().saturating_sub(self.deleted)
     }
 
     /// Counts the matches. A count above `limit` may be inexact.
@@ -538,7 +526,7 @@ impl Matches<'_> {
     /// The index cannot be read.
     fn count(&mut self, limit: u64, deadline: &Deadline) -> Result<u64> {
         let least = u64::from(self.least());
-        if least > limit || (self.alive.is_none() && self.matcher.least() == self.matcher.most()) {
+        if least > limit || (self.live_docs.is_none() && self.matcher.least() == self.matcher.most()) {
             return Ok(least);
         }
         let mut total = 0;
