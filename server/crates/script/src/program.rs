@@ -161,6 +161,9 @@ pub(crate) enum FieldPart {
     First,
     Size,
     IsEmpty,
+    /// Of the first value, which must be a geo point.
+    Latitude,
+    Longitude,
 }
 
 /// `.name`: a getter, or else an entry of a map.

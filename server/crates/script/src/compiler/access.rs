@@ -86,6 +86,8 @@ fn field_part(methods: &Overloads) -> Option<FieldPart> {
         "getValue" => Some(FieldPart::First),
         "size" | "getLength" => Some(FieldPart::Size),
         "isEmpty" => Some(FieldPart::IsEmpty),
+        "getLat" => Some(FieldPart::Latitude),
+        "getLon" => Some(FieldPart::Longitude),
         _ => None,
     }
 }

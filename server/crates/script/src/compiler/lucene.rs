@@ -144,6 +144,8 @@ impl<'s> Compiler<'s> {
             ("empty" | "isempty", _) => return Ok(is_empty.node),
             ("length" | "size" | "count", _) => read(FieldPart::Size)?,
             ("value" | "min", _) => read(FieldPart::First)?,
+            ("lat", _) => read(FieldPart::Latitude)?,
+            ("lon", _) => read(FieldPart::Longitude)?,
             (_, Some(method)) => read(FieldPart::All).and_then(|values| self.double(Node::Static(method, vec![values])))?,
             _ => refuse!(self.mark, "Member [{member}] does not exist for field [{field}]."),
         };

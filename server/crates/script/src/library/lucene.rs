@@ -1,6 +1,6 @@
 //! The functions of the language `expression`, and the members of its fields, whose names are in lowercase.
 
-use super::{Call, Statics, date_fields, dates, scores};
+use super::{Call, Statics, date_fields, dates};
 use crate::Value;
 use crate::fault::{Flow, fault};
 use tandem_mapping::distance::distance;
@@ -15,8 +15,6 @@ pub(super) const STATICS: Statics = &[
         let point = |index| Flow::Ok(GeoPoint { latitude: call.double(index)?, longitude: call.double(index + 1)? });
         Ok((distance(point(0)?, point(2)?) / 1_000.0).into())
     }),
-    ("field", "lat/1", |call| Ok(scores::point(&call.args[0])?.latitude.into())),
-    ("field", "lon/1", |call| Ok(scores::point(&call.args[0])?.longitude.into())),
     ("field", "max/1", |call| Ok(numbers(call)?.pop().into())),
     ("field", "sum/1", |call| Ok(numbers(call)?.iter().sum::<f64>().into())),
     ("field", "avg/1", |call| numbers(call).map(|all| (all.iter().sum::<f64>() / all.len() as f64).into())),

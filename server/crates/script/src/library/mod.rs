@@ -48,6 +48,8 @@ pub(crate) use number_formats::NumberFormat;
 pub(crate) use regex::{Matcher, Pattern};
 pub use tokens::TokenView;
 
+pub(crate) use scores::point;
+
 use super::budget;
 use super::fault::Flow;
 use super::machine::Machine;

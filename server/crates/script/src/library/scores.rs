@@ -48,7 +48,7 @@ pub(super) const STATICS: Statics = &[
     ("score", "decayGeoLinear/5 decayGeoExp/5 decayGeoGauss/5 decayDateLinear/5 decayDateExp/5 decayDateGauss/5", parsed_decay),
 ];
 
-pub(super) fn point(value: &Value) -> Flow<GeoPoint> {
+pub(crate) fn point(value: &Value) -> Flow<GeoPoint> {
     match value {
         Value::Point(latitude, longitude) => Ok(GeoPoint { latitude: *latitude, longitude: *longitude }),
         Value::List(values) if values.kind == ListKind::DocValues => point(&values.get(0)?),

@@ -2,7 +2,7 @@
 
 use super::Machine;
 use crate::fault::Flow;
-use crate::library::vectors;
+use crate::library::{point, vectors};
 use crate::program::{Expression, Field, FieldPart, Node};
 use crate::value::{Key, List, ListKind, Primitive, Value};
 
@@ -67,6 +67,8 @@ impl Machine<'_> {
             FieldPart::First => self.doc_value(slot, 0),
             FieldPart::Size => Ok(Value::size(self.document.count(slot))),
             FieldPart::IsEmpty => Ok((self.document.count(slot) == 0).into()),
+            FieldPart::Latitude => Ok(point(&self.doc_value(slot, 0)?)?.latitude.into()),
+            FieldPart::Longitude => Ok(point(&self.doc_value(slot, 0)?)?.longitude.into()),
             FieldPart::All => self.doc_values(slot),
         }
     }

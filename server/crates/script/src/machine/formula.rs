@@ -148,6 +148,8 @@ fn leaf(node: &Node) -> Option<Compute> {
             FieldPart::First => compute!(run, Node::Field(field, _) => run.first(field)),
             FieldPart::Size => compute!(run, Node::Field(field, _) => Number::int(run.count(field)?.try_into().ok()?)),
             FieldPart::IsEmpty => compute!(run, Node::Field(field, _) => Number::boolean(run.count(field)? == 0)),
+            FieldPart::Latitude => compute!(run, Node::Field(field, _) => Number::double(run.point(field)?.0)),
+            FieldPart::Longitude => compute!(run, Node::Field(field, _) => Number::double(run.point(field)?.1)),
             FieldPart::All => return None,
         },
         _ => return None,
@@ -209,6 +211,11 @@ impl Machine<'_> {
         // A number owns no memory, so this only saves the destructor call.
         std::mem::forget(value);
         Some(number)
+    }
+
+    fn point(&mut self, field: &Field) -> Option<(f64, f64)> {
+        let slot = self.slot(field).ok()?;
+        if let Value::Point(latitude, longitude) = self.document.value(slot, 0)? { Some((latitude, longitude)) } else { None }
     }
 
     fn count(&mut self, field: &Field) -> Option<usize> {
