@@ -58,6 +58,8 @@ pub struct ShardSearcher {
     pub field_data: Arc<FieldDataCache>,
     /// An id that is unique within the process.
     pub number: u64,
+    /// What searches have computed from several segments. Earlier and later searchers of the shard share it.
+    pub across_segments: Arc<Derived>,
     /// Indexed by segment ordinal.
     opened: Arc<[Opened]>,
     /// Indexed by segment ordinal.
@@ -116,6 +118,7 @@ impl ShardSearcher {
     ) -> Self {
         let opened = searcher.segment_readers().iter().map(|_| Opened::default()).collect();
         let number = SEARCHERS.fetch_add(1, Ordering::Relaxed);
+        let across_segments = Arc::clone(&views.across_segments);
         let views = views.of(searcher.segment_readers());
         let similarities = Arc::clone(analysis.similarities());
         let (restricted, restrictions) = (None, Arc::default());
@@ -131,6 +134,7 @@ impl ShardSearcher {
             similarities,
             field_data,
             number,
+            across_segments,
             opened,
             views,
             restricted,

@@ -1,30 +1,14 @@
-//! Scores every match of a query, on two threads if the shard is large and a CPU is idle.
-//!
-//! A rare phrase may consist of frequent terms. So the documents that contain all its terms are found first, block by block, and positions
-//! are compared only in those.
+//! Lets a search use more threads while processors are idle.
 
-use super::deadline::Deadline;
-use super::filter::{Filter, NO_BLOCK, Order, SegmentContext};
-use super::query::matching;
-use crate::sort::keys::index_error;
-use crate::top_docs::collect::Best;
 use std::ops::Range;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use tandem_common::budget::{self, Budget};
 use tandem_common::{Error, Result};
-use tandem_index::columns::{BLOCK, NumberColumn, seq_no_of, set_bits};
-use tandem_index::searcher::ShardSearcher;
-use tantivy::query::{BooleanQuery, EnableScoring, Occur, PhraseQuery, Query as IndexQuery, TermQuery, Weight};
-use tantivy::schema::IndexRecordOption;
-use tantivy::{DocId, DocSet, Score, SeekDangerResult, u64_to_i64};
 
 /// The stack size of a search thread. tantivy uses about 25 KB per level of boolean queries, and a query string within nested queries may
 /// have 350 levels. Only the touched pages use memory.
 pub const STACK_BYTES: usize = 16 << 20;
-
-/// Below this document count a second thread costs more than it saves. Low in tests, so that they use two threads too.
-const LARGE: u32 = if cfg!(test) { 50 } else { 200_000 };
 
 /// The number of threads in this process that are running a search.
 static SEARCHING: AtomicUsize = AtomicUsize::new(0);
@@ -40,10 +24,8 @@ impl Searching {
 
     /// Reserves a helper thread if a CPU is idle.
     pub(crate) fn join() -> Option<Self> {
-        static PROCESSORS: OnceLock<usize> = OnceLock::new();
-        let processors = *PROCESSORS.get_or_init(|| std::thread::available_parallelism().map_or(1, usize::from));
         let one_more = Searching::begin();
-        (SEARCHING.load(Ordering::Relaxed) <= processors).then_some(one_more)
+        (SEARCHING.load(Ordering::Relaxed) <= processors()).then_some(one_more)
     }
 
     /// Runs `theirs` on the reserved thread while this one runs `mine`.
@@ -66,141 +48,21 @@ impl Drop for Searching {
     }
 }
 
-/// A query whose matches only tantivy can determine.
-struct Unknown {
-    weight: Box<dyn Weight>,
-    /// For a phrase, the conjunction of its terms: a superset of the matches.
-    words: Option<Filter>,
+pub(crate) fn processors() -> usize {
+    static PROCESSORS: OnceLock<usize> = OnceLock::new();
+    *PROCESSORS.get_or_init(|| std::thread::available_parallelism().map_or(1, usize::from))
 }
 
-impl Unknown {
-    fn of(shard: &ShardSearcher, query: &dyn IndexQuery) -> Result<Unknown> {
-        let weight = query.weight(EnableScoring::enabled_from_searcher(&shard.searcher)).map_err(index_error)?;
-        let phrase = matching(query).downcast_ref::<PhraseQuery>();
-        let words = phrase.map(|phrase| {
-            let word = |term| (Occur::Must, Box::new(TermQuery::new(term, IndexRecordOption::Basic)) as Box<dyn IndexQuery>);
-            Filter::of(shard, &BooleanQuery::new(phrase.phrase_terms().into_iter().map(word).collect()))
-        });
-        Ok(Unknown { weight, words: words.transpose()? })
-    }
-}
-
-/// The match count and top docs of part or all of a shard.
-pub(crate) struct Scored {
-    pub(crate) total: u64,
-    pub(crate) max_score: Option<Score>,
-    pub(crate) best: Best,
-}
-
-impl Scored {
-    fn add(&mut self, place: SegmentContext<'_>, seq_nos: Option<&NumberColumn>, doc: DocId, score: Score) {
-        self.total += 1;
-        self.max_score = Some(self.max_score.map_or(score, |max| max.max(score)));
-        // The lowest sequence number of the block rejects most ties, without reading the document's own sequence number.
-        let lowest =
-            || seq_nos.and_then(|column| column.document_bounds(doc as usize / BLOCK).0).map_or(i64::MIN, |(low, _)| u64_to_i64(low));
-        if score >= self.best.score_wanted(i64::MIN) && score > self.best.score_wanted(lowest()) {
-            self.best.offer_scored(seq_no_of(seq_nos, doc), (place.ord, doc, score));
-        }
-    }
-}
-
-/// Returns the top `limit` documents by score, and the match count.
+/// Runs `task` for each of some numbers, on as many threads as there are idle processors. Returns the results in order.
 ///
 /// # Errors
-/// A query that does not fit the index, or an index that cannot be read.
-pub(crate) fn score_all(shard: &ShardSearcher, query: &dyn IndexQuery, limit: usize, deadline: &Deadline) -> Result<Scored> {
-    let query = &Unknown::of(shard, query)?;
-    let documents: u32 = SegmentContext::all(shard).map(|place| place.segment.max_doc()).sum();
-    let helper = if documents < LARGE { None } else { Searching::join() };
-    let (mut mine, mut theirs, mut before) = (Vec::new(), Vec::new(), 0);
-    // This thread takes the first half of the documents. The split may fall inside a segment.
-    let half = if helper.is_some() { documents / 2 } else { documents };
-    for place in SegmentContext::all(shard) {
-        let end = place.segment.max_doc();
-        let middle = half.saturating_sub(before).min(end);
-        mine.push((place, 0..middle));
-        theirs.push((place, middle..end));
-        before += end;
-    }
-    let Some(helper) = helper else { return score_some(&mine, query, limit, deadline) };
-    let (mut first, second) =
-        helper.beside(|| score_some(&mine, query, limit, deadline), move || score_some(&theirs, query, limit, deadline))?;
-    first.total += second.total;
-    first.max_score = first.max_score.into_iter().chain(second.max_score).reduce(Score::max);
-    second.best.into_candidates().into_iter().for_each(|candidate| first.best.offer(candidate));
+/// A task fails.
+pub(crate) fn side_by_side<T: Send>(numbers: Range<usize>, task: &(dyn Fn(usize) -> Result<T> + Sync)) -> Result<Vec<T>> {
+    let helper = if numbers.len() > 1 { Searching::join() } else { None };
+    let Some(helper) = helper else { return numbers.map(task).collect() };
+    let Range { start, end } = numbers;
+    let middle = start.midpoint(end);
+    let (mut first, second) = helper.beside(|| side_by_side(start..middle, task), || side_by_side(middle..end, task))?;
+    first.extend(second);
     Ok(first)
-}
-
-fn score_some(parts: &[(SegmentContext<'_>, Range<DocId>)], query: &Unknown, limit: usize, deadline: &Deadline) -> Result<Scored> {
-    let mut found = Scored { total: 0, max_score: None, best: Best::new(limit) };
-    for (place, docs) in parts.iter().filter(|(_, docs)| !docs.is_empty()) {
-        deadline.attempt(|| match &query.words {
-            Some(words) => score_among(&mut found, (*place, docs), &*query.weight, words, deadline),
-            None => score_each(&mut found, (*place, docs), &*query.weight, deadline),
-        })?;
-        if deadline.was_over() {
-            break;
-        }
-    }
-    Ok(found)
-}
-
-/// Scores every live document that tantivy's scorer matches.
-fn score_each(
-    found: &mut Scored,
-    (place, docs): (SegmentContext<'_>, &Range<DocId>),
-    weight: &dyn Weight,
-    deadline: &Deadline,
-) -> Result<()> {
-    let seq_nos = place.view.numbers(place.segment, "_seq_no")?;
-    let alive = place.segment.alive_bitset();
-    let mut scorer = weight.scorer(place.segment, 1.0).map_err(index_error)?;
-    let mut doc = if scorer.doc() < docs.start { scorer.seek(docs.start) } else { scorer.doc() };
-    while doc < docs.end {
-        if alive.is_none_or(|alive| alive.is_alive(doc)) {
-            found.add(place, seq_nos.as_deref(), doc, scorer.score());
-        }
-        if deadline.ends_at_document() {
-            return Ok(());
-        }
-        doc = scorer.advance();
-    }
-    Ok(())
-}
-
-/// Checks each candidate from `words` against the query, and scores the matches.
-fn score_among(
-    found: &mut Scored,
-    (place, docs): (SegmentContext<'_>, &Range<DocId>),
-    weight: &dyn Weight,
-    words: &Filter,
-    deadline: &Deadline,
-) -> Result<()> {
-    let seq_nos = place.view.numbers(place.segment, "_seq_no")?;
-    let mut matches = words.open(place, Order::Ascending)?;
-    let mut scorer = None;
-    let mut block = matches.next(docs.start as usize / BLOCK);
-    while block != NO_BLOCK && block * BLOCK < docs.end as usize {
-        if deadline.ends() {
-            return Ok(());
-        }
-        let first = u32::try_from(block * BLOCK).unwrap_or(u32::MAX);
-        for doc in set_bits(&matches.block(block)?).map(|at| first + at as u32).filter(|doc| docs.contains(doc)) {
-            budget::tick();
-            // The `danger` variants do not advance to the next match if `doc` does not match.
-            let (reached, scorer) = match &mut scorer {
-                Some(scorer) => (DocSet::seek_danger(scorer, doc), scorer),
-                none => {
-                    let (reached, opened) = weight.scorer_danger(place.segment, doc, 1.0).map_err(index_error)?;
-                    (reached, none.insert(opened))
-                }
-            };
-            if reached == SeekDangerResult::Found {
-                found.add(place, seq_nos.as_deref(), doc, scorer.score());
-            }
-        }
-        block = matches.next(block + 1);
-    }
-    Ok(())
 }

@@ -1,4 +1,4 @@
-//! A cache of results that are computed over all documents of a segment.
+//! A cache of results that are computed over all documents of a segment or of a shard.
 
 use super::filter_cache::Reserved;
 use parking_lot::Mutex;
@@ -36,17 +36,24 @@ impl Derived {
             return Ok(known);
         }
         let value = Arc::new(make()?);
-        if let Some(memory) = Reserved::new(bytes(&value)) {
-            let mut all = self.0.lock();
-            if all.len() >= KEPT {
-                all.remove(0);
-            }
-            all.push(Entry { key: key.into(), value: Arc::<T>::clone(&value), _memory: memory });
-        }
+        self.keep(key, &value, bytes(&value));
         Ok(value)
     }
 
-    fn find<T: Any + Send + Sync>(&self, key: &str) -> Option<Arc<T>> {
+    /// Caches a result in place of the key's earlier one, if there is room.
+    pub fn keep<T: Any + Send + Sync>(&self, key: &str, value: &Arc<T>, bytes: usize) {
+        let mut all = self.0.lock();
+        all.retain(|entry| *entry.key != *key);
+        if let Some(memory) = Reserved::new(bytes) {
+            if all.len() >= KEPT {
+                all.remove(0);
+            }
+            all.push(Entry { key: key.into(), value: Arc::<T>::clone(value), _memory: memory });
+        }
+    }
+
+    /// Returns the cached result for a key.
+    pub fn find<T: Any + Send + Sync>(&self, key: &str) -> Option<Arc<T>> {
         let mut all = self.0.lock();
         let at = all.iter().rposition(|entry| *entry.key == *key)?;
         let entry = all.remove(at);

@@ -99,6 +99,11 @@ impl FilterCache {
         asked
     }
 
+    /// Returns the cached matches of a filter, without counting a use.
+    pub fn peek(&self, key: &str) -> Option<Arc<CachedMatches>> {
+        self.0.lock().iter().rfind(|one| *one.key == *key)?.matches.clone()
+    }
+
     /// Caches the matches of a filter.
     pub fn keep(&self, key: &str, matches: &Arc<CachedMatches>) {
         let hash = hash_of(key);

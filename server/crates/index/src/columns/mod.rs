@@ -17,7 +17,7 @@ mod runs;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use derived::Derived;
+pub use derived::Derived;
 pub use filter_cache::CacheLookup;
 pub use filter_cache::CachedMatches;
 pub(crate) use filter_cache::FilterCache;
@@ -174,6 +174,7 @@ impl SegmentView {
 #[derive(Default)]
 pub struct SegmentViews {
     kept: Mutex<HashMap<SegmentId, Arc<SegmentView>>>,
+    pub(crate) across_segments: Arc<Derived>,
 }
 
 impl SegmentViews {

@@ -147,6 +147,14 @@ impl NumberColumn {
         }
     }
 
+    /// Returns the document after the one that has the last of the first `rows` rows. The column must not be multi-valued.
+    pub(super) fn after_rows(&self, rows: u32) -> DocId {
+        match &self.index {
+            ColumnIndex::Optional(index) if rows > 0 => index.select(rows - 1) + 1,
+            _ => rows,
+        }
+    }
+
     /// Returns the value of a row.
     pub fn get(&self, row: u32) -> u64 {
         match &self.values {

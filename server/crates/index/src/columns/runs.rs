@@ -11,7 +11,7 @@ use tantivy::columnar::Cardinality;
 /// With more runs than this, tracking them does not pay off.
 const RUNS_MAX: usize = 256;
 
-/// Consecutive documents with increasing sequence numbers.
+/// Consecutive documents with increasing sequence numbers. The last one is a root document.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Run {
     /// The first document.
@@ -24,7 +24,7 @@ pub struct Run {
 
 /// The runs of a column of sequence numbers, in the order of the documents.
 pub(super) fn find(column: &NumberColumn) -> Option<Box<[Run]>> {
-    if column.cardinality() != Cardinality::Full {
+    if column.cardinality() == Cardinality::Multivalued {
         return None;
     }
     let rows = column.rows();
@@ -58,6 +58,10 @@ pub(super) fn find(column: &NumberColumn) -> Option<Box<[Run]>> {
             }
             last = Some(*number);
         }
+    }
+    // So far the runs are of rows. A nested document has none, and belongs to the run of the root document after it.
+    for run in &mut runs {
+        (run.start, run.end) = (column.after_rows(run.start), column.after_rows(run.end));
     }
     Some(runs.into())
 }

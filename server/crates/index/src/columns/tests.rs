@@ -118,6 +118,17 @@ proptest! {
 }
 
 #[test]
+fn nested_documents_belong_to_the_run_of_their_root() {
+    let mut writer = ColumnarWriter::default();
+    [(2, 7_i64), (3, 8), (6, 1), (8, 2)].into_iter().for_each(|(doc, number)| writer.record_numerical(doc, "_seq_no", number));
+    let mut file = Vec::new();
+    writer.serialize(9, None, &mut file).unwrap();
+    let handle = ColumnarReader::open(file).unwrap().read_columns("_seq_no").unwrap().pop().unwrap();
+    let runs = find(&NumberColumn::open(&handle, 9).unwrap().unwrap()).unwrap();
+    assert_eq!(*runs, [Run { start: 0, end: 4, seq_no: 7 }, Run { start: 4, end: 9, seq_no: 1 }]);
+}
+
+#[test]
 fn runs_begin_where_sequence_numbers_decrease() {
     let runs: [(std::ops::Range<i64>, usize); 4] = [(5_000..6_500, 1), (0..700, 1), (100..400, 3), (90..91, 1)];
     let mut writer = ColumnarWriter::default();

@@ -98,6 +98,7 @@ impl ShardSearcher {
             number: SEARCHERS.fetch_add(1, Ordering::Relaxed),
             restricted: Some(Arc::new(Restricted { fields: shown.fields.map(|(rules, _)| rules), counts })),
             restrictions: Arc::default(),
+            across_segments: Arc::default(),
             searcher,
             ..restricted
         })

@@ -1,18 +1,26 @@
 //! Bucket ordinals: dense numbers that identify an (owning bucket, key) pair. Doc counts and sub-aggregation state are indexed by them.
 
-use super::collector::{Batch, CollectorContext};
+use super::collector::{Batch, Chosen, CollectorContext, Owning};
 use super::memory::Memory;
+use super::reading::Read;
+use super::subs::Subs;
 use foldhash::fast::RandomState;
 use std::collections::HashMap;
+use std::ops::Range;
 use std::sync::Arc;
 use tandem_common::{Error, Result};
+use tantivy::DocId;
 
-/// The size of the key range, starting at `base`, that is looked up in an array without hashing. This applies only to the first
-/// `DIRECT_OWNING` owning buckets.
-const DIRECT_KEYS: u64 = 1 << 16;
-const DIRECT_OWNING: u32 = 64;
+/// Keys are looked up in arrays instead of a hash table as long as these have at most `SLOTS_MAX` slots together. The arrays begin with
+/// `SLOTS_FREE`, and may grow by `SLOTS_PER_MISS` with each key that they lack, so that sparse keys cost no more than hashing them.
+const SLOTS_MAX: usize = 4 << 20;
+const SLOTS_FREE: usize = 2_048;
+const SLOTS_PER_MISS: usize = 16;
 /// Estimated memory per bucket: its key, its count, and its entry in a hash table that has just grown.
 const BUCKET_BYTES: usize = 96;
+
+/// A bucket's key, ordinal and doc count.
+pub(super) type Counted = (u64, u32, u64);
 
 /// Buckets by owning bucket and key.
 pub(super) struct BucketTable {
@@ -20,6 +28,8 @@ pub(super) struct BucketTable {
     /// Bucket ordinal plus one, indexed by owning bucket and `key - base`. 0 means no bucket.
     direct: Vec<Vec<u32>>,
     base: u64,
+    slots: usize,
+    misses: usize,
     keys: Vec<u64>,
     counts: Vec<u64>,
     /// The buckets of each owning bucket.
@@ -27,6 +37,9 @@ pub(super) struct BucketTable {
     memory: Arc<Memory>,
     /// The maximum number of buckets.
     limit: usize,
+    /// The bucket ordinals of the last batch's keys, and its documents for the sub-aggregations.
+    found: Vec<u32>,
+    chosen: Chosen,
 }
 
 impl BucketTable {
@@ -44,6 +57,10 @@ impl BucketTable {
             ordinals: HashMap::default(),
             direct: Vec::new(),
             base: 0,
+            slots: 0,
+            misses: 0,
+            found: Vec::new(),
+            chosen: Chosen::default(),
             keys: Vec::new(),
             counts: Vec::new(),
             owned: Vec::new(),
@@ -67,22 +84,76 @@ impl BucketTable {
     ///
     /// # Errors
     /// The memory limit or the bucket limit is exceeded.
+    #[inline]
     pub(super) fn ordinal(&mut self, owning: u32, key: u64) -> Result<u32> {
-        let above = key.wrapping_sub(self.base);
-        if owning < DIRECT_OWNING && above < DIRECT_KEYS {
-            let at = above as usize;
-            let known = self.direct.get(owning as usize).and_then(|table| table.get(at)).copied().unwrap_or(0);
-            if known != 0 {
-                return Ok(known - 1);
-            }
-            return self.add_direct(owning, key, at);
+        in_slots(self.slots_of(owning), key.wrapping_sub(self.base)).map_or_else(|| self.find_or_add(owning, key), Ok)
+    }
+
+    /// Whether a bucket exists.
+    #[inline]
+    pub(super) fn has(&self, owning: u32, key: u64) -> bool {
+        in_slots(self.slots_of(owning), key.wrapping_sub(self.base)).is_some() || self.ordinals.contains_key(&(owning, key))
+    }
+
+    #[inline]
+    fn slots_of(&self, owning: u32) -> &[u32] {
+        self.direct.get(owning as usize).map_or(&[], Vec::as_slice)
+    }
+
+    fn find_or_add(&mut self, owning: u32, key: u64) -> Result<u32> {
+        self.misses += 1;
+        let hashed = self.ordinals.get(&(owning, key)).copied();
+        let ordinal = hashed.map_or_else(|| self.add(owning, key), Ok)?;
+        match self.slot(owning, key.wrapping_sub(self.base))? {
+            Some(slot) => *slot = ordinal + 1,
+            None if hashed.is_none() => drop(self.ordinals.insert((owning, key), ordinal)),
+            None => {}
         }
-        if let Some(ordinal) = self.ordinals.get(&(owning, key)) {
-            return Ok(*ordinal);
-        }
-        let ordinal = self.add(owning, key)?;
-        self.ordinals.insert((owning, key), ordinal);
         Ok(ordinal)
+    }
+
+    /// Returns the array slot of a key, unless the arrays would grow too much for it.
+    fn slot(&mut self, owning: u32, above_base: u64) -> Result<Option<&mut u32>> {
+        if above_base >= SLOTS_MAX as u64 {
+            return Ok(None);
+        }
+        let (at, owning) = (above_base as usize, owning as usize);
+        let length = self.direct.get(owning).map_or(0, Vec::len);
+        if length <= at {
+            let new_length = (at + 1).next_power_of_two();
+            let slots = self.slots + new_length - length;
+            if slots > SLOTS_MAX.min(SLOTS_FREE + self.misses * SLOTS_PER_MISS) {
+                return Ok(None);
+            }
+            self.memory.take((new_length - length) * size_of::<u32>())?;
+            self.direct.resize_with(self.direct.len().max(owning + 1), Vec::new);
+            self.direct[owning].resize(new_length, 0);
+            self.slots = slots;
+        }
+        Ok(Some(&mut self.direct[owning][at]))
+    }
+
+    /// Looks up the buckets of many keys, and creates those that are new.
+    ///
+    /// # Errors
+    /// As [`BucketTable::ordinal`].
+    pub(super) fn find_all(&mut self, owning: Owning<'_>, keys: &[u64], ordinals: &mut Vec<u32>) -> Result<()> {
+        // The first pass only reads the arrays, and marks what they lack.
+        let find = |slots: &[u32], key: &u64| in_slots(slots, key.wrapping_sub(self.base)).unwrap_or(u32::MAX);
+        ordinals.clear();
+        match owning {
+            Owning::One(owning) => {
+                let slots = self.slots_of(owning);
+                ordinals.extend(keys.iter().map(|key| find(slots, key)));
+            }
+            Owning::Each(owning) => ordinals.extend(keys.iter().zip(owning).map(|(key, owning)| find(self.slots_of(*owning), key))),
+        }
+        if ordinals.iter().fold(false, |any, ordinal| any | (*ordinal == u32::MAX)) {
+            for (at, ordinal) in ordinals.iter_mut().enumerate().filter(|(_, ordinal)| **ordinal == u32::MAX) {
+                *ordinal = self.ordinal(owning.of(at), keys[at])?;
+            }
+        }
+        Ok(())
     }
 
     /// Counts the document at index `at` of a batch in the bucket of `key`, and returns that bucket's ordinal.
@@ -96,51 +167,49 @@ impl BucketTable {
         Ok(ordinal)
     }
 
-    /// Counts one document for each of `keys` under `owning`, and appends the bucket ordinals to `ordinals`.
+    /// Counts the documents of a batch in the buckets of their keys, and passes them on. A document counts as often as it has a key.
     ///
     /// # Errors
-    /// As [`BucketTable::ordinal`].
-    pub(super) fn count_all(&mut self, owning: u32, keys: &[u64], ordinals: &mut Vec<u32>) -> Result<()> {
-        let mut rest = keys;
-        while !rest.is_empty() {
-            // Fast loop, until a key is not in the lookup array.
-            let table = if owning < DIRECT_OWNING { self.direct.get(owning as usize).map_or(&[][..], Vec::as_slice) } else { &[] };
-            let mut known = 0;
-            for key in rest {
-                let at = usize::try_from(key.wrapping_sub(self.base)).unwrap_or(usize::MAX);
-                let Some(ordinal) = table.get(at).and_then(|ordinal| ordinal.checked_sub(1)) else { break };
-                if let Some(count) = self.counts.get_mut(ordinal as usize) {
-                    *count += 1;
-                }
-                ordinals.push(ordinal);
-                known += 1;
-            }
-            rest = rest.get(known..).unwrap_or_default();
-            let Some((key, after)) = rest.split_first() else { break };
-            let ordinal = self.ordinal(owning, *key)?;
-            self.count(ordinal, 1);
-            ordinals.push(ordinal);
-            rest = after;
+    /// As [`BucketTable::ordinal`], or a sub-aggregation fails.
+    pub(super) fn collect_all(&mut self, batch: &Batch<'_>, keys: &Read<u64>, subs: &mut Subs<'_>) -> Result<()> {
+        let (mut found, mut chosen) = (std::mem::take(&mut self.found), std::mem::take(&mut self.chosen));
+        let needs_only_counts = subs.is_empty() && batch.weights.is_empty() && matches!(batch.owning, Owning::One(_));
+        let batch = if needs_only_counts || keys.has_one_each(batch.docs.len()) { *batch } else { chosen.select(batch, &keys.at) };
+        self.find_all(batch.owning, &keys.values, &mut found)?;
+        let counts = self.counts.as_mut_slice();
+        if batch.weights.is_empty() {
+            found.iter().for_each(|ordinal| counts[*ordinal as usize] = counts[*ordinal as usize].wrapping_add(1));
+        } else {
+            found.iter().zip(batch.weights).for_each(|(ordinal, weight)| counts[*ordinal as usize] += u64::from(*weight));
         }
+        subs.collect(&Batch { owning: Owning::Each(&found), ..batch })?;
+        (self.found, self.chosen) = (found, chosen);
         Ok(())
     }
 
-    fn add_direct(&mut self, owning: u32, key: u64, at: usize) -> Result<u32> {
-        let ordinal = self.add(owning, key)?;
-        if self.direct.len() <= owning as usize {
-            self.direct.resize_with(owning as usize + 1, Vec::new);
-        }
-        if let Some(table) = self.direct.get_mut(owning as usize) {
-            if table.len() <= at {
-                let length = (at + 1).next_power_of_two();
-                self.memory.take((length - table.len()) * size_of::<u32>())?;
-                table.resize(length, 0);
-            }
-            if let Some(slot) = table.get_mut(at) {
-                *slot = ordinal + 1;
-            }
-        }
-        Ok(ordinal)
+    /// Counts all documents of a batch in the bucket of one key, and passes them on.
+    ///
+    /// # Errors
+    /// As [`BucketTable::collect_all`].
+    pub(super) fn collect_together(&mut self, batch: &Batch<'_>, key: u64, subs: &mut Subs<'_>) -> Result<()> {
+        let Owning::One(owning) = batch.owning else {
+            let mut keys = Read::default();
+            keys.all(batch.docs.len(), key);
+            return self.collect_all(batch, &keys, subs);
+        };
+        let ordinal = self.ordinal(owning, key)?;
+        self.count(ordinal, batch.doc_count());
+        subs.collect(&Batch { owning: Owning::One(ordinal), ..*batch })
+    }
+
+    /// Counts consecutive documents in the bucket of one key, and passes them on.
+    ///
+    /// # Errors
+    /// As [`BucketTable::collect_all`].
+    pub(super) fn collect_run(&mut self, docs: Range<DocId>, (owning, key): (u32, u64), subs: &mut Subs<'_>) -> Result<()> {
+        let ordinal = self.ordinal(owning, key)?;
+        self.count(ordinal, docs.len() as u64);
+        subs.collect_run(docs, ordinal)
     }
 
     fn add(&mut self, owning: u32, key: u64) -> Result<u32> {
@@ -167,12 +236,33 @@ impl BucketTable {
         }
     }
 
-    /// Takes the buckets under `owning` as (key, ordinal, doc count), in creation order.
-    pub(super) fn take(&mut self, owning: u32) -> Vec<(u64, u32, u64)> {
-        let owned = self.owned.get_mut(owning as usize).map(std::mem::take).unwrap_or_default();
-        let bucket = |ordinal: u32| Some((*self.keys.get(ordinal as usize)?, ordinal, *self.counts.get(ordinal as usize)?));
-        owned.into_iter().filter_map(bucket).collect()
+    /// Returns the key of each bucket, by its ordinal.
+    pub(super) fn keys(&self) -> &[u64] {
+        &self.keys
     }
+
+    /// Returns the ordinals of the owning buckets.
+    pub(super) fn owners(&self) -> Range<u32> {
+        0..self.owned.len() as u32
+    }
+
+    /// Returns the buckets under `owning`, in creation order.
+    pub(super) fn buckets(&self, owning: u32) -> Vec<Counted> {
+        let bucket = |ordinal: &u32| (self.keys[*ordinal as usize], *ordinal, self.counts[*ordinal as usize]);
+        self.owned.get(owning as usize).map_or_else(Vec::new, |owned| owned.iter().map(bucket).collect())
+    }
+
+    /// Like [`BucketTable::buckets`], and forgets them.
+    pub(super) fn take(&mut self, owning: u32) -> Vec<Counted> {
+        let buckets = self.buckets(owning);
+        self.owned.get_mut(owning as usize).map(std::mem::take);
+        buckets
+    }
+}
+
+#[inline]
+fn in_slots(slots: &[u32], above_base: u64) -> Option<u32> {
+    slots.get(usize::try_from(above_base).ok()?)?.checked_sub(1)
 }
 
 /// Doc counts by owning bucket.
@@ -180,12 +270,21 @@ impl BucketTable {
 pub(super) struct Counts(Vec<u64>);
 
 impl Counts {
+    #[inline]
     pub(super) fn add(&mut self, owning: u32, documents: u64) {
         if self.0.len() <= owning as usize {
             self.0.resize(owning as usize + 1, 0);
         }
         if let Some(count) = self.0.get_mut(owning as usize) {
             *count += documents;
+        }
+    }
+
+    /// Counts each document of a batch under its owning bucket.
+    pub(super) fn add_batch(&mut self, batch: &Batch<'_>) {
+        match batch.owning {
+            Owning::One(owning) => self.add(owning, batch.doc_count()),
+            Owning::Each(owning) => owning.iter().enumerate().for_each(|(at, owning)| self.add(*owning, batch.weight(at))),
         }
     }
 

@@ -1,10 +1,10 @@
 //! Aggregation collectors, and the batches of documents that they receive on a shard.
 
-use super::memory::{Held, Limits, Memory};
-use super::partial::{Bucket, Key, Partial};
-use super::tree::{Aggregations, Entry, Sorts, Tree};
+use super::memory::Memory;
+use super::partial::Partial;
+use super::tree::{Entry, Sorts};
 use crate::filter::SegmentContext;
-use crate::matches::{BLOCK, Docs, Matches};
+use crate::matches::BLOCK;
 use crate::query::QueryContext;
 use crate::scripts::ShardScript;
 use std::cell::Cell;
@@ -12,12 +12,11 @@ use std::ops::Range;
 use std::rc::Rc;
 use std::sync::Arc;
 use tandem_common::{Result, budget};
-use tandem_index::columns::NumberColumn;
 use tandem_script::{Script, ScriptContext};
 use tantivy::{DocId, Score};
 
 /// The work of one collector on a batch, in ticks of the budget.
-const BATCH_TICKS: usize = 64;
+pub(super) const BATCH_TICKS: usize = 64;
 
 /// For each document of a batch, the ordinal of its owning bucket in the parent aggregation.
 #[derive(Clone, Copy, Debug)]
@@ -43,7 +42,7 @@ impl Owning<'_> {
     }
 }
 
-/// Documents of one segment, in ascending order. A document is repeated if it belongs to several owning buckets.
+/// Documents of one segment. A document is repeated if it belongs to several owning buckets; those of one bucket are in ascending order.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Batch<'b> {
     pub(super) docs: &'b [DocId],
@@ -68,6 +67,17 @@ impl<'b> Batch<'b> {
     /// Returns the `_doc_count` of the document at index `at`.
     pub(super) fn weight(&self, at: usize) -> u64 {
         self.weights.get(at).map_or(1, |weight| u64::from(*weight))
+    }
+
+    /// Returns the sum of the documents' `_doc_count`.
+    pub(super) fn doc_count(&self) -> u64 {
+        if self.weights.is_empty() { self.docs.len() as u64 } else { self.weights.iter().map(|weight| u64::from(*weight)).sum() }
+    }
+
+    /// Returns the block that all documents are in, if there is one.
+    pub(super) fn block(&self) -> Option<usize> {
+        let first = *self.docs.first()?;
+        (self.docs.iter().fold(0, |differing, doc| differing | (doc ^ first)) < BLOCK as DocId).then_some(first as usize / BLOCK)
     }
 }
 
@@ -101,6 +111,11 @@ pub(crate) trait Collector {
         each_list(docs, &mut |docs| self.collect(&Batch { docs, owning: Owning::One(owning), scores: &[], weights: &[] }))
     }
 
+    /// Whether the results of several such collectors, each for a slice of the shard, merge to the result of one.
+    fn is_sliceable(&self) -> bool {
+        false
+    }
+
     /// Takes the result for one owning bucket. Called at most once per bucket.
     ///
     /// # Errors
@@ -125,6 +140,26 @@ pub(super) fn each_list(docs: Range<DocId>, take: &mut dyn FnMut(&[DocId]) -> Re
     Ok(())
 }
 
+/// Splits a range into stretches of blocks for which `of_block` gives the same, and calls `take` with each.
+pub(super) fn each_stretch<C, K: PartialEq>(
+    collector: &mut C,
+    docs: Range<DocId>,
+    of_block: impl Fn(&mut C, usize) -> K,
+    take: impl Fn(&mut C, Range<DocId>, K) -> Result<()>,
+) -> Result<()> {
+    let mut blocks = docs.start as usize / BLOCK..(docs.end as usize).div_ceil(BLOCK);
+    let Some(first) = blocks.next().filter(|_| !docs.is_empty()) else { return Ok(()) };
+    let (mut start, mut current) = (docs.start, of_block(collector, first));
+    for block in blocks {
+        budget::tick();
+        let (border, next) = ((block * BLOCK) as DocId, of_block(collector, block));
+        if next != current {
+            take(collector, std::mem::replace(&mut start, border)..border, std::mem::replace(&mut current, next))?;
+        }
+    }
+    take(collector, start..docs.end, current)
+}
+
 /// As [`each_list`], for all documents of a segment except those that are hidden from the user.
 pub(super) fn each_list_of(place: SegmentContext<'_>, take: &mut dyn FnMut(&[DocId]) -> Result<()>) -> Result<()> {
     let mut visible = Vec::new();
@@ -136,6 +171,15 @@ pub(super) fn each_list_of(place: SegmentContext<'_>, take: &mut dyn FnMut(&[Doc
         visible.extend(docs.iter().copied().filter(|doc| !place.segment.is_deleted(*doc)));
         if visible.is_empty() { Ok(()) } else { take(&visible) }
     })
+}
+
+/// How a search collects. It is settled after the collectors have been created, and before they open a segment.
+#[derive(Default)]
+pub(crate) struct Plan {
+    /// An estimate of the documents that the collectors will get.
+    pub(super) matches: Cell<u64>,
+    /// Whether they get only a slice of the shard, and so must keep all their buckets.
+    pub(super) is_slice: Cell<bool>,
 }
 
 /// The context for creating a collector.
@@ -157,6 +201,7 @@ pub(crate) struct CollectorContext<'s> {
     pub(super) has_weights: bool,
     /// Whether any script compiled so far reads `_score`.
     pub(super) scripts_use_score: Rc<Cell<bool>>,
+    pub(super) plan: Rc<Plan>,
 }
 
 impl<'s> CollectorContext<'s> {
@@ -168,7 +213,7 @@ impl<'s> CollectorContext<'s> {
     }
 
     /// Returns the context for the sub-aggregation `entry`.
-    fn below(&self, entry: &'s Entry) -> CollectorContext<'s> {
+    pub(super) fn below(&self, entry: &'s Entry) -> CollectorContext<'s> {
         budget::spend(BATCH_TICKS);
         let is_single = self.is_single && self.entry.is_none_or(|parent| parent.aggregation.sorts() == Sorts::Single);
         CollectorContext { name: &entry.name, parent: self.entry, entry: Some(entry), is_single, ..self.clone() }
@@ -177,58 +222,6 @@ impl<'s> CollectorContext<'s> {
     /// Returns the context for the sub-aggregations of buckets that may be pruned.
     pub(super) fn cut(&self) -> CollectorContext<'s> {
         CollectorContext { is_cut: true, ..self.clone() }
-    }
-}
-
-/// The collectors of an aggregation's sub-aggregations.
-pub(crate) struct Subs<'s> {
-    collectors: Vec<Box<dyn Collector + 's>>,
-    memory: Arc<Memory>,
-}
-
-impl<'s> Subs<'s> {
-    /// # Errors
-    /// Parameters that do not fit the mapping.
-    pub(super) fn new(tree: &'s Tree, building: &CollectorContext<'s>) -> Result<Self> {
-        let collectors = tree.entries.iter().map(|entry| entry.collector(building.below(entry)));
-        Ok(Subs { collectors: collectors.collect::<Result<_>>()?, memory: Arc::clone(&building.memory) })
-    }
-
-    fn each(&mut self) -> impl Iterator<Item = &mut Box<dyn Collector + 's>> {
-        self.collectors.iter_mut().inspect(|_| budget::spend(BATCH_TICKS))
-    }
-
-    pub(super) fn is_empty(&self) -> bool {
-        self.collectors.is_empty()
-    }
-
-    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.collectors.iter_mut().try_for_each(|collector| collector.open(place))
-    }
-
-    pub(super) fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        if batch.docs.is_empty() {
-            return Ok(());
-        }
-        self.each().try_for_each(|collector| collector.collect(batch))
-    }
-
-    pub(super) fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
-        self.each().try_for_each(|collector| collector.collect_run(docs.clone(), owning))
-    }
-
-    /// Builds a bucket with its sub-aggregation results.
-    ///
-    /// # Errors
-    /// The memory limit is exceeded, or a sub-aggregation fails.
-    pub(super) fn bucket(&mut self, key: Key, (ordinal, doc_count): (u32, u64)) -> Result<Bucket> {
-        self.memory.take(key.bytes() + size_of::<Bucket>() + self.collectors.len() * size_of::<Partial>())?;
-        Ok(Bucket { key, doc_count, known_error: 0, subs: self.take(ordinal)? })
-    }
-
-    /// Takes the results for one owning bucket.
-    pub(super) fn take(&mut self, owning: u32) -> Result<Vec<Partial>> {
-        self.collectors.iter_mut().map(|collector| collector.take(owning)).collect()
     }
 }
 
@@ -269,110 +262,28 @@ impl Chosen {
         self.scores.extend(score);
     }
 
-    pub(super) fn batch(&self) -> Batch<'_> {
-        Batch { docs: &self.docs, owning: Owning::Each(&self.owning), scores: &self.scores, weights: &self.weights }
-    }
-}
-
-/// Runs a search's aggregations on one shard.
-pub(crate) struct Aggregating<'s> {
-    needs_scores: bool,
-    /// The collector of each top-level aggregation, and whether it is `global`.
-    collectors: Vec<(Box<dyn Collector + 's>, bool)>,
-    memory: Arc<Memory>,
-    has_weights: bool,
-    /// The `_doc_count` doc values of the current segment.
-    doc_counts: Option<Arc<NumberColumn>>,
-    /// Set while the collectors work.
-    pub(crate) is_within_batch: bool,
-}
-
-/// The field that makes a pre-aggregated document count as several.
-const DOC_COUNT: &str = "_doc_count";
-
-impl<'s> Aggregating<'s> {
-    /// # Errors
-    /// Parameters that do not fit the mapping.
-    pub(crate) fn new(aggregations: &'s Aggregations, query: QueryContext<'s>, limits: Limits) -> Result<Self> {
-        let tree = &*aggregations.tree;
-        tree.check_fixed_buckets(limits.buckets_max)?;
-        // The column exists whenever the schema has the field, so check that it has values.
-        let has_counts = |place: SegmentContext<'_>| {
-            place.view.numbers(place.segment, DOC_COUNT).map(|column| column.is_some_and(|column| column.rows() > 0))
-        };
-        let has_weights = SegmentContext::all(query.shard).map(has_counts).collect::<Result<Vec<_>>>()?.contains(&true);
-        let memory = Memory::new(limits);
-        let building = CollectorContext {
-            query,
-            memory: Arc::clone(&memory),
-            is_cut: false,
-            name: "",
-            entry: None,
-            parent: None,
-            is_single: true,
-            scripts_use_score: Rc::default(),
-            has_weights,
-        };
-        let collector = |entry: &'s Entry| Ok((entry.collector(building.below(entry))?, entry.aggregation.is_global()));
-        let collectors = tree.entries.iter().map(collector).collect::<Result<_>>()?;
-        let needs_scores = tree.needs_scores() || building.scripts_use_score.get();
-        Ok(Aggregating { needs_scores, collectors, memory, has_weights, doc_counts: None, is_within_batch: false })
-    }
-
-    /// Whether any aggregation needs scores.
-    pub(crate) fn needs_scores(&self) -> bool {
-        self.needs_scores
-    }
-
-    /// Returns whether there are `global` aggregations, and whether there are non-global ones.
-    pub(crate) fn global_and_scoped(&self) -> (bool, bool) {
-        (self.collectors.iter().any(|(_, is_global)| *is_global), self.collectors.iter().any(|(_, is_global)| !is_global))
-    }
-
-    /// Advances collectors to the next segment: the `global` ones if `all` is set, otherwise the rest.
-    pub(crate) fn open(&mut self, place: SegmentContext<'_>, all: bool) -> Result<()> {
-        if self.has_weights {
-            self.doc_counts = place.view.numbers(place.segment, DOC_COUNT)?;
-        }
-        self.is_within_batch = true;
-        let mut asked = self.collectors.iter_mut().filter(|(_, is_global)| *is_global == all);
-        asked.try_for_each(|(collector, _)| collector.open(place))?;
-        self.is_within_batch = false;
-        Ok(())
-    }
-
-    /// Collects documents from the current segment. If `all` is set, they go to the `global` collectors and need not match the query.
-    pub(crate) fn collect(&mut self, matches: &Matches<'_>, all: bool) -> Result<()> {
-        if matches!(&matches.docs, Docs::Run(docs) if docs.is_empty()) {
-            return Ok(());
-        }
-        if let (Some(_), Docs::Run(docs)) = (&self.doc_counts, &matches.docs) {
-            return each_list(docs.clone(), &mut |docs| self.collect(&Matches { docs: Docs::List(docs), scores: &[] }, all));
-        }
-        let weights: Vec<u32> = match (&self.doc_counts, &matches.docs) {
-            (Some(column), Docs::List(docs)) => docs
-                .iter()
-                .map(|doc| column.first(*doc).and_then(|count| u32::try_from(tantivy::u64_to_i64(count)).ok()).unwrap_or(1))
-                .collect(),
-            _ => Vec::new(),
-        };
-        self.is_within_batch = true;
-        for (collector, _) in self.collectors.iter_mut().filter(|(_, is_global)| *is_global == all) {
-            budget::spend(BATCH_TICKS);
-            match &matches.docs {
-                Docs::Run(docs) => collector.collect_run(docs.clone(), 0)?,
-                Docs::List(docs) => {
-                    collector.collect(&Batch { docs, owning: Owning::One(0), scores: matches.scores, weights: &weights })?;
-                }
+    /// Returns the documents at the indexes `places` of `batch`, with their owning buckets.
+    pub(super) fn select(&mut self, batch: &Batch<'_>, places: &[u32]) -> Batch<'_> {
+        fn pick<T: Copy>(from: &[T], places: &[u32], into: &mut Vec<T>) {
+            if !from.is_empty() {
+                into.extend(places.iter().map(|at| from[*at as usize]));
             }
         }
-        self.is_within_batch = false;
-        Ok(())
+        budget::spend(places.len() / 16);
+        self.clear();
+        pick(batch.docs, places, &mut self.docs);
+        pick(batch.scores, places, &mut self.scores);
+        pick(batch.weights, places, &mut self.weights);
+        match batch.owning {
+            Owning::One(bucket) => Batch { owning: Owning::One(bucket), ..self.batch() },
+            Owning::Each(buckets) => {
+                pick(buckets, places, &mut self.owning);
+                self.batch()
+            }
+        }
     }
 
-    /// Returns the shard's results in request order, and their memory reservation.
-    pub(crate) fn finish(mut self) -> Result<(Vec<Partial>, Held)> {
-        let found = self.collectors.iter_mut().map(|(collector, _)| collector.take(0)).collect::<Result<_>>()?;
-        Ok((found, Held::new(self.memory)))
+    pub(super) fn batch(&self) -> Batch<'_> {
+        Batch { docs: &self.docs, owning: Owning::Each(&self.owning), scores: &self.scores, weights: &self.weights }
     }
 }

@@ -1,17 +1,18 @@
 //! Multi-field keys: each combination of a document's values in several fields is one key.
 
+use super::buckets::BucketTable;
 use super::cells::Cells;
-use super::collector::Batch;
-use super::keys::{Keys, code_of_interval, code_of_long, interval_of_code};
+use super::collector::{Batch, Owning};
+use super::date_intervals::DateIntervals;
+use super::keys::{Keys, code_of_interval, interval_of_code};
 use super::memory::Memory;
 use super::partial::Key;
-use super::reading::{Doubles, Longs, Points};
+use super::reading::{Doubles, Longs, Points, Read};
 use crate::filter::SegmentContext;
-use foldhash::fast::RandomState;
-use std::collections::HashMap;
+use smallvec::SmallVec;
+use std::cmp::Ordering;
 use std::sync::Arc;
-use tandem_common::{Error, Result};
-use tandem_mapping::field_types::DateRounding;
+use tandem_common::{Result, budget};
 
 /// The values of one field, raw or rounded.
 pub(super) enum Part {
@@ -21,7 +22,7 @@ pub(super) enum Part {
     /// Numbers, rounded down to this interval.
     Histogram(Doubles, f64),
     /// Dates, rounded down to an interval.
-    Dates(Longs, DateRounding),
+    Dates(Longs, DateIntervals),
     /// Geo points, mapped to tiles.
     Tiles(Points, Cells),
 }
@@ -46,139 +47,157 @@ impl Field {
         }
     }
 
-    /// Reads each document's codes into `out`, in the order of `docs`.
-    fn read(&mut self, batch: &Batch<'_>, out: &mut Vec<Vec<Option<u64>>>) -> Result<()> {
-        out.iter_mut().for_each(Vec::clear);
-        out.resize_with(batch.docs.len(), Vec::new);
-        let with_repeats = self.with_repeats;
-        let mut add = |at: u32, code: u64| {
-            if let Some(codes) = out.get_mut(at as usize)
-                && (with_repeats || codes.last() != Some(&Some(code)))
-            {
-                codes.push(Some(code));
-            }
-        };
+    /// Reads each document's codes into `out`.
+    fn read(&mut self, batch: &Batch<'_>, out: &mut Read<u64>) -> Result<()> {
+        let mut with_repeats = self.with_repeats;
         match &mut self.part {
-            Part::Absent | Part::Tiles(..) => {}
+            Part::Absent => out.all(0, 0),
             Part::Values(keys) => {
-                if with_repeats && !keys.has_small_codes() {
-                    keys.read_all(batch)?
-                } else {
-                    keys.read(batch)?
-                };
-                keys.read.at.iter().zip(&keys.read.values).for_each(|(at, code)| add(*at, *code));
+                keys.read_all(batch)?;
+                with_repeats &= !keys.has_small_codes();
+                std::mem::swap(out, &mut keys.read);
             }
             Part::Histogram(values, interval) => {
                 values.read(batch)?;
-                let code = |value: &f64| code_of_interval((value / *interval).floor());
-                values.read.at.iter().zip(&values.read.values).for_each(|(at, value)| add(*at, code(value)));
+                out.take_over(&mut values.read, |value| code_of_interval(value / *interval));
             }
-            Part::Dates(values, rounding) => {
+            Part::Dates(values, intervals) => {
                 values.read(batch)?;
-                let mut known = (0, 0);
-                for (at, millis) in values.read.at.iter().zip(&values.read.values) {
-                    if !(known.0..known.1).contains(millis) {
-                        let start = rounding.round(*millis);
-                        known = (start, rounding.next(start));
-                    }
-                    add(*at, code_of_long(known.0));
-                }
+                out.take_over(&mut values.read, |millis| intervals.number(millis).into());
+            }
+            Part::Tiles(points, cells) => {
+                points.read(batch.docs);
+                (out.at, out.values) = points.each().map(|(at, place)| (at as u32, cells.of(place))).unzip();
+                out.sort_each();
+                with_repeats = false;
             }
         }
-        if let Part::Tiles(points, cells) = &mut self.part {
-            points.read(batch.docs);
-            for (at, place) in points.each() {
-                let Some(codes) = out.get_mut(at) else { continue };
-                let code = Some(cells.of(place));
-                if !codes.contains(&code) {
-                    codes.push(code);
-                }
-            }
-        }
-        if self.with_missing {
-            out.iter_mut().filter(|codes| codes.is_empty()).for_each(|codes| codes.push(None));
+        if !with_repeats {
+            out.dedup_each();
         }
         Ok(())
     }
 
+    fn compare(&self, a: Option<u64>, b: Option<u64>) -> Ordering {
+        match (&self.part, a, b) {
+            (Part::Values(keys), Some(a), Some(b)) => keys.compare(a, b),
+            _ => self.key(a).cmp(&self.key(b)),
+        }
+    }
+
     fn key(&self, code: Option<u64>) -> Key {
         let Some(code) = code else { return Key::Null };
-        let number = (code ^ (1 << 63)) as i64;
         match &self.part {
             Part::Absent => Key::Null,
             Part::Values(keys) => keys.key(code),
             Part::Histogram(_, interval) => Key::Double(interval_of_code(code) * interval),
-            Part::Dates(..) => Key::Long(number),
+            Part::Dates(_, intervals) => Key::Long(intervals.start(code)),
             Part::Tiles(..) => Key::Unsigned(code),
         }
     }
 }
 
-/// Assigns a number to each distinct combination in a shard.
+/// A field, and the numbers of the combinations of its values with those of the fields before it.
+struct Level {
+    field: Field,
+    /// The owning bucket is twice the number from the level before, plus one if the value is missing.
+    table: BucketTable,
+    /// The owning bucket of each number.
+    owners: Vec<u32>,
+}
+
+/// Assigns a dense number to each distinct combination in a shard, one field after the other.
 pub(super) struct Combinations {
-    fields: Vec<Field>,
-    read: Vec<Vec<Vec<Option<u64>>>>,
-    numbers: HashMap<Box<[Option<u64>]>, u32, RandomState>,
-    known: Vec<Box<[Option<u64>]>>,
-    memory: Arc<Memory>,
+    levels: Vec<Level>,
+    codes: Read<u64>,
+    /// The combinations of the last batch.
+    pub(super) read: Read<u64>,
 }
 
 impl Combinations {
     pub(super) fn new(fields: Vec<Field>, memory: &Arc<Memory>) -> Self {
-        let read = fields.iter().map(|_| Vec::new()).collect();
-        Combinations { fields, read, numbers: HashMap::default(), known: Vec::new(), memory: Arc::clone(memory) }
+        let levels = fields.into_iter().map(|field| Level { field, table: BucketTable::new(memory), owners: Vec::new() }).collect();
+        Combinations { levels, codes: Read::default(), read: Read::default() }
     }
 
     pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.fields.iter_mut().try_for_each(|field| field.open(place))
+        for Level { field, table, .. } in &mut self.levels {
+            field.open(place)?;
+            if let Part::Values(keys) = &field.part {
+                keys.lowest().into_iter().for_each(|lowest| table.begin_at(lowest));
+            }
+        }
+        Ok(())
     }
 
-    /// Calls `take` for each combination of each document, with the index in `batch` and the combination's number.
+    /// Reads the number of each combination of each document into [`Combinations::read`].
     ///
     /// # Errors
-    /// The memory limit is exceeded, or `take` fails.
-    pub(super) fn each(&mut self, batch: &Batch<'_>, take: &mut dyn FnMut(usize, u64) -> Result<()>) -> Result<()> {
-        for (field, read) in self.fields.iter_mut().zip(&mut self.read) {
-            field.read(batch, read)?;
-        }
-        let mut combination = Vec::with_capacity(self.fields.len());
-        let mut lists: Vec<&[Option<u64>]> = Vec::with_capacity(self.fields.len());
-        for at in 0..batch.docs.len() {
-            lists.clear();
-            lists.extend(self.read.iter().map(|read| read.get(at).map_or(&[][..], Vec::as_slice)));
-            let count: usize = lists.iter().map(|codes| codes.len()).product();
-            for number in 0..count {
-                combination.clear();
-                let mut rest = number;
-                for codes in lists.iter().rev() {
-                    combination.push(codes.get(rest % codes.len()).copied().flatten());
-                    rest /= codes.len();
-                }
-                combination.reverse();
-                let number = match self.numbers.get(combination.as_slice()) {
-                    Some(known) => *known,
-                    None => {
-                        self.memory.take(2 * (size_of_val(combination.as_slice()) + 32))?;
-                        let number = u32::try_from(self.known.len()).map_err(|_| Error::internal("too many combinations"))?;
-                        self.known.push(combination.clone().into());
-                        self.numbers.insert(combination.clone().into(), number);
-                        number
-                    }
-                };
-                take(at, u64::from(number))?;
+    /// The memory limit is exceeded.
+    pub(super) fn read(&mut self, batch: &Batch<'_>) -> Result<()> {
+        let (read, codes) = (&mut self.read, &mut self.codes);
+        let (mut owners, mut numbers) = (Vec::new(), Vec::new());
+        read.all(batch.docs.len(), 0);
+        for level in &mut self.levels {
+            budget::spend(1 + read.at.len() / 16);
+            level.field.read(batch, codes)?;
+            owners.clear();
+            if read.at == codes.at && read.has_one_each(batch.docs.len()) {
+                owners.extend(read.values.iter().map(|number| *number as u32 * 2));
+            } else {
+                *codes = cross(read, codes, level.field.with_missing, &mut owners);
+                read.at.clone_from(&codes.at);
             }
+            level.table.find_all(Owning::Each(&owners), &codes.values, &mut numbers)?;
+            if level.owners.len() < level.table.len() {
+                level.owners.resize(level.table.len(), 0);
+                numbers.iter().zip(&owners).for_each(|(number, owner)| level.owners[*number as usize] = *owner);
+            }
+            read.values.clear();
+            read.values.extend(numbers.iter().map(|number| u64::from(*number)));
         }
         Ok(())
     }
 
     /// The number of combinations so far, and so that of the next new one.
     pub(super) fn count(&self) -> u64 {
-        self.known.len() as u64
+        self.levels.last().map_or(0, |level| level.table.len() as u64)
+    }
+
+    fn codes(&self, mut number: u64) -> SmallVec<[Option<u64>; 4]> {
+        let each = self.levels.iter().rev().map(|level| {
+            let (owner, code) = (level.owners[number as usize], level.table.keys()[number as usize]);
+            number = u64::from(owner / 2);
+            owner.is_multiple_of(2).then_some(code)
+        });
+        let mut codes: SmallVec<_> = each.collect();
+        codes.reverse();
+        codes
     }
 
     /// Returns the values of a combination.
     pub(super) fn key(&self, number: u64) -> Key {
-        let codes = self.known.get(number as usize).into_iter().flat_map(|codes| codes.iter());
-        Key::Several(self.fields.iter().zip(codes).map(|(field, code)| field.key(*code)).collect())
+        Key::Several(self.levels.iter().zip(self.codes(number)).map(|(level, code)| level.field.key(code)).collect())
     }
+
+    /// Compares two combinations as their keys compare.
+    pub(super) fn compare(&self, a: u64, b: u64) -> Ordering {
+        let mut each = self.levels.iter().zip(self.codes(a)).zip(self.codes(b)).map(|((level, a), b)| level.field.compare(a, b));
+        each.find(|ordering| ordering.is_ne()).unwrap_or(Ordering::Equal)
+    }
+}
+
+/// Pairs each number of a document with each of its codes. Returns the codes, and appends the owning bucket of each to `owners`.
+fn cross(numbers: &Read<u64>, codes: &Read<u64>, with_missing: bool, owners: &mut Vec<u32>) -> Read<u64> {
+    let (mut pairs, mut first) = (Read::default(), 0);
+    for (at, number) in numbers.at.iter().zip(&numbers.values) {
+        first += codes.at[first..].iter().take_while(|other| *other < at).count();
+        let own = &codes.values[first..first + codes.at[first..].iter().take_while(|other| *other == at).count()];
+        budget::spend(1 + own.len() / 16);
+        let is_missing = own.is_empty() && with_missing;
+        pairs.values.extend_from_slice(if is_missing { &[0] } else { own });
+        pairs.at.resize(pairs.values.len(), *at);
+        owners.resize(pairs.values.len(), *number as u32 * 2 + u32::from(is_missing));
+    }
+    pairs
 }

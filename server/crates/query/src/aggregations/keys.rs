@@ -1,28 +1,27 @@
 //! Maps field values of any type to codes: `u64`s that identify a value across all segments of a shard.
 
-use super::collector::{Batch, each_list};
+use super::collector::{Batch, CollectorContext, Plan, each_list};
 use super::format::{Format, Printer};
 use super::memory::Memory;
-use super::partial::{ALLOCATION_BYTES, Key};
+use super::metrics::RawValues;
+use super::names::Names;
+use super::partial::Key;
 use super::reading::{Doubles, Longs, Read};
-use super::scripted::Scripted;
+use super::text_keys::Texts;
 use super::values::{ValuesField, ValuesKind, ip_of};
-use super::words::Words;
-use crate::dictionary::Dictionary;
 use crate::filter::SegmentContext;
-use crate::sort::columns::Entries;
+use crate::global_ordinals::GlobalOrdinals;
 use foldhash::fast::RandomState;
 use std::cmp::Ordering;
 use std::collections::HashMap;
 use std::net::Ipv6Addr;
 use std::ops::Range;
+use std::rc::Rc;
 use std::sync::Arc;
 use tandem_common::hash::{mix64, murmur3};
 use tandem_common::{Error, Result};
 use tandem_index::columns::NumberColumn;
-use tandem_mapping::field_types::split_flat_entry;
 use tantivy::DocId;
-use tantivy::columnar::StrColumn;
 
 /// Reads a field's values as codes. The codes of numbers preserve numeric order.
 pub(super) struct Keys {
@@ -52,10 +51,13 @@ pub(super) fn code_of_long(value: i64) -> u64 {
 /// From here on, the numbers of intervals are counted by the doubles that exist, so that every one fits an `i64`.
 const SPARSE_FROM: f64 = (1_i64 << 62) as f64;
 
-/// Returns the order-preserving code of a histogram's interval, whose number is a whole double of any size.
+/// Returns the order-preserving code of a histogram's interval, whose number is the floor of a double of any size.
+#[inline]
 pub(super) fn code_of_interval(number: f64) -> u64 {
     if number.abs() < SPARSE_FROM {
-        return code_of_long(number as i64);
+        // `floor` is a function call on processors without SSE 4.1.
+        let truncated = number as i64;
+        return code_of_long(truncated.wrapping_sub(i64::from(truncated as f64 > number)));
     }
     let size = (1 << 62) + (number.abs().to_bits() - SPARSE_FROM.to_bits()) as i64;
     code_of_long(if number < 0.0 { -size } else { size })
@@ -82,7 +84,16 @@ fn double_of(code: u64) -> f64 {
 impl Keys {
     /// # Errors
     /// `missing` is not a valid value for the field.
-    pub(super) fn new(field: ValuesField, now_millis: i64, memory: &Arc<Memory>) -> Result<Self> {
+    pub(super) fn new(field: ValuesField, building: &CollectorContext<'_>) -> Result<Self> {
+        Self::with_plan(field, building.query.now_millis, &building.memory, Some(Rc::clone(&building.plan)))
+    }
+
+    /// Like [`Keys::new`], for a reader that gains nothing from global ordinals.
+    pub(super) fn without_global_ordinals(field: ValuesField, now_millis: i64, memory: &Arc<Memory>) -> Result<Self> {
+        Self::with_plan(field, now_millis, memory, None)
+    }
+
+    fn with_plan(field: ValuesField, now_millis: i64, memory: &Arc<Memory>, plan: Option<Rc<Plan>>) -> Result<Self> {
         let printer = field.as_text.then(|| field.format.printer());
         let format = if field.as_text { Format::Text } else { field.format.clone() };
         let source = match field.kind {
@@ -90,7 +101,7 @@ impl Keys {
             ValuesKind::Long | ValuesKind::Date | ValuesKind::Nanos | ValuesKind::Boolean => Source::Long(Longs::new(field, now_millis)?),
             ValuesKind::Unsigned | ValuesKind::Point => Source::Unsigned(Longs::new(field, now_millis)?),
             ValuesKind::Double | ValuesKind::Scaled(_) => Source::Double(Doubles::new(field, now_millis)?),
-            ValuesKind::Text => Source::Text(Box::new(Texts::new(field, memory)?)),
+            ValuesKind::Text => Source::Text(Box::new(Texts::new(field, memory, plan))),
             ValuesKind::Ip => Source::Ip(Box::new(Ips::new(field, memory)?)),
         };
         Ok(Keys { source, read: Read::default(), format, printer })
@@ -167,10 +178,16 @@ impl Keys {
         matches!(self.source, Source::Text(_) | Source::Ip(_))
     }
 
+    /// Returns the global ordinals, if the codes are such.
+    pub(super) fn global_ordinals(&self) -> Option<&GlobalOrdinals> {
+        if let Source::Text(texts) = &self.source { texts.global_ordinals() } else { None }
+    }
+
     /// Compares two values by their codes.
     pub(super) fn compare(&self, a: u64, b: u64) -> Ordering {
         match &self.source {
-            Source::Text(texts) => texts.names.of(a).cmp(&texts.names.of(b)),
+            _ if self.printer.is_some() => self.key(a).cmp(&self.key(b)),
+            Source::Text(texts) => texts.compare(a, b),
             Source::Ip(ips) => ips.names.of(a).cmp(&ips.names.of(b)),
             Source::Long(_) | Source::Unsigned(_) | Source::Double(_) => a.cmp(&b),
         }
@@ -178,6 +195,14 @@ impl Keys {
 
     /// Returns the hash of a value, as OpenSearch computes it.
     pub(super) fn hash(&self, code: u64) -> u64 {
+        match (&self.source, &self.printer) {
+            (Source::Long(_), None) => mix64(code ^ SIGN),
+            (Source::Double(_), None) => mix64(double_of(code).to_bits()),
+            _ => self.hash_of_key(code),
+        }
+    }
+
+    fn hash_of_key(&self, code: u64) -> u64 {
         match self.key(code) {
             Key::Long(value) => mix64(value as u64),
             Key::Unsigned(value) => mix64(value),
@@ -199,19 +224,26 @@ impl Keys {
         field.column.as_deref().filter(|_| field.missing.is_none() && field.flat_path.is_none() && !field.as_text)
     }
 
-    /// As [`Keys::plain_column`], if it has strings.
-    pub(super) fn plain_keywords(&self) -> Option<&str> {
-        self.plain_column().filter(|_| matches!(&self.source, Source::Text(texts) if texts.field.constant.is_none()))
+    /// As [`Keys::plain_column`], if a value can be hashed from its raw doc value alone.
+    pub(super) fn raw_column(&self) -> Option<(&str, RawValues)> {
+        let kind = match &self.source {
+            Source::Text(texts) if texts.field.constant.is_none() => RawValues::Terms,
+            Source::Long(values) if matches!(values.field().kind, ValuesKind::Long | ValuesKind::Date) => RawValues::Integers,
+            Source::Ip(_) => RawValues::Addresses,
+            _ => return None,
+        };
+        Some((self.plain_column()?, kind))
     }
 
-    /// Calls `take` with the hash of every value in the current segment, possibly with duplicates. `docs` must cover the whole segment.
+    /// Calls `take` with the hash of every value in the current segment, possibly with duplicates.
     ///
     /// # Errors
     /// The index cannot be read.
-    pub(super) fn hash_all(&mut self, docs: Range<DocId>, take: &mut dyn FnMut(u64)) -> Result<()> {
+    pub(super) fn hash_all(&mut self, place: SegmentContext<'_>, take: &mut dyn FnMut(u64)) -> Result<()> {
         match &self.source {
             Source::Text(texts) => {
-                let Some(column) = &texts.column else { return Ok(()) };
+                let column = texts.field.column.as_ref().map(|name| place.view.texts(place.segment, name)).transpose()?;
+                let Some(column) = column.flatten() else { return Ok(()) };
                 let mut terms = column.dictionary().stream()?;
                 while terms.advance() {
                     take(murmur3(terms.key()));
@@ -231,7 +263,7 @@ impl Keys {
                 }
             }
             Source::Long(_) | Source::Unsigned(_) | Source::Double(_) => {
-                each_list(docs, &mut |docs| {
+                each_list(0..place.segment.max_doc(), &mut |docs| {
                     self.read_all(&Batch::of(docs))?;
                     self.read.values.iter().for_each(|code| take(self.hash(*code)));
                     Ok(())
@@ -244,7 +276,7 @@ impl Keys {
     /// Returns the value of a code.
     pub(super) fn key(&self, code: u64) -> Key {
         let key = self.own_key(code);
-        self.printer.as_ref().map_or_else(|| key.clone(), |printer| Key::Text(printer.text(&key)))
+        if let Some(printer) = &self.printer { Key::Text(printer.text(&key)) } else { key }
     }
 
     fn own_key(&self, code: u64) -> Key {
@@ -252,156 +284,9 @@ impl Keys {
             Source::Long(_) => Key::Long((code ^ SIGN) as i64),
             Source::Unsigned(_) => Key::Unsigned(code),
             Source::Double(_) => Key::Double(double_of(code)),
-            Source::Text(texts) => texts.names.of(code).map_or(Key::Null, |text| Key::Text(text.clone())),
+            Source::Text(texts) => texts.term(code).map_or(Key::Null, |term| Key::Text(String::from_utf8_lossy(term).into_owned())),
             Source::Ip(ips) => ips.names.of(code).map_or(Key::Null, |address| Key::Ip(*address)),
         }
-    }
-}
-
-/// Interned values, numbered in order of first appearance.
-struct Names<T> {
-    numbers: HashMap<T, u32, RandomState>,
-    values: Vec<T>,
-    memory: Arc<Memory>,
-}
-
-impl<T: Clone + Eq + std::hash::Hash> Names<T> {
-    fn new(memory: &Arc<Memory>) -> Self {
-        Names { numbers: HashMap::default(), values: Vec::new(), memory: Arc::clone(memory) }
-    }
-
-    fn number(&mut self, value: T, bytes: usize) -> Result<u32> {
-        if let Some(known) = self.numbers.get(&value) {
-            return Ok(*known);
-        }
-        // Account for two copies of the value, and for hash table growth.
-        self.memory.take(3 * size_of::<T>() + 2 * (bytes + ALLOCATION_BYTES) + 16)?;
-        let number = u32::try_from(self.values.len()).map_err(|_| Error::internal("too many different values"))?;
-        self.values.push(value.clone());
-        self.numbers.insert(value, number);
-        Ok(number)
-    }
-
-    fn of(&self, code: u64) -> Option<&T> {
-        self.values.get(usize::try_from(code).ok()?)
-    }
-}
-
-impl Names<String> {
-    /// Like [`Names::number`], but copies only a new string.
-    fn number_of(&mut self, text: &str) -> Result<u32> {
-        self.numbers.get(text).copied().map_or_else(|| self.number(text.to_owned(), text.len()), Ok)
-    }
-}
-
-/// Reads strings as codes.
-struct Texts {
-    field: ValuesField,
-    missing: Option<String>,
-    column: Option<StrColumn>,
-    dictionary: Dictionary,
-    ords: Option<Arc<NumberColumn>>,
-    /// Fielddata, for a field without doc values.
-    words: Option<Words>,
-    entries: Option<Entries>,
-    scripted: Option<Box<Scripted>>,
-    /// Maps the current segment's term ordinals to code plus one. 0 means not yet looked up.
-    known: Vec<u32>,
-    names: Names<String>,
-}
-
-/// Marks a term to skip: a flat object entry under another path.
-const LEFT_OUT: u32 = u32::MAX;
-
-impl Texts {
-    fn new(field: ValuesField, memory: &Arc<Memory>) -> Result<Self> {
-        let missing = field.missing.as_ref().map(crate::sort::keys::text_of);
-        Ok(Texts {
-            field,
-            missing,
-            column: None,
-            dictionary: Dictionary::of_column(None),
-            ords: None,
-            words: None,
-            entries: None,
-            scripted: None,
-            known: Vec::new(),
-            names: Names::new(memory),
-        })
-    }
-
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        (self.column, self.ords) = match &self.field.column {
-            Some(name) => (place.view.texts(place.segment, name)?, place.view.numbers(place.segment, name)?),
-            None => (None, None),
-        };
-        self.dictionary = Dictionary::of_column(self.column.clone());
-        self.entries = self.field.flat_path.as_ref().map(|path| Entries::find(self.column.as_ref(), path)).transpose()?;
-        self.scripted = Scripted::open(&self.field, place)?;
-        self.words = self.field.words.map(|field| Words::read(place.segment, field, &self.names.memory)).transpose()?;
-        let terms = self.words.as_ref().map(Words::count).or_else(|| self.column.as_ref().map(|column| column.num_terms())).unwrap_or(0);
-        self.known.clear();
-        self.names.memory.take(terms.saturating_sub(self.known.capacity()) * size_of::<u32>())?;
-        self.known.resize(terms, 0);
-        Ok(())
-    }
-
-    fn number(&mut self, ord: u64) -> Result<u32> {
-        if let Some(words) = &self.words {
-            let text = words.text(ord)?;
-            let bytes = text.len();
-            return self.names.number(text, bytes);
-        }
-        if self.column.is_none() || self.entries.as_ref().is_some_and(|entries| !entries.has(ord)) {
-            return Ok(LEFT_OUT);
-        }
-        let text = self.dictionary.term(ord).ok_or_else(|| Error::internal("cannot read the index: a term is missing"))?;
-        self.names.number_of(if self.entries.is_some() { split_flat_entry(&text).1 } else { &text })
-    }
-
-    fn read(&mut self, batch: &Batch<'_>, read: &mut Read<u64>) -> Result<()> {
-        match &mut self.scripted {
-            Some(scripted) => scripted.texts(batch, read, &mut |text| self.names.number_of(text))?,
-            None => self.read_field(batch.docs, read)?,
-        }
-        if let Some(missing) = &self.missing {
-            read.fill(batch.docs.len(), self.names.number_of(missing)?.into());
-        }
-        Ok(())
-    }
-
-    fn read_field(&mut self, docs: &[DocId], read: &mut Read<u64>) -> Result<()> {
-        if let Some(constant) = &self.field.constant {
-            let number = self.names.number(constant.clone(), constant.len())?;
-            read.all(docs.len(), u64::from(number));
-            return Ok(());
-        }
-        match &self.words {
-            Some(words) => words.of(docs, read),
-            None => read.read(self.ords.as_deref(), docs),
-        }
-        for at in 0..read.values.len() {
-            let Some(ord) = read.values.get(at).copied() else { break };
-            let known = self.known.get(ord as usize).copied().unwrap_or(0);
-            let number = match known {
-                0 => {
-                    let number = self.number(ord)?;
-                    if let Some(slot) = self.known.get_mut(ord as usize) {
-                        *slot = if number == LEFT_OUT { LEFT_OUT } else { number + 1 };
-                    }
-                    number
-                }
-                LEFT_OUT => LEFT_OUT,
-                known => known - 1,
-            };
-            if let Some(value) = read.values.get_mut(at) {
-                *value = u64::from(number);
-            }
-        }
-        if self.entries.is_some() {
-            read.retain(|number| number != u64::from(LEFT_OUT));
-        }
-        Ok(())
     }
 }
 

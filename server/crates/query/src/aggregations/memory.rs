@@ -30,7 +30,7 @@ pub struct Limits {
     pub(super) hits_max: usize,
     shared: Arc<AggregationMemory>,
     /// The memory limit for all aggregations on the node together.
-    bytes_max: u64,
+    pub(super) bytes_max: u64,
 }
 
 impl Limits {

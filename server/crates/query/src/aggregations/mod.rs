@@ -6,6 +6,7 @@
 //! into a [`Body`](answer::Body); pipeline aggregations then run on the reduced tree.
 
 pub(crate) mod aggregate;
+mod aggregating;
 mod answer;
 mod bucketing;
 mod buckets;
@@ -14,12 +15,15 @@ mod cells;
 mod clusters;
 mod collector;
 mod combinations;
+mod date_intervals;
+mod deferred;
 mod duplicate_text;
 mod filter;
 mod format;
 mod keys;
 mod memory;
 mod metrics;
+mod names;
 mod order;
 mod partial;
 mod pipeline;
@@ -30,6 +34,9 @@ mod reading;
 mod render;
 mod scripted;
 mod shapes;
+mod slices;
+mod subs;
+mod text_keys;
 mod tree;
 mod values;
 mod wire;
@@ -42,7 +49,7 @@ pub use render::Rendered;
 pub use tree::Aggregations;
 pub use wire::{from_wire, to_wire};
 
-pub(crate) use collector::Aggregating;
-
 #[cfg(test)]
 mod merge_tests;
+#[cfg(test)]
+mod model_tests;

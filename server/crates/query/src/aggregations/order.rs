@@ -7,6 +7,9 @@ use std::cmp::Ordering;
 use tandem_common::json::{Node, Params, text_of};
 use tandem_common::{Error, Result};
 
+/// The values of a bucket's sub-aggregations that it is ordered by.
+pub(super) type Numbers = smallvec::SmallVec<[f64; 1]>;
+
 /// What buckets are ordered by.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum By {
@@ -93,31 +96,19 @@ impl Order {
         }
     }
 
-    /// Compares by keys and counts alone; the keys of two buckets are compared by `keys`.
-    pub(super) fn compare_plain(&self, a: u64, b: u64, keys: impl Fn() -> Ordering) -> Ordering {
-        let each = self.0.iter().map(|(by, descending)| {
-            let ordering = match by {
-                By::Count => a.cmp(&b),
-                By::Key => keys(),
-                By::Path(_) => Ordering::Equal,
-            };
-            if *descending { ordering.reverse() } else { ordering }
-        });
-        each.into_iter().find(|ordering| ordering.is_ne()).unwrap_or(Ordering::Equal)
-    }
-
     /// The numbers that a bucket is ordered by, in the order of the paths.
-    fn numbers(&self, partials: &[Partial], subs: &Tree) -> Vec<f64> {
+    pub(super) fn numbers(&self, partials: &[Partial], subs: &Tree) -> Numbers {
         let paths = self.0.iter().filter_map(|(by, _)| if let By::Path(path) = by { Some(path) } else { None });
         paths.map(|path| subs.number(partials, path).unwrap_or(f64::NAN)).collect()
     }
 
-    fn compare(&self, (a, a_numbers): (&Bucket, &[f64]), (b, b_numbers): (&Bucket, &[f64])) -> Ordering {
+    /// Compares two buckets by their doc counts and the numbers of the paths; their keys are compared by `keys`.
+    pub(super) fn compare(&self, (a, a_numbers): (u64, &[f64]), (b, b_numbers): (u64, &[f64]), keys: impl Fn() -> Ordering) -> Ordering {
         let mut numbers = a_numbers.iter().zip(b_numbers);
         for (by, descending) in &self.0 {
             let ordering = match by {
-                By::Count => a.doc_count.cmp(&b.doc_count),
-                By::Key => a.key.cmp(&b.key),
+                By::Count => a.cmp(&b),
+                By::Key => keys(),
                 By::Path(_) => match numbers.next() {
                     // NaN sorts last in both directions.
                     Some((a, b)) if a.is_nan() || b.is_nan() => match a.is_nan().cmp(&b.is_nan()) {
@@ -138,9 +129,11 @@ impl Order {
     /// Sorts the buckets and keeps the first `keep`. Returns the doc count of the others.
     pub(super) fn apply(&self, buckets: &mut Vec<Bucket>, keep: usize, subs: &Tree) -> u64 {
         if !(self.is_key_asc() && buckets.is_sorted_by(|a, b| a.key <= b.key)) {
-            let mut ranked: Vec<(Vec<f64>, Bucket)> =
+            let mut ranked: Vec<(Numbers, Bucket)> =
                 std::mem::take(buckets).into_iter().map(|bucket| (self.numbers(&bucket.subs, subs), bucket)).collect();
-            ranked.sort_by(|(a_numbers, a), (b_numbers, b)| self.compare((a, a_numbers), (b, b_numbers)));
+            ranked.sort_by(|(a_numbers, a), (b_numbers, b)| {
+                self.compare((a.doc_count, a_numbers), (b.doc_count, b_numbers), || a.key.cmp(&b.key))
+            });
             buckets.extend(ranked.into_iter().map(|(_, bucket)| bucket));
         }
         let others = buckets.iter().skip(keep).map(|bucket| bucket.doc_count).sum();

@@ -4,7 +4,6 @@ use super::collector::Batch;
 use super::scripted::Scripted;
 use super::values::{ValuesField, ValuesKind};
 use crate::filter::SegmentContext;
-use crate::sort::keys::index_error;
 use serde_json::Value;
 use std::ops::Range;
 use std::sync::Arc;
@@ -19,6 +18,9 @@ const SINGLE_MAX: usize = 64;
 
 /// Reading one dictionary term costs as much as counting this many documents from doc values.
 const DOCUMENTS_PER_TERM: usize = 500;
+
+/// Results over smaller segments are not cached. Low in tests, so that they use the cache too.
+const CACHED_DOCUMENTS_MIN: DocId = if cfg!(test) { 600 } else { 10_000 };
 
 /// The values of a batch, as parallel arrays. Each document's values are adjacent and in ascending order.
 pub(super) struct Read<T> {
@@ -124,19 +126,21 @@ impl<T: Copy + PartialOrd> Read<T> {
     }
 
     /// Keeps only the values that satisfy `keeps`.
-    pub(super) fn retain(&mut self, keeps: impl Fn(T) -> bool) {
+    pub(super) fn retain(&mut self, mut keeps: impl FnMut(T) -> bool) {
         self.compact(|read, next, _| keeps(read.values[next]));
     }
 
     /// Removes duplicate values within each document.
     pub(super) fn dedup_each(&mut self) {
         if has_repeats(&self.at) {
-            self.compact(|read, next, kept| kept == 0 || (read.at[kept - 1] != read.at[next]) | (read.values[kept - 1] != read.values[next]));
+            self.compact(|read, next, kept| {
+                kept == 0 || (read.at[kept - 1] != read.at[next]) | (read.values[kept - 1] != read.values[next])
+            });
         }
     }
 
     /// Keeps the values for which `keeps` holds. It is given the index of a value, and how many have been kept before it.
-    fn compact(&mut self, keeps: impl Fn(&Self, usize, usize) -> bool) {
+    fn compact(&mut self, mut keeps: impl FnMut(&Self, usize, usize) -> bool) {
         let mut kept = 0;
         for next in 0..self.at.len() {
             let is_kept = keeps(self, next, kept);
@@ -145,6 +149,11 @@ impl<T: Copy + PartialOrd> Read<T> {
         }
         self.at.truncate(kept);
         self.values.truncate(kept);
+    }
+
+    /// Like [`Read::retain`], and also tells `keeps` the index of each value.
+    pub(super) fn retain_at(&mut self, keeps: impl Fn(usize, T) -> bool) {
+        self.compact(|read, next, _| keeps(next, read.values[next]));
     }
 
     /// Assigns `missing` to the documents without a value.
@@ -183,7 +192,7 @@ impl<T> Read<T> {
     }
 
     /// Replaces the contents with the converted values of `other`, and takes its document indexes.
-    pub(super) fn take_over<U: Copy>(&mut self, other: &mut Read<U>, convert: impl Fn(U) -> T) {
+    pub(super) fn take_over<U: Copy>(&mut self, other: &mut Read<U>, mut convert: impl FnMut(U) -> T) {
         std::mem::swap(&mut self.at, &mut other.at);
         self.values.clear();
         self.values.extend(other.values.iter().map(|value| convert(*value)));
@@ -196,10 +205,11 @@ pub(super) fn has_repeats(places: &[u32]) -> bool {
 }
 
 /// Whether the doc ids are consecutive.
-fn is_run(docs: &[DocId]) -> bool {
+pub(super) fn is_run(docs: &[DocId]) -> bool {
     let (Some(first), Some(last)) = (docs.first(), docs.last()) else { return true };
     // The length alone is not enough: repeated documents can hide a gap.
-    last.wrapping_sub(*first) as usize + 1 == docs.len() && docs.iter().zip(&docs[1..]).fold(true, |all, (a, b)| all & (a.wrapping_add(1) == *b))
+    last.wrapping_sub(*first) as usize + 1 == docs.len()
+        && docs.iter().zip(&docs[1..]).fold(true, |all, (a, b)| all & (a.wrapping_add(1) == *b))
 }
 
 fn column_of(field: &ValuesField, place: SegmentContext<'_>) -> Result<Option<Arc<NumberColumn>>> {
@@ -207,6 +217,13 @@ fn column_of(field: &ValuesField, place: SegmentContext<'_>) -> Result<Option<Ar
         Some(name) if !matches!(field.kind, ValuesKind::Text | ValuesKind::Ip) => place.view.numbers(place.segment, name),
         _ => Ok(None),
     }
+}
+
+/// Returns the name of a field's column if `docs` is all of a large segment, and the values are the column's own. Results over such
+/// documents are worth caching.
+pub(super) fn whole_column<'f>(field: &'f ValuesField, place: SegmentContext<'_>, docs: &Range<DocId>) -> Option<&'f str> {
+    let is_whole = *docs == (0..place.segment.max_doc()) && docs.end >= CACHED_DOCUMENTS_MIN;
+    field.column.as_deref().filter(|_| is_whole && field.missing.is_none() && field.script.is_none())
 }
 
 fn millis_of(nanos: i64) -> i64 {
@@ -249,6 +266,13 @@ impl Doubles {
         is_whole && self.column.as_ref().is_some_and(|column| is_small(column.least()) && is_small(column.most()))
     }
 
+    /// Returns bounds on a block's values without decoding them, if each of its documents has exactly one value.
+    pub(super) fn block_bounds(&self, block: usize) -> Option<(f64, f64)> {
+        let (least, most) = bounds_of_block(self.column.as_deref(), block)?;
+        // Bounds that are no values can be raw numbers that stand for no double.
+        Some((double_of(self.field.kind, least), double_of(self.field.kind, most))).filter(|(least, most)| least <= most)
+    }
+
     /// Reads the values of documents into [`Doubles::read`].
     pub(super) fn read(&mut self, batch: &Batch<'_>) -> Result<()> {
         match &mut self.scripted {
@@ -265,15 +289,30 @@ impl Doubles {
         self.numbers.read(self.column.as_deref(), docs);
         let (read, numbers) = (&mut self.read, &mut self.numbers);
         match self.field.kind {
-            ValuesKind::Long | ValuesKind::Date => read.take_over(numbers, |number| tantivy::u64_to_i64(number) as f64),
-            ValuesKind::Scaled(inverse) => read.take_over(numbers, |number| tantivy::u64_to_i64(number) as f64 * inverse),
-            ValuesKind::Nanos => read.take_over(numbers, |number| millis_of(tantivy::u64_to_i64(number)) as f64),
+            // The common types get a specialized loop.
+            ValuesKind::Long | ValuesKind::Date => read.take_over(numbers, |number| double_of(ValuesKind::Long, number)),
             ValuesKind::Double => read.take_over(numbers, tantivy::u64_to_f64),
-            ValuesKind::Unsigned | ValuesKind::Point | ValuesKind::Boolean | ValuesKind::Text | ValuesKind::Ip => {
-                read.take_over(numbers, |number| number as f64);
-            }
+            kind => read.take_over(numbers, |number| double_of(kind, number)),
         }
     }
+}
+
+/// Decodes a raw doc value to a double.
+#[inline]
+fn double_of(kind: ValuesKind, number: u64) -> f64 {
+    match kind {
+        ValuesKind::Long | ValuesKind::Date => tantivy::u64_to_i64(number) as f64,
+        ValuesKind::Scaled(inverse) => tantivy::u64_to_i64(number) as f64 * inverse,
+        ValuesKind::Nanos => millis_of(tantivy::u64_to_i64(number)) as f64,
+        ValuesKind::Double => tantivy::u64_to_f64(number),
+        ValuesKind::Unsigned | ValuesKind::Point | ValuesKind::Boolean | ValuesKind::Text | ValuesKind::Ip => number as f64,
+    }
+}
+
+/// Returns bounds on the raw values of a block, if each of its documents has exactly one.
+fn bounds_of_block(column: Option<&NumberColumn>, block: usize) -> Option<(u64, u64)> {
+    let (ends, all_present) = column.filter(|column| column.cardinality() != Cardinality::Multivalued)?.document_bounds(block);
+    ends.filter(|_| all_present)
 }
 
 /// Reads integers, dates and booleans as `i64`.
@@ -318,10 +357,7 @@ impl Longs {
         self.column = column_of(&self.field, place)?;
         self.scripted = Scripted::open(&self.field, place)?;
         self.documents = place.segment.max_doc();
-        let schema = place.segment.schema();
-        let field = self.field.column.as_deref().and_then(|name| schema.get_field(name).ok());
-        let field = field.filter(|field| schema.get_field_entry(*field).is_indexed());
-        self.index = field.map(|field| place.segment.inverted_index(field)).transpose().map_err(index_error)?;
+        self.index = self.field.inverted_index(place)?;
         Ok(())
     }
 
@@ -337,11 +373,8 @@ impl Longs {
 
     /// Returns bounds on a block's values without decoding them, if each of its documents has exactly one value.
     pub(super) fn block_bounds(&self, block: usize) -> Option<(i64, i64)> {
-        let column = self.column.as_deref().filter(|column| column.cardinality() != Cardinality::Multivalued)?;
-        match column.document_bounds(block) {
-            (Some((least, most)), true) => Some((self.value(least), self.value(most))),
-            _ => None,
-        }
+        let (least, most) = bounds_of_block(self.column.as_deref(), block)?;
+        Some((self.value(least), self.value(most))).filter(|(least, most)| least <= most)
     }
 
     /// Returns each value's `code` and doc frequency from the term dictionary. Returns `None` unless `docs` is the whole segment and there
@@ -434,5 +467,16 @@ impl Points {
     /// Returns the points last read, each with the index of its document in the batch.
     pub(super) fn each(&self) -> impl Iterator<Item = (usize, GeoPoint)> + '_ {
         self.read.at.iter().zip(&self.read.values).map(|(at, bits)| (*at as usize, GeoPoint::decode(*bits)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn repeated_documents_are_no_run() {
+        assert!(is_run(&[3, 4, 5]));
+        assert!(!is_run(&[3, 3, 5]) && !is_run(&[3, 4, 3, 4, 7, 8]) && !is_run(&[4, 3]));
     }
 }

@@ -86,7 +86,7 @@ impl Scripted {
     pub(super) fn open(field: &ValuesField, place: SegmentContext<'_>) -> Result<Option<Box<Scripted>>> {
         let Some(ValuesScript { script, input, derived, memory }) = field.script.as_deref() else { return Ok(None) };
         // The current time is needed only to parse `missing`, which the input field does not have.
-        let mut input = input.clone().map(|field| Keys::new(field, 0, memory)).transpose()?;
+        let mut input = input.clone().map(|field| Keys::without_global_ordinals(field, 0, memory)).transpose()?;
         input.as_mut().map(|keys| keys.open(place)).transpose()?;
         Ok(Some(Box::new(Scripted {
             script: script.open(place.segment),

@@ -58,6 +58,9 @@ pub(crate) trait Aggregation: Debug + Send + Sync {
         into.merge(other, subs)
     }
 
+    /// Turns the merged result of a shard's slices, which have kept all their buckets, into that of the shard.
+    fn prune(&self, _partial: &mut Partial, _subs: &Tree) {}
+
     /// The final reduce: converts the merged result of all shards to its response form.
     ///
     /// # Errors
@@ -462,6 +465,22 @@ impl Tree {
             }
         }
         Ok(())
+    }
+
+    /// Applies [`Aggregation::prune`] at all levels.
+    pub(super) fn prune(&self, partials: &mut [Partial]) {
+        for (entry, partial) in self.entries.iter().zip(partials) {
+            budget::tick();
+            entry.aggregation.prune(partial, &entry.subs);
+            match partial {
+                Partial::Single(single) => entry.subs.prune(&mut single.subs),
+                Partial::Buckets(buckets) => {
+                    buckets.lists = 1;
+                    buckets.list.iter_mut().for_each(|bucket| entry.subs.prune(&mut bucket.subs));
+                }
+                _ => {}
+            }
+        }
     }
 
     /// Runs the final reduce for this level, including pipeline aggregations.

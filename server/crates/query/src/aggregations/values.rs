@@ -3,6 +3,8 @@
 use super::collector::CollectorContext;
 use super::format::Format;
 use super::scripted::ValuesScript;
+use crate::filter::SegmentContext;
+use crate::index_error;
 use crate::query::{ColumnType, QueryContext, column_type};
 use crate::scripts::Derived;
 use crate::sort::keys::{has_words, no_columns};
@@ -10,9 +12,11 @@ use serde_json::Value;
 use std::sync::Arc;
 use tandem_common::json::Params;
 use tandem_common::{Error, Result};
+use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::field_types::{DateFormat, Rounding, number_of_query, parse_date_math, parse_ip, parse_zone, query_number};
 use tandem_mapping::{FieldType, FieldValue, LeafField};
 use tandem_script::{DecimalFormat, Script};
+use tantivy::InvertedIndexReader;
 use tantivy::schema::Field;
 
 /// The parameters that aggregations over values have in common.
@@ -341,6 +345,34 @@ fn of_leaf(name: &str, leaf: &LeafField, context: &QueryContext<'_>) -> Result<V
 }
 
 impl ValuesField {
+    /// Estimates the number of distinct values by that of the segment which has most. Returns `None` for values without a column.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    pub(super) fn distinct_values(&self, shard: &ShardSearcher) -> Result<Option<u64>> {
+        let Some(name) = self.column.as_deref().filter(|_| self.words.is_none()) else { return Ok(self.constant.as_ref().map(|_| 1)) };
+        let mut most = 0;
+        for place in SegmentContext::all(shard) {
+            let Some(column) = place.view.numbers(place.segment, name)? else { continue };
+            // The range of term ordinals has no gaps, but that of numbers has.
+            let index = if self.kind == ValuesKind::Text { None } else { self.inverted_index(place)? };
+            let terms = index.map_or(column.rows() as usize, |index| index.terms().num_terms());
+            most = column.most().saturating_sub(column.least()).saturating_add(1).min(terms as u64).max(most);
+        }
+        Ok(Some(most))
+    }
+
+    /// Returns a segment's inverted index of the column's values, if they are indexed.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    pub(super) fn inverted_index(&self, place: SegmentContext<'_>) -> Result<Option<Arc<InvertedIndexReader>>> {
+        let schema = place.segment.schema();
+        let field = self.column.as_deref().and_then(|name| schema.get_field(name).ok());
+        let field = field.filter(|field| schema.get_field_entry(*field).is_indexed());
+        field.map(|field| place.segment.inverted_index(field)).transpose().map_err(index_error)
+    }
+
     /// Creates a field without a column, for which no document has a value.
     pub(super) fn of(kind: ValuesKind, format: Format) -> Self {
         ValuesField {

@@ -145,7 +145,7 @@ impl Explain for DisMax {
 impl Constant {
     /// Lucene prints no wrapper around ranges, patterns and sets of terms, which have a constant score of their own.
     fn describe_unboosted(&self, shard: &ShardSearcher) -> String {
-        let inner = &*self.inner;
+        let inner = self.inner.downcast_ref::<crate::query::ColumnRanges>().map_or(&*self.inner, |ranges| &*ranges.inner);
         let is_wrapped = match (inner.downcast_ref::<TermQuery>(), inner.downcast_ref::<BooleanQuery>()) {
             (Some(term), _) => term.term().typ() == Type::Str,
             (_, Some(boolean)) => term_set(shard, boolean).is_none(),

@@ -1,7 +1,7 @@
 //! Queries on the terms or the values of a field.
 
 use super::{Explain, Explainer, Explanation, describe, java_float};
-use crate::query::{Between, Fitting};
+use crate::query::{Between, ColumnRanges, Fitting};
 use std::ops::Bound;
 use tandem_common::Result;
 use tandem_common::json::java_double;
@@ -122,6 +122,12 @@ impl Explain for Between {
         let open = if matches!(self.lower, Bound::Excluded(_)) { '{' } else { '[' };
         let close = if matches!(self.upper, Bound::Excluded(_)) { '}' } else { ']' };
         format!("{field}:{open}{lower} TO {upper}{close}")
+    }
+}
+
+impl Explain for ColumnRanges {
+    fn describe(&self, shard: &ShardSearcher) -> String {
+        describe(shard, &*self.inner)
     }
 }
 

@@ -53,6 +53,7 @@ const TYPES: &[Downcast] = &[
     downcast::<query::join::JoinQuery>,
     downcast::<query::Between>,
     downcast::<query::Boosted>,
+    downcast::<query::ColumnRanges>,
     downcast::<query::Constant>,
     downcast::<query::DisMax>,
     downcast::<query::Excluded>,

@@ -1,6 +1,6 @@
 //! Matchers that filter on doc values, by numeric range or by a set of term ordinals.
 
-use super::matcher::{Matcher, NO_BLOCK, count};
+use super::matcher::{Matcher, NO_BLOCK, Same, count};
 use std::sync::Arc;
 use tandem_common::Result;
 use tandem_index::columns::{BLOCK, BlockBits, BlockValues, GROUP, NumberColumn, Steps, set_bits};
@@ -8,6 +8,17 @@ use tantivy::columnar::Cardinality;
 
 /// Decoding a whole block costs as much as this many single-value lookups.
 const SINGLE_MAX: u32 = 32;
+
+/// Returns the matcher for an inclusive range of a segment's column.
+pub(super) fn between(column: Option<Arc<NumberColumn>>, (low, high): (u64, u64), documents: u32) -> Box<dyn Matcher> {
+    match column.filter(|column| column.most() >= low && column.least() <= high) {
+        Some(column) if column.cardinality() == Cardinality::Full && column.least() >= low && column.most() <= high => {
+            Box::new(Same { matches: true, documents })
+        }
+        Some(column) => Box::new(InColumn::new(column, (low, high), documents)),
+        None => Box::new(Same { matches: false, documents }),
+    }
+}
 
 /// Matches the documents with a value in `low..=high`.
 pub(super) struct InColumn {
@@ -39,7 +50,7 @@ impl InColumn {
             read_values: BlockValues::default(),
         };
         let blocks = matcher.candidates(0).count();
-        matcher.most = documents.min(u32::try_from(blocks * BLOCK).unwrap_or(u32::MAX));
+        matcher.most = matcher.column.rows().min(documents).min(u32::try_from(blocks * BLOCK).unwrap_or(u32::MAX));
         matcher
     }
 

@@ -10,7 +10,7 @@ mod postings;
 pub(crate) use matcher::NO_BLOCK;
 
 use super::deadline::Deadline;
-use super::query::{Between, DisMax, Fitting, Glob, matching};
+use super::query::{Between, ColumnRanges, DisMax, Fitting, Glob, matching};
 use crate::sort::columns::{OrdinalLookup, spot_of_address};
 use crate::sort::keys::index_error;
 use column::{AmongTexts, InColumn};
@@ -23,7 +23,7 @@ use tandem_common::{Result, budget};
 use tandem_index::columns::{BLOCK, BlockBits, CacheLookup, CachedMatches, LiveDocs, NumberColumn, SegmentView, first_bits};
 use tandem_index::searcher::ShardSearcher;
 use tantivy::columnar::Cardinality;
-use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, EnableScoring, Occur, Query as IndexQuery, TermQuery, Weight};
+use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, EnableScoring, Occur, Query as IndexQuery, TermQuery, TermSetQuery, Weight};
 use tantivy::schema::Type;
 use tantivy::{SegmentReader, Term};
 
@@ -33,6 +33,9 @@ const LARGE: u32 = 10_000;
 /// In a conjunction, a term more than this many times as frequent as the rarest clause is checked against doc values.
 const FREQUENT: u32 = 4;
 
+/// A set of more terms than this is left to tantivy, which walks the dictionary with an automaton.
+const LOOKUPS_MAX: usize = 65_536;
+
 /// A non-scoring query.
 pub(crate) enum Filter {
     /// Matches all documents (`true`) or none (`false`).
@@ -40,6 +43,10 @@ pub(crate) enum Filter {
     Term(Term),
     /// An inclusive numeric range over doc values.
     Numbers(String, (u64, u64)),
+    /// A conjunction of such ranges, with the equivalent tantivy query for multi-valued columns.
+    Ranges(ColumnRanges),
+    /// Any of many terms.
+    Terms(Vec<Term>),
     /// A term range over doc values.
     Texts(String, Between),
     /// An inclusive IP range over doc values.
@@ -59,6 +66,8 @@ pub(crate) enum Filter {
 pub(crate) enum Order {
     /// Sequential access.
     Ascending,
+    /// Sequential access by one of several readers in a search. It does not count as a use of the filter for the cache.
+    Stripes,
     /// Random access.
     Any,
 }
@@ -78,6 +87,11 @@ impl<'s> SegmentContext<'s> {
     pub(crate) fn all(shard: &'s ShardSearcher) -> impl Iterator<Item = SegmentContext<'s>> {
         let segments = shard.searcher.segment_readers().iter().zip(shard.views());
         (0..).zip(segments).map(|(ord, (segment, view))| SegmentContext { shard, segment, view, ord })
+    }
+
+    /// Returns the segment with this ordinal.
+    pub(crate) fn at(shard: &'s ShardSearcher, ord: u32) -> Self {
+        SegmentContext { shard, segment: shard.searcher.segment_reader(ord), view: &shard.views()[ord as usize], ord }
     }
 
     fn column_of(&self, term: &Term) -> Result<Option<Arc<NumberColumn>>> {
@@ -134,6 +148,19 @@ impl Filter {
         {
             return Ok(filter);
         }
+        if let Some(ranges) = query.downcast_ref::<ColumnRanges>() {
+            return Ok(match ranges.ranges.as_slice() {
+                [(path, bounds)] => Filter::Numbers(path.clone(), *bounds),
+                _ => Filter::Ranges(ranges.clone()),
+            });
+        }
+        if query.is::<TermSetQuery>() {
+            let mut terms = Vec::new();
+            query.query_terms(&mut |term, _| terms.push(term.clone()));
+            if terms.len() <= LOOKUPS_MAX && terms.iter().all(|term| shard.schema.tantivy().get_field_entry(term.field()).is_indexed()) {
+                return Ok(Filter::Terms(terms));
+            }
+        }
         if let Some(fitting) = query.downcast_ref::<Fitting>() {
             let entry = shard.schema.tantivy().get_field_entry(fitting.field);
             if entry.is_fast() {
@@ -155,9 +182,14 @@ impl Filter {
     /// Whether the filter has no `Library` clause, which always needs a tantivy scorer.
     pub(crate) fn is_known(&self) -> bool {
         match self {
-            Filter::Same(_) | Filter::Term(_) | Filter::Numbers(..) | Filter::Texts(..) | Filter::Addresses(..) | Filter::Fitting(..) => {
-                true
-            }
+            Filter::Same(_)
+            | Filter::Term(_)
+            | Filter::Numbers(..)
+            | Filter::Texts(..)
+            | Filter::Addresses(..)
+            | Filter::Fitting(..)
+            | Filter::Ranges(_)
+            | Filter::Terms(_) => true,
             Filter::Every(parts) | Filter::Any(parts) => parts.iter().all(Filter::is_known),
             Filter::Not(inner) | Filter::Recurring(inner, _) => inner.is_known(),
             Filter::Library(_) => false,
@@ -168,7 +200,8 @@ impl Filter {
     fn key(&self) -> Option<String> {
         let all = |parts: &[Filter]| parts.iter().map(Filter::key).collect::<Option<Vec<_>>>().map(|keys| keys.join(","));
         match self {
-            Filter::Same(_) | Filter::Library(_) => None,
+            Filter::Same(_) | Filter::Library(_) | Filter::Terms(_) => None,
+            Filter::Ranges(ranges) => Some(format!("{:?}", ranges.ranges)),
             Filter::Term(term) => Some(format!("{term:?}")),
             Filter::Numbers(path, bounds) => Some(format!("{path:?}{bounds:?}")),
             Filter::Texts(path, between) => Some(format!("{path:?}{between:?}")),
@@ -189,10 +222,18 @@ impl Filter {
         }
     }
 
+    /// Like [`Filter::cacheable`], unless the filter is as fast without the cache or already caches its parts.
+    pub(crate) fn cacheable_if_costly(self) -> Filter {
+        if matches!(self, Filter::Numbers(..) | Filter::Ranges(_) | Filter::Any(_)) { self.cacheable() } else { self }
+    }
+
     /// Returns the filter's cached matches in a segment, computing them first if it has now been used often enough.
-    fn kept(&self, key: &str, place: SegmentContext<'_>) -> Result<Option<Arc<CachedMatches>>> {
+    fn kept(&self, key: &str, place: SegmentContext<'_>, order: Order) -> Result<Option<Arc<CachedMatches>>> {
         if place.segment.max_doc() < LARGE {
             return Ok(None);
+        }
+        if order == Order::Stripes {
+            return Ok(place.view.filters.peek(key));
         }
         match place.view.filters.ask(key) {
             CacheLookup::Seldom => Ok(None),
@@ -308,14 +349,16 @@ impl Filter {
                     None => same(false),
                 }
             }
-            Filter::Numbers(path, bounds) => match place.view.numbers(place.segment, path)? {
-                Some(column) if column.most() < bounds.0 || column.least() > bounds.1 => same(false),
-                Some(column) if column.cardinality() == Cardinality::Full && column.least() >= bounds.0 && column.most() <= bounds.1 => {
-                    same(true)
+            Filter::Terms(terms) => Ok(Box::new(postings::of_any(terms, place.segment)?)),
+            Filter::Numbers(path, bounds) => Ok(column::between(place.view.numbers(place.segment, path)?, *bounds, documents)),
+            Filter::Ranges(ColumnRanges { ranges, inner }) => {
+                let columns = ranges.iter().map(|(path, _)| place.view.numbers(place.segment, path)).collect::<Result<Vec<_>>>()?;
+                if columns.iter().flatten().any(|column| column.cardinality() == Cardinality::Multivalued) {
+                    return scan_query(&**inner, place);
                 }
-                Some(column) => Ok(Box::new(InColumn::new(column, *bounds, documents))),
-                None => same(false),
-            },
+                let parts = columns.into_iter().zip(ranges).map(|(column, (_, bounds))| column::between(column, *bounds, documents));
+                Ok(Box::new(Every::new(parts.collect())))
+            }
             Filter::Texts(path, between) => match place.view.numbers(place.segment, path)?.zip(place.view.texts(place.segment, path)?) {
                 Some((column, texts)) => {
                     let bytes =
@@ -344,7 +387,7 @@ impl Filter {
                 None => same(false),
             },
             Filter::Fitting(path, glob, query) => self.fitting((path, glob, query), place),
-            Filter::Recurring(inner, key) => match inner.kept(key, place)? {
+            Filter::Recurring(inner, key) => match inner.kept(key, place, order)? {
                 Some(matches) => Ok(Box::new(Cached(matches))),
                 None => inner.matcher(place, order),
             },
@@ -381,8 +424,7 @@ impl Filter {
         let opened = place.view.numbers(place.segment, path)?.zip(place.view.texts(place.segment, path)?);
         let Some((column, texts)) = opened else { return Ok(Box::new(Same { matches: false, documents })) };
         if column.cardinality() == Cardinality::Multivalued {
-            let scoring = EnableScoring::disabled_from_searcher(&place.shard.searcher);
-            return scan(&*query.weight(scoring).map_err(index_error)?, place.segment);
+            return scan_query(&**query, place);
         }
         let dictionary = texts.dictionary();
         let first = glob.literal_prefix().as_bytes();
@@ -402,6 +444,10 @@ impl Filter {
         }
         Ok(Box::new(AmongTexts::new(column, chosen, documents)))
     }
+}
+
+fn scan_query(query: &dyn IndexQuery, place: SegmentContext<'_>) -> Result<Box<dyn Matcher>> {
+    scan(&*query.weight(EnableScoring::disabled_from_searcher(&place.shard.searcher)).map_err(index_error)?, place.segment)
 }
 
 /// A segment whose matches are opened lazily.

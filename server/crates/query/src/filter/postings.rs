@@ -1,12 +1,13 @@
 //! The documents that have a term, from its postings.
 
-use super::matcher::{Matcher, NO_BLOCK, block_of};
+use super::matcher::{Found, Matcher, NO_BLOCK, block_of};
+use crate::index_error;
 use std::sync::Arc;
-use tandem_common::Result;
+use tandem_common::{Result, budget};
 use tandem_index::columns::{BLOCK, BlockBits};
 use tantivy::postings::{BlockSegmentPostings, TermInfo};
 use tantivy::schema::IndexRecordOption;
-use tantivy::{DocId, InvertedIndexReader};
+use tantivy::{DocId, InvertedIndexReader, SegmentReader, Term};
 
 /// The number of documents in a full block of postings. Only the last block can be partial.
 const POSTINGS: usize = 128;
@@ -57,6 +58,25 @@ impl Postings {
             at = 0;
         }
     }
+}
+
+/// Returns the documents that have any of the terms.
+pub(super) fn of_any(terms: &[Term], segment: &SegmentReader) -> Result<Found> {
+    let mut blocks = vec![[0; BLOCK / 64]; (segment.max_doc() as usize).div_ceil(BLOCK)];
+    let words = blocks.as_flattened_mut();
+    for terms in terms.chunk_by(|a, b| a.field() == b.field()) {
+        let index = segment.inverted_index(terms[0].field()).map_err(index_error)?;
+        for term in terms {
+            budget::spend(16);
+            let Some(mut postings) = index.read_block_postings(term, IndexRecordOption::Basic)? else { continue };
+            while !postings.docs().is_empty() {
+                budget::tick();
+                postings.docs().iter().for_each(|doc| words[*doc as usize / 64] |= 1 << (doc % 64));
+                postings.advance();
+            }
+        }
+    }
+    Ok(Found::new(blocks))
 }
 
 impl Matcher for Postings {

@@ -4,10 +4,11 @@ use super::field::unmapped;
 use super::flat_object::FlatPath;
 use super::text::{field_documents, fields_matching};
 use super::to_json::object;
-use super::transparent::Constant;
+use super::transparent::{ColumnRanges, Constant};
 use super::{Built, Common, Query, QueryBuilder, QueryContext, any_of, constant, everything, nothing, parsing_at, text, unsupported};
 use serde_json::Value;
 use std::ops::Bound;
+use std::sync::Arc;
 use tandem_analysis::{Model, WordStatistics};
 use tandem_common::json::Node;
 use tandem_common::{Error, Result};
@@ -127,7 +128,11 @@ pub(super) fn scored_by_field_names(context: &QueryContext<'_>, leaf: &LeafField
 /// Matches documents with a value in any of these fields. Uses doc values, or `_field_names` for fields without them.
 pub(super) fn any_value<'p>(schema: &ShardSchema, paths: impl IntoIterator<Item = &'p str>) -> Built {
     let (counted, named): (Vec<_>, Vec<_>) = paths.into_iter().partition(|path| schema.is_counted(path));
-    let mut queries: Vec<Built> = counted.into_iter().map(|path| Box::new(ColumnExists::new(path.to_owned(), false)) as Built).collect();
+    let has_value = |path: &str| {
+        let inner = Arc::new(ColumnExists::new(path.to_owned(), false));
+        Box::new(ColumnRanges { ranges: vec![(path.to_owned(), (0, u64::MAX))], inner }) as Built
+    };
+    let mut queries: Vec<Built> = counted.into_iter().map(has_value).collect();
     if !named.is_empty() {
         queries.push(any_of(named.into_iter().map(|path| schema.field_name_terms(path).0)));
     }

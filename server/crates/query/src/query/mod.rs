@@ -79,7 +79,7 @@ pub(crate) use highlight_leaves::{HighlightLeaf, SoughtKind};
 pub(crate) use hybrid::HybridQuery;
 pub use knn::KnnLimit;
 pub(crate) use memory_index::MemoryIndex;
-pub(crate) use nested::{Bits, around, bits_of, without_nested};
+pub(crate) use nested::{Bits, around, without_nested};
 pub(crate) use percolate::Percolations;
 pub use percolate::StoredQueryCheck;
 pub(crate) use shapes::touching;
@@ -87,7 +87,7 @@ pub(crate) use similarity::{Rescored, TermScoring, WITHOUT_K1_PLUS_1};
 pub(crate) use synonym::SynonymQuery;
 pub(crate) use tandem_common::json::{failed_at, unknown_field, wrong_kind};
 pub(crate) use text::FieldScored;
-pub(crate) use transparent::{Between, Boosted, Constant, DisMax, Fitting, matching};
+pub(crate) use transparent::{Between, Boosted, ColumnRanges, Constant, DisMax, Fitting, matching};
 
 use super::failure::Failure;
 use super::resolved::{Lookup, Resolved};

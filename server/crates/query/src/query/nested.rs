@@ -2,7 +2,7 @@
 //!
 //! Nested documents directly precede their parent in the same segment, so the parent is the next document of the requested level.
 
-pub(crate) use super::join::{Bits, around, bits_of};
+pub(crate) use super::join::{Bits, around};
 use super::join::{ScoreMode, Scores, TOO_EXPENSIVE, is_below, level};
 use super::to_json::{inner, object};
 use super::{Built, Common, Query, QueryBuilder, QueryContext, any_of, excluded, matching, nothing, text, unsupported};

@@ -1,11 +1,12 @@
 //! Queries on range fields: documents with a range that intersects, contains or lies within that of the query.
 
-use super::Built;
+use super::{Built, ColumnRanges};
 use std::net::Ipv6Addr;
+use std::sync::Arc;
 use tandem_index::schema::upper_name;
 use tandem_mapping::{LeafField, RangeBounds};
-use tantivy::SegmentReader;
 use tantivy::columnar::Column;
+use tantivy::{SegmentReader, i64_to_u64};
 
 use tantivy::query::doc_predicate_query::{DocPredicateQuery, FunctionPredicate};
 
@@ -38,6 +39,15 @@ impl Relation {
         }
     }
 
+    /// Returns the inclusive bounds on the lower and on the upper end of a range that has this relation to `low..=high`.
+    fn ends(self, low: u64, high: u64) -> ((u64, u64), (u64, u64)) {
+        match self {
+            Relation::Intersects => ((0, high), (low, u64::MAX)),
+            Relation::Contains => ((0, low), (high, u64::MAX)),
+            Relation::Within => ((low, u64::MAX), (0, high)),
+        }
+    }
+
     fn holds<T: Ord>(self, (low, high): (T, T), (asked_low, asked_high): (T, T)) -> bool {
         match self {
             Relation::Intersects => low <= asked_high && high >= asked_low,
@@ -52,6 +62,8 @@ pub(super) fn range_field_query(leaf: &LeafField, asked: RangeBounds, relation: 
     let (lower, upper) = (leaf.path.to_string(), upper_name(&leaf.path));
     match asked {
         RangeBounds::Number(low, high) => {
+            let (of_lower, of_upper) = relation.ends(i64_to_u64(low), i64_to_u64(high));
+            let ranges = vec![(lower.clone(), of_lower), (upper.clone(), of_upper)];
             let predicate = move |segment: &SegmentReader| {
                 let fast = segment.fast_fields();
                 let columns: Option<(Column<i64>, Column<i64>)> = fast.column_opt(&lower)?.zip(fast.column_opt(&upper)?);
@@ -62,7 +74,7 @@ pub(super) fn range_field_query(leaf: &LeafField, asked: RangeBounds, relation: 
                     })
                 })
             };
-            Box::new(DocPredicateQuery::from(FunctionPredicate::from(predicate)))
+            Box::new(ColumnRanges { ranges, inner: Arc::new(DocPredicateQuery::from(FunctionPredicate::from(predicate))) })
         }
         RangeBounds::Ip(low, high) => {
             let predicate = move |segment: &SegmentReader| {
@@ -97,6 +109,10 @@ mod tests {
             assert_eq!(Relation::Intersects.holds((10, 20), asked), intersects, "{asked:?}");
             assert_eq!(Relation::Contains.holds((10, 20), asked), contains, "{asked:?}");
             assert_eq!(Relation::Within.holds((10, 20), asked), within || asked == (10, 20), "{asked:?}");
+            for relation in [Relation::Intersects, Relation::Contains, Relation::Within] {
+                let (lower, upper) = relation.ends(asked.0, asked.1);
+                assert_eq!((lower.0..=lower.1).contains(&10) && (upper.0..=upper.1).contains(&20), relation.holds((10, 20), asked));
+            }
         }
         assert_eq!(Relation::from_name("CONTAINS"), Some(Relation::Contains));
         assert_eq!(Relation::from_name("disjoint"), None);

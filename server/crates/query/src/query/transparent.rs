@@ -117,6 +117,21 @@ impl IndexQuery for Fitting {
     }
 }
 
+/// A query that is a conjunction of ranges of raw doc values. With several ranges, that holds only where no column is multi-valued.
+#[derive(Clone, Debug)]
+pub(crate) struct ColumnRanges {
+    /// Each column with its inclusive bounds.
+    pub(crate) ranges: Vec<(String, (u64, u64))>,
+    /// The equivalent tantivy query.
+    pub(crate) inner: Arc<dyn IndexQuery>,
+}
+
+impl IndexQuery for ColumnRanges {
+    fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
+        self.inner.weight(scoring)
+    }
+}
+
 /// A range of values in one field, with at least one bound.
 #[derive(Clone, Debug)]
 pub(crate) struct Between {

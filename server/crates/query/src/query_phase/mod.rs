@@ -177,7 +177,7 @@ impl Selection {
     fn filter(&self, shard: &ShardSearcher) -> Result<Filter> {
         match (&self.sliced, &self.profiled) {
             (Some((slice, _)), None) => Ok(Filter::Every(vec![Filter::of(shard, &*self.unsliced)?, slice.filter()])),
-            _ => Filter::of(shard, self.query()),
+            _ => Filter::of(shard, self.query()).map(Filter::cacheable_if_costly),
         }
     }
 }

@@ -8,9 +8,10 @@ use crate::query::QueryContext;
 use crate::sort::key_reader::KeyReader;
 use crate::sort::keys::index_error;
 use crate::sort::search_after::keys_after;
-use crate::threads::score_all;
 use crate::top_docs::collect::{Best, Candidate, SegmentCollector};
 use crate::top_docs::constant::same_score;
+use crate::top_docs::constant_clauses::ConstantClauses;
+use crate::top_docs::exhaustive::score_all;
 use crate::top_docs::first::{first_sequenced, sequenced_after};
 use crate::top_docs::scored::{Scored, SplitQuery};
 use crate::top_docs::sorted::Sorting;
@@ -188,6 +189,9 @@ impl<'c> Search<'c> {
         self.total = count_matches(&mut segments, self.count_limit(), self.deadline)?;
         if self.deadline.was_over() {
             return Ok(Best::new(limit));
+        }
+        if let Some(clauses) = ConstantClauses::of(shard, self.selection.query())? {
+            return clauses.find(&mut segments, limit, self.deadline);
         }
         let split = SplitQuery::of(shard, self.selection.query())?;
         let mut scored = Scored::new(shard, &split, limit, self.deadline)?;

@@ -12,7 +12,7 @@ use super::{SortMode, SortValue};
 use std::cmp::Ordering;
 use std::net::Ipv6Addr;
 use std::sync::Arc;
-use tandem_index::columns::{BLOCK, NumberColumn, set_bits};
+use tandem_index::columns::{BLOCK, BlockValues, NumberColumn, set_bits};
 use tandem_index::field_data::FieldData;
 use tandem_mapping::field_types::{round_to_float, split_flat_entry};
 use tantivy::columnar::{Cardinality, StrColumn};
@@ -278,6 +278,7 @@ const SAME: u64 = 1;
 pub(crate) struct BlockKeys<'r> {
     column: Option<&'r NumberColumn>,
     of: KeyOf<'r>,
+    mode: SortMode,
     missing: u64,
     is_ascending: bool,
 }
@@ -291,7 +292,7 @@ enum KeyOf<'r> {
 }
 
 impl<'r> BlockKeys<'r> {
-    /// Returns `None` unless each key derives from at most one doc value.
+    /// Returns `None` unless each key derives from a document's lowest or highest doc value.
     pub(crate) fn new(reader: &'r KeyReader, is_ascending: bool) -> Option<Self> {
         let (column, of, mode, missing) = match reader {
             KeyReader::Number(numbers) => (numbers.column.as_deref(), KeyOf::Number(numbers), numbers.mode, numbers.missing),
@@ -302,13 +303,10 @@ impl<'r> BlockKeys<'r> {
             KeyReader::Same(_) => (None, KeyOf::Ordinal, SortMode::Min, SAME),
             _ => return None,
         };
-        let is_end = matches!(mode, SortMode::Min | SortMode::Max);
-        (is_end && column.is_none_or(|column| column.cardinality() != Cardinality::Multivalued)).then_some(BlockKeys {
-            column,
-            of,
-            missing,
-            is_ascending,
-        })
+        // A cast to a narrower type need not keep the order of a document's values.
+        let is_cast = matches!(of, KeyOf::Number(Numbers { cast: Some(_), .. }));
+        let is_ordered = !is_cast || column.is_none_or(|column| column.cardinality() != Cardinality::Multivalued);
+        (matches!(mode, SortMode::Min | SortMode::Max) && is_ordered).then_some(BlockKeys { column, of, mode, missing, is_ascending })
     }
 
     fn apply_direction(&self, key: u64) -> u64 {
@@ -349,7 +347,14 @@ impl<'r> BlockKeys<'r> {
         };
         // Documents without a value would otherwise keep keys from the previous block, which are not valid input for `key_of`.
         keys.fill(0);
-        let present = column.read_documents(block, keys);
+        let present = if column.cardinality() == Cardinality::Multivalued {
+            let mut values = BlockValues::default();
+            column.read_block(block, &mut values);
+            keys.iter_mut().enumerate().for_each(|(at, key)| *key = pick_end(values.of(at).iter().copied(), self.mode).unwrap_or(0));
+            column.present(block)
+        } else {
+            column.read_documents(block, keys)
+        };
         match self.of {
             KeyOf::Number(Numbers { kind: NumberKind::Scaled { .. } | NumberKind::Bool, .. } | Numbers { cast: Some(_), .. })
             | KeyOf::Ordinal => {
@@ -359,11 +364,7 @@ impl<'r> BlockKeys<'r> {
             KeyOf::Number(_) => keys.iter_mut().for_each(|key| *key = !*key),
         }
         if present.iter().any(|word| *word != u64::MAX) {
-            for at in set_bits(&present.map(|word| !word)) {
-                if let Some(key) = keys.get_mut(at) {
-                    *key = missing;
-                }
-            }
+            set_bits(&present.map(|word| !word)).for_each(|at| keys[at % BLOCK] = missing);
         }
     }
 }

@@ -1,13 +1,15 @@
 //! Nested sorting: selects the nested documents that supply a root document's sort value. They precede the root in the segment.
 
 use super::keys::index_error;
-use crate::query::{Bits, Query, QueryContext, around, bits_of};
+use crate::query::join::level;
+use crate::query::{Bits, Query, QueryContext};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use std::sync::Arc;
 use tandem_common::json::{Location, Node};
 use tandem_common::{Error, Result};
 use tantivy::query::EnableScoring;
-use tantivy::{DocId, DocSet, SegmentReader, TERMINATED, Term};
+use tantivy::{DocId, DocSet, SegmentReader, TERMINATED};
 
 /// The maximum depth of `nested` in a sort, which bounds recursion.
 const LEVELS_MAX: usize = 20;
@@ -99,16 +101,13 @@ impl NestedSort {
     /// # Errors
     /// A filter that does not fit the mapping, and an index that cannot be read.
     pub(crate) fn children(&self, context: &QueryContext<'_>, segment: &SegmentReader) -> Result<Children> {
-        let Some(fields) = context.shard.schema.nested() else {
-            return Ok(Children { objects: Bits::new(0, false), around: Bits::new(0, false), max: 0 });
-        };
-        let mut outer: Option<(Bits, Bits)> = None;
+        let mut outer: Option<(Arc<Bits>, Bits)> = None;
         let mut objects = Bits::new(0, false);
         for (path, filter) in &self.levels {
-            let all = bits_of(segment, &Term::from_field_text(fields.path, path)).map_err(index_error)?;
+            let all = level(context.shard, segment, Some(path))?;
             let mut allowed = match filter {
                 Some(filter) => matching(context, segment, path, filter)?.and(&all),
-                None => all.clone(),
+                None => Bits::clone(&all),
             };
             if let Some((outer_all, outer_allowed)) = &outer {
                 // A nested document is kept only if its parent was kept.
@@ -117,7 +116,7 @@ impl NestedSort {
             objects = allowed.clone();
             outer = Some((all, allowed));
         }
-        let around = around(segment, fields.path, None).map_err(index_error)?;
+        let around = level(context.shard, segment, None)?;
         Ok(Children { objects, around, max: self.children_max })
     }
 }
@@ -146,7 +145,7 @@ fn matching(context: &QueryContext<'_>, segment: &SegmentReader, path: &str, fil
 /// The nested documents of one segment that supply sort values to their root documents.
 pub(crate) struct Children {
     objects: Bits,
-    around: Bits,
+    around: Arc<Bits>,
     max: usize,
 }
 

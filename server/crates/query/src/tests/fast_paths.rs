@@ -13,7 +13,7 @@ use tandem_mapping::{Mapping, MappingRules};
 const NOW: i64 = 1_795_500_000_000;
 
 /// A small random generator, so that a seed reproduces a failure.
-pub(crate) struct Random(pub(super) u64);
+pub(crate) struct Random(pub(crate) u64);
 
 impl Random {
     pub(crate) fn below(&mut self, end: u64) -> u64 {
@@ -248,6 +248,41 @@ fn the_oldest_ties_win_in_a_segment_that_is_not_in_sequence_order() {
                 let seq_nos = |body: &Value| search(&shard, body).top_docs.iter().map(|top| top.seq_no).collect::<Vec<_>>();
                 assert_eq!(seq_nos(&body), seq_nos(&with(&body, json!({"terminate_after": 1_000_000}))), "seed {seed}: {body}");
             }
+        }
+    }
+}
+
+#[test]
+fn sums_of_constant_scores_rank_as_in_a_plain_scan() {
+    for seed in 0..6 {
+        let random = &mut Random(seed);
+        let mapping = json!({"properties": {"tag": {"type": "keyword"}, "n": {"type": "long"}}});
+        let shard = open(Mapping::parse(&mapping, &MappingRules::default()).unwrap(), |schema, writer| {
+            for number in [1, 5, 4, 0, 3, 2].into_iter().flat_map(|run| run * 400..(run + 1) * 400) {
+                index_document(schema, writer, number, &json!({"tag": [random.below(9), random.below(300)], "n": random.below(100)}));
+                if number == 1_700 {
+                    writer.commit().unwrap();
+                }
+            }
+            writer.delete_term(tantivy::Term::from_field_text(schema.id(), "2"));
+        });
+        let clause = |random: &mut Random| {
+            let (end, boost) = (*random.of(&[9, 300]), *random.of(&[1.0, 1.0, 2.0, 0.5]));
+            match random.below(5) {
+                0 => json!({"range": {"n": {"lt": random.below(100), "boost": boost}}}),
+                1 => json!({"bool": {"should": [{"term": {"tag": random.below(end)}}, {"term": {"tag": "3"}}], "boost": boost}}),
+                _ => json!({"term": {"tag": {"value": random.below(end), "boost": boost}}}),
+            }
+        };
+        for _ in 0..40 {
+            let mut clauses = json!({"should": (0..2 + random.below(3)).map(|_| clause(random)).collect::<Value>()});
+            if let Some(occur) = random.of(&[None, None, Some("must"), Some("filter"), Some("must_not")]) {
+                clauses[occur] = clause(random);
+            }
+            clauses["minimum_should_match"] = random.below(3).into();
+            let body = json!({"query": {"bool": clauses}, "size": random.of(&[1, 10, 200])});
+            let hits = |body: &Value| search(&shard, body).top_docs.iter().map(|top| (top.seq_no, top.score)).collect::<Vec<_>>();
+            assert_eq!(hits(&body), hits(&with(&body, json!({"terminate_after": 1_000_000}))), "seed {seed}: {body}");
         }
     }
 }

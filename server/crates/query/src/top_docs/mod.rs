@@ -3,6 +3,8 @@
 pub(crate) mod block_maxima;
 pub(crate) mod collect;
 pub(crate) mod constant;
+pub(crate) mod constant_clauses;
+pub(crate) mod exhaustive;
 pub(crate) mod first;
 pub(crate) mod scored;
 pub(crate) mod sorted;

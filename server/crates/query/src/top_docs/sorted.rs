@@ -240,7 +240,8 @@ impl Sorting<'_, '_> {
         // Ties go to the lower sequence number, so a block whose best key equals that of the worst top doc can be skipped if it has only
         // later documents.
         if self.keys.len() == 1 && promise.low == best.worst_key() {
-            let first = segment.seq_nos.as_ref().map_or(i64::MIN, |numbers| tantivy::u64_to_i64(numbers.bounds(block).0));
+            let bounds = segment.seq_nos.as_ref().and_then(|numbers| numbers.document_bounds(block).0);
+            let first = bounds.map_or(i64::MIN, |(low, _)| tantivy::u64_to_i64(low));
             if best.refuses_from(promise.low, first) {
                 return Ok(());
             }

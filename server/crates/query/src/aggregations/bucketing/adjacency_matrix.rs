@@ -102,7 +102,7 @@ impl Aggregation for AdjacencyMatrixAggregation {
 }
 
 struct AdjacencyMatrixCollector<'s> {
-    filters: Vec<Filter>,
+    filters: Vec<Filter<'s>>,
     only_pairs: bool,
     buckets: Numbered<'s>,
     /// The positions in `filters` that the current document matches.
@@ -117,6 +117,7 @@ impl Collector for AdjacencyMatrixCollector<'_> {
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         self.buckets.begin();
+        self.filters.iter_mut().try_for_each(|filter| filter.load(batch))?;
         for (at, doc) in batch.docs.iter().enumerate() {
             self.matching.clear();
             self.matching.extend((0..).zip(&self.filters).filter(|(_, filter)| filter.has(*doc)).map(|(number, _)| number));

@@ -8,21 +8,25 @@ use super::histogram::finish_buckets;
 use super::parameter_checks::whole;
 use crate::aggregations::answer::{Body, DateKeys};
 use crate::aggregations::buckets::BucketTable;
-use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
+use crate::aggregations::collector::{Batch, Collector, CollectorContext, each_stretch};
+use crate::aggregations::date_intervals::DateIntervals;
 use crate::aggregations::format::Format;
-use crate::aggregations::keys::code_of_long;
 use crate::aggregations::metrics::Unmapped;
 use crate::aggregations::order::{Order, by_key};
 use crate::aggregations::partial::{Bucket, Buckets, Key, Partial};
-use crate::aggregations::reading::Longs;
+use crate::aggregations::reading::{Longs, Read, whole_column};
+use crate::aggregations::subs::Subs;
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::{Accepts, ValuesParams};
 use crate::filter::SegmentContext;
 use jiff::tz::TimeZone;
 use std::collections::BTreeSet;
+use std::ops::Range;
 use tandem_common::json::Params;
 use tandem_common::{Error, Result};
+use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::field_types::{DateInterval, DateRounding, parse_zone};
+use tantivy::DocId;
 
 /// The default target number of buckets.
 const BUCKETS_DEFAULT: usize = 10;
@@ -183,12 +187,15 @@ impl Aggregation for AutoDateHistogramAggregation {
         let Some(field) = field else { return Ok(Box::new(Unmapped)) };
         Ok(Box::new(AutoDateHistogramCollector {
             asked: self,
+            shard: building.query.shard,
+            place: None,
             tree: subs,
             subs: Subs::new(subs, building)?,
             format: field.format.clone(),
             values: Longs::new(field, building.query.now_millis)?,
             table: BucketTable::new(&building.memory),
-            chosen: Chosen::default(),
+            intervals: self.units.iter().map(|(_, rounding)| DateIntervals::new(rounding)).collect(),
+            keys: Read::default(),
             spans: Vec::new(),
         }))
     }
@@ -259,87 +266,153 @@ impl Default for Span {
 
 struct AutoDateHistogramCollector<'s> {
     asked: &'s AutoDateHistogramAggregation,
+    shard: &'s ShardSearcher,
+    place: Option<SegmentContext<'s>>,
     tree: &'s Tree,
     subs: Subs<'s>,
     format: Format,
     values: Longs,
     table: BucketTable,
-    chosen: Chosen,
+    /// Indexed by level.
+    intervals: Vec<DateIntervals>,
+    /// The keys of a batch. Each has the number of an interval, and its level in the lowest `LEVEL_BITS`.
+    keys: Read<u64>,
     /// Indexed by owning bucket ordinal.
     spans: Vec<Span>,
 }
 
+const LEVEL_BITS: u32 = 3;
+/// Up to this many owning buckets are asked whether a block is within one interval.
+const OWNING_PER_BLOCK_MAX: u32 = u32::BITS;
+
+fn key_of(level: usize, number: u32) -> u64 {
+    u64::from(number) << LEVEL_BITS | level as u64
+}
+
+impl Span {
+    /// Adds a bucket that begins at `start`, and coarsens the rounding as needed.
+    fn add(&mut self, asked: &AutoDateHistogramAggregation, start: i64) {
+        if !self.starts.insert(start) {
+            return;
+        }
+        (self.first, self.last) = (self.first.min(start), self.last.max(start));
+        while self.level < asked.last()
+            && (self.starts.len() > asked.buckets_max(self.level) || asked.is_too_far(self.level, self.first, self.last))
+        {
+            self.level += 1;
+            self.starts = self.starts.iter().map(|start| asked.round(self.level, *start)).collect();
+        }
+    }
+}
+
 impl AutoDateHistogramCollector<'_> {
-    /// Returns the start and end of a date's interval, first coarsening the owning bucket's rounding if needed.
-    fn interval(&mut self, owning: u32, millis: i64) -> (i64, i64) {
-        let asked = self.asked;
-        let at = owning as usize;
-        if self.spans.len() <= at {
-            self.spans.resize_with(at + 1, Span::default);
+    fn start_of(&self, key: u64) -> i64 {
+        self.intervals[key as usize % (1 << LEVEL_BITS)].start(key >> LEVEL_BITS)
+    }
+
+    fn level(&self, owning: u32) -> usize {
+        self.spans.get(owning as usize).map_or(0, |span| span.level)
+    }
+
+    /// Returns the key of a date, first coarsening the owning bucket's rounding if a new bucket requires it.
+    #[inline]
+    fn key(&mut self, owning: u32, millis: i64) -> u64 {
+        let level = self.level(owning);
+        let key = key_of(level, self.intervals[level].number(millis));
+        if self.table.has(owning, key) { key } else { self.new_key(owning, millis, key) }
+    }
+
+    fn new_key(&mut self, owning: u32, millis: i64, key: u64) -> u64 {
+        let start = self.start_of(key);
+        self.spans.resize_with(self.spans.len().max(owning as usize + 1), Span::default);
+        self.spans[owning as usize].add(self.asked, start);
+        let level = self.level(owning);
+        key_of(level, self.intervals[level].number(millis))
+    }
+
+    /// Counts a whole segment from its cached counts. Returns whether it could.
+    fn count_segment(&mut self, docs: &Range<DocId>, owning: u32) -> Result<bool> {
+        let place = self.place.filter(|place| self.subs.is_empty() && whole_column(self.values.field(), *place, docs).is_some());
+        let Some((place, (first, last))) = place.zip(self.values.bounds()) else { return Ok(false) };
+        // The first and the last date settle the rounding, or nearly.
+        self.key(owning, first);
+        self.key(owning, last);
+        let Some(counts) = self.intervals[self.level(owning)].of_segment(&mut self.values, place, docs)? else { return Ok(false) };
+        for (start, documents) in counts.iter() {
+            let key = self.key(owning, *start);
+            let ordinal = self.table.ordinal(owning, key)?;
+            self.table.count(ordinal, *documents);
         }
-        let Some(span) = self.spans.get_mut(at) else { return (millis, millis) };
-        let start = asked.round(span.level, millis);
-        if span.starts.insert(start) && span.level < asked.last() {
-            (span.first, span.last) = (span.first.min(start), span.last.max(start));
-            while span.level < asked.last()
-                && (span.starts.len() > asked.buckets_max(span.level) || asked.is_too_far(span.level, span.first, span.last))
-            {
-                span.level += 1;
-                span.starts = span.starts.iter().map(|start| asked.round(span.level, *start)).collect();
-            }
-        }
-        let start = asked.round(span.level, millis);
-        (start, asked.next(span.level, start))
+        Ok(true)
+    }
+
+    /// Returns the key of all documents of a block, if its bounds prove that they have the same, and its bucket exists.
+    fn key_of_block(&mut self, owning: u32, block: usize) -> Option<u64> {
+        let level = self.level(owning);
+        let key = key_of(level, self.intervals[level].number_of_both(self.values.block_bounds(block)?)?);
+        self.table.has(owning, key).then_some(key)
     }
 }
 
 impl Collector for AutoDateHistogramCollector<'_> {
     fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+        self.place = Some(SegmentContext::at(self.shard, place.ord));
         self.values.open(place)?;
         self.subs.open(place)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        self.values.read(batch)?;
-        self.chosen.clear();
-        let read = std::mem::take(&mut self.values.read);
-        // `known` caches the previous value's owning bucket, interval and ordinal. `last` holds its document and ordinal.
-        let mut known: Option<(u32, (i64, i64), u32)> = None;
-        let mut last = None;
-        for (at, millis) in read.at.iter().zip(&read.values) {
-            let at = *at as usize;
-            let owning = batch.owning.of(at);
-            let ordinal = match known {
-                Some((of, (start, end), ordinal)) if of == owning && (start..end).contains(millis) => ordinal,
-                _ => {
-                    let interval = self.interval(owning, *millis);
-                    let ordinal = self.table.ordinal(owning, code_of_long(interval.0))?;
-                    known = Some((owning, interval, ordinal));
-                    ordinal
-                }
-            };
-            // Several values of a document in one interval count once.
-            if last.replace((at, ordinal)) == Some((at, ordinal)) {
-                continue;
-            }
-            self.table.count(ordinal, batch.weight(at));
-            if !self.subs.is_empty() {
-                self.chosen.push(batch, at, ordinal);
+        if let Some(block) = batch.block().filter(|_| batch.owning.highest() < OWNING_PER_BLOCK_MAX) {
+            let (mut owners, mut keys) = (0_u32, Vec::new());
+            (0..batch.docs.len()).for_each(|at| owners |= 1_u32.wrapping_shl(batch.owning.of(at)));
+            keys.extend(
+                (0..OWNING_PER_BLOCK_MAX).filter(|owning| owners >> owning & 1 == 1).map(|owning| self.key_of_block(owning, block)),
+            );
+            keys.dedup();
+            if let [Some(key)] = keys[..] {
+                return self.table.collect_together(batch, key, &mut self.subs);
             }
         }
-        self.values.read = read;
-        self.subs.collect(&self.chosen.batch())
+        self.values.read(batch)?;
+        let (read, mut keys) = (std::mem::take(&mut self.values.read), std::mem::take(&mut self.keys));
+        keys.at.clone_from(&read.at);
+        keys.values.clear();
+        keys.values.extend(read.at.iter().zip(&read.values).map(|(at, millis)| self.key(batch.owning.of(*at as usize), *millis)));
+        // Several values of a document in one interval count once.
+        keys.dedup_each();
+        self.table.collect_all(batch, &keys, &mut self.subs)?;
+        (self.values.read, self.keys) = (read, keys);
+        Ok(())
+    }
+
+    fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
+        if self.count_segment(&docs, owning)? {
+            return Ok(());
+        }
+        // A block without a key is a stretch of its own, because it may change the rounding.
+        each_stretch(
+            self,
+            docs,
+            |this, block| this.key_of_block(owning, block).ok_or(block),
+            |this, docs, key| match key {
+                Ok(key) => this.table.collect_run(docs, (owning, key), &mut this.subs),
+                Err(_) => this.collect_lists(docs, owning),
+            },
+        )
+    }
+
+    fn is_sliceable(&self) -> bool {
+        self.subs.are_sliceable()
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {
         let found = self.table.take(owning);
         let mut list = Vec::with_capacity(found.len());
-        for (code, ordinal, count) in found {
-            let key = Key::Long((code ^ (1 << 63)) as i64);
-            list.push(self.subs.bucket(key, (ordinal, count))?);
+        for (key, ordinal, count) in found {
+            list.push(self.subs.bucket(Key::Long(self.start_of(key)), (ordinal, count))?);
         }
         by_key(&mut list);
-        let level = self.spans.get(owning as usize).map_or(0, |span| span.level);
+        let level = self.level(owning);
         self.asked.coarsen(&mut list, level, self.tree)?;
         Ok(Partial::Buckets(Buckets { list, format: self.format.clone(), bounds: vec![Some(level as i64)], ..Buckets::default() }))
     }

@@ -1,5 +1,6 @@
 //! Background frequencies: the document frequencies of terms in the whole shard, or within `background_filter`.
 
+use super::top_keywords::documents_by_term;
 use crate::aggregations::collector::{Batch, each_list_of};
 use crate::aggregations::filter::Filter;
 use crate::aggregations::keys::Keys;
@@ -11,16 +12,21 @@ use std::collections::HashMap;
 use tandem_common::Result;
 use tandem_mapping::FieldType;
 use tantivy::schema::{Field, IndexRecordOption};
-use tantivy::{DocId, DocSet as _, SegmentReader, TERMINATED, Term};
+use tantivy::{DocSet as _, TERMINATED, Term};
+
+/// With more look-ups of terms than this, the doc values are counted instead. Low in tests, so that they do both.
+const LOOKUPS_MAX: usize = if cfg!(test) { 20 } else { 500 };
 
 /// The background set. Without a filter it includes deleted documents, as term document frequencies do.
 pub(super) struct Background<'s> {
     context: QueryContext<'s>,
-    filter: Option<Filter>,
+    filter: Option<Filter<'s>>,
     /// The field, if the inverted index can supply its document frequencies.
     terms: Option<Field>,
     /// Frequencies by value code.
     counts: HashMap<u64, u64, RandomState>,
+    /// In their place, the frequencies of all terms by global ordinal.
+    by_ordinal: Vec<u32>,
     size: u64,
     is_counted: bool,
 }
@@ -43,12 +49,20 @@ impl<'s> Background<'s> {
                 None if context.shard.hides_documents() => u64::from(place.segment.num_docs()),
                 None => u64::from(place.segment.max_doc()),
                 Some(filter) => {
-                    filter.open(place)?;
-                    place.segment.doc_ids_alive().filter(|doc| filter.has(*doc)).count() as u64
+                    filter.open_all(place)?;
+                    filter.count()
                 }
             };
         }
-        Ok(Background { context: context.clone(), filter, terms, counts: HashMap::default(), size, is_counted: false })
+        Ok(Background {
+            context: context.clone(),
+            filter,
+            terms,
+            counts: HashMap::default(),
+            by_ordinal: Vec::new(),
+            size,
+            is_counted: false,
+        })
     }
 
     /// Returns the number of documents in the background set.
@@ -56,31 +70,39 @@ impl<'s> Background<'s> {
         self.size
     }
 
-    /// Registers a value to count. Must precede the first call to `count`.
-    pub(super) fn expect(&mut self, code: u64) {
-        self.counts.entry(code).or_default();
-    }
-
-    /// Returns the background frequency of a value. The first call counts all registered values.
+    /// Counts the documents with each of these values, unless an earlier call has. A code may be repeated.
     ///
     /// # Errors
     /// The index cannot be read.
-    pub(super) fn count(&mut self, code: u64, keys: &mut Keys) -> Result<u64> {
-        if !self.is_counted {
-            self.is_counted = true;
-            match self.terms {
-                Some(field) => {
-                    let printer = keys.format.printer();
-                    let words: Vec<(u64, String)> = self.counts.keys().map(|code| (*code, printer.text(&keys.key(*code)))).collect();
-                    self.look_up(field, &words)?;
-                }
-                None => self.scan(keys)?,
-            }
+    pub(super) fn count_values(&mut self, codes: &[u64], keys: &mut Keys) -> Result<()> {
+        if std::mem::replace(&mut self.is_counted, true) {
+            return Ok(());
         }
-        Ok(self.counts.get(&code).copied().unwrap_or(0))
+        let shard = self.context.shard;
+        if let (Some(ordinals), Some(column), Some(_)) = (keys.global_ordinals(), keys.plain_column(), self.terms)
+            && self.filter.is_none()
+            && !shard.hides_documents()
+            && codes.len() * shard.views().len() >= LOOKUPS_MAX
+        {
+            self.by_ordinal = vec![0; ordinals.count as usize];
+            for place in SegmentContext::all(shard) {
+                ordinals.add_up(place.segment, &documents_by_term(place, column)?, &mut self.by_ordinal);
+            }
+            return Ok(());
+        }
+        self.counts.extend(codes.iter().map(|code| (*code, 0)));
+        let Some(field) = self.terms else { return self.scan(keys) };
+        let printer = keys.format.printer();
+        let words: Vec<(u64, String)> = self.counts.keys().map(|code| (*code, printer.text(&keys.key(*code)))).collect();
+        self.look_up(field, &words)
     }
 
-    /// As [`Background::count`], for the tokens of a text field.
+    /// Returns the background frequency of a value that has been counted.
+    pub(super) fn of(&self, code: u64) -> u64 {
+        self.by_ordinal.get(code as usize).map_or_else(|| self.counts.get(&code).copied().unwrap_or(0), |count| u64::from(*count))
+    }
+
+    /// Returns the background frequency of a token of a text field. The first call counts all `words`.
     ///
     /// # Errors
     /// The index cannot be read.
@@ -92,14 +114,14 @@ impl<'s> Background<'s> {
                 self.look_up(field, &words)?;
             }
         }
-        Ok(self.counts.get(&code).copied().unwrap_or(0))
+        Ok(self.of(code))
     }
 
     fn look_up(&mut self, field: Field, words: &[(u64, String)]) -> Result<()> {
         for place in SegmentContext::all(self.context.shard) {
             let index = place.segment.inverted_index(field).map_err(index_error)?;
             if let Some(filter) = &mut self.filter {
-                filter.open(place)?;
+                filter.open_all(place)?;
             }
             for (code, word) in words {
                 let term = Term::from_field_text(field, word);
@@ -109,7 +131,7 @@ impl<'s> Background<'s> {
                         let mut documents = 0;
                         if let Some(mut postings) = index.read_postings(&term, IndexRecordOption::Basic)? {
                             while postings.doc() != TERMINATED {
-                                documents += u64::from(is_among(filter, place.segment, postings.doc()));
+                                documents += u64::from(filter.has(postings.doc()));
                                 postings.advance();
                             }
                         }
@@ -127,22 +149,18 @@ impl<'s> Background<'s> {
         for place in SegmentContext::all(self.context.shard) {
             keys.open(place)?;
             if let Some(filter) = &mut self.filter {
-                filter.open(place)?;
+                filter.open_all(place)?;
             }
             each_list_of(place, &mut |docs| {
                 keys.read(&Batch::of(docs))?;
                 for (at, code) in keys.read.at.iter().zip(&keys.read.values) {
                     let Some(count) = self.counts.get_mut(code) else { continue };
                     let doc = docs.get(*at as usize).copied().unwrap_or_default();
-                    *count += u64::from(self.filter.as_ref().is_none_or(|filter| is_among(filter, place.segment, doc)));
+                    *count += u64::from(self.filter.as_ref().is_none_or(|filter| filter.has(doc)));
                 }
                 Ok(())
             })?;
         }
         Ok(())
     }
-}
-
-fn is_among(filter: &Filter, segment: &SegmentReader, doc: DocId) -> bool {
-    filter.has(doc) && !segment.is_deleted(doc)
 }

@@ -6,13 +6,15 @@ use crate::Query;
 use crate::aggregations::answer::{Body, BucketList, Row};
 use crate::aggregations::buckets::BucketTable;
 use crate::aggregations::cells::Cells;
-use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
+use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext};
 use crate::aggregations::combinations::{Combinations, Field, Part};
+use crate::aggregations::date_intervals::DateIntervals;
 use crate::aggregations::format::{Format, Printer};
 use crate::aggregations::keys::Keys;
 use crate::aggregations::order::by_key;
 use crate::aggregations::partial::{Bucket, Buckets, Key, Partial};
 use crate::aggregations::reading::{Doubles, Longs, Points};
+use crate::aggregations::subs::Subs;
 use crate::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::aggregations::values::{Accepts, ValuesField, ValuesKind, ValuesParams, ip_of};
 use crate::filter::SegmentContext;
@@ -292,10 +294,10 @@ impl Aggregation for CompositeAggregation {
                 _ => field.format.clone(),
             });
             let part = match &source.kind {
-                SourceKind::Terms => Part::Values(Box::new(Keys::new(field, now_millis, &building.memory)?)),
+                SourceKind::Terms => Part::Values(Box::new(Keys::new(field, building)?)),
                 SourceKind::Histogram(interval) => Part::Histogram(Doubles::new(field, now_millis)?, *interval),
                 SourceKind::Dates(rounding) => {
-                    Part::Dates(Longs::new(field, now_millis)?, rounding.clone().map_err(Error::illegal_argument)?)
+                    Part::Dates(Longs::new(field, now_millis)?, DateIntervals::new(rounding.as_ref().map_err(Error::illegal_argument)?))
                 }
                 SourceKind::Tiles(cells) => Part::Tiles(Points::new(field)?, *cells),
             };
@@ -319,7 +321,6 @@ impl Aggregation for CompositeAggregation {
             on_page: Chosen::default(),
             subs: Subs::new(subs, &building.cut())?,
             table: BucketTable::new(&building.memory),
-            chosen: Chosen::default(),
         }))
     }
 
@@ -396,7 +397,6 @@ struct CompositeCollector<'s> {
     on_page: Chosen,
     subs: Subs<'s>,
     table: BucketTable,
-    chosen: Chosen,
 }
 
 impl CompositeCollector<'_> {
@@ -426,22 +426,15 @@ impl Collector for CompositeCollector<'_> {
         let batch = &match self.bounds.excluded(batch.docs) {
             None => *batch,
             Some(excluded) => {
-                self.on_page.clear();
-                (0..batch.docs.len()).filter(|at| !excluded[*at]).for_each(|at| self.on_page.push(batch, at, batch.owning.of(at)));
-                self.on_page.batch()
+                let places: Vec<u32> = (0..).zip(excluded).filter_map(|(at, is_excluded)| (!is_excluded).then_some(at)).collect();
+                self.on_page.select(batch, &places)
             }
         };
         if batch.docs.is_empty() {
             return Ok(());
         }
-        self.chosen.clear();
-        let (table, chosen) = (&mut self.table, &mut self.chosen);
-        self.combinations.each(batch, &mut |at, number| {
-            let ordinal = table.collect(batch, at, number)?;
-            chosen.push(batch, at, ordinal);
-            Ok(())
-        })?;
-        self.subs.collect(&self.chosen.batch())?;
+        self.combinations.read(batch)?;
+        self.table.collect_all(batch, &self.combinations.read, &mut self.subs)?;
         self.narrow()
     }
 
@@ -456,11 +449,10 @@ impl Collector for CompositeCollector<'_> {
                 self.collect_lists(run, owning)?;
                 continue;
             }
-            self.combinations.each(&Batch::of(&[run.start]), &mut |_, number| {
-                let ordinal = self.table.ordinal(owning, number)?;
-                self.table.count(ordinal, run.len() as u64);
-                self.subs.collect_run(run.clone(), ordinal)
-            })?;
+            self.combinations.read(&Batch::of(&[run.start]))?;
+            for number in &self.combinations.read.values {
+                self.table.collect_run(run.clone(), (owning, *number), &mut self.subs)?;
+            }
             self.narrow()?;
         }
         Ok(())

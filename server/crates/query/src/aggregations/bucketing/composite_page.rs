@@ -40,7 +40,7 @@ pub(super) struct PageBounds {
     /// The sources before the first that is not ordered.
     sources: Vec<OrderedSource>,
     has_all_sources: bool,
-    /// Their columns in this segment, up to the first that is missing or has several values for a document.
+    /// Their columns in this segment, up to the first that is missing. A multi-valued one is the last.
     columns: Vec<(Arc<NumberColumn>, Option<StrColumn>)>,
     /// `after`, and the last key of the page.
     bounds: [Bound; 2],
@@ -87,10 +87,13 @@ impl PageBounds {
     pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.columns.clear();
         for source in &self.sources {
-            let numbers = place.view.numbers(place.segment, &source.column)?;
-            let Some(numbers) = numbers.filter(|numbers| numbers.cardinality() != Cardinality::Multivalued) else { break };
+            let Some(numbers) = place.view.numbers(place.segment, &source.column)? else { break };
+            let is_last = numbers.cardinality() == Cardinality::Multivalued;
             let texts = if matches!(source.keys, RawKeys::Text) { place.view.texts(place.segment, &source.column)? } else { None };
             self.columns.push((numbers, texts));
+            if is_last {
+                break;
+            }
         }
         self.look_up(0)?;
         self.look_up(1)
@@ -126,6 +129,7 @@ impl PageBounds {
     pub(super) fn has_one_key(&self, block: usize) -> bool {
         let is_constant =
             |(source, (column, _)): (&OrderedSource, &(Arc<NumberColumn>, _))| match (column.document_bounds(block), &source.keys) {
+                _ if column.cardinality() == Cardinality::Multivalued => false,
                 ((Some((least, most)), true), RawKeys::Dates(rounding)) => {
                     rounding.round(u64_to_i64(least)) == rounding.round(u64_to_i64(most))
                 }
@@ -144,6 +148,13 @@ impl PageBounds {
                 docs.iter().copied().enumerate().filter(|(at, _)| !excluded[*at]).unzip();
             for ((source, (column, _)), ties) in self.sources.iter().zip(&self.columns).zip(&bound.ties) {
                 self.read.read(Some(column), &tied);
+                if column.cardinality() == Cardinality::Multivalued {
+                    self.read.at.iter().for_each(|at| excluded[places[*at as usize]] = true);
+                    for (at, value) in self.read.at.iter().zip(&self.read.values) {
+                        excluded[places[*at as usize]] &= source.compare(*value, ties) == bound.beyond;
+                    }
+                    break;
+                }
                 let mut still_tied = 0;
                 for (at, value) in self.read.at.iter().map(|at| *at as usize).zip(&self.read.values) {
                     let ordering = source.compare(*value, ties);

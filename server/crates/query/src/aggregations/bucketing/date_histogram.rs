@@ -6,21 +6,22 @@ use super::histogram::{finish_buckets, min_doc_count};
 use super::range_histogram::{Intervals, Ranges};
 use crate::aggregations::answer::{Body, DateKeys};
 use crate::aggregations::buckets::BucketTable;
-use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Owning, Subs};
+use crate::aggregations::collector::{Batch, Collector, CollectorContext, Owning, each_stretch};
+use crate::aggregations::date_intervals::DateIntervals;
 use crate::aggregations::format::Format;
-use crate::aggregations::keys::code_of_long;
 use crate::aggregations::metrics::Unmapped;
 use crate::aggregations::order::{Order, by_key};
 use crate::aggregations::partial::{Buckets, Key, Partial};
-use crate::aggregations::reading::{Longs, has_repeats};
+use crate::aggregations::reading::{Longs, Read};
+use crate::aggregations::subs::Subs;
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::{Accepts, ValuesField, ValuesParams};
 use crate::filter::SegmentContext;
-use crate::matches::BLOCK;
 use jiff::tz::TimeZone;
 use std::ops::Range;
 use tandem_common::json::{Params, text_of};
 use tandem_common::{Error, Result, units};
+use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::field_types::{DateInterval, DateRounding, parse_zone};
 use tantivy::DocId;
 
@@ -36,9 +37,6 @@ pub(in crate::aggregations) struct DateHistogramAggregation {
     order: Order,
     keyed: bool,
 }
-
-/// A batch that spans at most this many intervals is counted with one pass per interval.
-const INTERVALS_MAX: i64 = 16;
 
 /// The names of the calendar intervals.
 const CALENDAR: [(&[&str], DateInterval); 8] = [
@@ -195,13 +193,14 @@ impl Aggregation for DateHistogramAggregation {
         let (extended, hard) = self.bounds(&field, now_millis)?;
         let hard = (hard.0.map(|min| rounding.round(min)), hard.1.map(|max| rounding.round(max)));
         Ok(Box::new(DateHistogramCollector {
-            rounding,
+            shard: building.query.shard,
+            place: None,
+            intervals: DateIntervals::new(rounding),
             subs: Subs::new(subs, building)?,
             format: field.format.clone(),
             values: Longs::new(field, now_millis)?,
             table: BucketTable::limited(building, self.min_doc_count),
-            chosen: Chosen::default(),
-            interval: (0, 0),
+            keys: Read::default(),
             extended,
             hard,
         }))
@@ -231,148 +230,90 @@ impl Aggregation for DateHistogramAggregation {
 }
 
 struct DateHistogramCollector<'s> {
-    rounding: &'s DateRounding,
+    shard: &'s ShardSearcher,
+    place: Option<SegmentContext<'s>>,
+    intervals: DateIntervals,
     subs: Subs<'s>,
     format: Format,
     values: Longs,
+    /// The numbers of the intervals of a batch.
+    keys: Read<u64>,
     table: BucketTable,
-    chosen: Chosen,
-    /// The most recently used interval. Its end is exclusive.
-    interval: (i64, i64),
-    extended: (Option<i64>, Option<i64>),
-    hard: (Option<i64>, Option<i64>),
+    extended: Ends,
+    hard: Ends,
+}
+
+/// Whether the interval that begins at `start` is within the hard bounds.
+fn is_within(hard: Ends, start: i64) -> bool {
+    hard.0.is_none_or(|min| start >= min) && hard.1.is_none_or(|max| start < max)
 }
 
 impl DateHistogramCollector<'_> {
-    /// Returns the start of the interval that contains `millis`.
-    fn start(&mut self, millis: i64) -> i64 {
-        if !(self.interval.0..self.interval.1).contains(&millis) {
-            let start = self.rounding.round(millis);
-            self.interval = (start, self.rounding.next(start));
+    fn count(&mut self, owning: u32, interval: u64, documents: u64) -> Result<()> {
+        if is_within(self.hard, self.intervals.start(interval)) {
+            let ordinal = self.table.ordinal(owning, interval)?;
+            self.table.count(ordinal, documents);
         }
-        self.interval.0
+        Ok(())
     }
 
-    /// Returns the start of the interval that contains all documents in the block of `doc`, if the block's bounds prove there is one.
-    fn start_of_block(&mut self, doc: DocId) -> Option<i64> {
-        let (low, high) = self.values.block_bounds(doc as usize / BLOCK)?;
-        let start = self.start(low);
-        (high < self.interval.1).then_some(start)
-    }
-
-    /// Counts the batch's values with one pass per interval. `low` is their minimum.
-    fn count_intervals(&mut self, owning: u32, low: i64) -> Result<bool> {
-        let (mut start, mut counted) = (self.start(low), 0);
-        while counted < self.values.read.values.len() {
-            let end = self.interval.1;
-            let below: u32 = self.values.read.values.iter().map(|value| u32::from(*value < end)).sum();
-            let documents = below as usize - counted;
-            if documents > 0 && self.is_within(start) {
-                let ordinal = self.table.ordinal(owning, code_of_long(start))?;
-                self.table.count(ordinal, documents as u64);
-            }
-            counted = below as usize;
-            start = self.start(end);
-        }
-        Ok(true)
-    }
-
-    fn is_within(&self, start: i64) -> bool {
-        self.hard.0.is_none_or(|min| start >= min) && self.hard.1.is_none_or(|max| start < max)
-    }
-
-    /// Fast path for a batch that falls in one interval, or in a few if only doc counts are needed. Returns whether it applied.
-    fn collect_together(&mut self, batch: &Batch<'_>) -> Result<bool> {
-        let Owning::One(owning) = batch.owning else { return Ok(false) };
-        let values = &self.values.read.values;
-        // The fast path needs exactly one value per document.
-        if values.len() != batch.docs.len() || values.is_empty() || has_repeats(&self.values.read.at) {
-            return Ok(false);
-        }
-        let (low, high) = values.iter().fold((i64::MAX, i64::MIN), |(low, high), value| (low.min(*value), high.max(*value)));
-        let start = self.start(low);
-        if high >= self.interval.1 {
-            let length = self.interval.1.saturating_sub(start);
-            let are_few = high < i64::MAX && high.saturating_sub(start) / length.max(1) < INTERVALS_MAX;
-            return if are_few && self.subs.is_empty() && batch.weights.is_empty() { self.count_intervals(owning, low) } else { Ok(false) };
-        }
-        if self.is_within(start) {
-            let ordinal = self.table.ordinal(owning, code_of_long(start))?;
-            self.table.count(ordinal, (0..batch.docs.len()).map(|at| batch.weight(at)).sum());
-            self.subs.collect(&Batch { owning: Owning::One(ordinal), ..*batch })?;
-        }
-        Ok(true)
+    /// Returns the interval that contains all documents of a block, if the block's bounds prove that there is one and it is collected.
+    fn interval_of_block(&mut self, block: usize) -> Option<u64> {
+        let number = self.intervals.number_of_both(self.values.block_bounds(block)?)?.into();
+        is_within(self.hard, self.intervals.start(number)).then_some(number)
     }
 }
 
 impl Collector for DateHistogramCollector<'_> {
     fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+        self.place = Some(SegmentContext::at(self.shard, place.ord));
         self.values.open(place)?;
         self.subs.open(place)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
+        if let Some(interval) = batch.block().and_then(|block| self.interval_of_block(block)) {
+            return self.table.collect_together(batch, interval, &mut self.subs);
+        }
         self.values.read(batch)?;
-        if self.collect_together(batch)? {
-            return Ok(());
+        if let (Owning::One(owning), true) = (batch.owning, self.subs.is_empty() && batch.weights.is_empty())
+            && let Some(bounds) = batch.block().and_then(|block| self.values.block_bounds(block))
+            && let Some(counts) = self.intervals.count(&self.values.read.values, bounds)
+        {
+            return counts.into_iter().try_for_each(|(number, documents)| self.count(owning, number.into(), documents));
         }
-        self.chosen.clear();
-        let read = std::mem::take(&mut self.values.read);
-        let (mut last, mut known) = (None, None);
-        for (at, value) in read.at.iter().zip(&read.values) {
-            let start = self.start(*value);
-            if last == Some((*at, start)) {
-                continue;
-            }
-            last = Some((*at, start));
-            if !self.is_within(start) {
-                continue;
-            }
-            let at = *at as usize;
-            let owning = batch.owning.of(at);
-            let ordinal = match known {
-                Some((of, from, ordinal)) if (of, from) == (owning, start) => ordinal,
-                _ => self.table.ordinal(owning, code_of_long(start))?,
-            };
-            known = Some((owning, start, ordinal));
-            self.table.count(ordinal, batch.weight(at));
-            if !self.subs.is_empty() {
-                self.chosen.push(batch, at, ordinal);
-            }
+        self.keys.take_over(&mut self.values.read, |millis| self.intervals.number(millis).into());
+        self.keys.dedup_each();
+        if self.hard != (None, None) {
+            self.keys.retain(|number| is_within(self.hard, self.intervals.start(number)));
         }
-        self.values.read = read;
-        self.subs.collect(&self.chosen.batch())
+        self.table.collect_all(batch, &self.keys, &mut self.subs)
     }
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
-        let border = |doc: DocId| (doc / BLOCK as DocId + 1).saturating_mul(BLOCK as DocId).min(docs.end);
-        let mut next = docs.start;
-        while next < docs.end {
-            let (start, mut end) = (self.start_of_block(next), border(next));
-            while end < docs.end && start.is_some() && self.start_of_block(end) == start {
-                end = border(end);
-            }
-            match start {
-                // The documents share one interval, so their values need not be read.
-                Some(start) if self.is_within(start) => {
-                    let ordinal = self.table.ordinal(owning, code_of_long(start))?;
-                    self.table.count(ordinal, u64::from(end - next));
-                    self.subs.collect_run(next..end, ordinal)?;
-                }
-                Some(_) => {}
-                None => self.collect_lists(next..end, owning)?,
-            }
-            next = end;
+        if let Some(place) = self.place.filter(|_| self.subs.is_empty())
+            && let Some(counts) = self.intervals.of_segment(&mut self.values, place, &docs)?
+        {
+            return counts.iter().try_for_each(|(start, documents)| {
+                let interval = self.intervals.number_of_start(*start).into();
+                self.count(owning, interval, *documents)
+            });
         }
-        Ok(())
+        each_stretch(self, docs, Self::interval_of_block, |this, docs, interval| match interval {
+            Some(interval) => this.table.collect_run(docs, (owning, interval), &mut this.subs),
+            None => this.collect_lists(docs, owning),
+        })
+    }
+
+    fn is_sliceable(&self) -> bool {
+        self.subs.are_sliceable()
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {
         let found = self.table.take(owning);
         let mut list = Vec::with_capacity(found.len());
-        for (code, ordinal, count) in found {
-            let key = Key::Long((code ^ (1 << 63)) as i64);
-            list.push(self.subs.bucket(key, (ordinal, count))?);
+        for (number, ordinal, count) in found {
+            list.push(self.subs.bucket(Key::Long(self.intervals.start(number)), (ordinal, count))?);
         }
         by_key(&mut list);
         let bounds = vec![self.extended.0, self.extended.1];

@@ -2,15 +2,16 @@
 
 use crate::aggregations::answer::{Body, BucketList, Row};
 use crate::aggregations::buckets::BucketTable;
-use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
+use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext};
 use crate::aggregations::filter::Filter;
 use crate::aggregations::partial::{Buckets, Key, Partial};
+use crate::aggregations::subs::Subs;
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::filter::SegmentContext;
 use crate::query::{Query, parsing_at};
 use serde_json::Map;
 use tandem_common::json::{NodeValue, Params};
-use tandem_common::{Error, Result, budget};
+use tandem_common::{Error, Result};
 
 /// The default `other_bucket_key`.
 const OTHER_DEFAULT: &str = "_other_";
@@ -86,6 +87,7 @@ impl Aggregation for FiltersAggregation {
             subs: Subs::new(subs, building)?,
             table: BucketTable::new(&building.memory),
             chosen: Chosen::default(),
+            places: Vec::new(),
         }))
     }
 
@@ -107,11 +109,12 @@ impl Aggregation for FiltersAggregation {
 }
 
 struct FiltersCollector<'s> {
-    filters: Vec<Filter>,
+    filters: Vec<Filter<'s>>,
     has_other: bool,
     subs: Subs<'s>,
     table: BucketTable,
     chosen: Chosen,
+    places: Vec<u32>,
 }
 
 impl Collector for FiltersCollector<'_> {
@@ -121,26 +124,22 @@ impl Collector for FiltersCollector<'_> {
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        self.chosen.clear();
-        for (at, doc) in batch.docs.iter().enumerate() {
-            budget::spend(1 + self.filters.len() / 16);
-            let owning = batch.owning.of(at);
-            let mut is_in_any = false;
-            for (number, filter) in (0..).zip(&self.filters) {
-                if filter.has(*doc) {
-                    is_in_any = true;
-                    let ordinal = self.table.ordinal(owning, number)?;
-                    self.table.count(ordinal, batch.weight(at));
-                    self.chosen.push(batch, at, ordinal);
-                }
+        for number in 0..self.filters.len() + usize::from(self.has_other) {
+            if let Some(filter) = self.filters.get_mut(number) {
+                filter.select(batch, &mut self.places)?;
+            } else {
+                let others = (0..).zip(batch.docs).filter(|(_, doc)| !self.filters.iter().any(|filter| filter.has(**doc)));
+                self.places = others.map(|(at, _)| at).collect();
             }
-            if self.has_other && !is_in_any {
-                let ordinal = self.table.ordinal(owning, self.filters.len() as u64)?;
-                self.table.count(ordinal, batch.weight(at));
-                self.chosen.push(batch, at, ordinal);
+            if !self.places.is_empty() {
+                self.table.collect_together(&self.chosen.select(batch, &self.places), number as u64, &mut self.subs)?;
             }
         }
-        self.subs.collect(&self.chosen.batch())
+        Ok(())
+    }
+
+    fn is_sliceable(&self) -> bool {
+        self.filters.iter().all(Filter::is_sliceable) && self.subs.are_sliceable()
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {

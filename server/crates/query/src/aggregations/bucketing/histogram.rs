@@ -5,13 +5,14 @@ use super::range_histogram::{Intervals, Ranges};
 use super::terms::keyed_row;
 use crate::aggregations::answer::{Body, BucketList};
 use crate::aggregations::buckets::BucketTable;
-use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
+use crate::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::aggregations::format::Format;
 use crate::aggregations::keys::{code_of_interval, interval_of_code};
 use crate::aggregations::metrics::Unmapped;
 use crate::aggregations::order::{Order, by_key};
 use crate::aggregations::partial::{Buckets, Key, Partial};
-use crate::aggregations::reading::Doubles;
+use crate::aggregations::reading::{Doubles, Read};
+use crate::aggregations::subs::Subs;
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::{Accepts, ValuesParams};
 use crate::filter::SegmentContext;
@@ -130,7 +131,7 @@ impl Aggregation for HistogramAggregation {
             format: field.format.clone(),
             values: Doubles::new(field, building.query.now_millis)?,
             table: BucketTable::limited(building, self.min_doc_count),
-            chosen: Chosen::default(),
+            keys: Read::default(),
         }))
     }
 
@@ -182,7 +183,8 @@ struct HistogramCollector<'s> {
     format: Format,
     values: Doubles,
     table: BucketTable,
-    chosen: Chosen,
+    /// The codes of the intervals of a batch.
+    keys: Read<u64>,
 }
 
 impl Collector for HistogramCollector<'_> {
@@ -194,27 +196,18 @@ impl Collector for HistogramCollector<'_> {
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         let HistogramAggregation { interval, offset, hard, .. } = self.asked;
         self.values.read(batch)?;
-        self.chosen.clear();
-        let mut last = None;
-        for (at, value) in self.values.read.at.iter().zip(&self.values.read.values) {
-            let number = ((value - offset) / interval).floor();
-            // Several values of a document in one interval count once.
-            if last == Some((*at, number)) {
-                continue;
-            }
-            last = Some((*at, number));
-            if hard.is_some_and(|(min, max)| !(min..=max).contains(&(number * interval))) {
-                continue;
-            }
-            let at = *at as usize;
-            let code = code_of_interval(number);
-            self.table.begin_at(code.saturating_sub(1 << 12));
-            let ordinal = self.table.collect(batch, at, code)?;
-            if !self.subs.is_empty() {
-                self.chosen.push(batch, at, ordinal);
-            }
+        self.keys.take_over(&mut self.values.read, |value| code_of_interval((value - offset) / interval));
+        // Several values of a document in one interval count once.
+        self.keys.dedup_each();
+        if let Some((min, max)) = hard {
+            self.keys.retain(|code| (*min..=*max).contains(&(interval_of_code(code) * interval)));
         }
-        self.subs.collect(&self.chosen.batch())
+        self.keys.values.first().into_iter().for_each(|code| self.table.begin_at(code.saturating_sub(1 << 10)));
+        self.table.collect_all(batch, &self.keys, &mut self.subs)
+    }
+
+    fn is_sliceable(&self) -> bool {
+        self.subs.are_sliceable()
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {

@@ -1,7 +1,7 @@
 //! Applies `include` and `exclude` to the `u64` codes of bucket keys.
 
 use super::include::Include;
-use crate::aggregations::collector::CollectorContext;
+use crate::aggregations::collector::{Batch, CollectorContext};
 use crate::aggregations::keys::Keys;
 use crate::aggregations::values::ValuesField;
 use tandem_common::{Error, Result};
@@ -21,7 +21,25 @@ impl Included {
             Error::AggregationExecution { reason, .. } => Error::illegal_argument(reason),
             cause => cause,
         })?;
-        Ok(Included { include, known: Vec::new() })
+        Ok(Self::of(include))
+    }
+
+    pub(super) fn of(include: Option<Include>) -> Self {
+        Included { include, known: Vec::new() }
+    }
+
+    /// Reads the included values of a batch into `keys`.
+    ///
+    /// # Errors
+    /// As [`Keys::read`].
+    pub(super) fn read(&mut self, keys: &mut Keys, batch: &Batch<'_>) -> Result<()> {
+        keys.read(batch)?;
+        if self.include.is_some() {
+            let mut read = std::mem::take(&mut keys.read);
+            read.retain(|code| self.has(keys, code));
+            keys.read = read;
+        }
+        Ok(())
     }
 
     pub(super) fn has(&mut self, keys: &Keys, code: u64) -> bool {

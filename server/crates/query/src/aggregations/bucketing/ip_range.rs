@@ -101,7 +101,7 @@ impl Aggregation for IpRangeAggregation {
         if field.as_ref().is_some_and(|field| field.kind != ValuesKind::Ip) {
             return Err(self.values.unsupported("ip_range", &building.query));
         }
-        let keys = field.map(|field| Keys::new(field, building.query.now_millis, &building.memory)).transpose()?;
+        let keys = field.map(|field| Keys::new(field, building)).transpose()?;
         Ok(Box::new(IpRangeCollector { ranges: &self.ranges, keys, buckets: Numbered::new(self.ranges.len(), subs, building)? }))
     }
 

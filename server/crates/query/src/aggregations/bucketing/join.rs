@@ -6,13 +6,15 @@
 use super::single::finish_single;
 use crate::aggregations::answer::Body;
 use crate::aggregations::buckets::Counts;
-use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
+use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext};
 use crate::aggregations::memory::Memory;
 use crate::aggregations::metrics::Unmapped;
 use crate::aggregations::partial::{Partial, Single};
+use crate::aggregations::subs::Subs;
 use crate::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::filter::SegmentContext;
-use crate::query::join::{Bits, GlobalOrdinals, Join, SegmentOrdinals, bits_of};
+use crate::global_ordinals::{GlobalOrdinals, SegmentOrdinals};
+use crate::query::join::{Bits, Join, bits_of};
 use crate::query::parsing_at;
 use crate::sort::keys::index_error;
 use std::sync::Arc;

@@ -28,6 +28,7 @@ mod significant_terms;
 mod significant_text;
 mod single;
 mod terms;
+mod thresholds;
 mod top_keywords;
 mod variable_width_histogram;
 

@@ -1,14 +1,16 @@
 //! `multi_terms`: a bucket for each combination of the values of several fields.
 
-use super::terms::{Thresholds, check_collect_mode, finish_terms};
+use super::terms::{check_collect_mode, finish_terms};
+use super::thresholds::{Selected, Thresholds};
 use crate::aggregations::answer::{Body, BucketList, Row};
-use crate::aggregations::buckets::BucketTable;
-use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs, each_list_of};
+use crate::aggregations::buckets::{BucketTable, Counted};
+use crate::aggregations::collector::{Batch, Collector, CollectorContext, each_list_of};
 use crate::aggregations::combinations::{Combinations, Field, Part};
 use crate::aggregations::format::{Format, Printer};
 use crate::aggregations::keys::Keys;
-use crate::aggregations::order::{Order, by_key};
+use crate::aggregations::order::Order;
 use crate::aggregations::partial::{Bucket, Buckets, Key, Partial};
+use crate::aggregations::subs::Subs;
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::{Accepts, ValuesParams};
 use crate::filter::SegmentContext;
@@ -58,24 +60,29 @@ impl MultiTermsAggregation {
 impl Aggregation for MultiTermsAggregation {
     fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         self.order.check(subs)?;
-        let (mut fields, mut formats) = (Vec::new(), Vec::new());
+        let (mut fields, mut formats, mut combinations) = (Vec::new(), Vec::new(), Some(1_u64));
         for values in &self.terms {
             let field = values.resolve("multi_terms", Accepts::Anything, building)?;
             formats.push(field.as_ref().map_or(Format::Unmapped, |field| field.format.clone()));
+            let distinct = field.as_ref().map(|field| field.distinct_values(building.query.shard)).transpose()?.flatten();
+            combinations = combinations.zip(distinct).map(|(so_far, distinct)| so_far.saturating_mul(distinct));
             let part = match field {
-                Some(field) => Part::Values(Box::new(Keys::new(field, building.query.now_millis, &building.memory)?)),
+                Some(field) => Part::Values(Box::new(Keys::new(field, building)?)),
                 None => Part::Absent,
             };
             fields.push(Field { part, with_missing: false, with_repeats: false });
+        }
+        let mut below = Subs::new(subs, &building.cut())?;
+        if self.thresholds.prunes_most_of(combinations) && !self.order.has_paths() {
+            below.defer(building);
         }
         Ok(Box::new(MultiTermsCollector {
             asked: self,
             tree: subs,
             combinations: Combinations::new(fields, &building.memory),
             format: Format::Several(formats),
-            subs: Subs::new(subs, &building.cut())?,
+            subs: below,
             table: BucketTable::new(&building.memory),
-            chosen: Chosen::default(),
             empty: HashSet::new(),
         }))
     }
@@ -113,9 +120,14 @@ struct MultiTermsCollector<'s> {
     format: Format,
     subs: Subs<'s>,
     table: BucketTable,
-    chosen: Chosen,
     /// With `min_doc_count: 0`, the combinations of all documents in the shard, matching or not.
     empty: HashSet<u64>,
+}
+
+impl MultiTermsCollector<'_> {
+    fn select(&self, found: Vec<Counted>) -> Selected {
+        self.asked.thresholds.select(found, &self.asked.order, |a, b| self.combinations.compare(a, b))
+    }
 }
 
 impl Collector for MultiTermsCollector<'_> {
@@ -123,39 +135,31 @@ impl Collector for MultiTermsCollector<'_> {
         self.combinations.open(place)?;
         if self.asked.thresholds.min_doc_count == 0 {
             each_list_of(place, &mut |docs| {
-                self.combinations.each(&Batch::of(docs), &mut |_, number| {
-                    self.empty.insert(number);
-                    Ok(())
-                })
+                self.combinations.read(&Batch::of(docs))?;
+                self.empty.extend(&self.combinations.read.values);
+                Ok(())
             })?;
         }
         self.subs.open(place)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        self.chosen.clear();
-        let (table, chosen) = (&mut self.table, &mut self.chosen);
-        self.combinations.each(batch, &mut |at, number| {
-            let ordinal = table.collect(batch, at, number)?;
-            chosen.push(batch, at, ordinal);
-            Ok(())
-        })?;
-        self.subs.collect(&self.chosen.batch())
+        self.combinations.read(batch)?;
+        self.table.collect_all(batch, &self.combinations.read, &mut self.subs)
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {
-        let Thresholds { shard_size, shard_min_doc_count, .. } = self.asked.thresholds;
+        if self.subs.is_deferred() {
+            let survivors: Vec<Counted> = self.table.owners().flat_map(|owning| self.select(self.table.buckets(owning)).found).collect();
+            self.subs.replay(survivors.into_iter().map(|(_, ordinal, _)| ordinal))?;
+        }
         for number in &self.empty {
             self.table.ordinal(owning, *number)?;
         }
-        let found = self.table.take(owning).into_iter().filter(|(_, _, count)| *count >= shard_min_doc_count);
-        let make = |(number, ordinal, count)| self.subs.bucket(self.combinations.key(number), (ordinal, count));
-        let mut list = found.map(make).collect::<Result<Vec<Bucket>>>()?;
-        let is_whole = list.len() < shard_size;
-        let others = self.asked.order.apply(&mut list, shard_size, self.tree);
-        let error = self.asked.order.error_of(&list, is_whole);
-        list.iter_mut().for_each(|bucket| bucket.known_error = error.unwrap_or(0));
-        by_key(&mut list);
-        Ok(Partial::Buckets(Buckets { list, format: self.format.clone(), others, error, ..Buckets::default() }))
+        let found = self.table.take(owning);
+        let (selected, keys) = (self.select(found), &self.combinations);
+        let below = (&self.asked.order, self.tree, &mut self.subs);
+        let buckets = self.asked.thresholds.build(selected, below, |number| keys.key(number), |a, b| keys.compare(a, b))?;
+        Ok(Partial::Buckets(Buckets { format: self.format.clone(), ..buckets }))
     }
 }

@@ -3,19 +3,20 @@
 use super::single::finish_single;
 use crate::aggregations::answer::Body;
 use crate::aggregations::buckets::Counts;
-use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
+use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext};
 use crate::aggregations::metrics::Unmapped;
 use crate::aggregations::partial::{Partial, Single};
+use crate::aggregations::subs::Subs;
 use crate::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::filter::SegmentContext;
-use crate::query::{Bits, QueryContext, around, bits_of, parsing_at};
-use crate::sort::keys::index_error;
+use crate::query::join::{Bits, level};
+use crate::query::{QueryContext, parsing_at};
 use foldhash::fast::RandomState;
 use std::collections::HashMap;
+use std::sync::Arc;
 use tandem_common::json::{NodeValue, Params};
 use tandem_common::{Error, Result};
-use tantivy::schema::Field;
-use tantivy::{DocId, Term};
+use tantivy::DocId;
 
 /// `nested` or `reverse_nested` with its path.
 #[derive(Debug)]
@@ -81,17 +82,16 @@ impl Aggregation for NestedAggregation {
 
 impl NestedAggregation {
     fn level<'s>(&'s self, path: Option<&'s str>, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
-        let Some(fields) = building.query.shard.schema.nested() else { return Ok(Box::new(Unmapped)) };
+        if building.query.shard.schema.nested().is_none() {
+            return Ok(Box::new(Unmapped));
+        }
         let inner = CollectorContext { query: QueryContext { scope: path, ..building.query.clone() }, ..building.clone() };
-        let wanted = path.map(|path| Term::from_field_text(fields.path, path));
-        let from = building.query.scope.map(|path| Term::from_field_text(fields.path, path));
         Ok(Box::new(NestedCollector {
             is_outer: matches!(self, NestedAggregation::Outer(..)),
-            field: fields.path,
-            wanted,
-            from,
-            objects: Bits::new(0, false),
-            documents: Bits::new(0, false),
+            wanted: path,
+            from: building.query.scope,
+            objects: Arc::new(Bits::new(0, false)),
+            documents: Arc::new(Bits::new(0, false)),
             last: HashMap::default(),
             subs: Subs::new(subs, &inner)?,
             counts: Counts::default(),
@@ -102,13 +102,12 @@ impl NestedAggregation {
 
 struct NestedCollector<'s> {
     is_outer: bool,
-    field: Field,
-    /// The path term of the level to join to; `None` for root documents.
-    wanted: Option<Term>,
-    /// The path term of the incoming documents; `None` for root documents.
-    from: Option<Term>,
-    objects: Bits,
-    documents: Bits,
+    /// The path of the level to join to; `None` for root documents.
+    wanted: Option<&'s str>,
+    /// The path of the incoming documents; `None` for root documents.
+    from: Option<&'s str>,
+    objects: Arc<Bits>,
+    documents: Arc<Bits>,
     /// The last parent collected in each bucket, so that a parent with several children counts once.
     last: HashMap<u32, DocId, RandomState>,
     subs: Subs<'s>,
@@ -118,13 +117,8 @@ struct NestedCollector<'s> {
 
 impl Collector for NestedCollector<'_> {
     fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.objects = match &self.wanted {
-            Some(term) => bits_of(place.segment, term).map_err(index_error)?,
-            None => around(place.segment, self.field, None).map_err(index_error)?,
-        };
-        if !self.is_outer {
-            self.documents = around(place.segment, self.field, self.from.as_ref()).map_err(index_error)?;
-        }
+        self.objects = level(place.shard, place.segment, self.wanted)?;
+        self.documents = level(place.shard, place.segment, self.from)?;
         self.last.clear();
         self.subs.open(place)
     }
@@ -136,19 +130,21 @@ impl Collector for NestedCollector<'_> {
             if self.is_outer {
                 let outer = self.objects.next(*doc);
                 if self.last.insert(owning, outer) != Some(outer) {
-                    self.counts.add(owning, 1);
                     self.chosen.push_doc(outer, owning, score);
                 }
                 continue;
             }
             // Nested documents are stored between the previous parent and their own.
-            let first = (0..*doc).rev().take_while(|inner| !self.documents.has(*inner)).last().unwrap_or(*doc);
-            for inner in (first..*doc).filter(|inner| self.objects.has(*inner)) {
-                self.counts.add(owning, 1);
+            for inner in (self.documents.block_start(*doc)..*doc).filter(|inner| self.objects.has(*inner)) {
                 self.chosen.push_doc(inner, owning, score);
             }
         }
+        self.counts.add_batch(&self.chosen.batch());
         self.subs.collect(&self.chosen.batch())
+    }
+
+    fn is_sliceable(&self) -> bool {
+        self.subs.are_sliceable()
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {

@@ -1,8 +1,9 @@
 //! Buckets that the request defines, such as ranges and filters. Shards and the coordinating node identify them by number.
 
 use crate::aggregations::buckets::BucketTable;
-use crate::aggregations::collector::{Batch, Chosen, CollectorContext, Subs};
+use crate::aggregations::collector::{Batch, Chosen, CollectorContext};
 use crate::aggregations::partial::{Buckets, Key, Partial};
+use crate::aggregations::subs::Subs;
 use crate::aggregations::tree::Tree;
 use crate::filter::SegmentContext;
 use tandem_common::Result;

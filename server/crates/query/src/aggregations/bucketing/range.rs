@@ -2,10 +2,11 @@
 
 use crate::aggregations::answer::{Body, BucketList, Row};
 use crate::aggregations::buckets::BucketTable;
-use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Owning, Subs};
+use crate::aggregations::collector::{Batch, Collector, CollectorContext, Owning, each_list, each_stretch};
 use crate::aggregations::format::{Format, Printer, number};
 use crate::aggregations::partial::{Bucket, Buckets, Key, Partial};
-use crate::aggregations::reading::{Doubles, has_repeats};
+use crate::aggregations::reading::{Doubles, Read, has_repeats, whole_column};
+use crate::aggregations::subs::Subs;
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::{Accepts, ValuesField, ValuesParams};
 use crate::filter::SegmentContext;
@@ -15,7 +16,9 @@ use std::ops::Range;
 use tandem_common::env::clock;
 use tandem_common::json::{Node, Params, java_double};
 use tandem_common::{Error, Result, budget};
+use tandem_index::searcher::ShardSearcher;
 use tandem_script::DecimalFormat;
+use tantivy::DocId;
 
 /// A range as given in the request, `from` inclusive and `to` exclusive.
 #[derive(Clone, Debug, PartialEq)]
@@ -102,15 +105,18 @@ impl Aggregation for RangeAggregation {
             None => self.values.absent(self.kind == "date_range")?,
         };
         let ranges = self.resolve(&field, building.query.now_millis)?;
+        let bounds: Vec<Range<f64>> = ranges.iter().map(|(from, to, _)| field.as_stored(*from)..field.as_stored(*to)).collect();
         Ok(Box::new(RangeCollector {
-            bounds: ranges.iter().map(|(from, to, _)| field.as_stored(*from)..field.as_stored(*to)).collect(),
+            shard: building.query.shard,
+            place: None,
+            are_disjoint: bounds.iter().flat_map(|range| [range.start, range.end]).is_sorted(),
+            bounds,
             ranges,
             subs: Subs::new(subs, building)?,
             format: field.format.clone(),
             values: Doubles::new(field, building.query.now_millis)?,
             table: BucketTable::new(&building.memory),
-            chosen: Chosen::default(),
-            seen: Vec::new(),
+            keys: Read::default(),
         }))
     }
 
@@ -157,60 +163,123 @@ pub(super) fn range_row(printer: &Printer, key: &Key, doc_count: u64, keyed: boo
     Row { name, key: key.clone(), doc_count, fields, subs: Vec::new() }
 }
 
+/// Up to this many ranges, a pass over the values for each is faster than a binary search for each value.
+const PASSES_MAX: usize = 12;
+
 struct RangeCollector<'s> {
+    shard: &'s ShardSearcher,
+    place: Option<SegmentContext<'s>>,
     ranges: Vec<(f64, f64, Option<String>)>,
     /// The ranges in the precision of the field.
     bounds: Vec<Range<f64>>,
+    are_disjoint: bool,
     subs: Subs<'s>,
     format: Format,
     values: Doubles,
+    /// The numbers of the ranges of a batch.
+    keys: Read<u64>,
     table: BucketTable,
-    chosen: Chosen,
-    /// For each range, the batch index of the last document it collected, plus one.
-    seen: Vec<usize>,
+}
+
+/// Counts the values in a range, without branches.
+fn count_within(values: &[f64], Range { start, end }: &Range<f64>) -> u64 {
+    budget::spend(values.len() / 64);
+    values.iter().fold(0, |count, value| count.wrapping_add(u64::from((value >= start) & (value < end))))
+}
+
+impl RangeCollector<'_> {
+    /// Sets `keys` to the ranges of the values that were read. Several values of a document in one range count once.
+    fn find_ranges(&mut self) {
+        let (read, keys, bounds) = (&mut self.values.read, &mut self.keys, &self.bounds);
+        if !self.are_disjoint {
+            keys.at.clear();
+            keys.values.clear();
+            for (at, value) in read.at.iter().zip(&read.values) {
+                budget::spend(1 + bounds.len() / 16);
+                keys.values.extend((0..).zip(bounds).filter_map(|(number, range)| range.contains(value).then_some(number)));
+                keys.at.resize(keys.values.len(), *at);
+            }
+            keys.sort_each();
+            return keys.dedup_each();
+        }
+        // The number of the last range that begins at or below each value; `u64::MAX` if there is none.
+        if bounds.len() > PASSES_MAX {
+            keys.take_over(read, |value| (bounds.partition_point(|range| range.start <= value) as u64).wrapping_sub(1));
+        } else {
+            keys.take_over(read, |_| u64::MAX);
+            for start in bounds.iter().map(|range| range.start) {
+                keys.values.iter_mut().zip(&read.values).for_each(|(key, value)| *key = key.wrapping_add(u64::from(start <= *value)));
+            }
+        }
+        let is_inside = |number: u64, value: f64| bounds.get(number as usize).is_some_and(|range| value < range.end);
+        if !keys.values.iter().zip(&read.values).all(|(number, value)| is_inside(*number, *value)) {
+            keys.retain_at(|at, number| is_inside(number, read.values[at]));
+        }
+        keys.dedup_each();
+    }
+
+    /// Returns the ranges that hold all values of a block, if its bounds prove that no range holds only some.
+    fn ranges_of_block(&mut self, block: usize) -> Option<Vec<u64>> {
+        let (low, high) = self.values.block_bounds(block)?;
+        let touching = || (0..).zip(&self.bounds).filter(|(_, range)| range.start <= high && low < range.end);
+        budget::spend(self.bounds.len() / 16);
+        touching().all(|(_, range)| range.start <= low && high < range.end).then(|| touching().map(|(number, _)| number).collect())
+    }
+
+    /// Counts the documents in each range.
+    fn count_all(&mut self, docs: Range<DocId>) -> Result<Vec<u64>> {
+        let mut counts = vec![0; self.bounds.len()];
+        each_list(docs, &mut |docs| {
+            self.values.read(&Batch::of(docs))?;
+            self.find_ranges();
+            self.keys.values.iter().for_each(|number| counts[*number as usize] += 1);
+            Ok(())
+        })?;
+        Ok(counts)
+    }
+
+    fn count(&mut self, owning: u32, number: u64, documents: u64) -> Result<()> {
+        let ordinal = self.table.ordinal(owning, number)?;
+        self.table.count(ordinal, documents);
+        Ok(())
+    }
 }
 
 impl Collector for RangeCollector<'_> {
     fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+        self.place = Some(SegmentContext::at(self.shard, place.ord));
         self.values.open(place)?;
         self.subs.open(place)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         self.values.read(batch)?;
-        let read = &self.values.read;
-        if let (Owning::One(owning), true) = (batch.owning, self.subs.is_empty() && batch.weights.is_empty() && !has_repeats(&read.at)) {
-            // A loop without branches for each range is several times faster than a decision for each value.
-            for (number, Range { start, end }) in (0..).zip(&self.bounds) {
-                budget::spend(read.values.len() / 64);
-                let count = read.values.iter().map(|value| u64::from((value >= start) & (value < end))).sum();
-                let ordinal = self.table.ordinal(owning, number)?;
-                self.table.count(ordinal, count);
-            }
-            return Ok(());
+        let are_counts = self.subs.is_empty() && batch.weights.is_empty() && self.bounds.len() <= PASSES_MAX;
+        if let (Owning::One(owning), true) = (batch.owning, are_counts && !has_repeats(&self.values.read.at)) {
+            return (0..self.bounds.len())
+                .try_for_each(|number| self.count(owning, number as u64, count_within(&self.values.read.values, &self.bounds[number])));
         }
-        self.chosen.clear();
-        self.seen.clear();
-        self.seen.resize(self.ranges.len(), 0);
-        for (at, value) in self.values.read.at.iter().zip(&self.values.read.values) {
-            let at = *at as usize;
-            for (number, bounds) in self.bounds.iter().enumerate() {
-                if !bounds.contains(value) {
-                    continue;
-                }
-                // Several values of a document in one range count once.
-                match self.seen.get_mut(number) {
-                    Some(seen) if *seen == at + 1 => continue,
-                    Some(seen) => *seen = at + 1,
-                    None => {}
-                }
-                let ordinal = self.table.collect(batch, at, number as u64)?;
-                if !self.subs.is_empty() {
-                    self.chosen.push(batch, at, ordinal);
-                }
-            }
+        self.find_ranges();
+        self.table.collect_all(batch, &self.keys, &mut self.subs)
+    }
+
+    fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
+        // The bounds of dates mostly move with the clock.
+        if let Some(place) = self.place.filter(|_| self.subs.is_empty() && !matches!(self.format, Format::Date { .. }))
+            && let Some(column) = whole_column(self.values.field(), place, &docs)
+        {
+            let key = format!("documents of {column} in {:?}", self.bounds);
+            let counts = place.view.derived.get(&key, |counts: &Vec<u64>| key.len() + size_of_val(&counts[..]), || self.count_all(docs))?;
+            return (0..).zip(counts.iter()).try_for_each(|(number, count)| self.count(owning, number, *count));
         }
-        self.subs.collect(&self.chosen.batch())
+        each_stretch(self, docs, Self::ranges_of_block, |this, docs, ranges| match ranges {
+            Some(ranges) => ranges.iter().try_for_each(|number| this.table.collect_run(docs.clone(), (owning, *number), &mut this.subs)),
+            None => this.collect_lists(docs, owning),
+        })
+    }
+
+    fn is_sliceable(&self) -> bool {
+        self.subs.are_sliceable()
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {

@@ -1,10 +1,11 @@
 //! `histogram` and `date_histogram` over range fields: a document counts in every interval that one of its ranges overlaps.
 
 use crate::aggregations::buckets::BucketTable;
-use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
+use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext};
 use crate::aggregations::keys::code_of_long;
 use crate::aggregations::order::by_key;
 use crate::aggregations::partial::{Buckets, Key, Partial};
+use crate::aggregations::subs::Subs;
 use crate::aggregations::tree::Tree;
 use crate::aggregations::values::{ValuesField, ValuesParams};
 use crate::filter::SegmentContext;

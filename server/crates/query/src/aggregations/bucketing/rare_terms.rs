@@ -8,12 +8,13 @@ use super::parameter_checks::whole;
 use super::terms::keyed_row;
 use crate::aggregations::answer::{Body, BucketList};
 use crate::aggregations::buckets::BucketTable;
-use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
+use crate::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::aggregations::format::Format;
 use crate::aggregations::keys::Keys;
 use crate::aggregations::metrics::Unmapped;
 use crate::aggregations::order::by_key;
 use crate::aggregations::partial::{Bucket, Buckets, Partial};
+use crate::aggregations::subs::Subs;
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::{Accepts, ValuesKind, ValuesParams};
 use crate::filter::SegmentContext;
@@ -55,7 +56,6 @@ impl RareTermsAggregation {
 
 impl Aggregation for RareTermsAggregation {
     fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
-        let now_millis = building.query.now_millis;
         let field = self.values.resolve("rare_terms", Accepts::Anything, building)?;
         let Some(field) = field else { return Ok(Box::new(Unmapped)) };
         if matches!(field.kind, ValuesKind::Double | ValuesKind::Scaled(_)) {
@@ -64,10 +64,9 @@ impl Aggregation for RareTermsAggregation {
         Ok(Box::new(RareTermsCollector {
             asked: self,
             included: Included::new(&self.include, &field, building)?,
-            keys: Keys::new(field, now_millis, &building.memory)?,
+            keys: Keys::new(field, building)?,
             subs: Subs::new(subs, &building.cut())?,
             table: BucketTable::new(&building.memory),
-            chosen: Chosen::default(),
         }))
     }
 
@@ -99,7 +98,6 @@ struct RareTermsCollector<'s> {
     keys: Keys,
     subs: Subs<'s>,
     table: BucketTable,
-    chosen: Chosen,
 }
 
 impl Collector for RareTermsCollector<'_> {
@@ -112,19 +110,8 @@ impl Collector for RareTermsCollector<'_> {
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        self.keys.read(batch)?;
-        self.chosen.clear();
-        for (at, code) in self.keys.read.at.iter().zip(&self.keys.read.values) {
-            if !self.included.has(&self.keys, *code) {
-                continue;
-            }
-            let at = *at as usize;
-            let ordinal = self.table.collect(batch, at, *code)?;
-            if !self.subs.is_empty() {
-                self.chosen.push(batch, at, ordinal);
-            }
-        }
-        self.subs.collect(&self.chosen.batch())
+        self.included.read(&mut self.keys, batch)?;
+        self.table.collect_all(batch, &self.keys.read, &mut self.subs)
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {

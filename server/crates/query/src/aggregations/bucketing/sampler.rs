@@ -3,11 +3,12 @@
 use super::parameter_checks::not_negative;
 use super::single::finish_single;
 use crate::aggregations::answer::{Body, SingleBucket};
-use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
+use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext};
 use crate::aggregations::keys::Keys;
 use crate::aggregations::memory::Memory;
 use crate::aggregations::metrics::Unmapped;
 use crate::aggregations::partial::{Partial, Single};
+use crate::aggregations::subs::Subs;
 use crate::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::aggregations::values::{Accepts, ValuesKind, ValuesParams};
 use crate::filter::SegmentContext;
@@ -89,7 +90,7 @@ impl Aggregation for SamplerAggregation {
                 let reason = format!("Unknown `execution_hint`: [{hint}], expected any of [map, bytes_hash, global_ordinals]");
                 return Err(Error::illegal_argument(reason));
             }
-            keys = Some(Keys::new(field, building.query.now_millis, &building.memory)?);
+            keys = Some(Keys::new(field, building)?);
         } else if self.shard_size <= 0 && !subs.is_empty() {
             let reason = "numHits must be > 0; please use TotalHitCountCollectorManager if you just need the total hit count";
             return Err(Error::illegal_argument(reason));

@@ -8,13 +8,14 @@ use super::parameter_checks::{not_negative, positive, shard_size_of, whole};
 use super::terms::keyed_row;
 use crate::aggregations::answer::{Body, BucketList};
 use crate::aggregations::buckets::{BucketTable, Counts};
-use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
+use crate::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::aggregations::format::{Format, Printer, number};
 use crate::aggregations::keys::Keys;
 use crate::aggregations::metrics::Unmapped;
 use crate::aggregations::order::by_key;
 use crate::aggregations::partial::{Bucket, Buckets, Partial};
 use crate::aggregations::ranking::{best_first, map_order};
+use crate::aggregations::subs::Subs;
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::{Accepts, ValuesKind, ValuesParams};
 use crate::filter::SegmentContext;
@@ -196,7 +197,6 @@ impl Aggregation for SignificantTermsAggregation {
     }
 
     fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
-        let now_millis = building.query.now_millis;
         let field = self.values.resolve("significant_terms", Accepts::Anything, building)?;
         let Some(field) = field else { return Ok(Box::new(Unmapped)) };
         if matches!(field.kind, ValuesKind::Double | ValuesKind::Scaled(_)) {
@@ -208,11 +208,10 @@ impl Aggregation for SignificantTermsAggregation {
             scripts: building.query.resolved.scripts.clone(),
             background: Background::new(name, self.significance.background.as_ref(), &building.query)?,
             included: Included::new(&self.significance.include, &field, building)?,
-            keys: Keys::new(field, now_millis, &building.memory)?,
+            keys: Keys::new(field, building)?,
             subs: Subs::new(subs, &building.cut())?,
             table: BucketTable::new(&building.memory),
             counts: Counts::default(),
-            chosen: Chosen::default(),
         }))
     }
 
@@ -231,7 +230,6 @@ struct SignificantTermsCollector<'s> {
     table: BucketTable,
     /// How many documents each owning bucket has.
     counts: Counts,
-    chosen: Chosen,
 }
 
 impl Collector for SignificantTermsCollector<'_> {
@@ -244,34 +242,18 @@ impl Collector for SignificantTermsCollector<'_> {
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        (0..batch.docs.len()).for_each(|at| self.counts.add(batch.owning.of(at), batch.weight(at)));
-        self.keys.read(batch)?;
-        self.chosen.clear();
-        for (at, code) in self.keys.read.at.iter().zip(&self.keys.read.values) {
-            if !self.included.has(&self.keys, *code) {
-                continue;
-            }
-            let (at, known) = (*at as usize, self.table.len());
-            let ordinal = self.table.ordinal(batch.owning.of(at), *code)?;
-            if self.table.len() > known {
-                self.background.expect(*code);
-            }
-            self.table.count(ordinal, batch.weight(at));
-            if !self.subs.is_empty() {
-                self.chosen.push(batch, at, ordinal);
-            }
-        }
-        self.subs.collect(&self.chosen.batch())
+        self.counts.add_batch(batch);
+        self.included.read(&mut self.keys, batch)?;
+        self.table.collect_all(batch, &self.keys.read, &mut self.subs)
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {
-        let mut found = Vec::new();
-        for (code, ordinal, doc_count) in self.table.take(owning) {
-            found.push(Found { code, ordinal, doc_count, background: self.background.count(code, &mut self.keys)? });
-        }
+        self.background.count_values(self.table.keys(), &mut self.keys)?;
+        let with_background = |(code, ordinal, doc_count)| Found { code, ordinal, doc_count, background: self.background.of(code) };
+        let mut found: Vec<Found> = self.table.take(owning).into_iter().map(with_background).collect();
         if self.keys.has_small_codes() {
             // Ties are broken in the order of global ordinals; numbers have none.
-            found.sort_by(|a, b| self.keys.compare(a.code, b.code));
+            found.sort_unstable_by(|a, b| self.keys.compare(a.code, b.code));
         }
         let sizes = (self.counts.of(owning), self.background.size());
         let mut list = Vec::new();

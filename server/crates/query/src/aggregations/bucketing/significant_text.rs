@@ -180,7 +180,6 @@ impl SignificantTextCollector<'_> {
         let number = u32::try_from(self.words.len()).map_err(|_| Error::internal("too many different words"))?;
         self.words.push(word.clone());
         self.numbers.insert(word, number);
-        self.background.expect(u64::from(number));
         Ok(u64::from(number))
     }
 }

@@ -2,10 +2,11 @@
 
 use crate::aggregations::answer::{Body, SingleBucket};
 use crate::aggregations::buckets::Counts;
-use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
+use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext};
 use crate::aggregations::filter::Filter;
 use crate::aggregations::partial::{Partial, Single};
 use crate::aggregations::presence::Presence;
+use crate::aggregations::subs::Subs;
 use crate::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::aggregations::values::{Accepts, ValuesParams};
 use crate::filter::SegmentContext;
@@ -72,7 +73,7 @@ impl Aggregation for SingleAggregation {
 
     fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let accepts = match self {
-            SingleAggregation::Filter(query) => Accepting::Filter(Filter::new(query, &building.query)?),
+            SingleAggregation::Filter(query) => Accepting::Filter(Box::new(Filter::new(query, &building.query)?)),
             SingleAggregation::Missing(values) => match values.resolve("missing", Accepts::Anything, building)? {
                 Some(field) => Accepting::Missing(Box::new(Presence::new(field, &building.memory))),
                 None => Accepting::All,
@@ -89,7 +90,13 @@ impl Aggregation for SingleAggregation {
                 }
             },
         };
-        Ok(Box::new(SingleCollector { accepts, subs: Subs::new(subs, building)?, counts: Counts::default(), chosen: Chosen::default() }))
+        Ok(Box::new(SingleCollector {
+            accepts,
+            subs: Subs::new(subs, building)?,
+            counts: Counts::default(),
+            chosen: Chosen::default(),
+            places: Vec::new(),
+        }))
     }
 
     fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
@@ -105,17 +112,18 @@ impl Aggregation for SingleAggregation {
     }
 }
 
-enum Accepting {
+enum Accepting<'s> {
     All,
-    Filter(Filter),
+    Filter(Box<Filter<'s>>),
     Missing(Box<Presence>),
 }
 
 struct SingleCollector<'s> {
-    accepts: Accepting,
+    accepts: Accepting<'s>,
     subs: Subs<'s>,
     counts: Counts,
     chosen: Chosen,
+    places: Vec<u32>,
 }
 
 impl Collector for SingleCollector<'_> {
@@ -129,33 +137,20 @@ impl Collector for SingleCollector<'_> {
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        let (counts, chosen) = (&mut self.counts, &mut self.chosen);
-        let mut take = |at: usize| {
-            let owning = batch.owning.of(at);
-            counts.add(owning, batch.weight(at));
-            chosen.push(batch, at, owning);
-        };
         match &mut self.accepts {
             Accepting::All => {
-                (0..batch.docs.len()).for_each(|at| self.counts.add(batch.owning.of(at), batch.weight(at)));
+                self.counts.add_batch(batch);
                 return self.subs.collect(batch);
             }
-            Accepting::Filter(filter) => {
-                for (at, doc) in batch.docs.iter().enumerate() {
-                    if filter.has(*doc) {
-                        take(at);
-                    }
-                }
+            Accepting::Filter(filter) => filter.select(batch, &mut self.places)?,
+            Accepting::Missing(presence) => {
+                self.places.clear();
+                presence.each(batch, &mut |at, values| self.places.extend((values == 0).then_some(at as u32)))?;
             }
-            Accepting::Missing(presence) => presence.each(batch, &mut |at, values| {
-                if values == 0 {
-                    take(at);
-                }
-            })?,
         }
-        self.subs.collect(&self.chosen.batch())?;
-        self.chosen.clear();
-        Ok(())
+        let accepted = self.chosen.select(batch, &self.places);
+        self.counts.add_batch(&accepted);
+        self.subs.collect(&accepted)
     }
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
@@ -167,6 +162,10 @@ impl Collector for SingleCollector<'_> {
             Accepting::Missing(presence) if presence.is_full() => Ok(()),
             _ => self.collect_lists(docs, owning),
         }
+    }
+
+    fn is_sliceable(&self) -> bool {
+        !matches!(&self.accepts, Accepting::Filter(filter) if !filter.is_sliceable()) && self.subs.are_sliceable()
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {

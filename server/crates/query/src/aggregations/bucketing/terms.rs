@@ -1,82 +1,31 @@
 //! `terms`: a bucket for each value of a field. The top buckets are returned.
 
 use super::include::Include;
+use super::included::Included;
+use super::thresholds::{Selected, Thresholds};
 use super::top_keywords;
 use crate::aggregations::answer::{Body, BucketList, Row};
-use crate::aggregations::buckets::BucketTable;
-use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Owning, Subs, each_list_of};
+use crate::aggregations::buckets::{BucketTable, Counted};
+use crate::aggregations::collector::{Batch, Collector, CollectorContext, Plan, each_list_of};
 use crate::aggregations::format::Printer;
 use crate::aggregations::keys::Keys;
 use crate::aggregations::metrics::Unmapped;
 use crate::aggregations::order::{Order, by_key};
 use crate::aggregations::partial::{Bucket, Buckets, Partial};
-use crate::aggregations::reading::has_repeats;
+use crate::aggregations::subs::Subs;
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::{Accepts, ValuesKind, ValuesParams};
 use crate::filter::SegmentContext;
 use serde_json::Map;
 use std::collections::HashSet;
 use std::ops::Range;
+use std::rc::Rc;
 use tandem_common::json::Params;
 use tandem_common::{Error, Result};
 use tantivy::DocId;
 
 /// The default `size`.
 const SIZE_DEFAULT: i32 = 10;
-
-/// Limits on the number of buckets and on their doc counts.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Thresholds {
-    pub(super) size: usize,
-    /// How many buckets a shard returns. The default is usually enough to include the global top `size`.
-    pub(super) shard_size: usize,
-    pub(super) min_doc_count: u64,
-    pub(super) shard_min_doc_count: u64,
-}
-
-impl Thresholds {
-    /// Parses `size`, `shard_size`, `min_doc_count` and `shard_min_doc_count`.
-    ///
-    /// # Errors
-    /// A size that is not positive, or a negative count.
-    pub(super) fn read(name: &str, params: &Params<'_>, (size, min_doc_count): (i32, i64), by_key: bool) -> Result<Self> {
-        let positive = |key: &'static str| -> Result<Option<i32>> {
-            let Some(number) = params.int(key)? else { return Ok(None) };
-            if number > 0 {
-                return Ok(Some(number));
-            }
-            let cause = Error::illegal_argument(format!("[{}] must be greater than 0. Found [{number}] in [{name}]", camel(key)));
-            Err(params.refused(key, cause))
-        };
-        let not_negative = |key: &'static str| -> Result<Option<i64>> {
-            let Some(number) = params.long(key)? else { return Ok(None) };
-            if number >= 0 {
-                return Ok(Some(number));
-            }
-            let reason = format!("[{}] must be greater than or equal to 0. Found [{number}] in [{name}]", camel(key));
-            let cause = Error::illegal_argument(reason);
-            Err(params.refused(key, cause))
-        };
-        let size = positive("size")?.unwrap_or(size) as usize;
-        let shard_size = positive("shard_size")?.map(|size| size as usize);
-        let min_doc_count = not_negative("min_doc_count")?.unwrap_or(min_doc_count) as u64;
-        let shard_min_doc_count = not_negative("shard_min_doc_count")?.unwrap_or(0) as u64;
-        let usual = if by_key { size } else { size + size / 2 + 10 };
-        Ok(Thresholds {
-            size,
-            shard_size: shard_size.unwrap_or(usual).max(size),
-            min_doc_count,
-            shard_min_doc_count: shard_min_doc_count.min(min_doc_count),
-        })
-    }
-}
-
-/// Converts a parameter name to the camel case of OpenSearch's error messages: `min_doc_count` becomes `minDocCount`.
-fn camel(key: &str) -> String {
-    let mut parts = key.split('_');
-    let first = parts.next().unwrap_or_default().to_owned();
-    parts.fold(first, |name, part| name + &part[..1].to_uppercase() + &part[1..])
-}
 
 /// Validates `collect_mode`, which has no effect on the result.
 ///
@@ -142,18 +91,29 @@ impl Aggregation for TermsAggregation {
         if is_plain && is_usual && top_keywords::fits(&field) {
             return Ok(top_keywords::collector(field, self.thresholds.shard_size, building));
         }
+        let values = field.distinct_values(building.query.shard)?;
+        let mut below = Subs::new(subs, &building.cut())?;
+        if self.thresholds.prunes_most_of(values) && !self.order.has_paths() {
+            below.defer(building);
+        }
         Ok(Box::new(TermsCollector {
             asked: self,
             tree: subs,
-            subs: Subs::new(subs, &building.cut())?,
-            keys: Keys::new(field, building.query.now_millis, &building.memory)?,
-            include,
-            allowed: Vec::new(),
+            subs: below,
+            keys: Keys::new(field, building)?,
+            included: Included::of(include),
             table: BucketTable::new(&building.memory),
-            chosen: Chosen::default(),
-            ordinals: Vec::new(),
             empty: HashSet::new(),
+            has_few_values: values.is_some() && !self.thresholds.prunes_most_of(values),
+            plan: Rc::clone(&building.plan),
         }))
+    }
+
+    fn prune(&self, partial: &mut Partial, subs: &Tree) {
+        let Partial::Buckets(buckets) = partial else { return };
+        buckets.list.retain(|bucket| bucket.doc_count >= self.thresholds.shard_min_doc_count);
+        let is_whole = buckets.list.len() < self.thresholds.shard_size;
+        self.thresholds.truncate(buckets, is_whole, &self.order, subs);
     }
 
     fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
@@ -215,84 +175,27 @@ struct TermsCollector<'s> {
     tree: &'s Tree,
     subs: Subs<'s>,
     keys: Keys,
-    include: Option<Include>,
-    /// Caches the `include`/`exclude` decision for keyword and IP codes: 0 is unchecked, 1 included, 2 excluded.
-    allowed: Vec<u8>,
+    included: Included,
     table: BucketTable,
-    chosen: Chosen,
-    /// The bucket ordinal of each document in a single-valued batch.
-    ordinals: Vec<u32>,
     /// With `min_doc_count: 0`, the codes of all included values in the shard.
     empty: HashSet<u64>,
+    /// Whether it costs little to keep all buckets, as a slice must.
+    has_few_values: bool,
+    plan: Rc<Plan>,
 }
 
 impl TermsCollector<'_> {
-    fn is_included(&mut self, code: u64) -> bool {
-        let Some(include) = &self.include else { return true };
-        if !self.keys.has_small_codes() {
-            return include.has(&self.keys.key(code));
-        }
-        let at = code as usize;
-        if self.allowed.len() <= at {
-            self.allowed.resize((at + 1).next_power_of_two(), 0);
-        }
-        match self.allowed.get_mut(at) {
-            Some(known @ 0) => {
-                *known = if include.has(&self.keys.key(code)) { 1 } else { 2 };
-                *known == 1
-            }
-            Some(known) => *known == 1,
-            None => false,
-        }
-    }
-
-    /// Collects a batch in which each document has exactly one value.
-    fn collect_single(&mut self, batch: &Batch<'_>) -> Result<()> {
-        self.ordinals.clear();
-        if let (Owning::One(owning), true) = (batch.owning, batch.weights.is_empty()) {
-            self.table.count_all(owning, &self.keys.read.values, &mut self.ordinals)?;
-            return self.subs.collect(&Batch { owning: Owning::Each(&self.ordinals), ..*batch });
-        }
-        let mut last = None;
-        for (at, code) in self.keys.read.values.iter().enumerate() {
-            let owning = batch.owning.of(at);
-            let ordinal = match last {
-                // Consecutive documents often have the same value.
-                Some((of, before, ordinal)) if (of, before) == (owning, *code) => ordinal,
-                _ => self.table.ordinal(owning, *code)?,
-            };
-            last = Some((owning, *code, ordinal));
-            self.table.count(ordinal, batch.weight(at));
-            self.ordinals.push(ordinal);
-        }
-        self.subs.collect(&Batch { owning: Owning::Each(&self.ordinals), ..*batch })
-    }
-
     /// Records the included values of all documents in a segment, matching or not.
     fn record_all_values(&mut self, place: SegmentContext<'_>) -> Result<()> {
         each_list_of(place, &mut |docs| {
-            self.keys.read(&Batch::of(docs))?;
-            let codes = std::mem::take(&mut self.keys.read.values);
-            for code in &codes {
-                if self.is_included(*code) {
-                    self.empty.insert(*code);
-                }
-            }
+            self.included.read(&mut self.keys, &Batch::of(docs))?;
+            self.empty.extend(&self.keys.read.values);
             Ok(())
         })
     }
 
-    /// Returns the top `shard_size` buckets and the total doc count of the rest. Keeps all if the order depends on a sub-aggregation.
-    fn first(&self, mut found: Vec<(u64, u32, u64)>) -> (Vec<(u64, u32, u64)>, u64) {
-        let keep = self.asked.thresholds.shard_size;
-        if found.len() <= keep || self.asked.order.has_paths() {
-            return (found, 0);
-        }
-        let compare = |a: &(u64, u32, u64), b: &(u64, u32, u64)| self.asked.order.compare_plain(a.2, b.2, || self.keys.compare(a.0, b.0));
-        found.select_nth_unstable_by(keep, compare);
-        let others = found.iter().skip(keep).map(|(_, _, count)| count).sum();
-        found.truncate(keep);
-        (found, others)
+    fn select(&self, found: Vec<Counted>) -> Selected {
+        self.asked.thresholds.select(found, &self.asked.order, |a, b| self.keys.compare(a, b))
     }
 }
 
@@ -309,31 +212,15 @@ impl Collector for TermsCollector<'_> {
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        self.keys.read(batch)?;
-        self.chosen.clear();
-        if self.include.is_none() && self.keys.read.at.len() == batch.docs.len() && !has_repeats(&self.keys.read.at) {
-            return self.collect_single(batch);
-        }
-        let (places, codes) = (std::mem::take(&mut self.keys.read.at), std::mem::take(&mut self.keys.read.values));
-        for (at, code) in places.iter().zip(&codes) {
-            if self.include.is_some() && !self.is_included(*code) {
-                continue;
-            }
-            let at = *at as usize;
-            let ordinal = self.table.collect(batch, at, *code)?;
-            if !self.subs.is_empty() {
-                self.chosen.push(batch, at, ordinal);
-            }
-        }
-        (self.keys.read.at, self.keys.read.values) = (places, codes);
-        self.subs.collect(&self.chosen.batch())
+        self.included.read(&mut self.keys, batch)?;
+        self.table.collect_all(batch, &self.keys.read, &mut self.subs)
     }
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
         let known = if self.subs.is_empty() { self.keys.frequencies(&docs)? } else { None };
         let Some(known) = known else { return self.collect_lists(docs, owning) };
         for (code, documents) in known {
-            if self.is_included(code) {
+            if self.included.has(&self.keys, code) {
                 let ordinal = self.table.ordinal(owning, code)?;
                 self.table.count(ordinal, documents);
             }
@@ -341,25 +228,28 @@ impl Collector for TermsCollector<'_> {
         Ok(())
     }
 
+    fn is_sliceable(&self) -> bool {
+        self.has_few_values && self.asked.thresholds.min_doc_count > 0 && self.subs.are_sliceable()
+    }
+
     fn take(&mut self, owning: u32) -> Result<Partial> {
-        if self.asked.thresholds.min_doc_count == 0 {
-            for code in std::mem::take(&mut self.empty) {
-                self.table.ordinal(owning, code)?;
-                self.empty.insert(code);
-            }
+        if self.subs.is_deferred() {
+            let survivors: Vec<Counted> = self.table.owners().flat_map(|owning| self.select(self.table.buckets(owning)).found).collect();
+            self.subs.replay(survivors.into_iter().map(|(_, ordinal, _)| ordinal))?;
         }
-        let mut found = self.table.take(owning);
-        found.retain(|(_, _, count)| *count >= self.asked.thresholds.shard_min_doc_count);
-        let is_whole = found.len() < self.asked.thresholds.shard_size;
-        let (found, mut others) = self.first(found);
-        let make = |(code, ordinal, count): (u64, u32, u64)| self.subs.bucket(self.keys.key(code), (ordinal, count));
-        let mut list = found.into_iter().map(make).collect::<Result<Vec<Bucket>>>()?;
-        if self.asked.order.has_paths() {
-            others = self.asked.order.apply(&mut list, self.asked.thresholds.shard_size, self.tree);
+        for code in &self.empty {
+            self.table.ordinal(owning, *code)?;
         }
-        let error = self.asked.order.error_of(&list, is_whole);
-        list.iter_mut().for_each(|bucket| bucket.known_error = error.unwrap_or(0));
-        by_key(&mut list);
-        Ok(Partial::Buckets(Buckets { list, format: self.keys.format.clone(), others, error, ..Buckets::default() }))
+        let (found, format) = (self.table.take(owning), self.keys.format.clone());
+        if self.plan.is_slice.get() {
+            let make = |(code, ordinal, count): Counted| self.subs.bucket(self.keys.key(code), (ordinal, count));
+            let mut list = found.into_iter().map(make).collect::<Result<Vec<_>>>()?;
+            by_key(&mut list);
+            return Ok(Partial::Buckets(Buckets { list, format, ..Buckets::default() }));
+        }
+        let (selected, keys) = (self.select(found), &self.keys);
+        let below = (&self.asked.order, self.tree, &mut self.subs);
+        let buckets = self.asked.thresholds.build(selected, below, |code| keys.key(code), |a, b| keys.compare(a, b))?;
+        Ok(Partial::Buckets(Buckets { format, ..buckets }))
     }
 }

@@ -1,10 +1,10 @@
 //! Fast path for a plain `terms` aggregation on a keyword field, ordered by count. Only candidate terms are read from the dictionary.
 //!
-//! Each segment counts by its own term ordinals and lists its top terms. A term that could be in the shard's top is looked up in the
-//! segments that did not list it. If an unlisted term could still reach the top, as among terms of about equal frequency, the
-//! dictionaries of all segments are merged in order instead.
+//! Each segment counts by its own term ordinals, and the counts are added up by global ordinal. Without global ordinals, or if all counts
+//! are cached, each segment lists its top terms instead. A term that could be in the shard's top is looked up in the segments that did not
+//! list it. If an unlisted term could still reach the top, as among terms of about equal frequency, the dictionaries are merged in order.
 
-use crate::aggregations::collector::{Batch, Collector, CollectorContext, each_list};
+use crate::aggregations::collector::{Batch, Collector, CollectorContext, Plan, each_list};
 use crate::aggregations::format::Format;
 use crate::aggregations::memory::Memory;
 use crate::aggregations::order::by_key;
@@ -13,13 +13,15 @@ use crate::aggregations::reading::Read;
 use crate::aggregations::values::{ValuesField, ValuesKind};
 use crate::dictionary::each_term;
 use crate::filter::SegmentContext;
+use crate::global_ordinals::GlobalOrdinals;
+use crate::merged_terms::{TermList, TermSource, merge_terms};
 use foldhash::fast::RandomState;
-use std::cmp::{Ordering, Reverse};
-use std::collections::binary_heap::PeekMut;
+use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
 use std::ops::Range;
+use std::rc::Rc;
 use std::sync::Arc;
-use tandem_common::Result;
+use tandem_common::{Result, budget};
 use tandem_index::columns::NumberColumn;
 use tandem_index::searcher::ShardSearcher;
 use tantivy::DocId;
@@ -29,8 +31,6 @@ use tantivy::columnar::StrColumn;
 const TEXT_BYTES: usize = 160;
 /// Looking up one term takes as long as merging this many.
 const TERMS_PER_LOOKUP: usize = 50;
-/// The terms that a segment reads at once during a merge.
-const MERGED_PAGE: usize = 2_048;
 
 /// Whether the field supports this fast path.
 pub(super) fn fits(field: &ValuesField) -> bool {
@@ -48,6 +48,7 @@ pub(super) fn collector<'s>(field: ValuesField, keep: usize, building: &Collecto
         is_counted: false,
         read: Read::default(),
         memory,
+        plan: Rc::clone(&building.plan),
     })
 }
 
@@ -93,6 +94,7 @@ struct TopKeywords<'s> {
     is_counted: bool,
     read: Read<u64>,
     memory: Arc<Memory>,
+    plan: Rc<Plan>,
 }
 
 /// Counts documents by term ordinal.
@@ -104,6 +106,21 @@ fn count_all(ords: &NumberColumn, docs: &[DocId], read: &mut Read<u64>, counts: 
             *count += 1;
         }
     }
+}
+
+/// Returns how many documents of a segment have each term of a column, deleted ones included. The result is cached.
+pub(super) fn documents_by_term(place: SegmentContext<'_>, name: &str) -> Result<Arc<Vec<u32>>> {
+    let bytes = |counts: &Vec<u32>| size_of_val(counts.as_slice());
+    place.view.derived.get(&format!("documents by term of {name}"), bytes, || {
+        let opened = place.view.texts(place.segment, name)?.zip(place.view.numbers(place.segment, name)?);
+        let Some((column, ords)) = opened else { return Ok(Vec::new()) };
+        let (mut counts, mut read) = (vec![0; column.num_terms()], Read::default());
+        each_list(0..place.segment.max_doc(), &mut |docs| {
+            count_all(&ords, docs, &mut read, &mut counts);
+            Ok(())
+        })?;
+        Ok(counts)
+    })
 }
 
 impl Counted {
@@ -129,58 +146,6 @@ impl Counted {
         Ok(Fullest { texts, next, all: self.counts.iter().map(|count| u64::from(*count)).sum() })
     }
 }
-
-/// Goes through the terms of a segment that have documents. The cursor at the lowest term is the greatest.
-struct Cursor<'c> {
-    segment: &'c Counted,
-    next_ord: u64,
-    /// The terms of a page, one after the other; and for each its place there and its doc count, the current one last.
-    bytes: Vec<u8>,
-    terms: Vec<(Range<usize>, u32)>,
-}
-
-impl Cursor<'_> {
-    fn term(&self) -> &[u8] {
-        self.terms.last().map_or(&[], |(place, _)| &self.bytes[place.clone()])
-    }
-
-    /// Returns whether there is another term.
-    fn advance(&mut self) -> Result<bool> {
-        self.terms.pop();
-        if self.terms.is_empty() {
-            let segment = self.segment;
-            let ords = (self.next_ord..segment.counts.len() as u64).filter(|ord| segment.count(*ord) > 0).take(MERGED_PAGE);
-            self.bytes.clear();
-            each_term(&segment.column, ords, &mut |ord, term| {
-                self.terms.push((self.bytes.len()..self.bytes.len() + term.len(), segment.count(ord)));
-                self.bytes.extend_from_slice(term);
-                self.next_ord = ord + 1;
-            })?;
-            self.terms.reverse();
-        }
-        Ok(!self.terms.is_empty())
-    }
-}
-
-impl Ord for Cursor<'_> {
-    fn cmp(&self, other: &Self) -> Ordering {
-        other.term().cmp(self.term())
-    }
-}
-
-impl PartialOrd for Cursor<'_> {
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-impl PartialEq for Cursor<'_> {
-    fn eq(&self, other: &Self) -> bool {
-        self.term() == other.term()
-    }
-}
-
-impl Eq for Cursor<'_> {}
 
 /// Bounds on a term's doc count. `count` is the lower bound; each list that lacks the term can add up to its `next`.
 #[derive(Default)]
@@ -250,35 +215,59 @@ impl TopKeywords<'_> {
 
     /// Returns the shard's top buckets from all terms that have documents.
     fn top_of_merge(&self) -> Result<First> {
-        let mut cursors = BinaryHeap::new();
-        for segment in &self.segments {
-            let mut cursor = Cursor { segment, next_ord: 0, bytes: Vec::new(), terms: Vec::new() };
-            if cursor.advance()? {
-                cursors.push(cursor);
-            }
-        }
+        let lists = self.segments.iter().map(|segment| -> TermList<'_> {
+            (TermSource::Column(&segment.column), Box::new((0..segment.counts.len() as u64).filter(|ord| segment.count(*ord) > 0)))
+        });
         // The worst bucket is on top.
         let mut best = BinaryHeap::<(Reverse<u64>, String)>::new();
-        let (mut term, mut terms, mut all) = (Vec::new(), 0, 0);
-        while let Some(first) = cursors.peek() {
-            first.term().clone_into(&mut term);
-            let mut count = 0;
-            while let Some(mut cursor) = cursors.peek_mut().filter(|cursor| cursor.term() == term) {
-                count += cursor.terms.last().map_or(0, |(_, count)| u64::from(*count));
-                if !cursor.advance()? {
-                    PeekMut::pop(cursor);
-                }
-            }
+        let (mut terms, mut all) = (0, 0);
+        merge_terms(lists, &mut |term, holders| {
+            let count: u64 = holders.iter().map(|(list, ord)| u64::from(self.segments[*list].count(*ord))).sum();
             (terms, all) = (terms + 1, all + count);
             if best.len() < self.keep || best.peek().is_some_and(|(Reverse(worst), _)| count > *worst) {
-                best.push((Reverse(count), String::from_utf8_lossy(&term).into_owned()));
+                best.push((Reverse(count), String::from_utf8_lossy(term).into_owned()));
                 if best.len() > self.keep {
                     best.pop();
                 }
             }
-        }
+        })?;
         let buckets: Vec<(u64, String)> = best.into_sorted_vec().into_iter().map(|(Reverse(count), text)| (count, text)).collect();
         Ok(First { has_more: terms > self.keep, others: all - buckets.iter().map(|(count, _)| count).sum::<u64>(), buckets })
+    }
+
+    /// Returns the shard's top buckets by global ordinals, if the shard has them.
+    fn top_of_ordinals(&self) -> Result<Option<First>> {
+        let Some(name) = &self.field.column else { return Ok(None) };
+        let Some(ordinals) = GlobalOrdinals::if_worthwhile(self.shard, name, self.plan.matches.get())? else { return Ok(None) };
+        self.memory.take(ordinals.count as usize * size_of::<u32>())?;
+        let mut sums = vec![0; ordinals.count as usize];
+        for segment in &self.segments {
+            budget::spend(segment.counts.len() / 64);
+            ordinals.add_up(self.shard.searcher.segment_reader(segment.ord as u32), &segment.counts, &mut sums);
+        }
+        // The worst bucket is on top.
+        let (mut best, mut worst) = (BinaryHeap::new(), 0);
+        for (ordinal, count) in (0_u64..).zip(&sums) {
+            if *count > worst {
+                best.push((Reverse(*count), ordinal));
+                if best.len() > self.keep {
+                    worst = best.pop().map_or(0, |(Reverse(count), _)| count);
+                }
+            }
+        }
+        let term = |ordinal| String::from_utf8_lossy(ordinals.term(ordinal).unwrap_or_default()).into_owned();
+        let buckets: Vec<(u64, String)> =
+            best.into_sorted_vec().into_iter().map(|(Reverse(count), ordinal)| (count.into(), term(ordinal))).collect();
+        let others = sums.iter().map(|count| u64::from(*count)).sum::<u64>() - buckets.iter().map(|(count, _)| count).sum::<u64>();
+        Ok(Some(First { buckets, has_more: others > 0, others }))
+    }
+
+    fn top(&self) -> Result<First> {
+        let ways = match self.segments.iter().all(|segment| segment.is_whole) {
+            true => [Self::top_of_lists, Self::top_of_ordinals],
+            false => [Self::top_of_ordinals, Self::top_of_lists],
+        };
+        ways.iter().find_map(|way| way(self).transpose()).unwrap_or_else(|| self.top_of_merge())
     }
 
     /// Returns a term's doc count over all segments.
@@ -319,22 +308,13 @@ impl Collector for TopKeywords<'_> {
         let Some(segment) = self.segments.last_mut().filter(|_| self.is_counted) else { return Ok(()) };
         let place = SegmentContext::all(self.shard).nth(segment.ord).filter(|place| docs == (0..place.segment.max_doc()));
         let (Some(place), Some(name)) = (place, &self.field.column) else { return self.collect_lists(docs, owning) };
-        let (terms, ords, read) = (segment.column.num_terms(), &segment.ords, &mut self.read);
-        let bytes = |counts: &Vec<u32>| size_of_val(counts.as_slice());
-        segment.counts = place.view.derived.get(&format!("documents by term of {name}"), bytes, || {
-            let mut counts = vec![0; terms];
-            each_list(docs, &mut |docs| {
-                count_all(ords, docs, read, &mut counts);
-                Ok(())
-            })?;
-            Ok(counts)
-        })?;
+        segment.counts = documents_by_term(place, name)?;
         segment.is_whole = true;
         Ok(())
     }
 
     fn take(&mut self, _owning: u32) -> Result<Partial> {
-        let First { buckets, has_more, others } = self.top_of_lists()?.map_or_else(|| self.top_of_merge(), Ok)?;
+        let First { buckets, has_more, others } = self.top()?;
         // A list of exactly `keep` buckets counts as truncated, because the list alone does not show whether it is complete.
         let is_whole = !has_more && buckets.len() < self.keep;
         let error = if is_whole { 0 } else { buckets.last().map_or(0, |(count, _)| *count) };

@@ -3,13 +3,14 @@
 use super::parameter_checks::whole;
 use crate::aggregations::answer::{Body, BucketList, Row};
 use crate::aggregations::clusters::Clusters;
-use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
+use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext};
 use crate::aggregations::format::{Format, Printer, number};
 use crate::aggregations::memory::Memory;
 use crate::aggregations::metrics::Unmapped;
 use crate::aggregations::order::by_key;
 use crate::aggregations::partial::{Bucket, Buckets, Key, Partial};
 use crate::aggregations::reading::Doubles;
+use crate::aggregations::subs::Subs;
 use crate::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::aggregations::values::{Accepts, ValuesKind, ValuesParams};
 use crate::filter::SegmentContext;

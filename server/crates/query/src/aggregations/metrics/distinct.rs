@@ -3,9 +3,9 @@
 //! The hashes and their encoding are OpenSearch's, so low cardinalities match it exactly. Above the threshold Ertl's estimator is used,
 //! which needs no bias tables and has a relative error of about 1.04 / sqrt(2^precision).
 
-use super::seen_terms::SeenTerms;
+use super::seen_values::SeenValues;
 use crate::aggregations::answer::{Body, Metric};
-use crate::aggregations::collector::{Batch, Collector, CollectorContext};
+use crate::aggregations::collector::{Batch, Collector, CollectorContext, Plan};
 use crate::aggregations::keys::Keys;
 use crate::aggregations::memory::Memory;
 use crate::aggregations::partial::Partial;
@@ -16,9 +16,11 @@ use foldhash::fast::RandomState;
 use serde::{Deserialize, Serialize};
 use std::collections::HashSet;
 use std::ops::Range;
+use std::rc::Rc;
 use std::sync::Arc;
 use tandem_common::json::Params;
 use tandem_common::{Error, Result};
+use tandem_index::columns::BLOCK;
 use tandem_index::searcher::ShardSearcher;
 use tantivy::DocId;
 
@@ -130,9 +132,15 @@ impl Distinct {
     }
 
     /// Adds a hash. Returns whether the sparse set grew.
+    #[inline]
     pub(super) fn add(&mut self, hash: u64) -> bool {
-        let encoded = encoded(hash, self.precision);
-        self.add_encoded(encoded)
+        if let Hashes::Registers(registers) = &mut self.values {
+            // The same as through the encoding, without its branches.
+            let run = (hash << self.precision).leading_zeros().min(64 - u32::from(self.precision)) + 1;
+            raise(registers, ((hash >> (64 - self.precision)) as usize, run as u8));
+            return false;
+        }
+        self.add_encoded(encoded(hash, self.precision))
     }
 
     fn add_encoded(&mut self, encoded: u32) -> bool {
@@ -279,13 +287,14 @@ impl Aggregation for CardinalityAggregation {
         }
         let field = self.values.resolve("cardinality", Accepts::Anything, building)?;
         let Some(field) = field else { return Ok(Box::new(super::Unmapped)) };
-        let keys = Keys::new(field, building.query.now_millis, &building.memory)?;
+        let keys = Keys::without_global_ordinals(field, building.query.now_millis, &building.memory)?;
         let memory = Arc::clone(&building.memory);
         Ok(Box::new(CardinalityCollector {
             shard: building.query.shard,
             segment: 0,
             keys,
             seen: None,
+            plan: Rc::clone(&building.plan),
             found: Vec::new(),
             hashes: Vec::new(),
             precision: self.precision,
@@ -317,8 +326,9 @@ struct CardinalityCollector<'s> {
     /// The ordinal of the current segment.
     segment: usize,
     keys: Keys,
-    /// For a keyword field, the terms of the current segment that are not yet in `found`.
-    seen: Option<SeenTerms>,
+    /// The values of the current segment that are not yet in `found`.
+    seen: Option<SeenValues<'s>>,
+    plan: Rc<Plan>,
     found: Vec<Option<Distinct>>,
     /// Caches the hashes of keywords and IP addresses by code.
     hashes: Vec<Option<u64>>,
@@ -335,9 +345,9 @@ impl CardinalityCollector<'_> {
         self.found.get_mut(owning as usize).map(|slot| slot.get_or_insert_with(|| Distinct::new(precision)))
     }
 
-    fn add_seen_terms(&mut self) -> Result<()> {
+    fn add_seen_values(&mut self) -> Result<()> {
         let (Some(seen), mut added) = (self.seen.take(), 0) else { return Ok(()) };
-        seen.hash(&mut |owning, hash| added += usize::from(self.bucket(owning).is_some_and(|distinct| distinct.add(hash))))?;
+        seen.hash(|owning, hash| added += usize::from(self.bucket(owning).is_some_and(|distinct| distinct.add(hash))))?;
         self.memory.take(8 * added)
     }
 
@@ -362,11 +372,10 @@ impl CardinalityCollector<'_> {
 
 impl Collector for CardinalityCollector<'_> {
     fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.add_seen_terms()?;
+        self.add_seen_values()?;
         self.segment = place.ord as usize;
-        if let Some(name) = self.keys.plain_keywords() {
-            let columns = place.view.texts(place.segment, name)?.zip(place.view.numbers(place.segment, name)?);
-            self.seen = columns.map(|(texts, ords)| SeenTerms::new(texts, ords));
+        if let Some(column) = self.keys.raw_column() {
+            self.seen = SeenValues::open(SegmentContext::at(self.shard, place.ord), column, self.plan.matches.get())?;
         }
         self.keys.open(place)
     }
@@ -395,10 +404,18 @@ impl Collector for CardinalityCollector<'_> {
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
         let place = SegmentContext::all(self.shard).nth(self.segment).filter(|place| docs == (0..place.segment.max_doc()));
-        let (Some(place), Some(name)) = (place, self.keys.plain_column()) else { return self.collect_lists(docs, owning) };
+        let (Some(place), Some(name)) = (place, self.keys.plain_column()) else {
+            for start in docs.clone().step_by(BLOCK) {
+                if self.seen.as_ref().is_some_and(|seen| seen.is_complete(owning)) {
+                    break;
+                }
+                self.collect_lists(start..docs.end.min(start + BLOCK as DocId), owning)?;
+            }
+            return Ok(());
+        };
         let all = place.view.derived.get(&format!("values of {name} in {} bits", self.precision), Distinct::bytes, || {
             let mut all = Distinct::new(self.precision);
-            self.keys.hash_all(docs, &mut |hash| {
+            self.keys.hash_all(place, &mut |hash| {
                 all.add(hash);
             })?;
             Ok(all)
@@ -409,8 +426,12 @@ impl Collector for CardinalityCollector<'_> {
         Ok(())
     }
 
+    fn is_sliceable(&self) -> bool {
+        true
+    }
+
     fn take(&mut self, owning: u32) -> Result<Partial> {
-        self.add_seen_terms()?;
+        self.add_seen_values()?;
         let found = self.found.get_mut(owning as usize).and_then(Option::take);
         Ok(Partial::Distinct(found.unwrap_or_else(|| Distinct::new(self.precision))))
     }

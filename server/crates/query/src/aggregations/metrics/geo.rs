@@ -169,6 +169,10 @@ impl Collector for PlacesCollector {
         }
     }
 
+    fn is_sliceable(&self) -> bool {
+        true
+    }
+
     fn take(&mut self, owning: u32) -> Result<Partial> {
         Ok(Partial::Places(self.found.get_mut(owning as usize).map(std::mem::take).unwrap_or_default()))
     }

@@ -1,17 +1,16 @@
 //! `avg`, `sum`, `min`, `max`, `value_count`, `stats` and `extended_stats`: metrics derived from count, sums, minimum and maximum.
 
+use super::Unmapped;
+use super::moments_collector::{MomentsCollector, Needs};
 use crate::aggregations::answer::{Body, Metric};
-use crate::aggregations::collector::{Batch, Collector, CollectorContext, Owning};
+use crate::aggregations::collector::{Collector, CollectorContext};
 use crate::aggregations::format::{Format, Printer, number};
-use crate::aggregations::memory::Memory;
 use crate::aggregations::partial::Partial;
-use crate::aggregations::reading::{Doubles, has_repeats};
+use crate::aggregations::reading::Doubles;
 use crate::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::aggregations::values::{Accepts, ValuesParams};
-use crate::filter::SegmentContext;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
-use std::sync::Arc;
 use tandem_common::json::Params;
 use tandem_common::{Error, Result};
 
@@ -75,15 +74,16 @@ impl Moments {
     }
 
     /// Adds a value without updating the sum of squares.
-    fn add_plain(&mut self, value: f64) {
+    #[inline]
+    pub(super) fn add_plain(&mut self, value: f64) {
         self.count += 1;
         self.sum.add(value);
-        self.min = self.min.min(value);
-        self.max = self.max.max(value);
+        self.min = if value < self.min { value } else { self.min };
+        self.max = if value > self.max { value } else { self.max };
     }
 
     /// Adds a batch of values for one bucket. Kahan compensation is applied to the batch's subtotal, not to each value.
-    fn add_all(&mut self, values: &[f64]) {
+    pub(super) fn add_all(&mut self, values: &[f64]) {
         let (mut sum, mut squares, mut min, mut max) = ([0.0; 4], [0.0; 4], [f64::INFINITY; 4], [f64::NEG_INFINITY; 4]);
         let (chunks, rest) = values.as_chunks::<4>();
         for chunk in chunks {
@@ -179,13 +179,18 @@ impl Aggregation for MomentsAggregation {
     fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let accepts = if self.shown == Shown::ValueCount { Accepts::Anything } else { Accepts::Numbers };
         let Some(field) = self.values.resolve(self.kind, accepts, building)? else { return Ok(Box::new(Unmapped)) };
-        let format = field.format.clone();
         if self.shown == Shown::ValueCount {
             return super::value_count::collector(field, building);
         }
         let values = Doubles::new(field, building.query.now_millis)?;
-        let with_squares = self.shown == Shown::ExtendedStats;
-        Ok(Box::new(MomentsCollector { with_squares, values, found: Vec::new(), format, memory: Arc::clone(&building.memory) }))
+        let needs = match self.shown {
+            Shown::Min => Needs::Min,
+            Shown::Max => Needs::Max,
+            Shown::Avg | Shown::Sum | Shown::ValueCount => Needs::Sum,
+            Shown::Stats => Needs::Stats,
+            Shown::ExtendedStats => Needs::Squares,
+        };
+        Ok(Box::new(MomentsCollector::new(needs, values, building)))
     }
 
     fn finish(&self, partial: Partial, _subs: &Tree, _reducing: &Reducing) -> Result<Body> {
@@ -222,7 +227,13 @@ impl Aggregation for MomentsAggregation {
             (_, "value") => self.kind,
             _ => return None,
         };
-        numbers(moments, self.sigma).into_iter().find(|(known, _)| *known == name).map(|(_, value)| value)
+        match name {
+            "min" => Some(moments.min),
+            "max" => Some(moments.max),
+            "sum" => Some(moments.sum.value),
+            "avg" => Some(moments.avg()),
+            _ => numbers(moments, self.sigma).into_iter().find(|(known, _)| *known == name).map(|(_, value)| value),
+        }
     }
 }
 
@@ -311,137 +322,6 @@ pub(in crate::aggregations) fn extended(moments: &Moments, printer: &Printer, si
         fields.insert("std_deviation_bounds_as_string".to_owned(), json!(bounds("", &text)));
     }
     Metric { typed: "extended_stats", fields, numbers: all.into_iter().map(|(name, value)| (name.into(), value)).collect() }
-}
-
-/// The no-op collector for an unmapped field.
-pub(in crate::aggregations) struct Unmapped;
-
-impl Collector for Unmapped {
-    fn open(&mut self, _place: SegmentContext<'_>) -> Result<()> {
-        Ok(())
-    }
-
-    fn collect(&mut self, _batch: &Batch<'_>) -> Result<()> {
-        Ok(())
-    }
-
-    fn collect_run(&mut self, _docs: std::ops::Range<tantivy::DocId>, _owning: u32) -> Result<()> {
-        Ok(())
-    }
-
-    fn take(&mut self, _owning: u32) -> Result<Partial> {
-        Ok(Partial::Empty)
-    }
-}
-
-/// The maximum span of bucket ordinals that `add_near` handles.
-const NEAR: usize = 64;
-
-/// One batch's subtotals for one bucket.
-#[derive(Clone, Copy)]
-struct Part {
-    count: u64,
-    sum: f64,
-    min: f64,
-    max: f64,
-}
-
-impl Part {
-    const EMPTY: Part = Part { count: 0, sum: 0.0, min: f64::INFINITY, max: f64::NEG_INFINITY };
-
-    fn add(&mut self, value: f64) {
-        self.count += 1;
-        self.sum += value;
-        self.min = if value < self.min { value } else { self.min };
-        self.max = if value > self.max { value } else { self.max };
-    }
-}
-
-struct MomentsCollector {
-    with_squares: bool,
-    values: Doubles,
-    found: Vec<Moments>,
-    format: Format,
-    memory: Arc<Memory>,
-}
-
-impl MomentsCollector {
-    fn grow(&mut self, owning: u32) -> Result<()> {
-        let length = owning as usize + 1;
-        if self.found.len() < length {
-            self.memory.grow(&mut self.found, length)?;
-        }
-        Ok(())
-    }
-
-    /// Adds each document's value to its bucket. All bucket ordinals must be in `least..least + NEAR`.
-    fn add_near(&mut self, buckets: &[u32], least: u32) {
-        // Two accumulators per bucket, so that no addition depends on the previous one.
-        let (mut even, mut odd) = ([Part::EMPTY; NEAR], [Part::EMPTY; NEAR]);
-        let add = |parts: &mut [Part; NEAR], bucket: u32, value: f64| {
-            if let Some(part) = parts.get_mut((bucket - least) as usize) {
-                part.add(value);
-            }
-        };
-        let values = &self.values.read.values;
-        let ((pairs, last), (bucket_pairs, last_bucket)) = (values.as_chunks::<2>(), buckets.as_chunks::<2>());
-        for ([a, b], [a_bucket, b_bucket]) in pairs.iter().zip(bucket_pairs) {
-            add(&mut even, *a_bucket, *a);
-            add(&mut odd, *b_bucket, *b);
-        }
-        last.iter().zip(last_bucket).for_each(|(value, bucket)| add(&mut even, *bucket, *value));
-        let found = self.found.get_mut(least as usize..).unwrap_or_default();
-        for (moments, parts) in found.iter_mut().zip(even.iter().zip(&odd)) {
-            for part in [parts.0, parts.1].into_iter().filter(|part| part.count > 0) {
-                moments.count += part.count;
-                moments.sum.add(part.sum);
-                moments.min = moments.min.min(part.min);
-                moments.max = moments.max.max(part.max);
-            }
-        }
-    }
-}
-
-impl Collector for MomentsCollector {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.values.open(place)
-    }
-
-    fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        self.values.read(batch)?;
-        match batch.owning {
-            Owning::One(owning) => {
-                self.grow(owning)?;
-                if let Some(moments) = self.found.get_mut(owning as usize) {
-                    moments.add_all(&self.values.read.values);
-                }
-            }
-            Owning::Each(buckets) => {
-                let (least, most) = buckets.iter().fold((u32::MAX, 0), |(least, most), bucket| (least.min(*bucket), most.max(*bucket)));
-                self.grow(most)?;
-                let has_one_each = self.values.read.at.len() == buckets.len() && !has_repeats(&self.values.read.at);
-                if most - least.min(most) < NEAR as u32 && has_one_each && !self.with_squares && self.values.has_exact_sums() {
-                    self.add_near(buckets, least);
-                    return Ok(());
-                }
-                for (at, value) in self.values.read.at.iter().zip(&self.values.read.values) {
-                    let moments = buckets.get(*at as usize).and_then(|bucket| self.found.get_mut(*bucket as usize));
-                    match moments {
-                        Some(moments) if self.with_squares => moments.add(*value),
-                        Some(moments) => moments.add_plain(*value),
-                        None => {}
-                    }
-                }
-            }
-        }
-        Ok(())
-    }
-
-    fn take(&mut self, owning: u32) -> Result<Partial> {
-        let mut moments = self.found.get_mut(owning as usize).map(std::mem::take).unwrap_or_default();
-        moments.format = self.format.clone();
-        Ok(Partial::Moments(moments))
-    }
 }
 
 #[cfg(test)]

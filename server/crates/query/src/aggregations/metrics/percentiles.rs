@@ -316,6 +316,10 @@ impl Collector for DigestCollector<'_> {
         Ok(())
     }
 
+    fn is_sliceable(&self) -> bool {
+        true
+    }
+
     fn take(&mut self, owning: u32) -> Result<Partial> {
         let found = self.found.get_mut(owning as usize).and_then(Option::take);
         let mut digest = found.unwrap_or_else(|| self.asked.digest());

@@ -10,7 +10,7 @@ use crate::filter::SegmentContext;
 use crate::query::{QueryContext, parsing_at};
 use crate::query_phase::{Rescoring, TopDoc, Windows, sort_top_docs};
 use crate::sort::key_reader::KeyReader;
-use crate::sort::keys::{SortKey, all_keys};
+use crate::sort::keys::{SortKey, all_keys, keys_from};
 use crate::sort::{SortSpec, SortValue};
 use crate::source::SearchSource;
 use crate::top_docs::collect::{Best, Candidate};
@@ -267,7 +267,12 @@ impl Collector for TopHitsCollector<'_> {
                 found.max_score = Some(found.max_score.map_or(score, |max| max.max(score)));
             }
             let best = best.get_or_insert_with(|| Best::new(self.limit));
-            let keys = all_keys(&self.keys, &self.readers, *doc, score);
+            let first = self.keys.first().zip(self.readers.first()).filter(|(_, reader)| reader.text_script().is_none());
+            let keys = match first.map(|(key, reader)| key.key(reader, *doc, score)) {
+                Some(first) if best.refuses(first) => continue,
+                Some(first) => keys_from(first, &self.keys, &self.readers, *doc, score),
+                None => all_keys(&self.keys, &self.readers, *doc, score),
+            };
             let seq_no = seq_no_of(self.seq_nos.as_deref(), *doc);
             best.offer(Candidate { keys, seq_no, segment: self.segment, doc: *doc, score });
         }

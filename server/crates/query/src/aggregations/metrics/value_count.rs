@@ -39,6 +39,10 @@ impl Collector for ValueCount {
         self.collect_lists(docs, owning)
     }
 
+    fn is_sliceable(&self) -> bool {
+        true
+    }
+
     fn take(&mut self, owning: u32) -> Result<Partial> {
         Ok(Partial::Moments(Moments { count: self.counts.of(owning), ..Moments::default() }))
     }

@@ -136,6 +136,10 @@ impl Collector for WeightedCollector {
         Ok(())
     }
 
+    fn is_sliceable(&self) -> bool {
+        true
+    }
+
     fn take(&mut self, owning: u32) -> Result<Partial> {
         let found = self.found.get_mut(owning as usize).map(std::mem::take).unwrap_or_default();
         Ok(Partial::Weighted(Weighted { format: self.format.clone(), ..found }))

@@ -2,7 +2,6 @@
 
 mod inner_hits;
 mod levels;
-mod ordinals;
 mod parent_child;
 mod parent_id;
 mod relation;
@@ -12,7 +11,6 @@ mod weight;
 pub(crate) use super::nested::BlockJoinQuery;
 pub(crate) use inner_hits::{InnerHitsQuery, Relation, inner_hits_of};
 pub(crate) use levels::{Bits, around, bits_of, is_below, level};
-pub(crate) use ordinals::{GlobalOrdinals, SegmentOrdinals};
 pub(super) use parent_child::{parse_has_child, parse_has_parent};
 pub(super) use parent_id::parse as parse_parent_id;
 pub(crate) use relation::Join;

@@ -3,10 +3,11 @@
 //! The first runs the inner query on all segments and adds up its matches by the global ordinal of their parent id. The second visits the
 //! documents on the other side of the relation and looks their ordinals up.
 
-use super::{GlobalOrdinals, Join, ScoreMode, Scores, SegmentOrdinals};
+use super::{Join, ScoreMode, Scores};
 use crate::explain::{Explain, describe};
 use crate::fetch::score_at;
 use crate::filter::{Filter, NO_BLOCK, Order, SegmentContext};
+use crate::global_ordinals::{GlobalOrdinals, SegmentOrdinals};
 use crate::query::Built;
 use crate::sort::keys::index_error;
 use std::ops::RangeInclusive;
