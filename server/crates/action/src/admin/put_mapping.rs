@@ -8,7 +8,7 @@ use std::sync::Arc;
 use tandem_analysis::AnalyzerRegistry;
 use tandem_cluster::ClusterService;
 use tandem_common::settings::analysis::PLUGIN_ANALYZERS;
-use tandem_common::{Context, Error, IndexUuid, Result, json};
+use tandem_common::{Context, Error, IndexUuid, Result, ShardId, json};
 use tandem_mapping::field_types::COLLATION_TYPE;
 use tandem_mapping::{ANALYZERS_ADDED, Mapping, MappingRules};
 use tandem_shard::IndexShard;
@@ -52,14 +52,16 @@ pub fn write_indices(cluster: &ClusterService, indices: IndexNames) -> Result<In
 
 /// Gives a shard the mapping of `state`. A mapping is acknowledged once it is in the cluster state, which may be before the shard has it.
 pub(crate) fn apply_to_shard(state: &ClusterState, shard: &IndexShard) {
-    let id = shard.shard_id();
-    let index = state.indices.get(&id.index).filter(|index| index.uuid == id.index_uuid);
-    // A follower may have to be reopened first, for the analyzers that came with the mapping.
-    if let Some(index) =
-        index.filter(|index| index.mapping.version > shard.mapping().version && !state.replications.contains_key(&index.name))
-    {
-        shard.set_mapping(Arc::clone(&index.mapping));
+    if let Some(mapping) = applicable_mapping(state, shard.shard_id()).filter(|mapping| mapping.version > shard.mapping().version) {
+        shard.set_mapping(Arc::clone(mapping));
     }
+}
+
+/// Returns the mapping of a shard's index, unless that is a follower: it may have to be reopened first, for the analyzers that came with
+/// the mapping.
+fn applicable_mapping<'a>(state: &'a ClusterState, shard: &ShardId) -> Option<&'a Arc<Mapping>> {
+    let index = state.indices.get(&shard.index)?;
+    (index.uuid == shard.index_uuid && state.is_leader_index(index)).then_some(&index.mapping)
 }
 
 /// Adds the dynamically mapped fields of a document.
@@ -137,4 +139,29 @@ async fn merge_and_replace(cluster: &ClusterService, context: &Context, uuids: &
         }
     }
     Err(Error::Timeout { reason: "the mapping kept changing while it was updated".to_owned() })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn an_index_with_the_name_of_a_deleted_follower_gets_its_mapping_at_once() {
+        let index = json!({
+            "name": "logs", "uuid": "own", "creation_date": 0, "state": "Open", "settings": {}, "settings_version": 1,
+            "mapping": Mapping::default(), "aliases": {}, "aliases_version": 1, "origin": "Empty", "shards": [],
+        });
+        let index: Arc<IndexMetadata> = serde_json::from_value(index).unwrap();
+        for (follower_uuid, is_applicable) in [("own", false), ("deleted", true)] {
+            let entry = json!({
+                "epoch": 1, "state": "Failed", "reason": "", "leader_alias": "east", "leader_index": "logs", "leader_uuid": "leader",
+                "follower_uuid": follower_uuid, "overrides": {},
+            });
+            let mut state = ClusterState::default();
+            state.indices.insert(index.name.clone(), Arc::clone(&index));
+            state.replications.insert(index.name.clone(), serde_json::from_value(entry).unwrap());
+            assert_eq!(applicable_mapping(&state, &index.shard_id(0)).is_some(), is_applicable, "{follower_uuid}");
+        }
+    }
 }

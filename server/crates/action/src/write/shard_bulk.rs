@@ -572,8 +572,6 @@ async fn add_fields(
             refused.push((body, error));
         }
     }
-    if let Some(index) = services.cluster.state().index_by_uuid(&index.uuid) {
-        shard.set_mapping(Arc::clone(&index.mapping));
-    }
+    put_mapping::apply_to_shard(&services.cluster.state(), shard);
     refused
 }
