@@ -19,6 +19,7 @@ pub mod escape;
 pub mod feature_level;
 pub mod hash;
 pub mod ids;
+pub mod interner;
 pub mod json;
 pub mod locale;
 pub mod log;
@@ -38,6 +39,7 @@ pub use backoff::{Backoff, poll_until, retry, wait_until};
 pub use context::{Action, Context, Subject};
 pub use error::{Error, Result};
 pub use ids::{AllocationId, Checkpoint, HistoryId, IndexUuid, NodeId, PrimaryTerm, SeqNo, SessionId, ShardId};
+pub use interner::Interner;
 pub use reconciler::Reconciler;
 pub use settings::{Setting, SettingScope, Settings};
 /// Boxes the future of an `async fn`, for one allocation per call. An unboxed body is compiled again by every crate that awaits it, and

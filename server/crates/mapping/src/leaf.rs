@@ -11,7 +11,11 @@ use super::geometry::{Geometry, GeometryOptions, Surface};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::sync::{Arc, OnceLock};
+use tandem_common::Interner;
 use tandem_common::error::{Error, Result};
+
+/// The options in use, by the type and the JSON of the parameters. They are large, and most fields have the same few.
+static OPTIONS: Interner<(FieldType, String), LeafOptions> = Interner::new();
 
 /// A field or sub-field that holds values.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -28,7 +32,7 @@ pub struct LeafField {
     pub copy_to: Vec<String>,
     /// Parsed from the parameters on first use.
     #[serde(skip)]
-    options: OnceLock<LeafOptions>,
+    options: OnceLock<Arc<LeafOptions>>,
 }
 
 impl PartialEq for LeafField {
@@ -176,7 +180,10 @@ impl LeafField {
 
     /// Returns the parsed parameters.
     pub fn options(&self) -> &LeafOptions {
-        self.options.get_or_init(|| self.read_options())
+        self.options.get_or_init(|| {
+            let key = (self.field_type, Value::from(self.parameters.clone()).to_string());
+            OPTIONS.get_or_insert_with(key, || self.read_options())
+        })
     }
 
     /// Checks that its column, if it has one, holds values that sorts, aggregations and `docvalue_fields` can read.
@@ -220,6 +227,7 @@ impl LeafField {
         self.parameters.get("boost").and_then(Value::as_f64).filter(|boost| applies && *boost >= 0.0).map_or(1.0, |boost| boost as f32)
     }
 
+    /// The result must not depend on the path, because other leaves share it.
     fn read_options(&self) -> LeafOptions {
         let field_type = self.field_type;
         // The format was validated when the mapping was parsed.

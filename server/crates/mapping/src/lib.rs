@@ -26,6 +26,7 @@ mod narrow;
 mod parameter_values;
 mod render;
 mod rules;
+mod shared;
 mod star_tree;
 mod timestamp;
 

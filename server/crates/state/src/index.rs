@@ -25,7 +25,8 @@ pub struct IndexMetadata {
     pub settings: Arc<Settings>,
     /// Incremented on each settings change.
     pub settings_version: u64,
-    /// The mapping.
+    /// The mapping, which other indices may share.
+    #[serde(deserialize_with = "Mapping::deserialize_shared")]
     pub mapping: Arc<Mapping>,
     /// The aliases by name.
     pub aliases: BTreeMap<String, AliasMetadata>,
@@ -107,7 +108,7 @@ pub struct ShardMetadata {
 impl IndexMetadata {
     /// Replaces the mapping with one from elsewhere. The index keeps its rule for field lengths.
     pub(crate) fn replace_mapping(&mut self, mapping: &Mapping) {
-        self.mapping = Arc::new(mapping.discounting_overlaps(self.mapping.discounts_overlaps()));
+        self.mapping = mapping.discounting_overlaps(self.mapping.discounts_overlaps()).into_shared();
     }
 
     /// Whether [`Self::replace_mapping`] would change nothing.

@@ -54,7 +54,7 @@ impl CreateIndex {
             state: IndexState::Open,
             settings: Arc::new(self.settings.clone()),
             settings_version: 1,
-            mapping: Arc::new(self.mapping.discounting_overlaps(discounts_overlaps)),
+            mapping: self.mapping.discounting_overlaps(discounts_overlaps).into_shared(),
             aliases: self.aliases.clone(),
             aliases_version: 1,
             rollover_info: BTreeMap::new(),

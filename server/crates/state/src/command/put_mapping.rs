@@ -44,7 +44,7 @@ impl PutMapping {
             if let Some(index) = state.indices.get_mut(&name)
                 && *index.mapping != mapping
             {
-                Arc::make_mut(index).mapping = Arc::new(mapping);
+                Arc::make_mut(index).mapping = mapping.into_shared();
             }
         }
         Ok(())
