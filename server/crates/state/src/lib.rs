@@ -258,9 +258,17 @@ impl ClusterState {
 
     /// Looks up an index by UUID.
     pub fn index_by_uuid(&self, uuid: &IndexUuid) -> Option<&Arc<IndexMetadata>> {
-        let named = self.routing.get(uuid).and_then(|routing| self.indices.get(&routing.index));
-        // Fall back to a scan: in older snapshots the routing table lacks the index name.
-        named.filter(|index| index.uuid == *uuid).or_else(|| self.indices.values().find(|index| index.uuid == *uuid))
+        self.routing.get(uuid).map_or_else(|| self.scan_for(uuid), |routing| self.index_of_routing(uuid, routing))
+    }
+
+    /// As [`Self::index_by_uuid`], for a caller that has the routing table of the index.
+    pub(crate) fn index_of_routing(&self, uuid: &IndexUuid, routing: &IndexRouting) -> Option<&Arc<IndexMetadata>> {
+        // In older snapshots the routing table lacks the index name.
+        self.indices.get(&routing.index).filter(|index| index.uuid == *uuid).or_else(|| self.scan_for(uuid))
+    }
+
+    fn scan_for(&self, uuid: &IndexUuid) -> Option<&Arc<IndexMetadata>> {
+        self.indices.values().find(|index| index.uuid == *uuid)
     }
 
     /// Returns the indices whose metadata, routing or replication entry changed since `before`. Compares `Arc` pointers, not contents.

@@ -19,9 +19,10 @@ mod tests;
 pub mod watermarks;
 
 use crate::facts::Facts;
-use crate::{AllocationAttempt, ClusterState, CopyState, IndexMetadata, ShardRouting, Unassigned, UnassignedReason};
+use crate::{AllocationAttempt, ClusterState, CopyState, IndexMetadata, IndexRouting, ShardRouting, Unassigned, UnassignedReason};
 use deciders::{Verdict, may_allocate};
 use routing_nodes::{NodeView, RoutingNodes, Subject};
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::{AllocationId, IndexUuid, NodeId, PrimaryTerm, planted};
@@ -61,55 +62,75 @@ pub fn allocate(state: &mut ClusterState, facts: &mut Facts, scope: Scope<'_>) {
     if routing_nodes.relocating > 0 && drop_lost_targets(state) {
         routing_nodes = RoutingNodes::of(state);
     }
-    let waiting = if routing_nodes.unassigned.copies > 0 { waiting(state, scope) } else { Vec::new() };
-    // Relocation decisions need the counts from after the assignments below.
-    let mut afterwards = routing_nodes.clone();
-    for (uuid, numbers) in &waiting {
-        let Some(index) = state.index_by_uuid(uuid).cloned() else { continue };
-        let Some(mut shared) = state.routing.remove(uuid) else { continue };
-        afterwards.count(&shared, true, -1);
-        let routing = Arc::make_mut(&mut shared);
-        let mut of_index = RoutingNodes::of_index(&routing.shards);
-        for number in numbers.iter().copied() {
-            let Some(copies) = routing.shards.get_mut(number as usize) else { continue };
-            let mut allocation = Allocation {
-                index: &index,
-                number,
-                copies,
-                routing_nodes: &mut routing_nodes,
-                of_index: &mut of_index,
-                facts: &mut *facts,
-            };
-            if let Some(primary_term) = allocation.run()
-                && let Some(shard) = state.indices.get_mut(&index.name).and_then(|i| Arc::make_mut(i).shards.get_mut(number as usize))
-            {
-                shard.primary_term = primary_term;
-            }
+    if routing_nodes.unassigned.copies > 0 {
+        // Relocation decisions need the counts from after the assignments.
+        for changed in assign(state, scope, routing_nodes.clone(), facts) {
+            changed.apply(state, &mut routing_nodes);
         }
-        afterwards.count(&shared, true, 1);
-        state.routing.insert(uuid.clone(), shared);
     }
-    let mut routing_nodes = afterwards;
     debug_assert_eq!(routing_nodes, RoutingNodes::of(state), "the routing_nodes is what the state says");
     balance::move_away(state, &mut routing_nodes, facts);
     balance::rebalance(state, &mut routing_nodes, facts);
 }
 
-/// Returns the shards with unassigned copies to consider, sorted by index name.
-fn waiting(state: &ClusterState, scope: Scope<'_>) -> Vec<(IndexUuid, Vec<u32>)> {
-    let mut found: Vec<(&Arc<IndexMetadata>, Vec<u32>)> = Vec::new();
-    for (uuid, routing) in &state.routing {
-        let numbers = (0u32..).zip(&routing.shards).filter(|(number, copies)| {
-            copies.iter().any(|copy| !copy.is_assigned()) && (scope.has(uuid, *number) || copies.iter().any(ShardRouting::is_throttled))
-        });
-        let numbers: Vec<u32> = numbers.map(|(number, _)| number).collect();
-        if numbers.is_empty() {
-            continue;
+/// A shard whose copies have changed.
+struct ChangedShard {
+    index: Arc<IndexMetadata>,
+    number: usize,
+    copies: Vec<ShardRouting>,
+    /// The new primary term, if a started replica was promoted.
+    promoted: Option<PrimaryTerm>,
+}
+
+impl ChangedShard {
+    fn apply(self, state: &mut ClusterState, routing_nodes: &mut RoutingNodes) {
+        let Self { index, number, copies, promoted } = self;
+        if let Some(present) = state.routing_mut(&index.uuid).and_then(|routing| routing.shards.get_mut(number)) {
+            routing_nodes.count(present, true, -1);
+            routing_nodes.count(&copies, true, 1);
+            *present = copies;
         }
-        found.extend(state.index_by_uuid(uuid).filter(|index| state.allocates(index)).map(|index| (index, numbers)));
+        if let Some(primary_term) = promoted
+            && let Some(shard) = state.indices.get_mut(&index.name).and_then(|index| Arc::make_mut(index).shards.get_mut(number))
+        {
+            shard.primary_term = primary_term;
+        }
     }
+}
+
+/// Assigns the unassigned copies that can be. A shard that goes on waiting is not copied, so nothing takes it for changed: after a restart
+/// thousands wait, and each start of one looks at the others.
+fn assign(state: &ClusterState, scope: Scope<'_>, mut routing_nodes: RoutingNodes, facts: &mut Facts) -> Vec<ChangedShard> {
+    let mut changed = Vec::new();
+    for (index, routing) in waiting(state, scope) {
+        let mut of_index = RoutingNodes::of_index(&routing.shards);
+        for (number, copies) in waiting_shards(&index.uuid, routing, scope) {
+            let (routing_nodes, of_index) = (&mut routing_nodes, &mut of_index);
+            let mut allocation = Allocation { index, number, copies: Cow::Borrowed(copies), routing_nodes, of_index, facts };
+            let promoted = allocation.run();
+            if promoted.is_some() || matches!(allocation.copies, Cow::Owned(_)) {
+                let copies = allocation.copies.into_owned();
+                changed.push(ChangedShard { index: Arc::clone(index), number: number as usize, copies, promoted });
+            }
+        }
+    }
+    changed
+}
+
+/// Returns the indices that have [`waiting_shards`], sorted by name.
+fn waiting<'a>(state: &'a ClusterState, scope: Scope<'_>) -> Vec<(&'a Arc<IndexMetadata>, &'a IndexRouting)> {
+    let waiting = state.routing.iter().filter(|(uuid, routing)| waiting_shards(uuid, routing, scope).next().is_some());
+    let with_metadata = waiting.filter_map(|(uuid, routing)| Some((state.index_of_routing(uuid, routing)?, &**routing)));
+    let mut found: Vec<_> = with_metadata.filter(|(index, _)| state.allocates(index)).collect();
     found.sort_by(|(one, _), (other, _)| one.name.cmp(&other.name));
-    found.into_iter().map(|(index, numbers)| (index.uuid.clone(), numbers)).collect()
+    found
+}
+
+/// Returns the shards of an index with unassigned copies to consider, by their numbers.
+fn waiting_shards<'a>(uuid: &IndexUuid, routing: &'a IndexRouting, scope: Scope<'_>) -> impl Iterator<Item = (u32, &'a Vec<ShardRouting>)> {
+    (0u32..).zip(&routing.shards).filter(move |(number, copies)| {
+        copies.iter().any(|copy| !copy.is_assigned()) && (copies.iter().any(ShardRouting::is_throttled) || scope.has(uuid, *number))
+    })
 }
 
 /// Removes relocation targets whose source is no longer started, since they may have to recover from a different primary. Returns whether
@@ -133,7 +154,8 @@ fn drop_lost_targets(state: &mut ClusterState) -> bool {
 struct Allocation<'a> {
     index: &'a IndexMetadata,
     number: u32,
-    copies: &'a mut Vec<ShardRouting>,
+    /// Owned from the first change on.
+    copies: Cow<'a, [ShardRouting]>,
     routing_nodes: &'a mut RoutingNodes,
     of_index: &'a mut BTreeMap<NodeId, usize>,
     facts: &'a mut Facts,
@@ -159,9 +181,9 @@ impl Allocation<'_> {
 
     /// Unassigns initializing replicas, which cannot recover without a primary. This frees their nodes for a manually allocated primary.
     fn unassign_initializing_replicas(&mut self) {
-        for copy in self.copies.iter_mut().filter(|copy| copy.state == CopyState::Initializing) {
+        while let Some(position) = self.copies.iter().position(|copy| copy.state == CopyState::Initializing) {
             let why = Unassigned::new(UnassignedReason::PrimaryFailed, self.facts.at_millis);
-            copy.unassign(Unassigned { details: "primary failed while replica initializing".into(), ..why });
+            self.copies.to_mut()[position].unassign(Unassigned { details: "primary failed while replica initializing".into(), ..why });
         }
     }
 
@@ -231,7 +253,7 @@ impl Allocation<'_> {
     }
 
     fn subject<'b>(&'b self, copy: &'b ShardRouting) -> Subject<'b> {
-        Subject { index: self.index, shard: self.number, copies: self.copies, copy, of_index: self.of_index, by_hand: false }
+        Subject { index: self.index, shard: self.number, copies: &self.copies, copy, of_index: self.of_index, by_hand: false }
     }
 
     /// Returns the lightest node that accepts or only throttles the copy. The node where the copy last failed is tried last.
@@ -246,8 +268,10 @@ impl Allocation<'_> {
     }
 
     fn make_primary(&mut self, chosen: usize) {
-        for (position, copy) in self.copies.iter_mut().enumerate() {
-            copy.primary = position == chosen;
+        for position in 0..self.copies.len() {
+            if self.copies[position].primary != (position == chosen) {
+                self.copies.to_mut()[position].primary = position == chosen;
+            }
         }
     }
 
@@ -289,16 +313,18 @@ impl Allocation<'_> {
     }
 
     fn note(&mut self, position: usize, attempt: AllocationAttempt) {
-        if let Some(why) = self.copies.get_mut(position).and_then(|copy| copy.unassigned.as_mut()) {
+        let noted = self.copies.get(position).and_then(|copy| copy.unassigned.as_ref()).map(|why| why.last_attempt);
+        if noted.is_some_and(|noted| noted != attempt)
+            && let Some(why) = &mut self.copies.to_mut()[position].unassigned
+        {
             why.last_attempt = attempt;
         }
     }
 
     fn place(&mut self, position: usize, node: NodeId, id: AllocationId) {
         *self.of_index.entry(node.clone()).or_default() += 1;
-        self.copies[position].assign(node, id);
-        let placed = self.copies[position].clone();
-        self.routing_nodes.placed(self.copies, &placed);
+        self.copies.to_mut()[position].assign(node, id);
+        self.routing_nodes.placed(&self.copies, &self.copies[position]);
     }
 }
 

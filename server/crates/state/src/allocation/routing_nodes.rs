@@ -1,7 +1,7 @@
 //! The deciders' view of the nodes: their shard copies and their ongoing recoveries.
 
 use super::rules::Rules;
-use crate::{ClusterState, CopyState, DiscoveryNode, DiskPressure, IndexMetadata, IndexRouting, ShardRouting};
+use crate::{ClusterState, CopyState, DiscoveryNode, DiskPressure, IndexMetadata, ShardRouting};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::{IndexUuid, NodeId, Settings};
 
@@ -96,17 +96,16 @@ impl RoutingNodes {
         let closed = state.indices.values().filter(|index| !state.allocates(index));
         let closed: BTreeSet<&IndexUuid> = closed.map(|index| &index.uuid).collect();
         for (uuid, routing) in &state.routing {
-            routing_nodes.count(routing, closed.is_empty() || !closed.contains(uuid), 1);
+            let open = closed.is_empty() || !closed.contains(uuid);
+            routing.shards.iter().for_each(|copies| routing_nodes.count(copies, open, 1));
         }
         routing_nodes
     }
 
-    /// Adds the copies of an index to the counts if `by` is 1, or subtracts them if it is -1.
-    pub(crate) fn count(&mut self, routing: &IndexRouting, open: bool, by: isize) {
-        for copies in &routing.shards {
-            for copy in copies {
-                self.count_copy(copies, copy, open, by);
-            }
+    /// Adds the copies of a shard to the counts if `by` is 1, or subtracts them if it is -1.
+    pub(crate) fn count(&mut self, copies: &[ShardRouting], open: bool, by: isize) {
+        for copy in copies {
+            self.count_copy(copies, copy, open, by);
         }
     }
 

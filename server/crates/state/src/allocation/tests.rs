@@ -430,3 +430,29 @@ fn an_index_is_found_even_if_its_routing_table_lacks_the_name() {
     state.routing_mut(&uuid).unwrap().index.clear();
     assert_eq!(state.index_by_uuid(&uuid).unwrap().name, "i");
 }
+
+#[test]
+fn the_start_of_a_shard_leaves_those_that_stay_throttled_as_they_were() {
+    let mut state = cluster(&["a"]);
+    for number in 0..20 {
+        create(&mut state, &format!("i{number:02}"), 1, 0);
+    }
+    for is_restart in [false, true] {
+        let before = state.clone();
+        start_one(&mut state);
+        assert_eq!(state.changed_since(&before).len(), 2, "one has started, and one takes its place; restart: {is_restart}");
+        settle(&mut state);
+        leave(&mut state, "a");
+        join(&mut state, "a");
+    }
+}
+
+#[test]
+fn indices_share_an_equal_mapping_also_after_a_snapshot_is_read() {
+    let mut state = cluster(&["a"]);
+    create(&mut state, "one", 1, 0);
+    create(&mut state, "two", 1, 0);
+    let shares = |state: &ClusterState| std::sync::Arc::ptr_eq(&state.indices["one"].mapping, &state.indices["two"].mapping);
+    assert!(shares(&state));
+    assert!(shares(&serde_json::from_value(serde_json::to_value(&state).unwrap()).unwrap()));
+}
