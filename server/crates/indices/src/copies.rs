@@ -153,7 +153,7 @@ fn active_primaries(
     scope: &Scope,
 ) -> Vec<(ShardKey, AllocationId, SessionId, Arc<IndexShard>)> {
     let slots = indices.slots.lock();
-    let active = slots.iter().filter(|(key, _)| scope.has(&key.0)).filter_map(|(key, slot)| {
+    let active = scope.slots(&slots).into_iter().filter_map(|(key, slot)| {
         let (_, role) = slot.active.filter(|_| !slot.leaving)?;
         role.is_primary().then_some(())?;
         let shard = slot.shard.as_ref()?;

@@ -88,8 +88,11 @@ struct Slot {
 }
 
 /// Returns the slots of some indices in the order of their keys, without visiting the others.
-fn slots_of<'a>(slots: &'a BTreeMap<ShardKey, Slot>, uuids: &'a [IndexUuid]) -> impl Iterator<Item = (&'a ShardKey, &'a Slot)> {
-    let uuids: BTreeSet<&IndexUuid> = uuids.iter().collect();
+fn slots_of<'a>(
+    slots: &'a BTreeMap<ShardKey, Slot>,
+    uuids: impl IntoIterator<Item = &'a IndexUuid>,
+) -> impl Iterator<Item = (&'a ShardKey, &'a Slot)> {
+    let uuids: BTreeSet<&IndexUuid> = uuids.into_iter().collect();
     uuids.into_iter().flat_map(|uuid| slots.range((uuid.clone(), 0)..=(uuid.clone(), u32::MAX)))
 }
 

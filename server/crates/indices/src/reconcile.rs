@@ -10,7 +10,7 @@
 
 use super::delay::{self, Limits};
 use super::history::leases;
-use super::{IndicesService, Role, ShardKey, Slot, copies, recovery};
+use super::{IndicesService, Role, ShardKey, Slot, copies, recovery, slots_of};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -44,6 +44,23 @@ impl Scope {
         match self {
             Scope::All => true,
             Scope::Indices(indices) => indices.contains(index),
+        }
+    }
+
+    /// Returns the slots that it covers, without visiting the others.
+    pub(crate) fn slots<'a>(&'a self, slots: &'a BTreeMap<ShardKey, Slot>) -> Vec<(&'a ShardKey, &'a Slot)> {
+        match self {
+            Scope::All => slots.iter().collect(),
+            Scope::Indices(uuids) => slots_of(slots, uuids).collect(),
+        }
+    }
+
+    fn indices<'a>(&self, state: &'a ClusterState) -> Vec<&'a Arc<IndexMetadata>> {
+        match self {
+            Scope::All => state.indices.values().collect(),
+            Scope::Indices(uuids) => {
+                uuids.iter().filter(|uuid| state.routing.contains_key(uuid)).filter_map(|uuid| state.index_by_uuid(uuid)).collect()
+            }
         }
     }
 }
@@ -193,7 +210,7 @@ fn remove_deleted(indices: &IndicesService, uuid: &IndexUuid) -> bool {
 fn desired_copies(indices: &IndicesService, cluster: &ClusterState, scope: &Scope) -> BTreeMap<ShardKey, Desired> {
     let me = &indices.cluster.local_node().id;
     let mut desired = BTreeMap::new();
-    for index in cluster.indices.values().filter(|index| scope.has(&index.uuid)) {
+    for index in scope.indices(cluster) {
         let Some(routing) = cluster.routing.get(&index.uuid) else { continue };
         let follows = cluster.replications.get(&index.name).is_some_and(|entry| entry.follows(index));
         for (shard, copies) in (0u32..).zip(&routing.shards) {
@@ -223,7 +240,7 @@ fn reconcile(indices: &Arc<IndicesService>, cluster: &ClusterState, scope: &Scop
     if indices.closing.load(Ordering::SeqCst) {
         return;
     }
-    let here = slots.keys().filter(|key| scope.has(&key.0));
+    let here = scope.slots(&slots).into_iter().map(|(key, _)| key);
     let keys: BTreeSet<ShardKey> = desired.keys().chain(here).cloned().collect();
     for key in keys {
         let wanted = desired.get(&key);
