@@ -14,6 +14,12 @@ use tandem_state::{ClusterState, IndexMetadata, IndexState};
 /// How long the cluster manager may take to report its pending tasks.
 const PENDING_LIMIT: Duration = Duration::from_millis(500);
 
+/// The pause of a wait between two checks, for each index: some twenty times what the check of an index takes. While thousands of shards
+/// start, every start is a change.
+const PAUSE_PER_INDEX: Duration = Duration::from_micros(40);
+/// A timer cannot make a shorter pause.
+const PAUSE_MIN: Duration = Duration::from_millis(1);
+
 /// A health request. The deadline of its waits comes from the context.
 #[derive(Clone, Debug)]
 pub struct HealthRequest {
@@ -176,8 +182,13 @@ async fn await_conditions(services: &Services, request: &HealthRequest, wait: &W
     loop {
         let state = states.borrow_and_update().clone();
         shards.borrow_and_update();
-        if let Some(answer) = describe(services, &state, request).filter(|answer| wait.is_satisfied(answer)) {
-            return answer;
+        let checked = match describe(services, &state, request) {
+            Some(answer) if wait.is_satisfied(&answer) => return answer,
+            answer => answer.map_or(0, |answer| answer.indices.len()),
+        };
+        let pause = PAUSE_PER_INDEX.saturating_mul(u32::try_from(checked).unwrap_or(u32::MAX));
+        if pause >= PAUSE_MIN {
+            clock::sleep(pause).await;
         }
         let open = tokio::select! {
             changed = states.changed() => changed.is_ok(),
