@@ -197,8 +197,7 @@ impl AnalyzerRegistry {
         format!("normalizer/{normalizer}")
     }
 
-    /// Registers all analyzers and normalizers with tantivy. Doc values have a separate tokenizer manager that needs the same names, so
-    /// call this for both `index.tokenizers()` and `index.fast_field_tokenizer()`.
+    /// Registers all analyzers and normalizers with tantivy. The tokenizer manager of an index's doc values needs the same names.
     pub fn register(&self, tokenizers: &TokenizerManager) {
         for name in self.analyzers.keys().chain(self.updateable.keys()) {
             self.register_analyzer(name, tokenizers);

@@ -168,7 +168,7 @@ impl ShardSchema {
                 analyzed_values.push(number);
             }
         }
-        let schema = fields.builder.build();
+        let schema = fields.build();
         let is_named = |field: &Option<Field>| field.is_none_or(|field| !is_counted(schema.get_field_entry(field)));
         let named_leaves = leaf_fields.iter().map(is_named).collect();
         let lacks_positions =
@@ -208,7 +208,7 @@ impl ShardSchema {
     pub fn with_origins(self) -> Self {
         let mut fields = Appender::new(Some(&self.schema));
         let origin = Some(fields.number(ORIGIN, FieldEntry::new_i64, NumericOptions::default().set_fast()));
-        Self { schema: fields.builder.build(), origin, ..self }
+        Self { schema: fields.build(), origin, ..self }
     }
 
     /// Gives the result of [`Self::documents`] its origin, if the index has that column.

@@ -18,27 +18,33 @@ pub(super) fn raw_text() -> TextOptions {
 
 /// Adds fields to a schema. A field keeps its number from the previous schema, or takes the next free one.
 pub(super) struct Appender {
-    pub(super) builder: SchemaBuilder,
     known: Schema,
+    /// Exists from the first new field on.
+    builder: Option<SchemaBuilder>,
 }
 
 impl Appender {
     pub(super) fn new(previous: Option<&Schema>) -> Self {
-        let mut appender = Appender { builder: SchemaBuilder::default(), known: SchemaBuilder::default().build() };
-        if let Some(previous) = previous {
-            for (_, entry) in previous.fields() {
-                appender.builder.add_field(entry.clone());
-            }
-            appender.known = previous.clone();
-        }
-        appender
+        Appender { known: previous.cloned().unwrap_or_else(|| SchemaBuilder::default().build()), builder: None }
+    }
+
+    /// Returns the schema. Without new fields it shares the memory of the previous one.
+    pub(super) fn build(self) -> Schema {
+        self.builder.map_or(self.known, SchemaBuilder::build)
     }
 
     pub(super) fn field(&mut self, entry: FieldEntry) -> Field {
-        match self.known.get_field(entry.name()) {
-            Ok(field) => field,
-            Err(_) => self.builder.add_field(entry),
+        if let Ok(field) = self.known.get_field(entry.name()) {
+            return field;
         }
+        let builder = self.builder.get_or_insert_with(|| {
+            let mut builder = SchemaBuilder::default();
+            for (_, entry) in self.known.fields() {
+                builder.add_field(entry.clone());
+            }
+            builder
+        });
+        builder.add_field(entry)
     }
 
     pub(super) fn number(&mut self, name: &str, entry: fn(String, NumericOptions) -> FieldEntry, options: NumericOptions) -> Field {

@@ -129,7 +129,7 @@ impl Work {
         for name in &files.commit.files {
             fs::hard_link(&from.join(name), &to.join(name))?;
         }
-        fs::write_durably(&to.join("meta.json"), &files.commit.sealed_meta)?;
+        fs::write_durably(&to.join("meta.json"), &files.commit.sealed_meta())?;
         let (engine, _) = Engine::open(&to, &inner.shard, &mapping, &inner.analysis)?;
         engine.set_graph_threshold(inner.settings.load().graph_threshold);
         let present = ShardSearcher::clone(&inner.searcher.load());

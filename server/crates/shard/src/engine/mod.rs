@@ -30,6 +30,7 @@ pub(crate) use writers::Writers;
 
 use super::stats::MergeCounts;
 use super::store::directory::{FilesLease, NrtDirectory, SegmentEntry, segments_of};
+use super::store::known_schema;
 use merge::CountingMergePolicy;
 use open_segment::OpenSegment;
 use removal::{Ages, Removal};
@@ -50,7 +51,6 @@ use tandem_mapping::Mapping;
 use tantivy::index::SegmentId;
 use tantivy::indexer::IndexWriterOptions;
 use tantivy::merge_policy::NoMergePolicy;
-use tantivy::schema::Schema;
 use tantivy::{FutureResult, Index, IndexReader, IndexSettings, IndexWriter, ReloadPolicy, SegmentMeta};
 use tokio::sync::watch;
 use writers::Share;
@@ -115,13 +115,12 @@ impl Engine {
         payload: &CommitPayload,
     ) -> Result<Engine> {
         let directory = NrtDirectory::open(root)?;
-        let schema = Arc::new(schema);
         // Saves one thread per shard. The indexing thread has time to compress.
         let settings = IndexSettings { docstore_compress_dedicated_thread: false, ..IndexSettings::default() };
         Index::create(directory.clone(), schema.tantivy().clone(), settings).map_err(failed)?;
         set_in_meta(&directory, "payload", payload.to_text()?.into())?;
         directory.flush()?;
-        let directory = directory.next_epoch()?;
+        let (directory, schema) = Self::extend(directory, schema.mapping(), analysis)?;
         Self::open_at(directory, shard, schema, analysis, payload)
     }
 
@@ -180,21 +179,15 @@ impl Engine {
 
     /// Adds the fields of `mapping` that the current commit's schema lacks. Returns a new directory handle and the schema.
     fn extend(directory: NrtDirectory, mapping: &Arc<Mapping>, analysis: &AnalyzerRegistry) -> Result<(NrtDirectory, Arc<ShardSchema>)> {
-        #[derive(serde::Deserialize)]
-        struct Meta {
-            schema: Schema,
-        }
-        let meta = directory.meta().unwrap_or_default();
-        let present = serde_json::from_slice::<Meta>(&meta)
-            .map_err(|error| Error::Corrupt { reason: format!("the schema of the index cannot be read: {error}") })?
-            .schema;
-        let schema = Arc::new(ShardSchema::derive_with(mapping.clone(), Some(&present), analysis));
+        let present = directory.schema()?;
         let directory = directory.next_epoch()?;
-        if schema.tantivy() != &present {
-            let text = serde_json::to_value(schema.tantivy()).map_err(failed)?;
-            set_in_meta(&directory, "schema", text)?;
+        let mut schema = ShardSchema::derive_with(mapping.clone(), Some(&present), analysis);
+        if schema.tantivy().num_fields() > present.num_fields() {
+            set_in_meta(&directory, "schema", serde_json::to_value(schema.tantivy()).map_err(failed)?)?;
+            // The schema of the commit is the one that shards share.
+            schema = ShardSchema::derive_with(mapping.clone(), Some(&directory.schema()?), analysis);
         }
-        Ok((directory, schema))
+        Ok((directory, Arc::new(schema)))
     }
 
     /// Updates the schema to `mapping`. Reopens the index if there are new fields.
@@ -204,7 +197,7 @@ impl Engine {
         }
         self.unrefreshed = true;
         let schema = Arc::new(ShardSchema::derive_with(mapping.clone(), Some(self.schema.tantivy()), &self.analysis));
-        if schema.tantivy() == self.schema.tantivy() {
+        if schema.tantivy().num_fields() == self.schema.tantivy().num_fields() {
             self.schema = schema;
             return Ok(());
         }
@@ -533,14 +526,13 @@ fn open_index(
     if vectors::has_vectors(schema) {
         set_in_meta(directory, "persisted_custom_extensions", vectors::EXTENSIONS.to_vec().into())?;
     }
-    let mut index = Index::open(directory.clone()).map_err(failed)?;
+    let mut index = known_schema::open(directory, schema.tantivy()).map_err(failed)?;
     if !index.load_metas().map_err(failed)?.persisted_custom_extensions.is_empty() {
         index.register_plugin(Arc::new(vectors_plugin(directory, graph_threshold)));
     }
     analysis.register(index.tokenizers());
-    analysis.register(index.fast_field_tokenizer());
     analysis.register_for_mapping(schema.mapping(), index.tokenizers())?;
-    analysis.register_for_mapping(schema.mapping(), index.fast_field_tokenizer())?;
+    index.set_fast_field_tokenizers(index.tokenizers().clone());
     let reader: IndexReader = index
         .reader_builder()
         .reload_policy(ReloadPolicy::Manual)
@@ -556,6 +548,5 @@ fn set_in_meta(directory: &NrtDirectory, key: &str, value: serde_json::Value) ->
         Some(fields) => fields.insert(key.to_owned(), value),
         None => return Err(Error::Corrupt { reason: "meta.json is no object".into() }),
     };
-    directory.replace_meta(serde_json::to_vec_pretty(&meta).map_err(failed)?);
-    Ok(())
+    directory.replace_meta(&serde_json::to_vec_pretty(&meta).map_err(failed)?)
 }

@@ -9,6 +9,7 @@
 //!   carries an *epoch*, and a handle of an old epoch cannot write.
 //! - A file name (`<segment>.<stamp>.del`) can be reused after work is discarded. An unreferenced file of that name is replaced.
 
+use super::commit_point::CommitPoint;
 use super::{checksum, norms};
 use parking_lot::{Condvar, Mutex};
 use std::cell::Cell;
@@ -56,7 +57,7 @@ struct Inner {
 struct State {
     epoch: u64,
     /// The content of `meta.json` as tantivy last wrote it.
-    meta: Option<Vec<u8>>,
+    meta: Option<CommitPoint>,
     managed: Option<Vec<u8>>,
     /// The fields of the current schema that have norms.
     normed: Arc<[u32]>,
@@ -77,9 +78,7 @@ struct State {
 
 /// A commit that is completely on disk.
 pub(crate) struct DurableCommit {
-    /// Its `meta.json` as it is on disk, checksum line included.
-    pub(crate) sealed_meta: Vec<u8>,
-    meta: Vec<u8>,
+    meta: CommitPoint,
     /// The files of the commit, excluding `meta.json`.
     pub(crate) files: BTreeSet<String>,
 }
@@ -161,10 +160,10 @@ impl NrtDirectory {
         let present = fs::list(root)?;
         let mut named = BTreeSet::new();
         if let Some(sealed_meta) = fs::read_if_exists(&path)? {
-            let meta = checked_file::unseal(&path, &sealed_meta)?;
-            named = files_named(&meta, &present)?;
+            let meta = CommitPoint::parse(&checked_file::unseal(&path, &sealed_meta)?, None)?;
+            named = files_named(meta.without_schema(), &present)?;
             state.meta = Some(meta.clone());
-            state.durable = Some(Arc::new(DurableCommit { sealed_meta, meta, files: named.clone() }));
+            state.durable = Some(Arc::new(DurableCommit { meta, files: named.clone() }));
         }
         for name in present.iter().filter(|name| *name != META && !named.contains(*name)) {
             fs::remove_file_if_exists(&root.join(name))?;
@@ -218,9 +217,15 @@ impl NrtDirectory {
         self.inner.state.lock().epoch += 1;
     }
 
-    /// Replaces the current commit, for a change that tantivy cannot make itself.
-    pub(crate) fn replace_meta(&self, meta: Vec<u8>) {
-        self.inner.state.lock().meta = Some(meta);
+    /// Replaces the current commit, for a change that tantivy cannot make itself. If `meta` has an empty schema, the present one stays.
+    pub(crate) fn replace_meta(&self, meta: &[u8]) -> Result<()> {
+        self.inner.state.lock().set_meta(meta)
+    }
+
+    /// Returns the schema of the current commit.
+    pub(crate) fn schema(&self) -> Result<Schema> {
+        let meta = self.inner.state.lock().meta.clone();
+        meta.ok_or_else(|| Error::Corrupt { reason: format!("[{}/{META}] is missing", self.root().display()) })?.schema()
     }
 
     /// Records which fields have norms, so that segments older than a field can be padded.
@@ -234,9 +239,9 @@ impl NrtDirectory {
         self.inner.commits.subscribe()
     }
 
-    /// Returns the in-memory content of `meta.json`.
+    /// Returns the in-memory content of `meta.json`, with an empty schema.
     pub(crate) fn meta(&self) -> Option<Vec<u8>> {
-        self.inner.state.lock().meta.clone()
+        self.inner.state.lock().meta.as_ref().map(|meta| meta.without_schema().to_vec())
     }
 
     /// Whether a tantivy write hit a full disk since the last call.
@@ -252,7 +257,7 @@ impl NrtDirectory {
         self.once(|| {
             let Some(commit) = self.synced_commit()? else { return Ok(()) };
             self.inner.state.lock().attempted = Some(commit.commit.clone());
-            fs::write_durably(&self.root().join(META), &commit.commit.sealed_meta)?;
+            fs::write_durably(&self.root().join(META), &commit.commit.sealed_meta())?;
             {
                 let mut state = self.inner.state.lock();
                 state.durable = state.attempted.take();
@@ -293,9 +298,9 @@ impl NrtDirectory {
             // List under the lock. Otherwise a merge could commit files that are missing from the list, and they would be neither synced
             // nor copied.
             let present = fs::list(self.root())?;
-            let files = files_named(&meta, &present)?;
+            let files = files_named(meta.without_schema(), &present)?;
             let unsynced: Vec<PathBuf> = files.iter().map(PathBuf::from).filter(|file| state.unsynced.contains(file)).collect();
-            let commit = Arc::new(DurableCommit { sealed_meta: checked_file::seal(&meta), meta, files });
+            let commit = Arc::new(DurableCommit { meta, files });
             state.next_lease += 1;
             let number = state.next_lease;
             state.leased.insert(number, commit.clone());
@@ -383,6 +388,11 @@ impl Inner {
 }
 
 impl State {
+    fn set_meta(&mut self, meta: &[u8]) -> Result<()> {
+        self.meta = Some(CommitPoint::parse(meta, self.meta.as_ref())?);
+        Ok(())
+    }
+
     /// Drops the state of a file that is being deleted or replaced.
     fn forget(&mut self, file: &Path) {
         self.unsynced.remove(file);
@@ -395,7 +405,7 @@ impl State {
             return Ok(true);
         }
         match &self.meta {
-            Some(meta) => Ok(segments_of(meta)?.iter().any(|segment| segment.names(file))),
+            Some(meta) => Ok(segments_of(meta.without_schema())?.iter().any(|segment| segment.names(file))),
             None => Ok(false),
         }
     }
@@ -408,9 +418,14 @@ impl State {
 }
 
 impl DurableCommit {
-    /// Returns `meta.json` without the checksum line.
+    /// Returns `meta.json` without the checksum line, and with an empty schema.
     pub(crate) fn meta(&self) -> &[u8] {
-        &self.meta
+        self.meta.without_schema()
+    }
+
+    /// Returns `meta.json` as it is on disk.
+    pub(crate) fn sealed_meta(&self) -> Vec<u8> {
+        checked_file::seal(&self.meta.to_bytes())
     }
 }
 
@@ -483,7 +498,7 @@ impl Directory for NrtDirectory {
         if path.extension().is_some_and(|extension| extension == "fieldnorm") {
             let (meta, normed) = {
                 let state = self.inner.state.lock();
-                (state.meta.clone().unwrap_or_default(), state.normed.clone())
+                (state.meta.as_ref().map(|meta| meta.without_schema().to_vec()).unwrap_or_default(), state.normed.clone())
             };
             return norms::padded(path, bytes, &normed, &meta).map_err(|error| OpenReadError::wrap_io_error(error, path.to_owned()));
         }
@@ -535,15 +550,15 @@ impl Directory for NrtDirectory {
 
     fn atomic_read(&self, path: &Path) -> Result<Vec<u8>, OpenReadError> {
         let state = self.inner.state.lock();
-        let content = if path == Path::new(META) { &state.meta } else { &state.managed };
-        content.clone().ok_or_else(|| OpenReadError::FileDoesNotExist(path.to_owned()))
+        let content = if path == Path::new(META) { state.meta.as_ref().map(CommitPoint::to_bytes) } else { state.managed.clone() };
+        content.ok_or_else(|| OpenReadError::FileDoesNotExist(path.to_owned()))
     }
 
     fn atomic_write(&self, path: &Path, data: &[u8]) -> io::Result<()> {
         let mut state = self.inner.state.lock();
         self.check_epoch(&state)?;
         if path == Path::new(META) {
-            state.meta = Some(data.to_vec());
+            state.set_meta(data).map_err(io::Error::other)?;
             self.inner.commits.send_replace(());
         } else if path == Path::new(MANAGED) {
             state.managed = Some(data.to_vec());

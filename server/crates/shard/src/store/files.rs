@@ -75,7 +75,7 @@ impl CommitLease {
         if name == META {
             // Serve it from memory, because a later flush replaces the file on disk.
             let range = usize::try_from(offset).unwrap_or(usize::MAX)..usize::try_from(end).unwrap_or(usize::MAX);
-            return Ok(Bytes::copy_from_slice(self.files_lease.commit.sealed_meta.get(range).unwrap_or_default()));
+            return Ok(Bytes::copy_from_slice(self.files_lease.commit.sealed_meta().get(range).unwrap_or_default()));
         }
         let mut bytes = vec![0; length];
         File::open_read(&self.root.join(name))?.read_exact_at(&mut bytes, offset)?;
@@ -104,7 +104,7 @@ impl CommitLease {
     fn new(root: PathBuf, files_lease: FilesLease) -> Result<CommitLease> {
         let commit = files_lease.commit.clone();
         let payload = CommitPayload::of_meta(commit.meta())?;
-        let meta = &commit.sealed_meta;
+        let meta = &commit.sealed_meta();
         let mut files = vec![CommitFile { name: META.to_owned(), length: meta.len() as u64, crc32: crc32fast::hash(meta) }];
         for name in &commit.files {
             files.push(described(&root, name)?);

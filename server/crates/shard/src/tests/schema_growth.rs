@@ -88,3 +88,18 @@ async fn a_new_mapping_alone_reaches_the_searcher() {
         tokio::task::yield_now().await;
     }
 }
+
+#[tokio::test]
+async fn shards_with_equal_fields_keep_one_schema_in_memory() {
+    let places = [TestStore::new(), TestStore::new()];
+    let mut searchers = Vec::new();
+    for place in &places {
+        let shard = place.primary().await;
+        shard.write_dynamic("1", r#"{"added": "x"}"#).await;
+        shard.refresh().await.unwrap();
+        searchers.push(shard.searcher());
+    }
+    let schemas = searchers.iter().flat_map(|searcher| [searcher.schema.tantivy(), searcher.searcher.schema()]);
+    let entries: Vec<_> = schemas.map(|schema| schema.get_field_entry(schema.get_field("added").unwrap())).collect();
+    assert!(entries.iter().all(|entry| std::ptr::eq(*entry, entries[0])));
+}
