@@ -35,6 +35,7 @@ mod missing_copies;
 mod nesting;
 mod notifications;
 mod openapi;
+mod pre_filter;
 mod process;
 mod raft;
 mod reader_contexts;

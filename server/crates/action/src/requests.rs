@@ -9,6 +9,7 @@ use super::monitor::stores::{self, Store};
 use super::monitor::tasks::{self, NodeTasksRequest, Task, TaskInfo};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 use tandem_analysis::AnalyzerRegistry;
 use tandem_cluster::ClusterService;
@@ -18,6 +19,7 @@ use tandem_common::{Context, HistoryId, IndexUuid, NodeId, PrimaryTerm, Result, 
 use tandem_indices::recovery::progress::RecoveryCounters;
 use tandem_indices::{Role, ShardKey};
 use tandem_proto::shard as wire;
+use tandem_query::SearchSource;
 use tandem_shard::{Fork, Lineage, RetentionLease, SegmentStats, ShardStats};
 
 crate::requests! {
@@ -82,6 +84,10 @@ crate::requests! {
     /// this term.
     AwaitReplicated(uuid: IndexUuid, shard: u32, primary_term: PrimaryTerm, shown: Option<SeqNo>) -> (), "Replicated" => "Done" {
         super::read::replicated::answer(services, context, &(uuid, shard), primary_term, shown).await.map(drop)
+    }
+    /// Whether each of these copies has dates that a search can match.
+    CanMatch(source: Arc<SearchSource>, now_millis: i64, keys: Vec<ShardKey>) -> Vec<bool>, "CanMatch" => "CanMatch" {
+        super::read::can_match::answer(services, source, now_millis, &keys).await
     }
     /// Builds the analyzers of these index settings, to see whether the node can.
     BuildAnalyzers(settings: Settings) -> (), "BuildAnalyzers" => "Done" {

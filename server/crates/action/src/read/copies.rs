@@ -132,13 +132,8 @@ pub(crate) async fn of_shard(
     let me = &services.cluster.local_node().id;
     let without_manager = *preference == Preference::Latest && services.cluster.check_lease().is_err();
     let preference = if without_manager { &Preference::Primary { only: false } } else { preference };
-    // An index copied from another cluster is not readable until all of its shards have been copied.
-    let is_part = |state: &ClusterState| {
-        let is_copied = |index: &IndexMetadata| !matches!(index.origin, IndexOrigin::Empty | IndexOrigin::Snapshot(_));
-        is_copied(index) && state.index_by_uuid(&index.uuid).is_some_and(|now| is_copied(now) && !now.all_shards_have_started())
-    };
     let find = |state: &ClusterState| {
-        if is_part(state) {
+        if is_part(state, index) {
             return None;
         }
         let found = ordered(state, &index.uuid, shard, me, preference, turn);
@@ -151,6 +146,24 @@ pub(crate) async fn of_shard(
         services.response_times.arrange(&mut found);
     }
     Ok(found)
+}
+
+/// Whether an index is being copied from another, and so is not readable until all of its shards have been.
+fn is_part(state: &ClusterState, index: &IndexMetadata) -> bool {
+    let is_copied = |index: &IndexMetadata| !matches!(index.origin, IndexOrigin::Empty | IndexOrigin::Snapshot(_));
+    is_copied(index) && state.index_by_uuid(&index.uuid).is_some_and(|now| is_copied(now) && !now.all_shards_have_started())
+}
+
+/// Returns the node of a copy that a read could use now: this node, if the preference leaves the choice.
+pub(super) fn nearest(
+    services: &Services,
+    state: &ClusterState,
+    (index, shard): (&IndexMetadata, u32),
+    preference: &Preference,
+) -> Option<NodeId> {
+    let preference = if *preference == Preference::Any { &Preference::Local { only: false } } else { preference };
+    let found = ordered(state, &index.uuid, shard, &services.cluster.local_node().id, preference, 0);
+    found.into_iter().next().filter(|_| !is_part(state, index)).map(|copy| copy.node)
 }
 
 /// Iterates over the copies of a shard until one serves a read. If all fail and the last one was missing from its node, the shard may have

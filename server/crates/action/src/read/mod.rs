@@ -1,7 +1,7 @@
 //! Reading documents.
 
 pub mod analyze;
-mod can_match;
+pub(crate) mod can_match;
 pub mod contexts;
 pub(crate) mod copies;
 pub mod count;

@@ -35,6 +35,14 @@ pub(super) struct Found {
     pub(super) suggested: Vec<Suggested>,
 }
 
+impl Found {
+    /// The result of a copy that the pre-filter round has ruled out.
+    pub(super) fn skipped(node: NodeId) -> Self {
+        let result = QueryResult::nothing();
+        Self { snapshot: Snapshot::None, node, skipped: true, checkpoint: None, awaited: 0, result, suggested: Vec::new() }
+    }
+}
+
 /// A searcher held until the fetch phase.
 pub(super) enum Snapshot {
     Here {

@@ -10,6 +10,8 @@ use crate::source::SearchSource;
 use serde_json::json;
 use tandem_common::Settings;
 use tandem_index::searcher::ShardSearcher;
+use tandem_mapping::{LeafField, Mapping};
+use tantivy::u64_to_i64;
 
 impl Query {
     /// Whether it can match on a shard. False positives are possible.
@@ -27,6 +29,10 @@ impl Query {
         }
         if let Some(range) = self.downcast::<RangeQuery>().filter(|range| field_type(&range.field).is_some_and(|it| it.is_date())) {
             // A range is ruled out only if all values are on one side of it.
+            if is_beside(range, shard, now_millis) == Some(true) {
+                return false;
+            }
+            // The bounds of a column include deleted and hidden documents.
             let halves = [RangeQuery { lower: None, ..range.clone() }, RangeQuery { upper: None, ..range.clone() }];
             return halves.into_iter().all(|half| may_find(Query::new("range", half)));
         }
@@ -42,4 +48,55 @@ impl Query {
             _ => true,
         }
     }
+
+    /// Returns the ranges that every match lies in.
+    pub fn required_ranges(&self) -> RequiredRanges<'_> {
+        let (mut ranges, mut required) = (Vec::new(), vec![self]);
+        while let Some(query) = required.pop() {
+            ranges.extend(query.downcast::<RangeQuery>());
+            if let Some(BoolQuery { must, filter, .. }) = query.downcast::<BoolQuery>() {
+                required.extend(must.iter().chain(filter));
+            } else if query.type_name == "constant_score" {
+                required.extend(query.children());
+            }
+        }
+        RequiredRanges(ranges)
+    }
+}
+
+/// The ranges that every match of a query lies in. Those of dates can rule out a shard without a search.
+#[derive(Debug)]
+pub struct RequiredRanges<'a>(Vec<&'a RangeQuery>);
+
+impl RequiredRanges<'_> {
+    /// Whether one of them is of a date field in this mapping.
+    pub fn has_date(&self, mapping: &Mapping) -> bool {
+        self.0.iter().any(|range| date_field(range, mapping).is_some())
+    }
+
+    /// Whether all dates of a shard lie on one side of a range. Blocks the first time that a segment is asked.
+    pub fn rule_out(&self, shard: &ShardSearcher, now_millis: i64) -> bool {
+        self.0.iter().any(|range| is_beside(range, shard, now_millis) == Some(true))
+    }
+}
+
+/// Returns the field of a range if it is a date with doc values.
+fn date_field<'m>(range: &RangeQuery, mapping: &'m Mapping) -> Option<&'m LeafField> {
+    mapping.field(&range.field).map(|(_, leaf)| leaf).filter(|leaf| leaf.field_type.is_date() && leaf.options().doc_values)
+}
+
+/// Whether all values of a date field lie on one side of a range, by the bounds of its columns. `None` if only a search can tell, or if it
+/// has an error to report.
+fn is_beside(range: &RangeQuery, shard: &ShardSearcher, now_millis: i64) -> Option<bool> {
+    // A derived field may hide a mapped one.
+    let leaf = date_field(range, shard.schema.mapping()).filter(|_| shard.derived.is_empty())?;
+    let (lower, upper) = range.date_ends(now_millis, leaf).ok()?;
+    let (mut are_below, mut are_above) = (true, true);
+    for (segment, view) in shard.searcher.segment_readers().iter().zip(shard.views()) {
+        let Some(column) = view.numbers(segment, &leaf.path).ok()?.filter(|column| column.rows() > 0) else { continue };
+        let (least, most) = (u64_to_i64(column.least()), u64_to_i64(column.most()));
+        are_below &= lower.is_some_and(|lower| most < lower || (most == lower && !range.include_lower));
+        are_above &= upper.is_some_and(|upper| least > upper || (least == upper && !range.include_upper));
+    }
+    Some(are_below || are_above)
 }

@@ -204,7 +204,7 @@ impl RangeQuery {
             Some(FieldType::Ip) => self.address_bounds()?.map(|(low, high)| RangeBounds::Ip(low, high)),
             Some(FieldType::Date) => {
                 // Unlike on a date field, an invalid bound is reported as a failure to create the query.
-                let ends = self.date_ends(context, leaf).map_err(|cause| context.failed_to_create(cause))?;
+                let ends = self.date_ends(context.now_millis, leaf).map_err(|cause| context.failed_to_create(cause))?;
                 if let (Some(from), Some(to)) = ends
                     && from > to
                 {
@@ -315,12 +315,12 @@ impl RangeQuery {
     }
 
     /// Resolves the bounds to instants.
-    fn date_ends(&self, context: &QueryContext<'_>, leaf: &LeafField) -> Result<(Option<i64>, Option<i64>)> {
+    pub(super) fn date_ends(&self, now_millis: i64, leaf: &LeafField) -> Result<(Option<i64>, Option<i64>)> {
         let own = self.format.as_deref().map(DateFormat::new).transpose()?;
         let format = own.as_ref().unwrap_or(&leaf.options().date_format);
         let zone = self.time_zone.as_deref().map(parse_zone).transpose()?;
         let read = |value: &Value, rounding: Rounding| -> Result<i64> {
-            let moment = Moment::parse_math(&text_of(value), format, context.now_millis, rounding, zone.as_ref())?;
+            let moment = Moment::parse_math(&text_of(value), format, now_millis, rounding, zone.as_ref())?;
             if leaf.field_type == FieldType::DateNanos { moment.to_nanos() } else { Ok(moment.millis) }
         };
         // `gt: 2024-01` rounds up to the last instant, and `lt: 2024-01` rounds down to the first.
@@ -373,7 +373,9 @@ impl QueryBuilder for RangeQuery {
             FieldType::ScaledFloat => Ok(column_range(field, self.scaled_bounds(leaf.options().scaling_factor)?)),
             FieldType::UnsignedLong => self.unsigned_range(field),
             FieldType::Boolean => self.bool_range(context, field, leaf),
-            FieldType::Date | FieldType::DateNanos => Ok(column_range(field, self.instant_bounds(self.date_ends(context, leaf)?))),
+            FieldType::Date | FieldType::DateNanos => {
+                Ok(column_range(field, self.instant_bounds(self.date_ends(context.now_millis, leaf)?)))
+            }
             FieldType::Ip => self.ip_range(field),
             field_type if field_type.is_whole_number() => Ok(column_range(field, self.whole_bounds(field_type)?)),
             field_type if field_type.is_range() => self.range_field(context, leaf),

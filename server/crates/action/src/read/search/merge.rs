@@ -172,7 +172,14 @@ impl Merge<'_> {
         for (rank, top_doc) in top_docs.into_iter().enumerate() {
             by_shard[top_doc.shard_position as usize].push((rank, top_doc));
         }
-        let running = targets.into_iter().zip(by_shard).map(|(target, ranked)| self.fetch_shard(target, ranked, page));
+        let mut running = Vec::new();
+        for (target, ranked) in targets.into_iter().zip(by_shard) {
+            if ranked.is_empty() {
+                phases::release(self.services, target.snapshot);
+            } else {
+                running.push(self.fetch_shard(target, ranked, page));
+            }
+        }
         let mut failures = Vec::new();
         for fetched in futures::future::join_all(running).await {
             match fetched {
@@ -185,10 +192,6 @@ impl Merge<'_> {
 
     async fn fetch_shard(&self, target: FetchTarget, ranked: Ranked<TopDoc>, page: usize) -> Result<Ranked<(String, Hit)>, ShardFailure> {
         let FetchTarget { index, shard, node, source, snapshot } = target;
-        if ranked.is_empty() {
-            phases::release(self.services, snapshot);
-            return Ok(Vec::new());
-        }
         let (ranks, top_docs): (Vec<usize>, Vec<TopDoc>) = ranked.into_iter().unzip();
         let on_page = ranks.partition_point(|rank| *rank < page);
         let mut hits = match phases::fetch(self.services, self.context, snapshot, &source, (top_docs, on_page), self.now_millis).await {

@@ -8,6 +8,7 @@ use crate::read::contexts::{ContextResponse, Queried, Reader, Step};
 use crate::read::copies::{self, Preference};
 use crate::read::phases::{self, Found, Keep, ShardRequestParams, Snapshot};
 use crate::read::replicated::Unconfirmed;
+use crate::read::shards::Target;
 use crate::read::{can_match, permission, shards};
 use futures::future::join_all;
 use std::collections::BTreeMap;
@@ -15,7 +16,7 @@ use std::sync::Arc;
 use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
 use tandem_common::settings::catalogue::DEFAULT_ALLOW_PARTIAL_RESULTS;
-use tandem_common::{Context, Result, log};
+use tandem_common::{Context, NodeId, Result, log};
 use tandem_query::{SearchSource, Statistics};
 use tandem_state::IndexMetadata;
 
@@ -107,13 +108,31 @@ impl Search<'_> {
         let restrictions = &restrictions;
         let unconfirmed =
             Unconfirmed::among(&services.cluster.state(), context, targets.iter().map(|target| (&target.index, target.shard)));
-        let running = targets.into_iter().map(|mut target| async move {
-            let index = target.index.name.clone();
-            target.source = boosts.apply(&target.source, &index);
-            let found = phases::query_any(asking, &target, restrictions.get(&index)).await?;
-            Ok(ShardResult { source: boosts.apply(source, &index), index, shard: target.shard, found })
-        });
-        let outcomes = join_all(running).await;
+        let mut skipped = can_match::pre_filter(asking, source, &targets).await;
+        // The round knows nothing of restrictions, and a role may refuse the query.
+        skipped
+            .iter_mut()
+            .zip(&targets)
+            .filter(|(_, target)| restrictions.contains_key(&target.index.name))
+            .for_each(|(node, _)| *node = None);
+        let query = |target: &Target| {
+            let (index, shard) = (target.index.name.clone(), target.shard);
+            let target = Target { index: Arc::clone(&target.index), shard, source: boosts.apply(&target.source, &index) };
+            async move {
+                let found = phases::query_any(asking, &target, restrictions.get(&index)).await?;
+                Ok(ShardResult { source: boosts.apply(source, &index), index, shard, found })
+            }
+        };
+        let queried = targets.iter().zip(&skipped).filter(|(_, node)| node.is_none());
+        let queried: Vec<Outcome> = join_all(queried.map(|(target, _)| query(target))).await;
+        let outcomes = if queried.len() == targets.len() {
+            queried
+        } else if queried.iter().all(Result::is_err) {
+            // Skipped shards must not make a partial result of a query that every shard refuses.
+            join_all(targets.iter().map(query)).await
+        } else {
+            with_skipped(queried, targets.iter().zip(skipped), source)
+        };
         unconfirmed.wait(services, context, None).await?;
         Ok(outcomes)
     }
@@ -149,6 +168,25 @@ impl Search<'_> {
         }
         sum
     }
+}
+
+/// Returns the outcomes of all targets in their order: an empty one where a node has skipped the target, and else the next of `queried`.
+fn with_skipped<'a>(
+    queried: Vec<Outcome>,
+    targets: impl Iterator<Item = (&'a Target, Option<NodeId>)>,
+    source: &Arc<SearchSource>,
+) -> Vec<Outcome> {
+    let mut queried = queried.into_iter();
+    let outcome = |(target, skipped): (&Target, Option<NodeId>)| {
+        let Some(node) = skipped else { return queried.next() };
+        Some(Ok(ShardResult {
+            index: target.index.name.clone(),
+            shard: target.shard,
+            source: Arc::clone(source),
+            found: Found::skipped(node),
+        }))
+    };
+    targets.filter_map(outcome).collect()
 }
 
 /// Runs the query phase on a reader context.
