@@ -297,6 +297,14 @@ fn a_composite_page_of_multi_valued_fields_is_the_beginning_of_all_keys() {
 }
 
 #[test]
+fn a_few_fractions_in_a_bucket_are_summed_with_compensation() {
+    let mapping = Mapping::parse(&json!({"properties": {"n": {"type": "double"}}}), &MappingRules::default()).unwrap();
+    let shard = open(mapping, |schema, writer| (0..100).for_each(|number| index_document(schema, writer, number, &json!({"n": 0.1}))));
+    let aggs = json!({"a": {"filter": {"match_all": {}}, "aggs": {"sum": {"sum": {"field": "n"}}}}});
+    assert_eq!(aggregate(&shard, &json!({"size": 0, "aggs": aggs}), u64::MAX).unwrap()["sum"]["value"], 10.0);
+}
+
+#[test]
 fn pruned_buckets_take_no_memory_below_them() {
     let (shard, _) = shard(&mut Random(9), 3_000);
     let body = |order: Value| {

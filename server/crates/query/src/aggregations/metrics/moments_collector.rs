@@ -18,6 +18,9 @@ const NEAR: usize = 64;
 /// Smaller batches do not repay the setting up of `add_near`.
 const NEAR_VALUES_MIN: usize = 64;
 
+/// Below a bucket, fewer fractions than this are added one by one, so that their sum has the last digits that OpenSearch's has.
+const SUBTOTAL_VALUES_MIN: usize = BLOCK / 2;
+
 /// The moments that must be right. The count of `Min` and `Max` only tells whether there is a value.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Needs {
@@ -45,6 +48,7 @@ pub(super) struct MomentsCollector<'s> {
     shard: &'s ShardSearcher,
     place: Option<SegmentContext<'s>>,
     needs: Needs,
+    has_parent: bool,
     values: Doubles,
     found: Vec<Moments>,
     memory: Arc<Memory>,
@@ -53,7 +57,15 @@ pub(super) struct MomentsCollector<'s> {
 impl<'s> MomentsCollector<'s> {
     pub(super) fn new(needs: Needs, values: Doubles, building: &CollectorContext<'s>) -> Self {
         let memory = Arc::clone(&building.memory);
-        MomentsCollector { shard: building.query.shard, place: None, needs, values, found: Vec::new(), memory }
+        MomentsCollector {
+            shard: building.query.shard,
+            place: None,
+            needs,
+            has_parent: building.parent.is_some(),
+            values,
+            found: Vec::new(),
+            memory,
+        }
     }
 
     fn grow(&mut self, owning: u32) -> Result<()> {
@@ -154,7 +166,12 @@ impl Collector for MomentsCollector<'_> {
             Owning::One(owning) => {
                 self.values.read(batch)?;
                 self.grow(owning)?;
-                self.found[owning as usize].add_all(&self.values.read.values);
+                let (moments, values) = (&mut self.found[owning as usize], &self.values.read.values);
+                if self.has_parent && values.len() < SUBTOTAL_VALUES_MIN && !self.values.has_exact_sums() {
+                    values.iter().for_each(|value| moments.add(*value));
+                } else {
+                    moments.add_all(values);
+                }
                 Ok(())
             }
             Owning::Each(buckets) => {
