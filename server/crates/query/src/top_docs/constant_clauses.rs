@@ -91,10 +91,10 @@ impl ConstantClauses {
     fn needed(&self, wanted: Score, clauses: &[Matches<'_>]) -> Option<Needed> {
         let can_match = |clause: usize| clauses[clause].most() > 0;
         (self.score(can_match) > wanted).then_some(())?;
-        let all = 0..clauses.len();
-        let mut required: Vec<usize> = all.clone().filter(|one| self.score(|other| other != *one && can_match(other)) <= wanted).collect();
+        let all = || 0..clauses.len();
+        let mut required: Vec<usize> = all().filter(|one| self.score(|other| other != *one && can_match(other)) <= wanted).collect();
         required.sort_by_key(|clause| clauses[*clause].most());
-        let one_is_enough = all.clone().any(|one| self.score(|other| other == one) > wanted);
+        let one_is_enough = all().any(|one| self.score(|other| other == one) > wanted);
         Some(Needed { wanted, required, clauses: usize::from(self.base <= wanted) + usize::from(!one_is_enough && self.base <= wanted) })
     }
 

@@ -105,7 +105,10 @@ impl<'s> SeenValues<'s> {
 
     fn each(&self, hash_of: impl Fn(u64) -> u64, mut take: impl FnMut(u32, u64)) {
         for (owning, bucket) in (0..).zip(self.bits.chunks(self.words)) {
-            set_bits(bucket).inspect(|_| budget::tick()).for_each(|bit| take(owning, hash_of(self.least + bit as u64)));
+            set_bits(bucket).for_each(|bit| {
+                budget::tick();
+                take(owning, hash_of(self.least + bit as u64));
+            });
         }
     }
 
