@@ -15,7 +15,7 @@ use tandem_analysis::AnalyzerRegistry;
 use tandem_cluster::ClusterService;
 use tandem_common::env::{clock, rng};
 use tandem_common::settings::catalogue::{BLOCK_START, LEADER_INDEX, warnings};
-use tandem_common::{Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SeqNo, Settings, feature_level, log, planted};
+use tandem_common::{Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SeqNo, Settings, Subject, feature_level, log, planted};
 use tandem_proto::history as wire;
 use tandem_state::command::{
     ChangeOverrides, Command, CreateIndex, PauseReplication, ResumeReplication, StartReplication, StopReplication,
@@ -39,6 +39,8 @@ const START_LIMIT: Duration = Duration::from_secs(30);
 const BOOTSTRAP_WAIT: Duration = Duration::from_secs(5);
 /// How long to wait for a newer cluster state before looking up a moved primary again.
 const MOVED_WAIT: Duration = Duration::from_millis(50);
+/// How long a forced resume waits for a group to learn of a leader index that was just made anew.
+const FOLLOW_WAIT: Duration = Duration::from_secs(3);
 
 /// An `indices:admin/plugins/replication/index/start` request. The REST layer has checked the shape of the body.
 #[derive(Clone, Debug, Default)]
@@ -395,7 +397,11 @@ pub async fn resume(services: &CcrServices, context: &Context, index: &str, forc
         // The group follows a new leader index of that name by itself.
         match (state.replications.get(index), &retired.leader) {
             (Some(entry), _) if entry.state == ReplicationState::Running && entry.taken.is_some() => return Ok(()),
-            (None, Some((_, leader))) if !state.indices.contains_key(index) => return Err(Error::IndexNotFound { index: leader.clone() }),
+            (None, Some((_, leader))) if !state.indices.contains_key(index) => {
+                let waiting = Context::with_timeout(Subject::Node, context.action, if force { FOLLOW_WAIT } else { Duration::ZERO });
+                let followed = services.cluster.wait_for(&waiting, |now| now.replications.contains_key(index).then_some(())).await;
+                return followed.ok_or_else(|| Error::IndexNotFound { index: leader.clone() });
+            }
             _ => {}
         }
     }
