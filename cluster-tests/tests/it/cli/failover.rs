@@ -73,14 +73,15 @@ fn an_interrupted_switch_is_cancelled_and_a_failback_reports_its_delta_resyncs()
     west.must(201, "PUT", "/orders/_doc/2", Some(&json!({})));
     let failback = format!("replication failback --all --yes --json --url {} --leader-url {}", east.url(), west.url());
 
-    // An index without a primary cannot be copied, so the operation does not reach its promotion.
+    // An index without a primary cannot be copied, so the operation waits before its promotion.
     west.must(200, "PUT", "/stuck?wait_for_active_shards=0", Some(&json!({"settings": {"routing.allocation.require._name": "none"}})));
     let running = command(&failback).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    let state = || east.must(200, "GET", "/_plugins/_replication/_operations", None)["operations"][0]["state"].clone();
-    eventually(LIMIT, "the operation runs", || state() == "running");
+    let operation = || east.must(200, "GET", "/_plugins/_replication/_operations", None)["operations"][0].clone();
+    eventually(LIMIT, "the operation waits for the primary", || operation().to_string().contains("[west:stuck] are not active"));
+    assert_eq!(operation()["state"], "running");
     assert!(Command::new("kill").args(["-INT", &running.id().to_string()]).status().unwrap().success());
     Ran::of(running.wait_with_output().unwrap()).ends_with(1).says(&["interrupted; west still leads"]);
-    assert_eq!(state(), "cancelled");
+    assert_eq!(operation()["state"], "cancelled");
     west.must(201, "PUT", "/orders/_doc/3", Some(&json!({})));
 
     west.must(200, "DELETE", "/stuck", None);

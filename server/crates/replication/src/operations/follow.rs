@@ -21,10 +21,17 @@ const AT_ONCE: usize = 16;
 /// Makes the indices follow the other cluster.
 pub(super) async fn start(services: &CcrServices, context: &Context, operation: &Operation) -> Result<Attempt> {
     // Whatever the connection reaches now would be followed.
-    readiness::list_leader(services, context, (&operation.alias, &operation.peer), operation.scope.roles()).await?;
+    let listed = readiness::list_leader(services, context, (&operation.alias, &operation.peer), operation.scope.roles()).await?;
     match &operation.scope {
         Scope::Group(definition) => put_group(services, context, operation, definition).await,
-        Scope::Indices(indices) => start_indices(services, context, operation, indices).await.map(|()| Attempt::Done(None)),
+        Scope::Indices(indices) => {
+            // A start refuses an index whose primary is being created or is failing over, which would fail the operation.
+            let mut inactive = listed.iter().filter(|index| index.is_open && !index.primaries_active);
+            if let Some(index) = inactive.find(|index| indices.pairs.iter().any(|pair| pair.there == index.name)) {
+                return Ok(Attempt::Waiting(format!("the primary shards of [{}:{}] are not active", operation.alias, index.name)));
+            }
+            start_indices(services, context, operation, indices).await.map(|()| Attempt::Done(None))
+        }
     }
 }
 
