@@ -125,3 +125,27 @@ fn vector_functions_follow_their_formulas() {
         ["l2Squared", "l1Norm", "lInfNorm", "innerProduct", "hamming", "cosineSimilarity"].map(|name| format!("{name}(params.l, doc.v)"));
     assert_eq!(answer(&format!("[{}]", calls.join(", ")), &contexts::FIELD, &mut Vector), "[6.0, 4.0, 2.0, 11.0, 4.0, 0.78571427]");
 }
+
+#[test]
+fn the_first_doc_value_is_the_same_however_it_is_read() {
+    struct Numbers(&'static [i64]);
+    impl Document for Numbers {
+        fn field(&mut self, _name: &str) -> Result<usize> {
+            Ok(0)
+        }
+
+        fn count(&mut self, _field: usize) -> usize {
+            self.0.len()
+        }
+
+        fn value(&mut self, _field: usize, index: usize) -> Option<Value> {
+            self.0.get(index).copied().map(Value::Long)
+        }
+    }
+    let read = |source: &str, numbers| answer(source, &contexts::FIELD, &mut Numbers(numbers));
+    for source in ["doc.n.get(0)", "doc['n'][0]", "(int)((List)doc.n).get(0)", "def values = doc.n; values[0]"] {
+        assert_eq!(read(source, &[7, 8]), "7", "{source}");
+        assert_eq!(read(source, &[]), read("doc.n.value", &[]), "{source}");
+    }
+    assert_eq!(read("doc.n.get(1)", &[7, 8]), "8");
+}

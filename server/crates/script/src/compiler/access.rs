@@ -37,6 +37,9 @@ impl Compiler<'_> {
 
     fn index(&mut self, holder: Expression, index: Expression, at: usize) -> Flow<Expression> {
         let kind = if let Type::Array(Some(element)) = holder.kind { Type::Primitive(element) } else { Type::Def };
+        if reads_first_value(&holder, &index) {
+            return self.node(first_value(holder), kind, at);
+        }
         let node = match (&holder.node, &index.node) {
             (Node::Constant(Value::Doc), _) => Node::Field(self.field(index), FieldPart::All),
             (Node::Params, Node::Constant(Value::Text(name))) if !matches!(&**name, "_source" | "doc" | "_doc") => {
@@ -69,7 +72,8 @@ impl Compiler<'_> {
         if !call.methods.exists_on(receiver.kind) {
             refuse!(at, "member method [{}, {}] not found", receiver.kind, call.methods.signature);
         }
-        if matches!(receiver.node, Node::Params | Node::Constant(Value::Doc)) && call.methods.signature == "get/1" {
+        let is_shortcut = |key| matches!(receiver.node, Node::Params | Node::Constant(Value::Doc)) || reads_first_value(&receiver, key);
+        if call.methods.signature == "get/1" && call.arguments.first().is_some_and(is_shortcut) {
             return self.index(receiver, call.arguments.remove(0), at);
         }
         let kind = if call.is_null_safe { Type::Def } else { call.methods.result_type(receiver.kind) };
@@ -78,6 +82,24 @@ impl Compiler<'_> {
             (_, receiver) => Node::Invoke(receiver.into(), call.into()),
         };
         self.node(node, kind, at)
+    }
+}
+
+/// Whether `holder[index]` is `doc[...].value`. Doc values may be cast to a list first.
+fn reads_first_value(holder: &Expression, index: &Expression) -> bool {
+    let values = match &holder.node {
+        Node::Cast(_, values) if matches!(holder.kind, Type::Class("java.util.List", _)) => values,
+        _ => holder,
+    };
+    matches!((&values.node, &index.node), (Node::Field(_, FieldPart::All), Node::Constant(Value::Int(0))))
+}
+
+/// Rewrites the `holder` of [`reads_first_value`].
+fn first_value(holder: Expression) -> Node {
+    match holder.node {
+        Node::Cast(_, values) => first_value(*values),
+        Node::Field(field, _) => Node::Field(field, FieldPart::First),
+        other => other,
     }
 }
 
