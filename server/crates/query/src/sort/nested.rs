@@ -5,6 +5,7 @@ use crate::query::join::level;
 use crate::query::{Bits, Query, QueryContext};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use smallvec::SmallVec;
 use std::sync::Arc;
 use tandem_common::json::{Location, Node};
 use tandem_common::{Error, Result};
@@ -101,21 +102,20 @@ impl NestedSort {
     /// # Errors
     /// A filter that does not fit the mapping, and an index that cannot be read.
     pub(crate) fn children(&self, context: &QueryContext<'_>, segment: &SegmentReader) -> Result<Children> {
-        let mut outer: Option<(Arc<Bits>, Bits)> = None;
-        let mut objects = Bits::new(0, false);
+        let mut outer: Option<(Arc<Bits>, Arc<Bits>)> = None;
         for (path, filter) in &self.levels {
             let all = level(context.shard, segment, Some(path))?;
             let mut allowed = match filter {
-                Some(filter) => matching(context, segment, path, filter)?.and(&all),
-                None => Bits::clone(&all),
+                Some(filter) => Arc::new(matching(context, segment, path, filter)?.and(&all)),
+                None => Arc::clone(&all),
             };
             if let Some((outer_all, outer_allowed)) = &outer {
                 // A nested document is kept only if its parent was kept.
-                allowed.keep(|doc| outer_allowed.has(outer_all.next(doc)));
+                Arc::make_mut(&mut allowed).keep(|doc| outer_allowed.has(outer_all.next(doc)));
             }
-            objects = allowed.clone();
             outer = Some((all, allowed));
         }
+        let objects = outer.map_or_else(|| Arc::new(Bits::new(0, false)), |(_, allowed)| allowed);
         let around = level(context.shard, segment, None)?;
         Ok(Children { objects, around, max: self.children_max })
     }
@@ -144,19 +144,15 @@ fn matching(context: &QueryContext<'_>, segment: &SegmentReader, path: &str, fil
 
 /// The nested documents of one segment that supply sort values to their root documents.
 pub(crate) struct Children {
-    objects: Bits,
+    objects: Arc<Bits>,
     around: Arc<Bits>,
     max: usize,
 }
 
 impl Children {
     /// Returns the first `max` children of the root document `doc` that have a value, in doc id order.
-    pub(crate) fn before(&self, doc: DocId, has_value: impl Fn(DocId) -> bool) -> Vec<DocId> {
-        let is_inner = |doc: &DocId| !self.around.has(*doc);
-        let mut found: Vec<DocId> = (0..doc).rev().take_while(is_inner).filter(|doc| self.objects.has(*doc)).collect();
-        found.retain(|doc| has_value(*doc));
-        found.reverse();
-        found.truncate(self.max);
-        found
+    pub(crate) fn before(&self, doc: DocId, has_value: impl Fn(DocId) -> bool) -> SmallVec<[DocId; 16]> {
+        let first = (0..doc).rev().find(|doc| self.around.has(*doc)).map_or(0, |root| root + 1);
+        (first..doc).filter(|doc| self.objects.has(*doc) && has_value(*doc)).take(self.max).collect()
     }
 }
