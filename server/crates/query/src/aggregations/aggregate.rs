@@ -89,7 +89,7 @@ fn in_slices(
         let mut aggregating = Aggregating::new(aggregations, context.clone(), memory)?;
         aggregating.plan.matches.set(matches);
         aggregating.plan.is_slice.set(true);
-        let segments = open_all(&context, filter, Order::Stripes);
+        let segments = open_all(&context, filter, Order::Sliced);
         let collected = deadline.attempt(|| filtered(segments, &mut aggregating, (false, Slice { number, count }), deadline))?;
         finish(aggregating, collected, deadline)
     })?;

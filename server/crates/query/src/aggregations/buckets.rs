@@ -229,6 +229,14 @@ impl BucketTable {
         Ok(ordinal)
     }
 
+    /// Adds to the doc count of the bucket with this key, and returns its ordinal.
+    ///
+    /// # Errors
+    /// The memory limit is exceeded.
+    pub(super) fn count_key(&mut self, owning: u32, key: u64, documents: u64) -> Result<u32> {
+        self.ordinal(owning, key).inspect(|ordinal| self.count(*ordinal, documents))
+    }
+
     /// Adds to a bucket's doc count.
     pub(super) fn count(&mut self, ordinal: u32, documents: u64) {
         if let Some(count) = self.counts.get_mut(ordinal as usize) {

@@ -31,7 +31,7 @@ impl<'s> Filter<'s> {
 
     pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         budget::spend(64);
-        self.matches = Some(self.filter.open(SegmentContext::at(self.shard, place.ord), Order::Stripes)?);
+        self.matches = Some(self.filter.open(SegmentContext::at(self.shard, place.ord), Order::Sliced)?);
         self.blocks.clear();
         self.blocks.resize((place.segment.max_doc() as usize).div_ceil(BLOCK), None);
         Ok(())

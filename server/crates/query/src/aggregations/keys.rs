@@ -173,6 +173,18 @@ impl Keys {
         }
     }
 
+    /// Returns a code's doc frequency in the current segment, if the term dictionary has it.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    pub(super) fn doc_freq(&self, code: u64) -> Result<Option<u64>> {
+        match &self.source {
+            Source::Long(values) => values.doc_freq((code ^ SIGN) as i64),
+            Source::Unsigned(values) => values.doc_freq(code as i64),
+            Source::Double(_) | Source::Text(_) | Source::Ip(_) => Ok(None),
+        }
+    }
+
     /// Whether codes are assigned densely from 0, and so can index an array.
     pub(super) fn has_small_codes(&self) -> bool {
         matches!(self.source, Source::Text(_) | Source::Ip(_))

@@ -377,6 +377,22 @@ impl Longs {
         Some((self.value(least), self.value(most))).filter(|(least, most)| least <= most)
     }
 
+    /// Returns the inverted index of the current segment, if its terms are the values that are read.
+    fn terms(&self) -> Option<&InvertedIndexReader> {
+        let is_exact = self.missing.is_none() && matches!(self.field.kind, ValuesKind::Long | ValuesKind::Unsigned | ValuesKind::Boolean);
+        self.index.as_deref().filter(|_| is_exact && self.scripted.is_none())
+    }
+
+    /// Returns the doc frequency of a value in the current segment, if the term dictionary has it.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    pub(super) fn doc_freq(&self, value: i64) -> Result<Option<u64>> {
+        let Some(index) = self.terms() else { return Ok(None) };
+        let number = if self.field.kind == ValuesKind::Long { tantivy::i64_to_u64(value) } else { value as u64 };
+        Ok(Some(index.terms().get(number.to_be_bytes())?.map_or(0, |info| u64::from(info.doc_freq))))
+    }
+
     /// Returns each value's `code` and doc frequency from the term dictionary. Returns `None` unless `docs` is the whole segment and there
     /// are many documents per term.
     ///
@@ -384,12 +400,7 @@ impl Longs {
     /// The index cannot be read.
     pub(super) fn frequencies(&self, docs: &Range<DocId>, code: impl Fn(i64) -> u64) -> Result<Option<Vec<(u64, u64)>>> {
         let kind = self.field.kind;
-        let is_whole = docs.start == 0 && docs.end == self.documents;
-        let (true, None, ValuesKind::Long | ValuesKind::Unsigned | ValuesKind::Boolean, Some(index)) =
-            (is_whole, self.missing, kind, &self.index)
-        else {
-            return Ok(None);
-        };
+        let Some(index) = self.terms().filter(|_| *docs == (0..self.documents)) else { return Ok(None) };
         if index.terms().num_terms() > docs.len() / DOCUMENTS_PER_TERM {
             return Ok(None);
         }

@@ -1,8 +1,9 @@
-//! Matchers that filter on doc values, by numeric range or by a set of term ordinals.
+//! Matchers that filter on doc values, by numeric range, by a function, or by a set of term ordinals.
 
 use super::matcher::{Matcher, NO_BLOCK, Same, count};
+use crate::query::Accepts;
 use std::sync::Arc;
-use tandem_common::Result;
+use tandem_common::{Result, budget};
 use tandem_index::columns::{BLOCK, BlockBits, BlockValues, GROUP, NumberColumn, Steps, set_bits};
 use tantivy::columnar::Cardinality;
 
@@ -146,6 +147,42 @@ impl Matcher for InColumn {
 
     fn most(&self) -> u32 {
         self.most
+    }
+}
+
+/// Matches the documents with a value that a function accepts. It is asked only about candidates with a value within its bounds.
+pub(super) struct Accepted {
+    within: InColumn,
+    accepts: Accepts,
+}
+
+impl Accepted {
+    pub(super) fn new(within: InColumn, accepts: &Accepts) -> Self {
+        Accepted { within, accepts: Arc::clone(accepts) }
+    }
+}
+
+impl Matcher for Accepted {
+    fn keep(&mut self, block: usize, bits: &mut BlockBits) -> Result<()> {
+        self.within.keep(block, bits)?;
+        let (InColumn { column, read_values, .. }, accepts) = (&mut self.within, &*self.accepts);
+        let candidates = count(bits);
+        budget::spend(candidates as usize);
+        if candidates < SINGLE_MAX {
+            keep_each(bits, |at| column.values((block * BLOCK + at) as u32).any(accepts));
+        } else {
+            column.read_block(block, read_values);
+            keep_each(bits, |at| read_values.of(at).iter().copied().any(accepts));
+        }
+        Ok(())
+    }
+
+    fn next(&mut self, block: usize) -> usize {
+        self.within.next(block)
+    }
+
+    fn most(&self) -> u32 {
+        self.within.most()
     }
 }
 

@@ -10,10 +10,10 @@ mod postings;
 pub(crate) use matcher::NO_BLOCK;
 
 use super::deadline::Deadline;
-use super::query::{Between, ColumnRanges, DisMax, Fitting, Glob, matching};
+use super::query::{Between, ColumnPredicate, ColumnRanges, DisMax, Fitting, Glob, matching};
 use crate::sort::columns::{OrdinalLookup, spot_of_address};
 use crate::sort::keys::index_error;
-use column::{AmongTexts, InColumn};
+use column::{Accepted, AmongTexts, InColumn};
 use matcher::{Any, Cached, Every, Found, Matcher, Not, Same, count, is_empty, scan};
 use postings::Postings;
 use std::net::Ipv6Addr;
@@ -45,6 +45,8 @@ pub(crate) enum Filter {
     Numbers(String, (u64, u64)),
     /// A conjunction of such ranges, with the equivalent tantivy query for multi-valued columns.
     Ranges(ColumnRanges),
+    /// A function of doc values.
+    Predicate(ColumnPredicate),
     /// Any of many terms.
     Terms(Vec<Term>),
     /// A term range over doc values.
@@ -67,7 +69,7 @@ pub(crate) enum Order {
     /// Sequential access.
     Ascending,
     /// Sequential access by one of several readers in a search. It does not count as a use of the filter for the cache.
-    Stripes,
+    Sliced,
     /// Random access.
     Any,
 }
@@ -154,6 +156,9 @@ impl Filter {
                 _ => Filter::Ranges(ranges.clone()),
             });
         }
+        if let Some(predicate) = query.downcast_ref::<ColumnPredicate>() {
+            return Ok(Filter::Predicate(predicate.clone()).cacheable());
+        }
         if query.is::<TermSetQuery>() {
             let mut terms = Vec::new();
             query.query_terms(&mut |term, _| terms.push(term.clone()));
@@ -189,6 +194,7 @@ impl Filter {
             | Filter::Addresses(..)
             | Filter::Fitting(..)
             | Filter::Ranges(_)
+            | Filter::Predicate(_)
             | Filter::Terms(_) => true,
             Filter::Every(parts) | Filter::Any(parts) => parts.iter().all(Filter::is_known),
             Filter::Not(inner) | Filter::Recurring(inner, _) => inner.is_known(),
@@ -202,6 +208,7 @@ impl Filter {
         match self {
             Filter::Same(_) | Filter::Library(_) | Filter::Terms(_) => None,
             Filter::Ranges(ranges) => Some(format!("{:?}", ranges.ranges)),
+            Filter::Predicate(ColumnPredicate { path, key, .. }) => key.as_ref().map(|key| format!("{path:?}{key}")),
             Filter::Term(term) => Some(format!("{term:?}")),
             Filter::Numbers(path, bounds) => Some(format!("{path:?}{bounds:?}")),
             Filter::Texts(path, between) => Some(format!("{path:?}{between:?}")),
@@ -216,7 +223,7 @@ impl Filter {
 
     /// Wraps a cacheable filter so that its matches are cached once it has been used often.
     pub(crate) fn cacheable(self) -> Filter {
-        match self.key() {
+        match self.key().filter(|_| !matches!(self, Filter::Recurring(..))) {
             Some(key) => Filter::Recurring(Box::new(self), key.into()),
             None => self,
         }
@@ -232,7 +239,7 @@ impl Filter {
         if place.segment.max_doc() < LARGE {
             return Ok(None);
         }
-        if order == Order::Stripes {
+        if order == Order::Sliced {
             return Ok(place.view.filters.peek(key));
         }
         match place.view.filters.ask(key) {
@@ -359,6 +366,10 @@ impl Filter {
                 let parts = columns.into_iter().zip(ranges).map(|(column, (_, bounds))| column::between(column, *bounds, documents));
                 Ok(Box::new(Every::new(parts.collect())))
             }
+            Filter::Predicate(ColumnPredicate { path, bounds, accepts, .. }) => match place.view.numbers(place.segment, path)? {
+                Some(column) => Ok(Box::new(Accepted::new(InColumn::new(column, *bounds, documents), accepts))),
+                None => same(false),
+            },
             Filter::Texts(path, between) => match place.view.numbers(place.segment, path)?.zip(place.view.texts(place.segment, path)?) {
                 Some((column, texts)) => {
                     let bytes =

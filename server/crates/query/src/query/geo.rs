@@ -2,18 +2,22 @@
 
 use super::field::FieldTarget;
 use super::to_json::float;
-use super::{Built, Common, Query, QueryBuilder, QueryContext, constant, flag, nothing, number, parsing_at, shapes, text, unsupported};
+use super::{
+    Built, ColumnPredicate, Common, Query, QueryBuilder, QueryContext, constant, flag, nothing, number, parsing_at, shapes, text,
+    unsupported,
+};
 use serde_json::{Value, json};
+use std::sync::Arc;
 use tandem_common::json::{Node, NodeValue, java_double};
 use tandem_common::{Error, Result};
 use tandem_mapping::FieldType;
 use tandem_mapping::field_types::{GeoPoint, geohash_size, number_of_query};
 use tandem_mapping::geometry::{Bounds, Geometry, Point};
-use tantivy::SegmentReader;
-use tantivy::columnar::Column;
-use tantivy::query::doc_predicate_query::{DocPredicateQuery, FunctionPredicate};
 
 use tandem_mapping::distance::{UNITS, distance, meters};
+
+/// More than the rounding error of any distance.
+const ROUNDING_METERS: f64 = 1.0;
 
 #[derive(Clone, Debug)]
 pub(super) struct GeoQuery {
@@ -373,15 +377,7 @@ impl QueryBuilder for GeoQuery {
         {
             return shapes::intersecting(context, leaf, &geometry).map(constant);
         }
-        let path = leaf.path.to_string();
-        let predicate = move |segment: &SegmentReader| {
-            let column: Option<Column<u64>> = segment.fast_fields().column_opt(&path)?;
-            let shape = shape.clone();
-            Ok(move |doc: u32| {
-                column.as_ref().is_some_and(|column| column.values_for_doc(doc).any(|bits| shape.holds(GeoPoint::decode(bits))))
-            })
-        };
-        Ok(constant(Box::new(DocPredicateQuery::from(FunctionPredicate::from(predicate)))))
+        Ok(constant(Box::new(shape.points_in(leaf.path.to_string()))))
     }
 
     fn field(&self) -> Option<&str> {
@@ -423,6 +419,34 @@ impl Shape {
             }
             Shape::Outline(_) => None,
         }
+    }
+
+    /// Returns boxes that together contain the shape, all between the same latitudes. They may reach beyond the valid coordinates.
+    fn envelopes(&self) -> Vec<Bounds> {
+        let envelope = |(left, right), (bottom, top)| Bounds { min: Point { x: left, y: bottom }, max: Point { x: right, y: top } };
+        match *self {
+            Shape::Circle { center, meters } => shapes::circle_envelopes(center.into(), meters + ROUNDING_METERS),
+            Shape::Box { top, left, bottom, right } if left <= right => vec![envelope((left, right), (bottom, top))],
+            Shape::Box { top, left, bottom, right } => [(left, 180.0), (-180.0, right)].map(|sides| envelope(sides, (bottom, top))).into(),
+            Shape::Outline(ref points) => {
+                let ends =
+                    |of: fn(&GeoPoint) -> f64| points.iter().map(of).fold((180.0, -180.0), |(low, high), at| (at.min(low), at.max(high)));
+                vec![envelope(ends(|point| point.longitude), ends(|point| point.latitude))]
+            }
+        }
+    }
+
+    /// Returns the query for the points of a column that the shape holds. Most others are ruled out by their latitude, which leads their
+    /// encoding, or by an envelope.
+    fn points_in(self, path: String) -> ColumnPredicate {
+        let (envelopes, key) = (self.envelopes(), format!("{self:?}"));
+        let (bottom, top) = envelopes.first().map_or((-90.0, 90.0), |envelope| (envelope.min.y.max(-90.0), envelope.max.y.min(90.0)));
+        let bounds = (GeoPoint { latitude: bottom, longitude: -180.0 }.encode(), GeoPoint { latitude: top, longitude: 180.0 }.encode());
+        let accepts = Arc::new(move |bits| {
+            let point = GeoPoint::decode(bits);
+            envelopes.iter().any(|envelope| (envelope.min.x..=envelope.max.x).contains(&point.longitude)) && self.holds(point)
+        });
+        ColumnPredicate { path, bounds, accepts, key: Some(key) }
     }
 
     fn holds(&self, place: GeoPoint) -> bool {
@@ -467,6 +491,25 @@ mod tests {
         assert!((distance(at(0.0, 0.0), at(1.0, 2.0)) - 248_629.652_7).abs() < 0.1);
         assert!((distance(at(0.0, 179.9), at(0.0, -179.9)) - 22_239.0).abs() < 1.0);
         assert!((distance(at(89.9, 0.0), at(90.0, 100.0)) - 11_119.5).abs() < 1.0);
+    }
+
+    #[test]
+    fn no_point_of_a_shape_is_ruled_out_by_its_envelopes() {
+        let random = &mut crate::tests::fast_paths::Random(1);
+        let mut degrees = |limit: u64| (random.below(2 * limit / 15 + 1) * 15) as f64 - limit as f64;
+        let points: Vec<GeoPoint> = (0..400).map(|_| at(degrees(90), degrees(180))).collect();
+        for corners in points.chunks(4) {
+            let [a, b, c, d] = *corners else { unreachable!() };
+            let (top, bottom) = (a.latitude.max(b.latitude), a.latitude.min(b.latitude));
+            let circle = Shape::Circle { center: a, meters: distance(a, b) };
+            for shape in [circle, Shape::Box { top, left: c.longitude, bottom, right: d.longitude }, Shape::Outline(corners.to_vec())] {
+                let ColumnPredicate { bounds: (low, high), accepts, .. } = shape.clone().points_in(String::new());
+                for bits in points.iter().map(|point| point.encode()) {
+                    let point = GeoPoint::decode(bits);
+                    assert_eq!((low..=high).contains(&bits) && accepts(bits), shape.holds(point), "{shape:?} {point:?}");
+                }
+            }
+        }
     }
 
     #[test]

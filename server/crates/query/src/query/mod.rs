@@ -87,7 +87,7 @@ pub(crate) use similarity::{Rescored, TermScoring, WITHOUT_K1_PLUS_1};
 pub(crate) use synonym::SynonymQuery;
 pub(crate) use tandem_common::json::{failed_at, unknown_field, wrong_kind};
 pub(crate) use text::FieldScored;
-pub(crate) use transparent::{Between, Boosted, ColumnRanges, Constant, DisMax, Fitting, matching};
+pub(crate) use transparent::{Accepts, Between, Boosted, ColumnPredicate, ColumnRanges, Constant, DisMax, Fitting, matching};
 
 use super::failure::Failure;
 use super::resolved::{Lookup, Resolved};

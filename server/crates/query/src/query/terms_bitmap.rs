@@ -2,16 +2,15 @@
 
 use super::field::{FieldTarget, not_searchable};
 use super::wrapper::decode_base64;
-use super::{Built, QueryBuilder, QueryContext, any_of, constant, nothing};
+use super::{Built, ColumnPredicate, QueryBuilder, QueryContext, any_of, constant, nothing};
 use crate::index_error;
 use roaring::RoaringBitmap;
 use serde_json::Value;
 use std::sync::Arc;
 use tandem_common::{Error, Result};
 use tandem_mapping::FieldType;
-use tantivy::query::doc_predicate_query::{DocPredicateQuery, FunctionPredicate};
+use tantivy::Term;
 use tantivy::schema::Field;
-use tantivy::{SegmentReader, Term};
 
 /// Looking up one term costs about as much as testing this many doc values.
 const DOCUMENTS_PER_TERM: u64 = 256;
@@ -54,19 +53,16 @@ impl QueryBuilder for BitmapQuery {
         Ok(constant(if leaf.options().index && bitmap.len() <= context.shard.searcher.num_docs() / DOCUMENTS_PER_TERM {
             by_terms(bitmap)
         } else if leaf.options().doc_values {
-            by_column(leaf.path.to_string(), Arc::new(bitmap))
+            by_column(leaf.path.to_string(), bitmap)
         } else {
             by_terms(indexed_values(context, field)? & bitmap)
         }))
     }
 }
 
-fn by_column(path: String, bitmap: Arc<RoaringBitmap>) -> Built {
-    let predicate = move |segment: &SegmentReader| {
-        let (column, bitmap) = (segment.fast_fields().column_opt::<i64>(&path)?, Arc::clone(&bitmap));
-        Ok(move |doc: u32| column.as_ref().is_some_and(|column| column.values_for_doc(doc).any(|value| bitmap.contains(value as u32))))
-    };
-    Box::new(DocPredicateQuery::from(FunctionPredicate::from(predicate)))
+fn by_column(path: String, bitmap: RoaringBitmap) -> Built {
+    let accepts = Arc::new(move |number| bitmap.contains(tantivy::u64_to_i64(number) as u32));
+    Box::new(ColumnPredicate { path, bounds: (0, u64::MAX), accepts, key: None })
 }
 
 fn indexed_values(context: &QueryContext<'_>, field: Field) -> Result<RoaringBitmap> {

@@ -11,9 +11,10 @@ use super::similarity::Rescored;
 use super::text::FieldScored;
 use std::ops::Bound;
 use std::sync::Arc;
+use tantivy::query::doc_predicate_query::{DocPredicateQuery, FunctionPredicate};
 use tantivy::query::{BooleanQuery, BoostQuery, ConstScoreQuery, EnableScoring, Occur, Query as IndexQuery, RangeQuery, TermQuery, Weight};
 use tantivy::schema::Field;
-use tantivy::{Score, Term};
+use tantivy::{Score, SegmentReader, Term};
 
 /// Strips the wrappers that only change scores, and returns the query that decides the matches.
 pub(crate) fn matching(query: &dyn IndexQuery) -> &dyn IndexQuery {
@@ -129,6 +130,37 @@ pub(crate) struct ColumnRanges {
 impl IndexQuery for ColumnRanges {
     fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
         self.inner.weight(scoring)
+    }
+}
+
+/// Tests a raw doc value.
+pub(crate) type Accepts = Arc<dyn Fn(u64) -> bool + Send + Sync>;
+
+/// The documents with a raw doc value that a function accepts.
+#[derive(Clone)]
+pub(crate) struct ColumnPredicate {
+    pub(crate) path: String,
+    /// Inclusive bounds of the accepted values.
+    pub(crate) bounds: (u64, u64),
+    pub(crate) accepts: Accepts,
+    /// Tells the function from any other, if its matches may be cached.
+    pub(crate) key: Option<String>,
+}
+
+impl std::fmt::Debug for ColumnPredicate {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "ColumnPredicate({})", self.path)
+    }
+}
+
+impl IndexQuery for ColumnPredicate {
+    fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
+        let Self { path, accepts, .. } = self.clone();
+        let predicate = move |segment: &SegmentReader| {
+            let (column, accepts) = (segment.fast_fields().u64_lenient(&path)?, Arc::clone(&accepts));
+            Ok(move |doc: u32| column.as_ref().is_some_and(|(column, _)| column.values_for_doc(doc).any(&*accepts)))
+        };
+        DocPredicateQuery::from(FunctionPredicate::from(predicate)).weight(scoring)
     }
 }
 

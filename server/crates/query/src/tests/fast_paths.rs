@@ -56,6 +56,8 @@ fn document(random: &mut Random, number: usize) -> Value {
         document.insert("more".to_owned(), json!({"a": random.of(&WORDS), "b": random.of(&WORDS)}));
         document.insert("words".to_owned(), format!("{} {}", random.of(&WORDS), random.of(&WORDS)).into());
     }
+    let place = |random: &mut Random| json!([random.below(360) as i64 - 180, random.below(180) as i64 - 90]);
+    document.insert("places".to_owned(), (0..random.below(3)).map(|_| place(random)).collect());
     let words: Vec<&str> = (0..=random.below(5)).map(|_| *random.of(&WORDS)).collect();
     document.insert("text".to_owned(), words.join(" ").into());
     document.into()
@@ -66,7 +68,7 @@ fn shard(random: &mut Random, count: usize) -> ShardSearcher {
         "id": {"type": "long"}, "time": {"type": "date"}, "status": {"type": "integer"}, "size": {"type": "integer"},
         "many": {"type": "long"}, "tag": {"type": "keyword"}, "ratio": {"type": "double"}, "ip": {"type": "ip"}, "text": {"type": "text"},
         "big": {"type": "unsigned_long"}, "price": {"type": "scaled_float", "scaling_factor": 10}, "float": {"type": "float"},
-        "flag": {"type": "boolean"}, "more": {"type": "flat_object"}, "words": {"type": "text", "fielddata": true}}});
+        "places": {"type": "geo_point"}, "flag": {"type": "boolean"}, "more": {"type": "flat_object"}, "words": {"type": "text", "fielddata": true}}});
     let mapping = Mapping::parse(&mapping, &MappingRules::default()).unwrap();
     open(mapping, |schema, writer| {
         for number in 0..count {
@@ -86,7 +88,7 @@ fn shard(random: &mut Random, count: usize) -> ShardSearcher {
 fn leaf(random: &mut Random) -> Value {
     let low = random.below(400) as i64 - 100;
     let time = 1_700_000_000_000_u64 + random.below(1_500_000);
-    match random.below(12) {
+    match random.below(13) {
         0 => json!({"match_all": {}}),
         1 => json!({"term": {"status": random.of(&[200, 304, 404, 500])}}),
         2 => json!({"range": {"size": {"gte": low, "lt": low + random.below(200) as i64}}}),
@@ -101,6 +103,7 @@ fn leaf(random: &mut Random) -> Value {
             json!({"match_phrase": {"text": {"query": words.join(" "), "slop": random.below(3) / 2}}})
         }
         10 => json!({"distance_feature": {"field": "time", "origin": time, "pivot": "1m", "boost": random.of(&[1, 3])}}),
+        11 => json!({"geo_distance": {"places": [low / 2, low / 4], "distance": 1 + random.below(9_000_000)}}),
         _ => json!({"range": {"ratio": {"gte": low as f64 / 8.0}}}),
     }
 }

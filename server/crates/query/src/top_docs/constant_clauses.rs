@@ -124,7 +124,7 @@ impl ConstantClauses {
         if self.score(|_| true) <= best.score_wanted(lowest) {
             return Ok(());
         }
-        let mut clauses = self.filters.iter().map(|filter| filter.open(place, Order::Stripes)).collect::<Result<Vec<_>>>()?;
+        let mut clauses = self.filters.iter().map(|filter| filter.open(place, Order::Sliced)).collect::<Result<Vec<_>>>()?;
         let (matches, seq_nos) = (segment.matches()?, place.view.numbers(place.segment, "_seq_no")?);
         let mut found = vec![[0; BLOCK / 64]; clauses.len()];
         for run in runs.unwrap_or(&whole) {

@@ -340,8 +340,7 @@ impl AutoDateHistogramCollector<'_> {
         let Some(counts) = self.intervals[self.level(owning)].of_segment(&mut self.values, place, docs)? else { return Ok(false) };
         for (start, documents) in counts.iter() {
             let key = self.key(owning, *start);
-            let ordinal = self.table.ordinal(owning, key)?;
-            self.table.count(ordinal, *documents);
+            self.table.count_key(owning, key, *documents)?;
         }
         Ok(true)
     }

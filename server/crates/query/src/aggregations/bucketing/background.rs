@@ -17,6 +17,9 @@ use tantivy::{DocSet as _, TERMINATED, Term};
 /// With more look-ups of terms than this, the doc values are counted instead. Low in tests, so that they do both.
 const LOOKUPS_MAX: usize = if cfg!(test) { 20 } else { 500 };
 
+/// Looking up a number in the term dictionary costs about as much as scanning this many doc values. Low in tests, so that they do both.
+const DOCUMENTS_PER_LOOKUP: usize = if cfg!(test) { 2 } else { 32 };
+
 /// The background set. Without a filter it includes deleted documents, as term document frequencies do.
 pub(super) struct Background<'s> {
     context: QueryContext<'s>,
@@ -144,10 +147,28 @@ impl<'s> Background<'s> {
         Ok(())
     }
 
-    /// Counts by scanning the doc values of all documents.
+    /// Adds the frequencies of the current segment from its term dictionary. Returns false if that is not possible, or slower than a scan.
+    fn look_up_numbers(&mut self, keys: &Keys, place: SegmentContext<'_>) -> Result<bool> {
+        if self.filter.is_some()
+            || place.shard.hides_documents()
+            || self.counts.len() * DOCUMENTS_PER_LOOKUP > place.segment.max_doc() as usize
+        {
+            return Ok(false);
+        }
+        for (code, count) in &mut self.counts {
+            let Some(documents) = keys.doc_freq(*code)? else { return Ok(false) };
+            *count += documents;
+        }
+        Ok(true)
+    }
+
+    /// Counts values that are not text, by scanning the doc values of all documents where necessary.
     fn scan(&mut self, keys: &mut Keys) -> Result<()> {
         for place in SegmentContext::all(self.context.shard) {
             keys.open(place)?;
+            if self.look_up_numbers(keys, place)? {
+                continue;
+            }
             if let Some(filter) = &mut self.filter {
                 filter.open_all(place)?;
             }

@@ -251,8 +251,7 @@ fn is_within(hard: Ends, start: i64) -> bool {
 impl DateHistogramCollector<'_> {
     fn count(&mut self, owning: u32, interval: u64, documents: u64) -> Result<()> {
         if is_within(self.hard, self.intervals.start(interval)) {
-            let ordinal = self.table.ordinal(owning, interval)?;
-            self.table.count(ordinal, documents);
+            self.table.count_key(owning, interval, documents)?;
         }
         Ok(())
     }

@@ -1,9 +1,9 @@
 //! `multi_terms`: a bucket for each combination of the values of several fields.
 
 use super::terms::{check_collect_mode, finish_terms};
-use super::thresholds::{Selected, Thresholds};
+use super::thresholds::Thresholds;
 use crate::aggregations::answer::{Body, BucketList, Row};
-use crate::aggregations::buckets::{BucketTable, Counted};
+use crate::aggregations::buckets::BucketTable;
 use crate::aggregations::collector::{Batch, Collector, CollectorContext, each_list_of};
 use crate::aggregations::combinations::{Combinations, Field, Part};
 use crate::aggregations::format::{Format, Printer};
@@ -124,12 +124,6 @@ struct MultiTermsCollector<'s> {
     empty: HashSet<u64>,
 }
 
-impl MultiTermsCollector<'_> {
-    fn select(&self, found: Vec<Counted>) -> Selected {
-        self.asked.thresholds.select(found, &self.asked.order, |a, b| self.combinations.compare(a, b))
-    }
-}
-
 impl Collector for MultiTermsCollector<'_> {
     fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.combinations.open(place)?;
@@ -149,17 +143,14 @@ impl Collector for MultiTermsCollector<'_> {
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {
-        if self.subs.is_deferred() {
-            let survivors: Vec<Counted> = self.table.owners().flat_map(|owning| self.select(self.table.buckets(owning)).found).collect();
-            self.subs.replay(survivors.into_iter().map(|(_, ordinal, _)| ordinal))?;
-        }
+        self.asked.thresholds.replay_survivors(&self.table, &self.asked.order, &mut self.subs, |a, b| self.combinations.compare(a, b))?;
         for number in &self.empty {
             self.table.ordinal(owning, *number)?;
         }
         let found = self.table.take(owning);
-        let (selected, keys) = (self.select(found), &self.combinations);
+        let keys = &self.combinations;
         let below = (&self.asked.order, self.tree, &mut self.subs);
-        let buckets = self.asked.thresholds.build(selected, below, |number| keys.key(number), |a, b| keys.compare(a, b))?;
+        let buckets = self.asked.thresholds.build(found, below, |number| keys.key(number), |a, b| keys.compare(a, b))?;
         Ok(Partial::Buckets(Buckets { format: self.format.clone(), ..buckets }))
     }
 }

@@ -239,8 +239,7 @@ impl RangeCollector<'_> {
     }
 
     fn count(&mut self, owning: u32, number: u64, documents: u64) -> Result<()> {
-        let ordinal = self.table.ordinal(owning, number)?;
-        self.table.count(ordinal, documents);
+        self.table.count_key(owning, number, documents)?;
         Ok(())
     }
 }

@@ -206,8 +206,7 @@ impl Collector for SignificantTextCollector<'_> {
                 }
                 let Key::Text(word) = key else { continue };
                 let number = self.number(word)?;
-                let ordinal = self.table.ordinal(owning, number)?;
-                self.table.count(ordinal, batch.weight(at));
+                self.table.count_key(owning, number, batch.weight(at))?;
             }
         }
         Ok(())

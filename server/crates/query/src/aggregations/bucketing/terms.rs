@@ -2,7 +2,7 @@
 
 use super::include::Include;
 use super::included::Included;
-use super::thresholds::{Selected, Thresholds};
+use super::thresholds::Thresholds;
 use super::top_keywords;
 use crate::aggregations::answer::{Body, BucketList, Row};
 use crate::aggregations::buckets::{BucketTable, Counted};
@@ -193,10 +193,6 @@ impl TermsCollector<'_> {
             Ok(())
         })
     }
-
-    fn select(&self, found: Vec<Counted>) -> Selected {
-        self.asked.thresholds.select(found, &self.asked.order, |a, b| self.keys.compare(a, b))
-    }
 }
 
 impl Collector for TermsCollector<'_> {
@@ -221,8 +217,7 @@ impl Collector for TermsCollector<'_> {
         let Some(known) = known else { return self.collect_lists(docs, owning) };
         for (code, documents) in known {
             if self.included.has(&self.keys, code) {
-                let ordinal = self.table.ordinal(owning, code)?;
-                self.table.count(ordinal, documents);
+                self.table.count_key(owning, code, documents)?;
             }
         }
         Ok(())
@@ -233,10 +228,7 @@ impl Collector for TermsCollector<'_> {
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {
-        if self.subs.is_deferred() {
-            let survivors: Vec<Counted> = self.table.owners().flat_map(|owning| self.select(self.table.buckets(owning)).found).collect();
-            self.subs.replay(survivors.into_iter().map(|(_, ordinal, _)| ordinal))?;
-        }
+        self.asked.thresholds.replay_survivors(&self.table, &self.asked.order, &mut self.subs, |a, b| self.keys.compare(a, b))?;
         for code in &self.empty {
             self.table.ordinal(owning, *code)?;
         }
@@ -247,9 +239,9 @@ impl Collector for TermsCollector<'_> {
             by_key(&mut list);
             return Ok(Partial::Buckets(Buckets { list, format, ..Buckets::default() }));
         }
-        let (selected, keys) = (self.select(found), &self.keys);
+        let keys = &self.keys;
         let below = (&self.asked.order, self.tree, &mut self.subs);
-        let buckets = self.asked.thresholds.build(selected, below, |code| keys.key(code), |a, b| keys.compare(a, b))?;
+        let buckets = self.asked.thresholds.build(found, below, |code| keys.key(code), |a, b| keys.compare(a, b))?;
         Ok(Partial::Buckets(Buckets { format, ..buckets }))
     }
 }

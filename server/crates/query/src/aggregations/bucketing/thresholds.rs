@@ -1,6 +1,6 @@
 //! `size`, `shard_size` and the minimum doc counts of `terms` and `multi_terms`, and the buckets that a shard keeps under them.
 
-use crate::aggregations::buckets::Counted;
+use crate::aggregations::buckets::{BucketTable, Counted};
 use crate::aggregations::order::{Numbers, Order, by_key};
 use crate::aggregations::partial::{Buckets, Key, Partial};
 use crate::aggregations::subs::Subs;
@@ -20,8 +20,8 @@ pub(super) struct Thresholds {
 }
 
 /// The buckets of a shard that are candidates for its result.
-pub(super) struct Selected {
-    pub(super) found: Vec<Counted>,
+struct Selected {
+    found: Vec<Counted>,
     /// The doc count of the other buckets.
     others: u64,
     /// Whether there were fewer than `shard_size`.
@@ -70,7 +70,7 @@ impl Thresholds {
     }
 
     /// Selects the buckets that a shard returns, as far as counts and keys decide it.
-    pub(super) fn select(&self, mut found: Vec<Counted>, order: &Order, compare_keys: impl Fn(u64, u64) -> Ordering) -> Selected {
+    fn select(&self, mut found: Vec<Counted>, order: &Order, compare_keys: impl Fn(u64, u64) -> Ordering) -> Selected {
         found.retain(|(_, _, count)| *count >= self.shard_min_doc_count);
         let (is_whole, mut others) = (found.len() < self.shard_size, 0);
         if found.len() > self.shard_size && !order.has_paths() {
@@ -80,17 +80,36 @@ impl Thresholds {
         Selected { found, others, is_whole }
     }
 
+    /// Has deferred sub-aggregations collect the documents of the buckets that a shard returns.
+    ///
+    /// # Errors
+    /// A sub-aggregation fails.
+    pub(super) fn replay_survivors(
+        &self,
+        table: &BucketTable,
+        order: &Order,
+        subs: &mut Subs<'_>,
+        compare_keys: impl Fn(u64, u64) -> Ordering,
+    ) -> Result<()> {
+        if !subs.is_deferred() {
+            return Ok(());
+        }
+        let survivors = table.owners().flat_map(|owning| self.select(table.buckets(owning), order, &compare_keys).found);
+        subs.replay(survivors.map(|(_, ordinal, _)| ordinal))
+    }
+
     /// Builds the result of a shard. Of buckets that are ordered by a sub-aggregation, only the best get a key.
     ///
     /// # Errors
     /// The memory limit is exceeded, or a sub-aggregation fails.
     pub(super) fn build(
         &self,
-        Selected { found, mut others, is_whole }: Selected,
+        found: Vec<Counted>,
         (order, tree, subs): (&Order, &Tree, &mut Subs<'_>),
         key_of: impl Fn(u64) -> Key,
         compare_keys: impl Fn(u64, u64) -> Ordering,
     ) -> Result<Buckets> {
+        let Selected { found, mut others, is_whole } = self.select(found, order, &compare_keys);
         type Ranked = (u64, u64, Numbers, Vec<Partial>);
         let compare = |a: &Ranked, b: &Ranked| order.compare((a.1, &a.2), (b.1, &b.2), || compare_keys(a.0, b.0));
         let (mut best, mut has_worst, last) = (Vec::<Ranked>::new(), false, found.len().saturating_sub(1));

@@ -166,7 +166,7 @@ struct First {
 
 impl TopKeywords<'_> {
     fn list_of(&self, segment: &Counted, wanted: usize) -> Result<Arc<Fullest>> {
-        let place = SegmentContext::all(self.shard).nth(segment.ord).filter(|_| segment.is_whole);
+        let place = Some(SegmentContext::at(self.shard, segment.ord as u32)).filter(|_| segment.is_whole);
         match (place, &self.field.column) {
             (Some(place), Some(name)) => {
                 place.view.derived.get(&format!("{wanted} fullest terms of {name}"), Fullest::bytes, || segment.top_terms(wanted))
@@ -306,7 +306,7 @@ impl Collector for TopKeywords<'_> {
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
         let Some(segment) = self.segments.last_mut().filter(|_| self.is_counted) else { return Ok(()) };
-        let place = SegmentContext::all(self.shard).nth(segment.ord).filter(|place| docs == (0..place.segment.max_doc()));
+        let place = Some(SegmentContext::at(self.shard, segment.ord as u32)).filter(|place| docs == (0..place.segment.max_doc()));
         let (Some(place), Some(name)) = (place, &self.field.column) else { return self.collect_lists(docs, owning) };
         segment.counts = documents_by_term(place, name)?;
         segment.is_whole = true;

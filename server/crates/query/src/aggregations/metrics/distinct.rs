@@ -403,7 +403,7 @@ impl Collector for CardinalityCollector<'_> {
     }
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
-        let place = SegmentContext::all(self.shard).nth(self.segment).filter(|place| docs == (0..place.segment.max_doc()));
+        let place = Some(SegmentContext::at(self.shard, self.segment as u32)).filter(|place| docs == (0..place.segment.max_doc()));
         let (Some(place), Some(name)) = (place, self.keys.plain_column()) else {
             for start in docs.clone().step_by(BLOCK) {
                 if self.seen.as_ref().is_some_and(|seen| seen.is_complete(owning)) {

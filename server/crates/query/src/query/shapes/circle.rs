@@ -13,6 +13,11 @@ pub(super) struct Circle {
     images: Vec<(Point, Bounds)>,
 }
 
+/// Returns the bounding box of a circle on the earth, and a second one if it crosses the dateline.
+pub(in crate::query) fn circle_envelopes(center: Point, radius: f64) -> Vec<Bounds> {
+    Circle::new(center, radius, Surface::Earth).images.into_iter().map(|(_, bounds)| bounds).collect()
+}
+
 impl Circle {
     pub(super) fn new(center: Point, radius: f64, surface: Surface) -> Self {
         let angle = radius / EARTH_RADIUS;

@@ -13,6 +13,7 @@ mod region;
 mod related;
 mod request;
 
+pub(super) use circle::circle_envelopes;
 pub(super) use request::parse;
 
 use super::field::FieldTarget;
