@@ -28,7 +28,13 @@ async fn ask_everything(address: &str, uuid: &str) {
     let mut client = HistoryClient::new(leader.connect().await.unwrap());
     let named = |uuid: &str, shard: u32| Some(ShardRef { index: "h".into(), index_uuid: uuid.into(), shard, role: String::new() });
     let shard = named(uuid, 0);
-    let begin = BeginRequest { shard: shard.clone(), lease_id: "stranger".into(), lease_source: "x".repeat(100_000), whole_log: true };
+    let begin = BeginRequest {
+        shard: shard.clone(),
+        lease_id: "stranger".into(),
+        lease_source: "x".repeat(100_000),
+        whole_log: true,
+        feature_level: 0,
+    };
     let begun = ask!(client, begin, begin.clone()).unwrap();
     for shard in [None, named("", 0), named("../..", 0), named(uuid, 1), named(uuid, u32::MAX)] {
         ask!(client, begin, BeginRequest { shard: shard.clone(), ..begin.clone() }).unwrap_err();

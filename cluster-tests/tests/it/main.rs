@@ -11,6 +11,7 @@ mod cli;
 mod closed;
 mod console;
 mod crash;
+mod damage;
 mod delay;
 mod delta;
 mod demo;

@@ -42,7 +42,7 @@ fn nodes_of_both_releases_serve_each_other_and_an_upgraded_one_can_go_back() {
     cluster.wait_for_green();
     cluster.any().must(200, "POST", "/closed/_close", None);
     switch(&mut cluster.nodes[0], CURRENT);
-    let spread = json!({"settings": {"number_of_shards": 6, "number_of_replicas": 0}});
+    let spread = json!({"settings": {"number_of_shards": 6, "number_of_replicas": 0, "codec": "best_compression"}});
     cluster.nodes[0].must(200, "PUT", "/i", Some(&spread));
     cluster.nodes[0].must(200, "PUT", "/i/_mapping", Some(&json!({"properties": {"name": {"type": "completion"}}})));
     for (n, node) in (0..30).zip(cluster.nodes.iter().cycle()) {
@@ -63,6 +63,8 @@ fn nodes_of_both_releases_serve_each_other_and_an_upgraded_one_can_go_back() {
         }
     }
     switch(&mut cluster.nodes[0], &previous());
+    cluster.nodes[0].must(200, "GET", "/_cluster/health/i?wait_for_status=green&timeout=30s", None);
+    assert_eq!(cluster.nodes[0].documents("i").len(), 30);
     cluster.nodes.iter_mut().for_each(|node| switch(node, CURRENT));
     cluster.wait_for_green();
     cluster.any().must(200, "POST", "/closed/_open", None);
@@ -136,7 +138,8 @@ fn a_node_that_was_down_while_the_others_were_upgraded_joins_once_it_is_too() {
 fn clusters_a_release_apart_follow_each_other() {
     let (old, new) = (TestNode::start(previous(), "old"), TestNode::start(CURRENT, "new"));
     for (leader, follower, index) in [(&old, &new, "from-old"), (&new, &old, "from-new")] {
-        leader.must(200, "PUT", &format!("/{index}"), Some(&json!({"mappings": {"properties": {"id": {"type": "keyword"}}}})));
+        let definition = json!({"settings": {"codec": "best_compression"}, "mappings": {"properties": {"id": {"type": "keyword"}}}});
+        leader.must(200, "PUT", &format!("/{index}"), Some(&definition));
         let write = |id: u32| {
             let document = json!({"id": id.to_string(), format!("field{}", id / 10): "some text"});
             leader.must(201, "PUT", &format!("/{index}/_doc/{id}"), Some(&document));

@@ -40,7 +40,7 @@ fn values(kind: SettingKind) -> String {
         SettingKind::Bytes => "size".into(),
         SettingKind::TimeWithin(min, max) | SettingKind::BytesWithin(min, max) => format!("{min} to {max}"),
         SettingKind::Memory => "size or percentage".into(),
-        SettingKind::OneOf(words) => code(words, ", "),
+        SettingKind::OneOf(words) | SettingKind::LenientOneOf(words) => code(words, ", "),
     }
 }
 

@@ -105,3 +105,6 @@ pub const PUSH: u32 = 9;
 pub const REST_LEADERS: u32 = 9;
 /// Migrations.
 pub const MIGRATIONS: u32 = 9;
+
+/// Stored fields that are compressed with Zstandard.
+pub const CODECS: u32 = 10;

@@ -288,7 +288,7 @@ impl<'a> Loader<'a> {
                     self.config.warnings.push(format!("setting [{key}] has no effect. Security is turned off."));
                 }
                 Err(_) if INDEX_DEFAULTS.iter().any(|prefix| key.starts_with(prefix)) => {
-                    self.config.warnings.push(format!("setting [{key}] has no effect. All indices are stored in the same way."));
+                    self.config.warnings.push(format!("setting [{key}] has no effect. Index settings belong in an index template."));
                 }
                 // Earlier releases accepted anything under `search.`, and their configurations must keep working.
                 Err(problem) if is_new_check || key.starts_with("search.") => self.config.warnings.push(format!("ignored: {problem}")),

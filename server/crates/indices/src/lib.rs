@@ -1,7 +1,7 @@
 //! The shard copies of this node: reconciled with the cluster state, recovered and replicated.
 //!
 //! - *What it is*: [`IndicesService`], the owner of every open shard.
-//! - *Types to know*: [`reconcile`], [`recovery`], [`history`].
+//! - *Types to know*: [`reconcile`], [`recovery`], [`history`], [`scrub`].
 //! - **Invariants**: nothing else opens or closes a shard. Only active shards are handed out. A copy is active only under a primary term
 //!   that was committed after its store was opened.
 //! - *How it fails*: a copy that cannot be opened is reported as failed; other copies are not affected.
@@ -15,6 +15,7 @@ pub mod generations;
 pub mod history;
 pub mod reconcile;
 pub mod recovery;
+pub mod scrub;
 
 use parking_lot::Mutex;
 use recovery::progress::RecoveryProgress;
@@ -85,6 +86,9 @@ struct Slot {
     is_outdated: bool,
     /// Whether the translog has been truncated for the promotion that the cluster state asks for.
     is_cut_back: bool,
+    created: clock::Instant,
+    /// When its last scrub began.
+    scrubbed: Option<clock::Instant>,
 }
 
 /// Returns the slots of some indices in the order of their keys, without visiting the others.

@@ -246,6 +246,7 @@ fn reconcile(indices: &Arc<IndicesService>, cluster: &ClusterState, scope: &Scop
         let wanted = desired.get(&key);
         if let Some(slot) = slots.get_mut(&key) {
             slot.index_was_closed |= wanted.is_some_and(|wanted| wanted.index.state == IndexState::Close);
+            slot.shard.iter().for_each(|shard| shard.set_feature_level(cluster.feature_level));
             apply_metadata(slot, wanted);
             if slot.busy {
                 if wanted.is_none_or(|wanted| wanted.allocation_id != slot.allocation_id) {
@@ -311,6 +312,8 @@ fn new_slot(desired: &Desired) -> Slot {
         index_was_closed: desired.index.state == IndexState::Close,
         is_outdated: false,
         is_cut_back: false,
+        created: clock::now(),
+        scrubbed: None,
     }
 }
 

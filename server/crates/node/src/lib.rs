@@ -157,6 +157,7 @@ impl Node {
                 log::warn!(%error, "the data of deleted indices was not removed");
             }
             tandem_indices::reconcile::start(&services.indices, &services.tasks);
+            tandem_indices::scrub::start(&services.indices, &services.tasks, &services.settings);
             tandem_replication::follower::start(&services, &services.tasks);
             tandem_action::read::contexts::start(&services);
             tandem_action::monitor::disk_watch::start(&services);

@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
-use tandem_common::blocking::{self, Lane};
+use tandem_common::blocking;
 use tandem_common::env::clock;
 use tandem_common::env::fs::File;
 use tandem_common::ids::random_text_id;
@@ -101,8 +101,6 @@ impl Repository {
     }
 
     async fn store_file(&self, commit: &Arc<CommitLease>, file: &StoredFile, progress: &Progress) -> Result<()> {
-        let (pinned, name) = (Arc::clone(commit), file.name.clone());
-        blocking::run_in(Lane::Stores, move || pinned.verify(&name)).await?;
         let upload = Upload { repository: self, commit, name: &file.name, progress };
         self.store.upload(&file.key, file.length, &upload).await.map_err(|error| self.failure(error))?;
         progress.lock().processed.files += 1;

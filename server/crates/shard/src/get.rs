@@ -27,7 +27,8 @@ impl IndexShard {
         } else {
             self.begin_search().await;
         }
-        let found = if realtime { inner.get_realtime(id, deadline).await? } else { inner.get_refreshed(id).await? };
+        let found = if realtime { inner.get_realtime(id, deadline).await } else { inner.get_refreshed(id).await };
+        let found = self.unless_damaged(found)?;
         if found.is_none() {
             inner.counters.get_missing.fetch_add(1, Ordering::Relaxed);
             inner.counters.get_missing_time.add(1, clock::now().saturating_duration_since(started));

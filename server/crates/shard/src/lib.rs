@@ -7,8 +7,8 @@
 //! - **Invariants**: the translog has no gaps. A write is acknowledged when the global checkpoint reaches it, and that checkpoint never
 //!   moves back. Operations above it go to replicas only, never to the index or to a follower. On a delayed follower, a ceiling limits
 //!   the global checkpoint. History is retained from the lowest retention lease on. Nothing here knows other nodes or the cluster state.
-//! - *How it fails*: a failed sync, corruption or a tantivy error fails the shard: later calls return that error, and open searchers keep
-//!   working. A full disk refuses only writes, until there is space.
+//! - *How it fails*: a failed sync, corruption or a tantivy error fails the shard: later calls return that error. Open searchers keep
+//!   working, but see [`IndexShard::unless_damaged`]. A full disk refuses only writes, until there is space.
 //! - *How it is tested*: `tests/` holds crashes, corruption, a model under random operations, a leader with a follower, and three copies
 //!   under faults, all in one process.
 #![warn(missing_docs)]
@@ -56,13 +56,15 @@ use settings::{RefreshInterval, ShardSettings};
 use stats::{Counters, Progress, SegmentNumbers};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicUsize, Ordering};
 use std::time::Duration;
+use store::codec::Codec;
+use store::directory::NrtDirectory;
 use tandem_analysis::AnalyzerRegistry;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::env::fs;
 use tandem_common::sync_queue::SyncQueue;
-use tandem_common::{Error, PrimaryTerm, Result, SeqNo, Settings, ShardId, Tasks, log};
+use tandem_common::{Error, PrimaryTerm, Result, SeqNo, Settings, ShardId, Tasks, feature_level, log};
 use tandem_mapping::Mapping;
 use tokio::sync::{Notify, watch};
 use translog::Translog;
@@ -147,7 +149,11 @@ struct Inner {
     analysis: Arc<AnalyzerRegistry>,
     mapping: ArcSwap<Mapping>,
     settings: ArcSwap<ShardSettings>,
+    /// The feature level of the cluster; 0 until it is known.
+    feature_level: AtomicU32,
     buffer: IndexBuffer,
+    /// The files of the index, for work that does not hold the engine.
+    directory: NrtDirectory,
     log: Translog,
     /// Queues the disk syncs of this translog.
     syncs: SyncQueue,
@@ -252,6 +258,11 @@ impl IndexShard {
         self.inner.settings.store(Arc::new(ShardSettings::new(&settings)));
         self.inner.wake_index();
         self.inner.wake_log();
+    }
+
+    /// Sets the feature level of the cluster, which decides whether `index.codec` applies.
+    pub fn set_feature_level(&self, level: u32) {
+        self.inner.feature_level.store(level, Ordering::Relaxed);
     }
 
     /// The current searcher. Cheap.
@@ -421,6 +432,11 @@ impl Drop for IndexShard {
 impl Inner {
     fn stopped(&self) -> bool {
         self.work.stopped.load(Ordering::Acquire)
+    }
+
+    /// Returns the codec of new segments, or `None` while a node of the cluster may be unable to read it.
+    fn codec(&self) -> Option<Codec> {
+        (self.feature_level.load(Ordering::Relaxed) >= feature_level::CODECS).then(|| self.settings.load().codec)
     }
 
     /// Ends the background loops.

@@ -1,5 +1,6 @@
 //! The index settings that apply to a shard.
 
+use crate::store::codec::Codec;
 use std::time::Duration;
 use tandem_common::settings::catalogue::{
     FLUSH_THRESHOLD, GC_DELETES, GENERATION_THRESHOLD, INDEX_KNN, KNN_APPROXIMATE_THRESHOLD, REFRESH_INTERVAL, RETENTION_LEASE_PERIOD,
@@ -34,6 +35,7 @@ pub(crate) struct ShardSettings {
     pub(crate) retention_bytes_max: u64,
     /// The minimum number of vectors for which a segment gets an HNSW graph.
     pub(crate) graph_threshold: usize,
+    pub(crate) codec: Codec,
 }
 
 impl ShardSettings {
@@ -57,6 +59,7 @@ impl ShardSettings {
                 .ok()
                 .filter(|_| INDEX_KNN.get(settings))
                 .unwrap_or(usize::MAX),
+            codec: Codec::of(settings),
             lease_period: RETENTION_LEASE_PERIOD.get(settings),
             retention_bytes_max: u64::try_from(RETENTION_MAX_BYTES.get(settings)).unwrap_or(u64::MAX),
         }

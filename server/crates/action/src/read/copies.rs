@@ -220,7 +220,7 @@ impl<'a> CopyIterator<'a> {
     /// # Errors
     /// Returns `error` if it is not retryable on another copy.
     pub(super) fn missed(&mut self, error: Error) -> Result<()> {
-        if !error.is_retryable() {
+        if !error.is_retryable() && !matches!(error, Error::Corrupt { .. } | Error::Io { .. }) {
             return Err(error);
         }
         self.missed = Some(error);

@@ -206,7 +206,7 @@ async fn visible_part(
     }
     let (searcher, id) = (shards::searcher(&cluster.state(), shard), id.to_owned());
     let settings = shards::index_settings(cluster, &searcher.shard.index_uuid)?;
-    blocking::run(move || restriction.apply(&searcher, &settings)?.get(&id)).await
+    shard.unless_damaged(blocking::run(move || restriction.apply(&searcher, &settings)?.get(&id)).await)
 }
 
 /// The copy that was read, and its result.

@@ -133,6 +133,10 @@ impl LocalQuery {
     }
 
     fn search(&self, awaited: usize) -> Result<QueriedHere> {
+        self.shard.unless_damaged(self.run_phases(awaited))
+    }
+
+    fn run_phases(&self, awaited: usize) -> Result<QueriedHere> {
         let Self { shard, source, settings, now_millis, .. } = self;
         let _running = shard.running_query();
         let began = clock::now();

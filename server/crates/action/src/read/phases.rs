@@ -203,7 +203,7 @@ pub(super) async fn fetch_here(
     blocking::run_in(Lane::Requests, move || {
         let began = clock::now();
         let _running = shard.running_fetch();
-        let found = fetch_phase(&searcher, &source, &top_docs, now_millis, &settings)?;
+        let found = shard.unless_damaged(fetch_phase(&searcher, &source, &top_docs, now_millis, &settings))?;
         let took = clock::now().saturating_duration_since(began);
         shard.count_fetch(took, &source.stats_groups);
         slow_log::fetch(shard.shard_id(), &settings, &source, took);

@@ -110,11 +110,11 @@ impl Request for ReadRequest {
             let shard = services.indices.serving(context, &(self.index, self.shard)).await?;
             super::shards::begin_search(&services.cluster.state(), &shard).await;
             let searcher = super::shards::searcher(&services.cluster.state(), &shard);
-            blocking::run_in(Lane::Requests, move || match &self.restriction {
+            let read = blocking::run_in(Lane::Requests, move || match &self.restriction {
                 Some(restriction) => handler(&self.read, &restriction.apply(&searcher, &settings)?, &settings),
                 None => handler(&self.read, &searcher, &settings),
-            })
-            .await
+            });
+            shard.unless_damaged(read.await)
         })
     }
 }

@@ -73,6 +73,8 @@ pub enum SettingKind {
     Replicas,
     /// One of the listed strings.
     OneOf(&'static [&'static str]),
+    /// One of the listed strings. Any other is stored with a warning, and counts as the default.
+    LenientOneOf(&'static [&'static str]),
 }
 
 /// One known setting. A `*` in the key matches one dot-separated part or, at the end, any suffix.
@@ -136,9 +138,12 @@ impl Definition {
     /// Returns the warning for this value, if any. The warning contains no user input, so it is safe in a header.
     pub fn warning(&self, value: &SettingValue) -> Option<String> {
         let is_padded = matches!(self.kind, SettingKind::Int { .. }) && value.text().is_some_and(|text| text != text.trim());
+        let is_listed = |word: &&str| value.text().is_some_and(|text| word.eq_ignore_ascii_case(text));
+        let is_unknown = matches!(self.kind, SettingKind::LenientOneOf(words) if !words.iter().any(is_listed) && !self.is_default(value));
         let reason = match self.effect {
             Effect::Warned if !self.is_default(value) => self.doc,
             Effect::Obeyed if is_padded => "Its number has spaces around it.",
+            Effect::Obeyed if is_unknown => "Its value is unknown, so the default applies.",
             _ => return None,
         };
         Some(format!("setting [{}] has no effect. {reason}", self.key))
@@ -163,14 +168,16 @@ impl Definition {
     /// The error messages match OpenSearch's.
     fn check_kind(&self, key: &str, value: &SettingValue) -> Result<()> {
         let text = match (value, self.kind) {
-            (SettingValue::Null, _) | (SettingValue::List(_), SettingKind::List | SettingKind::Text) => return Ok(()),
+            (SettingValue::Null, _) | (SettingValue::List(_), SettingKind::List | SettingKind::Text | SettingKind::LenientOneOf(_)) => {
+                return Ok(());
+            }
             (SettingValue::List(items), _) => {
                 return Err(Error::illegal_argument(format!("Failed to parse value {items:?} for setting [{key}]")));
             }
             (SettingValue::One(text), _) => text,
         };
         match self.kind {
-            SettingKind::Text | SettingKind::List => Ok(()),
+            SettingKind::Text | SettingKind::List | SettingKind::LenientOneOf(_) => Ok(()),
             SettingKind::Bool => parse_bool(text)
                 .map(|_| ())
                 .map_err(|_| Error::illegal_argument(format!("Failed to parse value [{text}] as only [true] or [false] are allowed."))),

@@ -8,9 +8,10 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::json::to_bytes;
-use tandem_common::{Context, Result, blocking};
+use tandem_common::{Context, Result};
 use tandem_proto::history as wire;
 use tandem_shard::CommitLease;
 
@@ -83,6 +84,7 @@ async fn pin(services: &HistoryServices, context: &Context, request: wire::Begin
     }
     shard.add_lease(id, shard.history().lowest_retained, &request.lease_source).await?;
     let commit = shard.acquire_commit().await?;
+    let commit = blocking::run_in(Lane::Stores, move || commit.for_feature_level(request.feature_level)).await?;
     if !request.whole_log {
         shard.renew_lease(id, commit.checkpoint.next(), &request.lease_source).await?;
     }

@@ -125,7 +125,7 @@ async fn attempt(
         role: source.role(&state),
     };
     let calls = remote.calls().await?;
-    let copying = Copying { calls: &calls, shard, open, progress, pace };
+    let copying = Copying { calls: &calls, shard, open, progress, pace, feature_level: state.feature_level };
     progress.comes_from_leader();
     let copied = copying.run(lease_id(&state, source.follower, source.shard), lease_source(&state), false).await;
     remote.noted(&calls, copied).await

@@ -37,12 +37,15 @@ pub(super) struct Copying<'a> {
     pub(super) open: &'a (dyn Fn() -> Result<OpenShard> + Sync),
     pub(super) progress: &'a RecoveryProgress,
     pub(super) pace: &'a RecoveryThrottle,
+    /// The feature level of the target's cluster.
+    pub(super) feature_level: u32,
 }
 
 impl Copying<'_> {
     /// Takes the retention lease `lease_id`, pins a commit, copies its files, and opens a shard on them.
     pub(super) async fn run(&self, lease_id: String, lease_source: String, whole_log: bool) -> Result<Arc<IndexShard>> {
-        let begin = wire::BeginRequest { shard: Some(self.shard.clone()), lease_id, lease_source, whole_log };
+        let begin =
+            wire::BeginRequest { shard: Some(self.shard.clone()), lease_id, lease_source, whole_log, feature_level: self.feature_level };
         let commit = self.calls.begin(begin, CALL_LIMIT).await?;
         let copied = self.read_commit(&commit, whole_log).await;
         // Release the commit on success and on failure. If this request is lost, the pin expires on the source.

@@ -178,6 +178,13 @@ async fn attempt(cluster: &ClusterService, replica: &Replica<'_>, own: &mut Opti
     }
     let folder = (replica.open)()?.path;
     blocking::run(move || Ok(fs::remove_folder(&folder)?)).await?;
-    let copying = Copying { calls: &calls, shard, open: replica.open, progress: replica.progress, pace: replica.pace };
+    let copying = Copying {
+        calls: &calls,
+        shard,
+        open: replica.open,
+        progress: replica.progress,
+        pace: replica.pace,
+        feature_level: state.feature_level,
+    };
     copying.run(lease_id(replica.allocation_id), LEASE_SOURCE.to_owned(), true).await
 }

@@ -138,7 +138,14 @@ impl Filling<'_> {
         let calls = cluster.peers().history(&node.transport_address)?;
         let shard = wire::ShardRef { index: source.name.clone(), index_uuid: source.uuid.to_string(), shard: number, ..Default::default() };
         let lease_id = format!("resize/{}/{}", self.target.uuid, self.shard);
-        let copying = Copying { calls: &calls, shard: shard.clone(), open, progress: self.progress, pace: &self.indices.pace };
+        let copying = Copying {
+            calls: &calls,
+            shard: shard.clone(),
+            open,
+            progress: self.progress,
+            pace: &self.indices.pace,
+            feature_level: state.feature_level,
+        };
         let copied = copying.run(lease_id.clone(), "resize".to_owned(), false).await;
         // Only the commit was needed. A lease that is not removed expires.
         if let Err(error) = calls.remove_lease(wire::RemoveLeaseRequest { shard: Some(shard), lease_id }, CALL_LIMIT).await {

@@ -101,9 +101,12 @@ fn of_setting(setting: &Definition) -> Value {
         SettingKind::Time | SettingKind::TimeWithin(..) => of_text("time"),
         SettingKind::List => json!({"type": "array", "items": {"type": "string"}}),
         SettingKind::OneOf(words) => json!({"type": "string", "enum": words}),
-        SettingKind::Text | SettingKind::Bytes | SettingKind::BytesWithin(..) | SettingKind::Memory | SettingKind::Replicas => {
-            of_text("string")
-        }
+        SettingKind::Text
+        | SettingKind::LenientOneOf(_)
+        | SettingKind::Bytes
+        | SettingKind::BytesWithin(..)
+        | SettingKind::Memory
+        | SettingKind::Replicas => of_text("string"),
     };
     // Null resets a setting.
     schema["type"] = json!([schema["type"], "null"]);

@@ -130,7 +130,8 @@ impl Work {
             fs::hard_link(&from.join(name), &to.join(name))?;
         }
         fs::write_durably(&to.join("meta.json"), &files.commit.sealed_meta())?;
-        let (engine, _) = Engine::open(&to, &inner.shard, &mapping, &inner.analysis)?;
+        let (mut engine, _) = Engine::open(&to, &inner.shard, &mapping, &inner.analysis)?;
+        engine.set_codec(inner.codec());
         engine.set_graph_threshold(inner.settings.load().graph_threshold);
         let present = ShardSearcher::clone(&inner.searcher.load());
         engine.check_types(&mapping)?;

@@ -29,6 +29,7 @@ pub(crate) use version_map::{Version, VersionMap};
 pub(crate) use writers::Writers;
 
 use super::stats::MergeCounts;
+use super::store::codec::Codec;
 use super::store::directory::{FilesLease, NrtDirectory, SegmentEntry, segments_of};
 use super::store::known_schema;
 use merge::CountingMergePolicy;
@@ -51,7 +52,7 @@ use tandem_mapping::Mapping;
 use tantivy::index::SegmentId;
 use tantivy::indexer::IndexWriterOptions;
 use tantivy::merge_policy::NoMergePolicy;
-use tantivy::{FutureResult, Index, IndexReader, IndexSettings, IndexWriter, ReloadPolicy, SegmentMeta};
+use tantivy::{FutureResult, Index, IndexReader, IndexWriter, ReloadPolicy, SegmentMeta};
 use tokio::sync::watch;
 use writers::Share;
 
@@ -80,6 +81,8 @@ pub(crate) struct Engine {
     unseen: usize,
     merges: Arc<MergeCounts>,
     graph_threshold: Arc<AtomicUsize>,
+    /// Without a codec, that of the last commit stays.
+    codec: Option<Codec>,
     /// The fielddata cache of text fields, shared by all searchers.
     field_data: Arc<FieldDataCache>,
     /// The cached per-segment readers, shared by all searchers.
@@ -115,9 +118,7 @@ impl Engine {
         payload: &CommitPayload,
     ) -> Result<Engine> {
         let directory = NrtDirectory::open(root)?;
-        // Saves one thread per shard. The indexing thread has time to compress.
-        let settings = IndexSettings { docstore_compress_dedicated_thread: false, ..IndexSettings::default() };
-        Index::create(directory.clone(), schema.tantivy().clone(), settings).map_err(failed)?;
+        Index::create(directory.clone(), schema.tantivy().clone(), Codec::Lz4.index_settings()).map_err(failed)?;
         set_in_meta(&directory, "payload", payload.to_text()?.into())?;
         directory.flush()?;
         let (directory, schema) = Self::extend(directory, schema.mapping(), analysis)?;
@@ -133,11 +134,11 @@ impl Engine {
     ) -> Result<(Engine, CommitPayload)> {
         let directory = NrtDirectory::open(root)?;
         let meta = directory.meta().ok_or_else(|| Error::Corrupt { reason: format!("[{}/meta.json] is missing", root.display()) })?;
-        directory.verify()?;
+        directory.load_checksums()?;
         let payload = CommitPayload::of_meta(&meta)?;
         let (directory, schema) = Self::extend(directory, mapping, analysis)?;
-        let engine = Self::open_at(directory, shard, schema, analysis, &payload)?;
-        Ok((engine, payload))
+        let engine = Self::open_at(directory.clone(), shard, schema, analysis, &payload);
+        Ok((directory.damage().found().map_or(engine, Err)?, payload))
     }
 
     fn open_at(
@@ -165,6 +166,7 @@ impl Engine {
             unseen: 0,
             merges: Arc::default(),
             graph_threshold,
+            codec: None,
             field_data: Arc::default(),
             views: Arc::default(),
             applied: payload.checkpoint,
@@ -204,8 +206,14 @@ impl Engine {
         self.commit(payload)?;
         self.writer = None;
         (self.directory, self.schema) = Self::extend(self.directory.clone(), mapping, &self.analysis)?;
-        (self.index, self.reader) = open_index(&self.directory, &self.schema, &self.analysis, &self.graph_threshold)?;
+        self.reopen_index()?;
         self.unflushed = true;
+        Ok(())
+    }
+
+    fn reopen_index(&mut self) -> Result<()> {
+        (self.index, self.reader) = open_index(&self.directory, &self.schema, &self.analysis, &self.graph_threshold)?;
+        self.set_codec(self.codec);
         Ok(())
     }
 
@@ -406,7 +414,7 @@ impl Engine {
         self.directory.ran_out_of_space();
         let payload = CommitPayload::of_meta(&self.directory.meta().unwrap_or_default())?;
         self.directory = self.directory.next_epoch()?;
-        (self.index, self.reader) = open_index(&self.directory, &self.schema, &self.analysis, &self.graph_threshold)?;
+        self.reopen_index()?;
         self.applied = payload.checkpoint;
         self.halfway = false;
         self.uncommitted = false;
@@ -459,6 +467,14 @@ impl Engine {
     /// Sets the number of vectors from which a new segment gets a graph.
     pub(crate) fn set_graph_threshold(&self, vectors: usize) {
         self.graph_threshold.store(vectors, Ordering::Relaxed);
+    }
+
+    /// Sets the codec of new segments. Merges take it with the next writer.
+    pub(crate) fn set_codec(&mut self, codec: Option<Codec>) {
+        self.codec = codec;
+        if let Some(codec) = codec {
+            *self.index.settings_mut() = codec.index_settings();
+        }
     }
 
     /// Returns the counter of started merges.

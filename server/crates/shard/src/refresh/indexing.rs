@@ -121,6 +121,7 @@ impl Inner {
             None => self.buffer.writers().turn().await?,
         };
         engine.set_graph_threshold(self.settings.load().graph_threshold);
+        engine.set_codec(self.codec());
         let owned = self.clone();
         blocking::run_in(Lane::Express, move || {
             let worked = work(&owned, &mut engine);

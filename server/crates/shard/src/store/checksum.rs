@@ -1,9 +1,9 @@
-//! Verifies the footer checksums of tantivy's files. tantivy writes them but does not check them when reading. Opening a store reads each
-//! file of the durable commit once, to detect corruption before the data is served.
+//! Verifies a whole file against the checksum in its footer, which tantivy writes but does not check when reading.
 //!
 //! A file ends with a footer: JSON with the CRC-32 of everything before it, its length, and a magic number.
 
 use std::io;
+use std::ops::Range;
 use std::path::Path;
 use tandem_common::env::fs::File;
 use tandem_common::{Error, Result, planted};
@@ -15,7 +15,7 @@ const FOOTER_END: usize = 8;
 const FOOTER_BYTES_MAX: u64 = 4 << 10;
 
 /// Files are read in steps of this size.
-const READ_BYTES: usize = 256 << 10;
+pub(super) const READ_BYTES: usize = 256 << 10;
 
 /// The magic number at the end of every tantivy file.
 const FOOTER_MAGIC: u32 = 1337;
@@ -57,16 +57,72 @@ pub(super) fn crc32(file: &File, length: u64) -> io::Result<u32> {
     Ok(hasher.finalize())
 }
 
-/// Checks one file against its footer.
-///
-/// # Errors
-/// [`Error::Corrupt`] or [`Error::Io`], with the file named.
-pub(super) fn verify(path: &Path) -> Result<()> {
-    let damaged = |detail: &str| Error::Corrupt { reason: format!("[{}] is damaged: {detail}", path.display()) };
-    let file = File::open_read(path)?;
-    let (footer, length) = footer_of(&file)?.ok_or_else(|| damaged("the footer cannot be read"))?;
-    planted!(IndexChecksumSkipped, path, return Ok(()));
-    if crc32(&file, length)? == footer.crc { Ok(()) } else { Err(damaged("the checksum does not match")) }
+/// Returns the footer for data with this checksum.
+pub(super) fn footer(crc: u32) -> Vec<u8> {
+    let text = serde_json::json!({"version": tantivy::version(), "crc": crc}).to_string();
+    [text.as_bytes(), &(text.len() as u32).to_le_bytes(), &FOOTER_MAGIC.to_le_bytes()].concat()
+}
+
+pub(super) fn damaged(path: &Path, detail: &str) -> Error {
+    Error::Corrupt { reason: format!("[{}] is damaged: {detail}", path.display()) }
+}
+
+/// One pass over a file. Its errors are [`Error::Corrupt`] or [`Error::Io`], and name the file.
+pub(super) struct Verification {
+    file: File,
+    expected: u32,
+    footer_start: u64,
+    length: u64,
+    offset: u64,
+    hasher: crc32fast::Hasher,
+    buffer: Vec<u8>,
+}
+
+impl Verification {
+    pub(super) fn begin(file: File) -> Result<Self> {
+        let (footer, footer_start) = footer_of(&file)?.ok_or_else(|| damaged(file.path(), "the footer cannot be read"))?;
+        let length = file.len()?;
+        Ok(Self { file, expected: footer.crc, footer_start, length, offset: 0, hasher: crc32fast::Hasher::new(), buffer: Vec::new() })
+    }
+
+    /// Returns the bytes of a file of this length among which its footer is.
+    pub(super) fn footer_range(length: usize) -> Range<usize> {
+        length.saturating_sub(FOOTER_BYTES_MAX as usize)..length
+    }
+
+    pub(super) fn path(&self) -> &Path {
+        self.file.path()
+    }
+
+    /// Reads and returns the next part of the file, which is empty at the end. The last part fails if the checksum does not match.
+    pub(super) fn step(&mut self) -> Result<&[u8]> {
+        if self.offset == self.length {
+            return Ok(&[]);
+        }
+        let data = (self.footer_start - self.offset).min(READ_BYTES as u64);
+        let is_last = self.offset + data == self.footer_start;
+        let end = if is_last { self.length } else { self.offset + data };
+        self.buffer.resize((end - self.offset) as usize, 0);
+        self.file.read_exact_at(&mut self.buffer, self.offset)?;
+        self.offset = end;
+        let (data, footer) = self.buffer.split_at(data as usize);
+        self.hasher.update(data);
+        let mut is_damaged = is_last && self.hasher.clone().finalize() != self.expected;
+        planted!(IndexChecksumSkipped, self.file.path(), is_damaged = false);
+        if is_damaged {
+            return Err(damaged(self.file.path(), "the checksum does not match"));
+        }
+        self.hasher.update(footer);
+        Ok(&self.buffer)
+    }
+
+    /// Passes the rest of the file to `each` in parts. Returns the CRC-32 of the whole file, including its footer.
+    pub(super) fn finish(mut self, mut each: impl FnMut(&[u8])) -> Result<u32> {
+        while let part @ [_, ..] = self.step()? {
+            each(part);
+        }
+        Ok(self.hasher.finalize())
+    }
 }
 
 #[cfg(test)]
@@ -74,21 +130,21 @@ mod tests {
     use super::*;
 
     fn file(body: &[u8]) -> Vec<u8> {
-        let footer = format!("{{\"version\":{{}},\"crc\":{}}}", crc32fast::hash(body));
-        let length = u32::try_from(footer.len()).unwrap();
-        [body, footer.as_bytes(), &length.to_le_bytes(), &FOOTER_MAGIC.to_le_bytes()].concat()
+        [body, &footer(crc32fast::hash(body))].concat()
     }
 
     fn verified(bytes: &[u8]) -> Result<()> {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("a.term");
         File::create(&path).unwrap().write_all(bytes).unwrap();
-        verify(&path)
+        assert_eq!(Verification::begin(File::open_read(&path)?)?.finish(|_| ())?, crc32fast::hash(bytes));
+        Ok(())
     }
 
     #[test]
     fn a_file_is_verified_against_its_footer() {
         verified(&file(&vec![7; 2 * READ_BYTES + 1])).unwrap();
+        verified(&file(&vec![7; READ_BYTES])).unwrap();
         verified(&file(b"terms")).unwrap();
         verified(&file(b"")).unwrap();
         for at in 0..5 {

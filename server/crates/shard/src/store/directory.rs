@@ -9,8 +9,10 @@
 //!   carries an *epoch*, and a handle of an old epoch cannot write.
 //! - A file name (`<segment>.<stamp>.del`) can be reused after work is discarded. An unreferenced file of that name is replaced.
 
+use super::block_checksums::{self, BlockChecksums, BlockHasher, ChecksummedFile};
 use super::commit_point::CommitPoint;
-use super::{checksum, norms};
+use super::damage::Damage;
+use super::norms;
 use parking_lot::{Condvar, Mutex};
 use std::cell::Cell;
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -51,6 +53,7 @@ struct Inner {
     out_of_space: AtomicBool,
     /// Signals each tantivy commit, including the one at the end of each merge.
     commits: watch::Sender<()>,
+    damage: Arc<Damage>,
 }
 
 #[derive(Default)]
@@ -64,6 +67,10 @@ struct State {
     unsynced: HashSet<PathBuf>,
     /// A weak cache of open files, because every new searcher reopens all files.
     opened: HashMap<PathBuf, WeakContents>,
+    /// The checksums of the large files.
+    checksums: HashMap<PathBuf, Arc<BlockChecksums>>,
+    /// Whether the folder may be deleted.
+    closed: bool,
     /// Files whose deletion is deferred until no commit references them.
     deferred: HashSet<PathBuf>,
     durable: Option<Arc<DurableCommit>>,
@@ -165,7 +172,8 @@ impl NrtDirectory {
             state.meta = Some(meta.clone());
             state.durable = Some(Arc::new(DurableCommit { meta, files: named.clone() }));
         }
-        for name in present.iter().filter(|name| *name != META && !named.contains(*name)) {
+        let is_named = |name: &str| name == META || named.contains(block_checksums::segment_file_of(name).unwrap_or(name));
+        for name in present.iter().filter(|name| !is_named(name)) {
             fs::remove_file_if_exists(&root.join(name))?;
         }
         let inner = Inner {
@@ -176,20 +184,28 @@ impl NrtDirectory {
             syncing: Mutex::default(),
             out_of_space: AtomicBool::new(false),
             commits: watch::Sender::default(),
+            damage: Arc::default(),
         };
         Ok(NrtDirectory { inner: Arc::new(inner), epoch: 0 })
     }
 
-    /// Verifies the checksum of every file of the durable commit.
+    /// Loads the block checksums of the durable commit, and verifies the files that have none.
     ///
     /// # Errors
     /// [`Error::Corrupt`] for a damaged file, or an I/O error for an unreadable one. Both name the file.
-    pub(crate) fn verify(&self) -> Result<()> {
-        let Some(commit) = self.inner.state.lock().durable.clone() else { return Ok(()) };
+    pub(crate) fn load_checksums(&self) -> Result<()> {
+        let Some(commit) = self.durable() else { return Ok(()) };
         for name in &commit.files {
-            checksum::verify(&self.root().join(name))?;
+            if let Some(checksums) = BlockChecksums::open(&self.root().join(name))? {
+                self.inner.state.lock().checksums.insert(name.into(), Arc::new(checksums));
+            }
         }
         Ok(())
+    }
+
+    /// Returns what reads have found damaged.
+    pub(crate) fn damage(&self) -> &Damage {
+        &self.inner.damage
     }
 
     /// Returns the path of the folder.
@@ -203,7 +219,8 @@ impl NrtDirectory {
             let mut state = self.inner.state.lock();
             state.epoch += 1;
             state.managed = None;
-            let present = fs::list(&self.inner.root)?.into_iter().filter(|name| name != META);
+            let present =
+                fs::list(&self.inner.root)?.into_iter().filter(|name| name != META && block_checksums::segment_file_of(name).is_none());
             state.deferred.extend(present.map(PathBuf::from));
             state.epoch
         };
@@ -214,7 +231,13 @@ impl NrtDirectory {
 
     /// Stops all handles from creating or deleting files, including those of abandoned merges, so that the folder can be deleted.
     pub(crate) fn close(&self) {
-        self.inner.state.lock().epoch += 1;
+        let mut state = self.inner.state.lock();
+        state.epoch += 1;
+        state.closed = true;
+    }
+
+    pub(super) fn is_open(&self) -> bool {
+        !self.inner.state.lock().closed
     }
 
     /// Replaces the current commit, for a change that tantivy cannot make itself. If `meta` has an empty schema, the present one stays.
@@ -352,7 +375,7 @@ impl NrtDirectory {
         for file in going {
             fs::remove_file_if_exists(&self.inner.root.join(&file))?;
             state.deferred.remove(&file);
-            state.forget(&file);
+            state.forget(self.root(), &file);
         }
         Ok(())
     }
@@ -394,7 +417,10 @@ impl State {
     }
 
     /// Drops the state of a file that is being deleted or replaced.
-    fn forget(&mut self, file: &Path) {
+    fn forget(&mut self, root: &Path, file: &Path) {
+        if self.checksums.remove(file).is_some() {
+            block_checksums::discard(&root.join(file));
+        }
         self.unsynced.remove(file);
         self.opened.remove(file);
     }
@@ -439,13 +465,15 @@ impl std::fmt::Debug for NrtDirectory {
 struct NrtFile {
     file: File,
     name: PathBuf,
-    inner: Arc<Inner>,
+    hasher: BlockHasher,
+    directory: NrtDirectory,
 }
 
 impl Write for NrtFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         planted!(LibraryPanics, self.file.path(), panic!("a planted panic"));
-        self.file.write_all(bytes).map_err(|error| self.inner.note_space(error))?;
+        self.file.write_all(bytes).map_err(|error| self.directory.inner.note_space(error))?;
+        self.hasher.update(bytes);
         Ok(bytes.len())
     }
 
@@ -456,7 +484,13 @@ impl Write for NrtFile {
 
 impl TerminatingWrite for NrtFile {
     fn terminate_ref(&mut self, _: AntiCallToken) -> io::Result<()> {
-        self.inner.state.lock().unsynced.insert(self.name.clone());
+        let mut state = self.directory.inner.state.lock();
+        state.unsynced.insert(self.name.clone());
+        if self.directory.check_epoch(&state).is_ok()
+            && let Some(checksums) = std::mem::take(&mut self.hasher).store(self.file.path())
+        {
+            state.checksums.insert(self.name.clone(), Arc::new(checksums));
+        }
         Ok(())
     }
 }
@@ -474,13 +508,18 @@ impl Drop for HeldLock {
     }
 }
 
-/// Lowers the priority of the current thread if it is a merge thread, so that searches and writes go first. tantivy spawns these threads
-/// itself, and only their names identify them. Every merge opens a file early, so `open_write` is the hook.
+/// tantivy spawns its merge threads itself, and only their names identify them.
+fn is_merge_thread() -> bool {
+    std::thread::current().name().is_some_and(|name| name.starts_with(MERGE_THREADS))
+}
+
+/// Lowers the priority of the current thread if it is a merge thread, so that searches and writes go first. Every merge opens a file early,
+/// so `open_write` is the hook.
 fn lower_merge_thread_priority() {
     thread_local! {
         static ASKED: Cell<bool> = const { Cell::new(false) };
     }
-    if !ASKED.replace(true) && std::thread::current().name().is_some_and(|name| name.starts_with(MERGE_THREADS)) {
+    if !ASKED.replace(true) && is_merge_thread() {
         blocking::lower_thread_priority();
     }
 }
@@ -495,14 +534,21 @@ impl Directory for NrtDirectory {
             }
         })?;
         let bytes = if contents.is_empty() { OwnedBytes::empty() } else { OwnedBytes::new(contents) };
+        let checksums = self.inner.state.lock().checksums.get(path).cloned();
+        // A merge gives what it reads new checksums, so it does not rely on an earlier verification.
+        let checksums = checksums.map(|checksums| if is_merge_thread() { Arc::new(checksums.unverified()) } else { checksums });
+        let file: Arc<dyn FileHandle> = match checksums {
+            Some(checksums) => Arc::new(ChecksummedFile { bytes, checksums, damage: Arc::clone(&self.inner.damage) }),
+            None => Arc::new(bytes),
+        };
         if path.extension().is_some_and(|extension| extension == "fieldnorm") {
             let (meta, normed) = {
                 let state = self.inner.state.lock();
                 (state.meta.as_ref().map(|meta| meta.without_schema().to_vec()).unwrap_or_default(), state.normed.clone())
             };
-            return norms::padded(path, bytes, &normed, &meta).map_err(|error| OpenReadError::wrap_io_error(error, path.to_owned()));
+            return norms::padded(path, file, &normed, &meta).map_err(|error| OpenReadError::wrap_io_error(error, path.to_owned()));
         }
-        Ok(Arc::new(bytes))
+        Ok(file)
     }
 
     fn delete(&self, path: &Path) -> Result<(), DeleteError> {
@@ -519,7 +565,7 @@ impl Directory for NrtDirectory {
             state.deferred.insert(path.to_owned());
             return Ok(());
         }
-        state.forget(path);
+        state.forget(self.root(), path);
         fs::remove_file(&self.inner.root.join(path)).map_err(failed)
     }
 
@@ -543,9 +589,9 @@ impl Directory for NrtDirectory {
             fs::remove_file_if_exists(&full).map_err(failed)?;
         }
         state.deferred.remove(path);
-        state.forget(path);
+        state.forget(self.root(), path);
         let file = File::create_new(&full).map_err(|error| failed(self.inner.note_space(error)))?;
-        Ok(BufWriter::new(Box::new(NrtFile { file, name: path.to_owned(), inner: self.inner.clone() })))
+        Ok(BufWriter::new(Box::new(NrtFile { file, name: path.to_owned(), hasher: BlockHasher::default(), directory: self.clone() })))
     }
 
     fn atomic_read(&self, path: &Path) -> Result<Vec<u8>, OpenReadError> {

@@ -1,19 +1,21 @@
 //! File-based recovery: pins a durable commit on the source, and creates a store from the copied files on the target.
 
-use super::checksum;
-use super::directory::FilesLease;
+use super::checksum::{self, Verification};
+use super::codec;
+use super::directory::{FilesLease, NrtDirectory, segments_of};
 use super::open::{OpenedStore, index_folder};
 use crate::engine::CommitPayload;
 use crate::seqno::Lineage;
 use crate::{IndexShard, OpenShard};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-use std::path::{Path, PathBuf};
+use std::collections::HashMap;
+use std::path::Path;
 use std::sync::Arc;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock::Instant;
 use tandem_common::env::fs::{self, File};
-use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo};
+use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, feature_level};
 
 /// The commit point, which references the other files of a commit.
 pub(crate) const META: &str = "meta.json";
@@ -41,7 +43,11 @@ pub struct CommitLease {
     pub history: HistoryId,
     /// The lineage of that history up to the checkpoint.
     pub lineage: Lineage,
-    root: PathBuf,
+    directory: NrtDirectory,
+    /// `meta.json` is served from memory, because a later flush replaces the file on disk.
+    meta: Bytes,
+    /// The files that are served in place of those of the commit, by name.
+    recompressed: HashMap<String, File>,
     files_lease: FilesLease,
 }
 
@@ -73,21 +79,37 @@ impl CommitLease {
             return Err(Error::illegal_argument(format!("[{name}] has [{}] bytes, asked for [{length}] at [{offset}]", file.length)));
         };
         if name == META {
-            // Serve it from memory, because a later flush replaces the file on disk.
-            let range = usize::try_from(offset).unwrap_or(usize::MAX)..usize::try_from(end).unwrap_or(usize::MAX);
-            return Ok(Bytes::copy_from_slice(self.files_lease.commit.sealed_meta().get(range).unwrap_or_default()));
+            return Ok(self.meta.slice(offset as usize..end as usize));
         }
         let mut bytes = vec![0; length];
-        File::open_read(&self.root.join(name))?.read_exact_at(&mut bytes, offset)?;
+        match self.recompressed.get(name) {
+            Some(file) => file.read_exact_at(&mut bytes, offset)?,
+            None => File::open_read(&self.directory.root().join(name))?.read_exact_at(&mut bytes, offset)?,
+        }
         Ok(bytes.into())
     }
 
-    /// Checks one of the files against its own checksum, so that a damaged file is not passed on. Blocking.
+    /// Returns the commit as a cluster of this feature level can open it. Below [`feature_level::CODECS`], its stored fields are
+    /// recompressed with LZ4 into temporary files. Blocking.
     ///
     /// # Errors
-    /// [`Error::Corrupt`].
-    pub fn verify(&self, name: &str) -> Result<()> {
-        if name == META { Ok(()) } else { checksum::verify(&self.root.join(name)) }
+    /// A file cannot be read or written.
+    pub fn for_feature_level(mut self, level: u32) -> Result<Self> {
+        if level >= feature_level::CODECS {
+            return Ok(self);
+        }
+        self.meta = codec::meta_with_lz4(self.meta.to_vec())?.into();
+        let mut replaced = vec![describe_meta(&self.meta)];
+        for segment in segments_of(self.files_lease.commit.meta())? {
+            let name = format!("{}.store", segment.stem());
+            if let Some(file) = codec::store_with_lz4(&self.directory, &name, segment.max_doc)? {
+                replaced.push(describe_file(&file, &name)?);
+                self.recompressed.insert(name, file);
+            }
+        }
+        self.files.retain(|file| replaced.iter().all(|other| other.name != file.name));
+        self.files.splice(..0, replaced);
+        Ok(self)
     }
 
     /// Returns the commit metadata that is sent with the files.
@@ -101,13 +123,18 @@ impl CommitLease {
         }
     }
 
-    fn new(root: PathBuf, files_lease: FilesLease) -> Result<CommitLease> {
+    /// Verifies the files, so that a damaged one is not passed on.
+    fn new(directory: NrtDirectory, files_lease: FilesLease) -> Result<CommitLease> {
         let commit = files_lease.commit.clone();
         let payload = CommitPayload::of_meta(commit.meta())?;
-        let meta = &commit.sealed_meta();
-        let mut files = vec![CommitFile { name: META.to_owned(), length: meta.len() as u64, crc32: crc32fast::hash(meta) }];
+        let meta = Bytes::from(commit.sealed_meta());
+        let mut files = vec![describe_meta(&meta)];
         for name in &commit.files {
-            files.push(described(&root, name)?);
+            let path = directory.root().join(name);
+            let file = File::open_read(&path)?;
+            let length = file.len()?;
+            let crc32 = Verification::begin(file).and_then(|verification| verification.finish(|_| ()));
+            files.push(CommitFile { name: name.clone(), length, crc32: crc32.map_err(|error| directory.damage().report(&path, error))? });
         }
         Ok(CommitLease {
             files,
@@ -115,16 +142,21 @@ impl CommitLease {
             op_term: payload.op_term,
             history: payload.lineage.history.clone(),
             lineage: payload.lineage,
-            root,
+            directory,
+            meta,
+            recompressed: HashMap::new(),
             files_lease,
         })
     }
 }
 
-fn described(root: &Path, name: &str) -> Result<CommitFile> {
-    let file = File::open_read(&root.join(name))?;
+fn describe_meta(meta: &[u8]) -> CommitFile {
+    CommitFile { name: META.to_owned(), length: meta.len() as u64, crc32: crc32fast::hash(meta) }
+}
+
+fn describe_file(file: &File, name: &str) -> Result<CommitFile> {
     let length = file.len()?;
-    Ok(CommitFile { name: name.to_owned(), length, crc32: checksum::crc32(&file, length)? })
+    Ok(CommitFile { name: name.to_owned(), length, crc32: checksum::crc32(file, length)? })
 }
 
 /// Verifies the lengths and checksums of the copied files, and syncs them.
@@ -137,7 +169,8 @@ fn verify(root: &Path, files: &[CommitFile]) -> Result<()> {
             return Err(Error::illegal_argument(format!("[{}] is no name of a commit's file", file.name)));
         }
         let path = root.join(&file.name);
-        let found = described(root, &file.name)?;
+        let copy = File::open_read(&path)?;
+        let found = describe_file(&copy, &file.name)?;
         if found != *file {
             return Err(Error::Corrupt {
                 reason: format!(
@@ -150,7 +183,7 @@ fn verify(root: &Path, files: &[CommitFile]) -> Result<()> {
                 ),
             });
         }
-        File::open_read(&path)?.sync_all()?;
+        copy.sync_all()?;
     }
     Ok(fs::sync_folder(root)?)
 }
@@ -159,14 +192,14 @@ impl IndexShard {
     /// Flushes, and pins the files of the resulting commit until the lease is dropped.
     ///
     /// # Errors
-    /// The error of a failed shard.
+    /// The error of a failed shard. A damaged file fails the shard.
     #[tandem_common::boxed]
     pub async fn acquire_commit(&self) -> Result<CommitLease> {
         self.flush().await?;
-        let root = index_folder(&self.inner.path);
+        let directory = self.inner.directory.clone();
         let files = self.inner.with_engine(|_, engine| Ok(engine.lease())).await?;
         let files = files.ok_or_else(|| Error::internal("there is no durable commit"))?;
-        blocking::run_in(Lane::Stores, move || CommitLease::new(root, files)).await
+        blocking::run_in(Lane::Stores, move || CommitLease::new(directory, files)).await
     }
 
     /// Like [`Self::acquire_commit`], for a commit that holds every acknowledged write. A new primary first waits until its global

@@ -1,8 +1,11 @@
-//! The files of a copy: opening, flushing, checksums, and commits that are pinned for a recovery.
+//! The files of a copy: opening, flushing, compression, checksums, and commits that are pinned for a recovery.
 
+pub(crate) mod block_checksums;
 mod checksum;
+pub(crate) mod codec;
 mod commit_point;
 pub(crate) mod commit_stats;
+mod damage;
 pub(crate) mod directory;
 pub(crate) mod files;
 pub(crate) mod flush;
@@ -11,3 +14,4 @@ pub(crate) mod generation;
 pub(crate) mod known_schema;
 pub(crate) mod norms;
 pub(crate) mod open;
+mod scrub;

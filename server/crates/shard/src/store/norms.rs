@@ -10,23 +10,23 @@ use std::path::Path;
 use std::sync::Arc;
 use tandem_index::vint::{put_number, take_number};
 use tantivy::HasLen;
-use tantivy::directory::{FileHandle, OwnedBytes};
+use tantivy::directory::{FileHandle, FileSlice, OwnedBytes};
 
 /// Returns the norms file of a segment, padded with zeros for each `normed` field that it lacks.
-pub(crate) fn padded(path: &Path, bytes: OwnedBytes, normed: &[u32], meta: &[u8]) -> io::Result<Arc<dyn FileHandle>> {
+pub(crate) fn padded(path: &Path, file: Arc<dyn FileHandle>, normed: &[u32], meta: &[u8]) -> io::Result<Arc<dyn FileHandle>> {
     let damaged = || io::Error::new(io::ErrorKind::InvalidData, format!("field norms [{}] are damaged", path.display()));
-    let parts = Parts::read(&bytes).ok_or_else(damaged)?;
+    let parts = Parts::read(&*file).ok_or_else(damaged)?;
     let missing: Vec<u32> = normed.iter().copied().filter(|field| !parts.fields.iter().any(|(present, _)| present == field)).collect();
     if missing.is_empty() {
-        return Ok(Arc::new(bytes));
+        return Ok(file);
     }
     // A segment that is in no commit yet was written with the current schema and needs no padding.
     let stem = path.file_stem().map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default();
     let segments = super::directory::segments_of(meta).map_err(io::Error::other)?;
-    let Some(segment) = segments.iter().find(|segment| segment.stem() == stem) else { return Ok(Arc::new(bytes)) };
+    let Some(segment) = segments.iter().find(|segment| segment.stem() == stem) else { return Ok(file) };
     let max_doc = segment.max_doc as usize;
-    let tail = parts.tail_with(&bytes, &missing, max_doc);
-    Ok(Arc::new(PaddedNorms { front: bytes.slice(0..parts.data_end), zeros: max_doc * missing.len(), tail: OwnedBytes::new(tail) }))
+    let (front, tail) = (FileSlice::new(file).slice_to(parts.data_end), parts.tail_with(&missing, max_doc));
+    Ok(Arc::new(PaddedNorms { front, zeros: max_doc * missing.len(), tail: OwnedBytes::new(tail) }))
 }
 
 /// The layout of a tantivy composite file: per-field data, table of contents, footer.
@@ -34,18 +34,20 @@ struct Parts {
     data_end: usize,
     /// (field, start offset), in file order.
     fields: Vec<(u32, u64)>,
-    footer_start: usize,
+    footer: OwnedBytes,
 }
 
 impl Parts {
-    fn read(bytes: &[u8]) -> Option<Parts> {
-        let lengths = bytes.len().checked_sub(8)?;
-        let footer_length = u32::from_le_bytes(bytes.get(lengths..lengths + 4)?.try_into().ok()?) as usize;
-        let footer_start = lengths.checked_sub(footer_length)?;
-        let table_length_at = footer_start.checked_sub(4)?;
-        let table_length = u32::from_le_bytes(bytes.get(table_length_at..footer_start)?.try_into().ok()?) as usize;
-        let data_end = table_length_at.checked_sub(table_length)?;
-        let mut table = bytes.get(data_end..table_length_at)?;
+    fn read(file: &dyn FileHandle) -> Option<Parts> {
+        // The footer and the table are each followed by their length.
+        let part_before = |length_at: usize| {
+            let length = u32::from_le_bytes(*file.read_bytes(length_at..length_at + 4).ok()?.first_chunk()?);
+            Some(length_at.checked_sub(length as usize)?..length_at)
+        };
+        let footer_start = part_before(file.len().checked_sub(8)?)?.start;
+        let table = part_before(footer_start.checked_sub(4)?)?;
+        let (data_end, table) = (table.start, file.read_bytes(table).ok()?);
+        let mut table = table.as_slice();
         let count = take_number(&mut table)?;
         let mut fields = Vec::new();
         let mut offset = 0u64;
@@ -57,11 +59,11 @@ impl Parts {
             take_number(&mut table)?;
             fields.push((u32::from_le_bytes(*field), offset));
         }
-        Some(Parts { data_end, fields, footer_start })
+        Some(Parts { data_end, fields, footer: file.read_bytes(footer_start..file.len()).ok()? })
     }
 
     /// Returns the table of contents with the missing fields appended, followed by the unchanged footer.
-    fn tail_with(&self, bytes: &[u8], missing: &[u32], max_doc: usize) -> Vec<u8> {
+    fn tail_with(&self, missing: &[u32], max_doc: usize) -> Vec<u8> {
         let mut all = self.fields.clone();
         all.extend(missing.iter().enumerate().map(|(at, field)| (*field, (self.data_end + at * max_doc) as u64)));
         let mut table = Vec::new();
@@ -75,7 +77,7 @@ impl Parts {
         }
         let length = u32::try_from(table.len()).unwrap_or(u32::MAX);
         table.extend_from_slice(&length.to_le_bytes());
-        table.extend_from_slice(bytes.get(self.footer_start..).unwrap_or_default());
+        table.extend_from_slice(&self.footer);
         table
     }
 }
@@ -83,7 +85,7 @@ impl Parts {
 /// A virtual file: the original data, then zeros, then a table of contents that covers both.
 #[derive(Debug)]
 struct PaddedNorms {
-    front: OwnedBytes,
+    front: FileSlice,
     zeros: usize,
     tail: OwnedBytes,
 }
@@ -101,7 +103,7 @@ impl FileHandle for PaddedNorms {
             return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "field norms are read beyond their end"));
         }
         if range.end <= self.front.len() {
-            return Ok(self.front.slice(range));
+            return self.front.read_bytes_slice(range);
         }
         if range.start >= zeros_end {
             return Ok(self.tail.slice(range.start - zeros_end..range.end - zeros_end));
@@ -116,7 +118,9 @@ impl FileHandle for PaddedNorms {
                 to.copy_from_slice(from);
             }
         };
-        copy(&self.front, 0);
+        if range.start < self.front.len() {
+            copy(&self.front.slice_from(range.start).read_bytes()?, range.start);
+        }
         copy(&self.tail, zeros_end);
         Ok(OwnedBytes::new(bytes))
     }
@@ -130,13 +134,13 @@ mod tests {
     proptest! {
         #[test]
         fn arbitrary_bytes_never_panic_the_reader(bytes in proptest::collection::vec(any::<u8>(), 0..80)) {
-            let _ = Parts::read(&bytes);
+            let _ = Parts::read(&OwnedBytes::new(bytes));
         }
     }
 
     #[test]
     fn a_read_across_all_parts_gives_the_bytes_in_order() {
-        let norms = PaddedNorms { front: OwnedBytes::new(vec![1, 2, 3]), zeros: 2, tail: OwnedBytes::new(vec![4, 5]) };
+        let norms = PaddedNorms { front: FileSlice::from(vec![1, 2, 3]), zeros: 2, tail: OwnedBytes::new(vec![4, 5]) };
         assert_eq!(norms.len(), 7);
         for start in 0..7 {
             for end in start..=7 {

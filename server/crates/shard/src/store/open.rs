@@ -3,6 +3,7 @@
 use super::directory::segments_of;
 use super::files::META;
 use super::generation;
+use super::scrub::Scrub;
 use crate::delta::Tombstone;
 use crate::engine::{CommitPayload, Engine, Version, VersionMap};
 use crate::operation::{LoggedKind, LoggedOperation};
@@ -19,12 +20,12 @@ use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::AtomicI64;
+use std::sync::atomic::{AtomicI64, AtomicU32};
 use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock;
 use tandem_common::env::fs::{self, File};
-use tandem_common::settings::catalogue::LEADER_INDEX;
+use tandem_common::settings::catalogue::{CHECK_ON_STARTUP, LEADER_INDEX};
 use tandem_common::sync_queue::SyncQueue;
 use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, ShardId, checked_file, planted};
 use tandem_index::schema::ShardSchema;
@@ -164,6 +165,10 @@ impl OpenedStore {
         generation::clean(&open.path)?;
         copied_log::discard(&open.path)?;
         let (engine, payload) = Engine::open(&index_folder(&store), &open.shard, &open.mapping, &open.analysis)?;
+        if ["true", "checksum"].iter().any(|check| CHECK_ON_STARTUP.text(&open.settings).eq_ignore_ascii_case(check)) {
+            let mut scrub = Scrub::begin(engine.directory());
+            while scrub.step()? > 0 {}
+        }
         let applied = payload.checkpoint;
         let mut versions = VersionMap::default();
         let mut operation_ids = OperationIds::new(payload.operation_id_max);
@@ -230,7 +235,9 @@ impl OpenedStore {
             analysis: open.analysis,
             mapping: ArcSwap::new(open.mapping),
             settings: ArcSwap::from_pointee(ShardSettings::new(&open.settings)),
+            feature_level: AtomicU32::new(0),
             buffer: open.buffer,
+            directory: engine.directory(),
             log,
             sequencer: Mutex::new(sequencer),
             tracker: Mutex::new(tracker),
@@ -248,7 +255,14 @@ impl OpenedStore {
             work: Work::new(),
             folder_lock: Mutex::new(Some(lock)),
         };
-        Arc::new(IndexShard { inner: Arc::new(inner) })
+        let inner = Arc::new(inner);
+        let weak = Arc::downgrade(&inner);
+        inner.directory.damage().listen(move |error| {
+            if let Some(inner) = weak.upgrade() {
+                inner.fail(error);
+            }
+        });
+        Arc::new(IndexShard { inner })
     }
 }
 
@@ -282,7 +296,7 @@ impl IndexShard {
     #[tandem_common::boxed]
     pub async fn open(open: OpenShard) -> Result<Arc<IndexShard>> {
         let shard = blocking::run_in(Lane::Stores, move || Ok(OpenedStore::open(&open)?.assemble(open))).await?;
-        shard.inner.catch_up(shard.inner.global()).await?;
+        shard.unless_damaged(shard.inner.catch_up(shard.inner.global()).await)?;
         Ok(shard)
     }
 

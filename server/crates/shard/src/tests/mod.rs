@@ -2,9 +2,11 @@
 
 mod bad_sector;
 mod ceiling;
+mod codecs;
 mod copied_log;
 mod copies;
 mod crash;
+mod damage;
 mod follower;
 mod history;
 mod idle;
@@ -25,6 +27,7 @@ use bytes::Bytes;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
+use tandem_common::throttle::{Pacing, Throttle};
 use tandem_common::{AllocationId, HistoryId, IndexUuid};
 use tandem_index::stored_document::GetResult;
 use tempfile::TempDir;
@@ -93,6 +96,10 @@ impl TestStore {
 /// Returns an empty set of other in-sync copies.
 pub(crate) fn alone() -> BTreeSet<AllocationId> {
     BTreeSet::new()
+}
+
+pub(crate) fn unthrottled() -> Throttle {
+    Throttle::new(Pacing::Deferred, || 0)
 }
 
 /// Returns a deadline that only a hanging call misses.

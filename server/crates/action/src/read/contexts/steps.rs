@@ -77,9 +77,10 @@ pub(super) async fn run(
     let settings = Arc::clone(&index.settings);
     let searcher = visible(&reader, restriction, &settings).await?;
     match step {
-        Step::Dfs { source, now_millis } => blocking::run_in(Lane::Requests, move || dfs_phase(&searcher, &source, now_millis, &settings))
-            .await
-            .map(ContextResponse::Statistics),
+        Step::Dfs { source, now_millis } => {
+            let statistics = blocking::run_in(Lane::Requests, move || dfs_phase(&searcher, &source, now_millis, &settings));
+            reader.shard.unless_damaged(statistics.await).map(ContextResponse::Statistics)
+        }
         Step::Query { source, now_millis, pre_filter } => {
             let source = filtered(&reader, source)?;
             let query = LocalQuery { pre_filter, ..local_query(services, &reader, searcher, Arc::clone(&source), now_millis, settings) };

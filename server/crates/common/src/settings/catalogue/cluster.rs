@@ -70,6 +70,10 @@ settings! {
     SCRIPT_MAX_BYTES: usize = "script.max_size_in_bytes", "65535", int(0);
     /// The recovery bandwidth of a node. Unlimited until it is set.
     RECOVERY_BYTES_PER_SECOND: i64 = "indices.recovery.max_bytes_per_sec", "40mb", Bytes;
+    /// How often the segment files of each shard copy are verified in the background; -1 for never.
+    SCRUB_INTERVAL: Option<Duration> = "indices.scrub.interval", "7d", Time;
+    /// How fast a node reads files to verify them in the background; 0 for no limit.
+    SCRUB_BYTES_PER_SECOND: i64 = "indices.scrub.max_bytes_per_sec", "20mb", Bytes;
     /// URLs of nodes, of this cluster and of others, that the console may call, and whose consoles may call this cluster.
     CONSOLE_CLUSTERS: Vec<String> = "console.clusters", "", List;
     /// User-defined metadata, which is only stored and returned.

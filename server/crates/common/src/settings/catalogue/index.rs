@@ -1,7 +1,7 @@
 //! Settings of an index.
 
 use super::{int, long};
-use crate::settings::SettingKind::{Bool, Bytes, Int, List, OneOf, Replicas, Text, Time};
+use crate::settings::SettingKind::{Bool, Bytes, Int, LenientOneOf, List, OneOf, Replicas, Text, Time};
 use std::time::Duration;
 
 settings! {
@@ -138,6 +138,13 @@ settings! {
 
 settings! {
     STATIC in IndexStatic;
+    /// How stored fields are compressed: default, lz4 and lucene_default use LZ4, the others Zstandard.
+    CODEC: String = "index.codec", "default",
+        LenientOneOf(&["default", "lz4", "lucene_default", "best_compression", "zlib", "zstd", "zstd_no_dict"]);
+    /// The compression level of the codecs zstd and zstd_no_dict.
+    CODEC_COMPRESSION_LEVEL: i64 = "index.codec.compression_level", "3", Int { min: 1, max: 6 };
+    /// Verifies all segment files of a shard before it opens, unless it is false.
+    CHECK_ON_STARTUP: String = "index.shard.check_on_startup", "false", LenientOneOf(&["false", "true", "checksum"]);
     /// The default of ignore_malformed for all fields.
     MAPPING_IGNORE_MALFORMED: bool = "index.mapping.ignore_malformed", "false", Bool;
     /// The default of coerce for all fields.

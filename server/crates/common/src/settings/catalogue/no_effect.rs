@@ -226,9 +226,6 @@ not_obeyed! {
         ClusterDynamic: "knn.model.*", "", Text;
         ClusterDynamic: "knn.remote_index_build.*", "", Text;
     }
-    "The checksums of a shard are verified whenever it opens." {
-        IndexStatic: "index.shard.check_on_startup", "false", Text;
-    }
     "Recovery is tuned by indices.recovery.max_bytes_per_sec and the chunk settings of replication." {
         ClusterDynamic: "indices.recovery.chunk_size", "524272b", Bytes;
         ClusterDynamic: "indices.recovery.internal_action_long_timeout", "1800000ms", Time;

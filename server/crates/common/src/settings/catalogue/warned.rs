@@ -1,7 +1,7 @@
 //! OpenSearch settings that are stored but ignored, although a user would notice the missing effect. Setting one returns a warning.
 
 use super::int;
-use crate::settings::SettingKind::{Bool, Float, Int, List, Memory, Text, Time};
+use crate::settings::SettingKind::{Bool, Float, List, Memory, Text, Time};
 
 not_obeyed! {
     Warned;
@@ -25,10 +25,6 @@ not_obeyed! {
     }
     "Memory is not locked." {
         Node: "bootstrap.memory_lock", "false", Bool;
-    }
-    "Stored fields are always compressed with LZ4." {
-        IndexStatic: "index.codec", "default", Text;
-        IndexStatic: "index.codec.compression_level", "3", Int { min: 1, max: 6 };
     }
     "Set index.refresh_interval in an index template." {
         ClusterDynamic: "cluster.default.index.refresh_interval", "1s", Time;

@@ -1,4 +1,4 @@
-//! Flips bits in a closed store. Each flip must be detected or have no effect.
+//! Flips bits in a closed store. Each flip must be detected by the opening or the scrub, or have no effect.
 
 use super::scripts::{Script, script};
 use super::share::Share;
@@ -49,7 +49,11 @@ pub(crate) async fn flip_every_byte(script: &Script, share: Share) -> Result<Fli
         let here = folder.path().join(number.to_string());
         good.with_flipped(path, at, 1 << (at % 8)).write_to(&here).unwrap();
         cover(&here);
-        match IndexShard::open(rig.open_at(&here)).await {
+        let scrubbed = async {
+            let shard = IndexShard::open(rig.open_at(&here)).await?;
+            shard.scrub(&unthrottled()).await.map(|()| shard)
+        };
+        match scrubbed.await {
             Err(Error::Corrupt { reason }) => {
                 let name = path.file_name().unwrap().to_string_lossy();
                 must!(reason.contains(&*name), "byte {at} of {}: the message names another file: {reason}", path.display());

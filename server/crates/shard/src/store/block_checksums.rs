@@ -1,0 +1,230 @@
+//! Checksums for the blocks of a large segment file, so that a read verifies only the blocks that it touches.
+//!
+//! They are kept beside the file, in `crc.<name>`. That is a cache and no part of a commit: it is never synced or copied, and a release that
+//! does not know it deletes it. Where it is missing or does not fit, the whole file is verified against its footer, and the cache is
+//! written anew. So a file is read whole after a copy, and after it was found damaged.
+
+use super::checksum::{Verification, damaged};
+use super::damage::Damage;
+use std::io;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use tandem_common::env::fs::{self, File};
+use tandem_common::{Result, checked_file, log};
+use tantivy::HasLen;
+use tantivy::directory::{FileHandle, OwnedBytes};
+
+/// The bytes that one checksum covers. A terabyte of segments takes 160 MB of memory.
+pub(crate) const BLOCK_BYTES: usize = 32 << 10;
+
+/// A file of up to this many blocks has no block checksums, and is verified whole when its store opens.
+const SMALL_FILE_BLOCKS: usize = 2;
+
+const PREFIX: &str = "crc.";
+
+/// Returns the name of the segment file whose checksums the file `name` holds, if it is such a file.
+pub(super) fn segment_file_of(name: &str) -> Option<&str> {
+    name.strip_prefix(PREFIX)
+}
+
+fn cache_path(segment_file: &Path) -> PathBuf {
+    segment_file.with_file_name(format!("{PREFIX}{}", segment_file.file_name().unwrap_or_default().to_string_lossy()))
+}
+
+/// Deletes the stored checksums of a segment file.
+pub(super) fn discard(segment_file: &Path) {
+    if let Err(error) = fs::remove_file_if_exists(&cache_path(segment_file)) {
+        log::warn!(%error, "block checksums were not removed");
+    }
+}
+
+/// Computes the checksums of a file from its bytes.
+#[derive(Default)]
+pub(super) struct BlockHasher {
+    checksums: Vec<u32>,
+    open: crc32fast::Hasher,
+    length: usize,
+}
+
+impl BlockHasher {
+    pub(super) fn update(&mut self, mut bytes: &[u8]) {
+        while !bytes.is_empty() {
+            let (now, later) = bytes.split_at(bytes.len().min(BLOCK_BYTES - self.length % BLOCK_BYTES));
+            self.open.update(now);
+            self.length += now.len();
+            if self.length.is_multiple_of(BLOCK_BYTES) {
+                self.checksums.push(std::mem::take(&mut self.open).finalize());
+            }
+            bytes = later;
+        }
+    }
+
+    /// Stores the checksums beside the file at `path`. Returns `None` for a small file.
+    pub(super) fn store(mut self, path: &Path) -> Option<BlockChecksums> {
+        if !self.length.is_multiple_of(BLOCK_BYTES) {
+            self.checksums.push(self.open.finalize());
+        }
+        if self.checksums.len() <= SMALL_FILE_BLOCKS {
+            return None;
+        }
+        let bytes: Vec<u8> = self.checksums.iter().flat_map(|checksum| checksum.to_le_bytes()).collect();
+        if let Err(error) = File::create(&cache_path(path)).and_then(|mut file| file.write_all(&checked_file::seal(&bytes))) {
+            log::debug!(%error, "block checksums were not stored");
+        }
+        Some(BlockChecksums::new(path, self.length, self.checksums.into()))
+    }
+}
+
+/// The checksums of one file, and which of its blocks have matched them.
+pub(super) struct BlockChecksums {
+    path: PathBuf,
+    length: usize,
+    checksums: Arc<[u32]>,
+    verified: Box<[AtomicBool]>,
+}
+
+impl BlockChecksums {
+    fn new(path: &Path, length: usize, checksums: Arc<[u32]>) -> Self {
+        Self { path: path.to_owned(), length, verified: checksums.iter().map(|_| AtomicBool::new(false)).collect(), checksums }
+    }
+
+    /// Returns the checksums of a file of a commit, or `None` for a small one. Reads the whole file only if none are stored.
+    ///
+    /// # Errors
+    /// The file is damaged or cannot be read.
+    pub(super) fn open(path: &Path) -> Result<Option<Self>> {
+        let file = File::open_read(path)?;
+        if let Some(stored) = Self::load(&file) {
+            return Ok(Some(stored));
+        }
+        let mut hasher = BlockHasher::default();
+        Verification::begin(file)?.finish(|bytes| hasher.update(bytes))?;
+        Ok(hasher.store(path))
+    }
+
+    fn load(file: &File) -> Option<Self> {
+        let length = usize::try_from(file.len().ok()?).ok()?;
+        let blocks = Some(length.div_ceil(BLOCK_BYTES)).filter(|blocks| *blocks > SMALL_FILE_BLOCKS)?;
+        let cache = cache_path(file.path());
+        let bytes = checked_file::unseal(&cache, &fs::read(&cache).ok()?).ok()?;
+        let checksums: Arc<[u32]> = bytes.as_chunks().0.iter().copied().map(u32::from_le_bytes).collect();
+        let stored = (checksums.len() == blocks).then(|| Self::new(file.path(), length, checksums))?;
+        // The footer has the checksum of the whole file, so these are not the checksums of an earlier file of the same name.
+        stored.blocks_of(&Verification::footer_range(length)).try_for_each(|block| stored.read_block(file, block, &mut Vec::new())).ok()?;
+        Some(stored)
+    }
+
+    /// Returns the same checksums with no block verified.
+    pub(super) fn unverified(&self) -> Self {
+        Self::new(&self.path, self.length, Arc::clone(&self.checksums))
+    }
+
+    fn blocks_of(&self, bytes: &Range<usize>) -> Range<usize> {
+        bytes.start / BLOCK_BYTES..bytes.end.min(self.length).div_ceil(BLOCK_BYTES)
+    }
+
+    fn bytes_of(&self, block: usize) -> Range<usize> {
+        block * BLOCK_BYTES..self.length.min((block + 1) * BLOCK_BYTES)
+    }
+
+    /// Verifies a block through a system call. In a memory map, a bad sector would raise SIGBUS instead of an error.
+    fn read_block(&self, file: &File, block: usize, buffer: &mut Vec<u8>) -> Result<()> {
+        let bytes = self.bytes_of(block);
+        buffer.resize(bytes.len(), 0);
+        file.read_exact_at(buffer, bytes.start as u64)?;
+        self.compare(block, buffer)
+    }
+
+    fn compare(&self, block: usize, bytes: &[u8]) -> Result<()> {
+        if crc32fast::hash(bytes) != self.checksums[block] {
+            return Err(damaged(&self.path, &format!("the checksum of the block at offset [{}] does not match", block * BLOCK_BYTES)));
+        }
+        self.verified[block].store(true, Ordering::Relaxed);
+        Ok(())
+    }
+
+    /// Verifies the blocks of `range` that were not read before. `mapped` is the content of the file.
+    fn verify(&self, mapped: &[u8], range: &Range<usize>) -> Result<()> {
+        let mut unverified = self.blocks_of(range).filter(|block| !self.verified[*block].load(Ordering::Relaxed)).peekable();
+        if unverified.peek().is_none() {
+            return Ok(());
+        }
+        let mut buffer = Vec::new();
+        match File::open_read(&self.path) {
+            Ok(file) => unverified.try_for_each(|block| self.read_block(&file, block, &mut buffer)),
+            // A merge has deleted the file under an older searcher, or the process is out of file descriptors.
+            Err(_) => unverified.try_for_each(|block| self.compare(block, mapped.get(self.bytes_of(block)).unwrap_or_default())),
+        }
+    }
+}
+
+/// A segment file that hands out only verified bytes.
+pub(super) struct ChecksummedFile {
+    pub(super) bytes: OwnedBytes,
+    pub(super) checksums: Arc<BlockChecksums>,
+    pub(super) damage: Arc<Damage>,
+}
+
+impl HasLen for ChecksummedFile {
+    fn len(&self) -> usize {
+        self.bytes.len()
+    }
+}
+
+impl FileHandle for ChecksummedFile {
+    fn read_bytes(&self, range: Range<usize>) -> io::Result<OwnedBytes> {
+        match self.checksums.verify(&self.bytes, &range) {
+            Ok(()) => Ok(self.bytes.slice(range)),
+            Err(error) => Err(io::Error::other(self.damage.report(&self.checksums.path, error))),
+        }
+    }
+}
+
+impl std::fmt::Debug for ChecksummedFile {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "ChecksummedFile({})", self.checksums.path.display())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::checksum::footer;
+    use super::*;
+
+    fn write(path: &Path, body: &[u8]) {
+        File::create(path).unwrap().write_all(&[body, &footer(crc32fast::hash(body))].concat()).unwrap();
+    }
+
+    #[test]
+    fn the_checksums_do_not_depend_on_how_the_bytes_arrive() {
+        let folder = tempfile::tempdir().unwrap();
+        for length in [3 * BLOCK_BYTES - 1, 3 * BLOCK_BYTES, 3 * BLOCK_BYTES + 1] {
+            let bytes: Vec<u8> = (0..length).map(|at| (at % 251) as u8).collect();
+            for piece in [1_000, BLOCK_BYTES, length] {
+                let mut hasher = BlockHasher::default();
+                bytes.chunks(piece).for_each(|piece| hasher.update(piece));
+                let found = hasher.store(&folder.path().join("a.store")).unwrap().checksums;
+                assert_eq!(*found, *bytes.chunks(BLOCK_BYTES).map(crc32fast::hash).collect::<Vec<_>>());
+            }
+        }
+    }
+
+    #[test]
+    fn checksums_that_are_damaged_or_of_an_earlier_file_are_replaced() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("a.7.del");
+        let is_readable = || BlockChecksums::open(&path).unwrap().unwrap().verify(&[], &(0..usize::MAX)).is_ok();
+        let mut body = vec![1; 4 * BLOCK_BYTES];
+        write(&path, &body);
+        assert!(is_readable());
+        body[0] = 2;
+        write(&path, &body);
+        assert!(is_readable());
+        let stored = fs::read(&cache_path(&path)).unwrap();
+        File::open(&cache_path(&path)).unwrap().write_all_at(&[!stored[0]], 0).unwrap();
+        assert!(is_readable());
+        assert_eq!(fs::read(&cache_path(&path)).unwrap(), stored);
+    }
+}
