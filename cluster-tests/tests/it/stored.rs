@@ -197,6 +197,16 @@ fn a_standby_of_the_sixth_format_keeps_its_retired_indices_and_can_be_promoted()
 }
 
 #[test]
+fn the_compressed_index_of_the_tenth_format_is_read_and_merged() {
+    let node = Sample::open(10).east;
+    let hits = || node.must(200, "GET", "/tenth/_search?size=2000&sort=n", None)["hits"]["hits"].take();
+    let before = hits();
+    assert_eq!(before.as_array().unwrap().len(), 1_000);
+    node.must(200, "POST", "/tenth/_forcemerge?max_num_segments=1", None);
+    assert_eq!(hits(), before);
+}
+
+#[test]
 fn the_migration_the_push_and_the_consumer_of_the_ninth_format_go_on() {
     let Sample { east, west, .. } = Sample::open(9);
     assert_eq!(west.must(200, "GET", "/_plugins/_replication/_migration/old", None)["phase"], "following");

@@ -64,7 +64,7 @@ fn nodes_of_both_releases_serve_each_other_and_an_upgraded_one_can_go_back() {
     }
     switch(&mut cluster.nodes[0], &previous());
     cluster.nodes[0].must(200, "GET", "/_cluster/health/i?wait_for_status=green&timeout=30s", None);
-    assert_eq!(cluster.nodes[0].documents("i").len(), 30);
+    assert_eq!(cluster.nodes[0].must(200, "GET", "/i/_search?size=30", None)["hits"]["hits"].as_array().unwrap().len(), 30);
     cluster.nodes.iter_mut().for_each(|node| switch(node, CURRENT));
     cluster.wait_for_green();
     cluster.any().must(200, "POST", "/closed/_open", None);
