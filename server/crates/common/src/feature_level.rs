@@ -108,3 +108,5 @@ pub const MIGRATIONS: u32 = 9;
 
 /// Stored fields that are compressed with Zstandard.
 pub const CODECS: u32 = 10;
+/// The fence against deletes and updates of a pushed index; the definitions, dated backing indices and filtered sources of REST leaders.
+pub const BRIDGE_OPTIONS: u32 = 10;
