@@ -162,6 +162,11 @@ impl TestNode {
         self.settings.extend(settings);
     }
 
+    /// Removes the settings that begin with `prefix` for the next start, and returns them.
+    pub fn take_settings(&mut self, prefix: &str) -> Vec<String> {
+        self.settings.extract_if(.., |setting| setting.starts_with(prefix)).collect()
+    }
+
     /// Sets the executable for the next start.
     pub fn set_program(&mut self, program: impl Into<PathBuf>) {
         self.program = program.into();

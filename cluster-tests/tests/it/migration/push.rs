@@ -101,6 +101,22 @@ fn a_push_goes_on_after_its_node_has_died_in_a_bulk() {
 }
 
 #[test]
+fn a_push_waits_for_a_node_that_has_started_without_its_connection() {
+    let (old, mut node) = pushing("", "sequence");
+    node.kill();
+    let connection = node.take_settings("cluster.remote.old.");
+    node.restart();
+    let status = |node: &TestNode| node.client().json("GET", PUSH, None).map(|(_, status)| status).unwrap_or_default();
+    eventually(LIMIT, "the status says why", || status(&node)["reason"].to_string().contains("no such remote cluster"));
+    write(&node, "a", 40..90, "second");
+    assert_eq!(status(&node)["status"], "SYNCING");
+    node.kill();
+    node.configure(connection);
+    node.restart();
+    assert_pushed(&old, &node);
+}
+
+#[test]
 fn another_writer_a_refusal_and_another_index_pause_a_push() {
     let (old, node) = pushing("", "sequence");
     let gc_deletes = || old.node.must(200, "GET", "/a/_settings", None)["a"]["settings"]["index"]["gc_deletes"].clone();

@@ -142,10 +142,11 @@ impl Task {
     }
 }
 
-/// Whether trying again cannot help. Credentials and rights may be mended on the other side, so those refusals are retried.
+/// Whether trying again cannot help. Credentials and rights may be mended on the other side, and a missing connection by a restart of
+/// this node, so those failures are retried.
 fn is_lasting(error: &Error) -> bool {
     match error.type_name() {
-        REFUSED | GONE | "index_not_found_exception" | "no_such_remote_cluster_exception" => true,
+        REFUSED | GONE | "index_not_found_exception" => true,
         "status_exception" => matches!(error.status(), 400 | 404 | 405 | 413),
         _ => false,
     }
