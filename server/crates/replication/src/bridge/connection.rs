@@ -7,11 +7,11 @@ use super::translate::ServerVersion;
 use crate::CcrServices;
 use bytes::Bytes;
 use parking_lot::Mutex;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::Method;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -37,6 +37,8 @@ const REOPEN_AFTER: Duration = Duration::from_secs(300);
 const REOPEN_AFTER_FAILURE: Duration = Duration::from_secs(5);
 /// The maximum number of characters of a refusal that are passed on.
 const REASON_CHARS_MAX: usize = 500;
+/// All but the unreserved characters of RFC 3986.
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
 
 /// The connections that this node has used, by alias.
 #[derive(Default)]
@@ -155,14 +157,7 @@ pub async fn connection_info(services: &CcrServices) -> Vec<ConnectionInfo> {
 
 /// Percent-encodes a path segment or the value of a parameter.
 pub fn encode(text: &str) -> String {
-    text.bytes().fold(String::with_capacity(text.len()), |mut encoded, byte| {
-        if byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte) {
-            encoded.push(char::from(byte));
-        } else {
-            _ = write!(encoded, "%{byte:02X}");
-        }
-        encoded
-    })
+    utf8_percent_encode(text, RESERVED).to_string()
 }
 
 impl Connection {
@@ -312,4 +307,14 @@ impl Open {
 
 fn duration(setting: &Setting<Option<Duration>>, alias: &str, node: &Settings) -> Duration {
     setting.explicit_for(alias, node).flatten().or_else(|| setting.default_value()).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_unreserved_characters_are_left_as_they_are() {
+        assert_eq!(encode("a-Z_0.~ +/,*%é"), "a-Z_0.~%20%2B%2F%2C%2A%25%C3%A9");
+    }
 }
