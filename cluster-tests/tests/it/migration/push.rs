@@ -162,6 +162,7 @@ pub(super) fn write_during_the_promotion(bug: &str) {
     assert_pushed(&old, &node);
     assert_eq!(old.node.must(200, "GET", "/a/_doc/1", None)["_version"], 1, "what was followed is not sent back");
     assert!(old.node.must(500, "PUT", "/a/_doc/late", Some(&json!({}))).to_string().contains("has moved"));
+    old.node.must(503, "DELETE", "/a/_doc/1?timeout=50ms", None);
 }
 
 #[test]

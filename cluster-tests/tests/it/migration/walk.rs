@@ -79,6 +79,46 @@ fn an_application_is_moved_over_back_and_over_again() {
 }
 
 #[test]
+fn the_old_cluster_carries_out_no_write_between_a_cutover_and_a_rollback() {
+    let old = Old::start();
+    let node = node_beside(&old, "");
+    old.node.must(200, "PUT", "/a", Some(&json!({"settings": {"auto_expand_replicas": "0-1"}})));
+    write(&old.node, "a", 0..30, "first");
+    let settings = || old.node.must(200, "GET", "/a/_settings", None);
+    let before = settings();
+    migrate(&node, 0, &["start", "--wait"]);
+    migrate(&node, 0, &["cutover", "--yes"]);
+    for index in ["a", "later"] {
+        write(&node, index, 20..40, "second");
+        let target = format!("/{index}/_doc/39");
+        eventually(LIMIT, "the push passes the fence", || old.node.client().json("GET", &target, None).unwrap().0 == 200);
+        old.node.must(500, "PUT", &target, Some(&json!({})));
+        old.node.must(503, "DELETE", &format!("{target}?timeout=50ms"), None);
+        old.node.must(503, "POST", &format!("/{index}/_update/39?timeout=50ms"), Some(&json!({"doc": {"n": -1}})));
+    }
+    migrate(&node, 0, &["rollback", "--yes"]);
+    assert_eq!(settings(), before);
+    for index in ["a", "later"] {
+        assert_eq!(sources(&old.node, index), sources(&node, index));
+        old.node.must(200, "DELETE", &format!("/{index}/_doc/39"), None);
+    }
+}
+
+#[test]
+fn an_old_cluster_that_refuses_another_replica_is_pushed_to_and_the_status_says_what_is_not_stopped() {
+    let old = Old::start();
+    let node = node_beside(&old, "");
+    create(&old.node, "a", 1, 0);
+    migrate(&node, 0, &["start", "--wait"]);
+    old.intercept(|request| {
+        String::from_utf8_lossy(request.body.as_ref()?).contains(r#""index.number_of_replicas":"1""#).then_some((400, Value::Null))
+    });
+    assert!(migrate(&node, 0, &["cutover", "--yes"]).contains("takes deletes and updates"));
+    write(&node, "a", 0..10, "first");
+    eventually(LIMIT, "the old cluster is current", || sources(&old.node, "a") == sources(&node, "a"));
+}
+
+#[test]
 fn a_plan_names_every_refusal_and_compare_every_difference() {
     let old = Old::start();
     let node = node_beside(&old, "");

@@ -39,7 +39,7 @@ const STEPS = {
     title: "Cut over",
     text:
       "Writes are blocked in the old cluster until this one has them all, and are then taken here and pushed back. " +
-      "The old cluster will refuse new documents, but not deletes and updates: take the write rights of its clients away.",
+      "The old indices will be yellow: their fence is a replica that is never allocated, for which other writes wait.",
   },
   rollback: { title: "Roll back", text: "The old cluster gets every write and takes the writes again. Writers here are refused." },
   finish: { title: "Finish", text: "The push ends, and the old indices are blocked for writes. There is no rollback afterwards." },

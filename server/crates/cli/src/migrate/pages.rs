@@ -117,8 +117,8 @@ pub(super) fn cutover(alias: &str, pushes: bool) -> Plan {
         "Open the indices here for writes, with their write aliases and policies".to_owned(),
     ];
     let warning = if pushes {
-        steps.push(format!("Push every write to {alias}, where a pipeline takes the place of the block"));
-        format!("{alias} will refuse new documents, but not deletes and updates: take the write rights of its clients away.")
+        steps.push(format!("Push every write to {alias}, where a fence takes the place of the block"));
+        format!("The indices in {alias} will be yellow: their fence is a replica that is never allocated, for which other writes wait.")
     } else {
         format!("{alias} will fall behind, so there is no rollback.")
     };

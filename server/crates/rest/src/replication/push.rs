@@ -39,7 +39,7 @@ pub(super) fn keeps_versions(field: &Field<'_>) -> Result<bool> {
 
 fn read(call: &Call) -> Result<PushRequest> {
     let target = call.value("index").to_owned();
-    let mut request = PushRequest { alias: String::new(), target, start: Start::Snapshot, keeps_versions: false };
+    let mut request = PushRequest { alias: String::new(), target, start: Start::Snapshot, keeps_versions: false, fences: false };
     for field in required_fields_for(call, "push", "request body is required")? {
         match field.name.as_str() {
             "target_alias" => request.alias = field.text()?,
@@ -72,6 +72,7 @@ async fn status(app: App, call: Call) -> Result<Answer> {
         "target_index": push.target,
         "versions": if push.versions == PushVersions::Keep { "keep" } else { "sequence" },
         "detects_other_writers": !push.offsets.is_empty(),
+        "stops_other_writers": push::stops_other_writers(&push),
         "pending": shards.iter().map(|shard| shard.pending).sum::<u64>(),
         "shards": shards.iter().enumerate().map(one).collect::<Vec<Value>>(),
     });

@@ -109,8 +109,9 @@ async fn block_there(attempt: &Attempt<'_>, name: String) -> Result<()> {
 
 /// Waits for the last writes, verifies the copies, and puts the pushes.
 #[tandem_common::boxed]
-pub(super) async fn drain(attempt: &Attempt<'_>) -> Result<Step> {
-    let waits = for_each(attempt.names(), |name| drain_one(attempt, name)).await?;
+pub(super) async fn drain(attempt: &mut Attempt<'_>) -> Result<Step> {
+    let seen = &*attempt;
+    let waits = for_each(seen.names(), |name| drain_one(seen, name)).await?;
     if let Some(detail) = waits.into_iter().flatten().next() {
         return Ok(Step::Stay(Some(detail)));
     }
@@ -124,8 +125,20 @@ pub(super) async fn drain(attempt: &Attempt<'_>) -> Result<Step> {
         let (services, context, state) = (attempt.services, &attempt.context, &*attempt.services.cluster.state());
         let keeps_versions = attempt.migration.keeps_versions;
         for_each(attempt.names(), |name| async move { push::prepare_back(services, context, state, &name, keeps_versions).await }).await?;
+        note_pushed_settings(attempt);
     }
     Ok(Step::Next(Phase::Promoting))
+}
+
+/// Adds the settings that only the pushes change to those that are to be restored.
+fn note_pushed_settings(attempt: &mut Attempt<'_>) {
+    let state = attempt.services.cluster.state();
+    for noted in attempt.migration.indices.values_mut() {
+        let Some(push) = noted.uuid.as_ref().and_then(|uuid| state.pushes.get(uuid)) else { continue };
+        for (key, value) in &push.former_settings {
+            noted.former_settings.entry(key.clone()).or_insert_with(|| value.clone());
+        }
+    }
 }
 
 /// Returns what the index still waits for.

@@ -113,7 +113,7 @@ async fn attempt(services: &CcrServices, alias: &str, seen: &Migration) -> Migra
         Phase::Following => following::keep_up(&mut attempt).await,
         Phase::CatchingUp => cutover::catch_up(&mut attempt).await,
         Phase::StoppingWrites => cutover::stop_writes(&attempt).await,
-        Phase::Draining => cutover::drain(&attempt).await,
+        Phase::Draining => cutover::drain(&mut attempt).await,
         Phase::Unblocking => cutover::unblock(&attempt).await,
         Phase::Promoting => cutover::promote(&attempt).await,
         Phase::StartingPush => cutover::start_push(&attempt).await,

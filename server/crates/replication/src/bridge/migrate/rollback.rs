@@ -87,8 +87,8 @@ async fn push_new(attempt: &mut Attempt<'_>, index: &IndexMetadata) -> Result<()
             Err(error) => return Err(error),
         }
         let (alias, keeps_versions) = (attempt.connection.alias().to_owned(), attempt.migration.keeps_versions);
-        push::put(services, &attempt.context, name, &PushRequest { alias, target: name.clone(), start: Start::Snapshot, keeps_versions })
-            .await?;
+        let request = PushRequest { alias, target: name.clone(), start: Start::Snapshot, keeps_versions, fences: true };
+        push::put(services, &attempt.context, name, &request).await?;
     }
     let former_settings = services.cluster.state().pushes.get(&index.uuid).map(|push| push.former_settings.clone()).unwrap_or_default();
     attempt

@@ -34,7 +34,7 @@ pub struct IndexStatus {
     pub index: String,
     /// `waiting`, `copying`, `following`, `pushing`, `paused` or `unconnected`.
     pub state: &'static str,
-    /// Why it is paused, or why its last attempt failed.
+    /// Why it is paused, why its last attempt failed, or that its old writers are not stopped.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     /// The documents that the first copy has taken.
@@ -107,7 +107,9 @@ async fn of_index(services: &CcrServices, context: &Context, name: String) -> In
                 status.state = if found.paused.is_some() && !push::has_not_begun(&found) { "paused" } else { "pushing" };
                 status.pending_operations = Some(shards.iter().map(|shard| shard.pending).sum());
                 let paused = found.paused.clone().filter(|_| status.state == "paused");
-                status.reason = paused.or_else(|| shards.into_iter().find_map(|shard| shard.failure));
+                let is_open = !push::stops_other_writers(&found);
+                let open = is_open.then(|| "the old index takes deletes and updates; take the write rights of its clients away".to_owned());
+                status.reason = paused.or_else(|| shards.into_iter().find_map(|shard| shard.failure)).or(open);
             }
             Err(error) => status.reason = Some(error.to_string()),
         }

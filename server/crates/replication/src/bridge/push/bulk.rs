@@ -1,6 +1,6 @@
 //! Sends changes as `_bulk`, and decides by each item of the answer whether its change is settled.
 
-use super::target::refused;
+use super::target::{refused, stops_other_writers};
 use crate::bridge::changes::Change;
 use crate::bridge::{Body, Connection, Method, encode};
 use serde_json::{Value, json};
@@ -42,7 +42,8 @@ impl Batch {
     pub(super) async fn send(&mut self, connection: &Connection, push: &Push) -> Result<()> {
         let mut body = Vec::new();
         self.changes.iter().try_for_each(|change| write(push, change, &mut body))?;
-        let answer: Value = connection.send(Method::POST, "/_bulk?pipeline=_none", Body::Lines(body.into())).await?.json()?;
+        let target = if stops_other_writers(push) { "/_bulk?pipeline=_none&wait_for_active_shards=1" } else { "/_bulk?pipeline=_none" };
+        let answer: Value = connection.send(Method::POST, target, Body::Lines(body.into())).await?.json()?;
         let items = answer["items"].as_array().filter(|items| items.len() == self.changes.len());
         let items =
             items.ok_or_else(|| Error::named("status_exception", 502, "the answer to a bulk request does not have all its items"))?;

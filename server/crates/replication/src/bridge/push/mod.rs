@@ -8,6 +8,7 @@ mod mapping;
 pub(super) mod target;
 mod task;
 
+pub use target::stops_other_writers;
 pub use task::start;
 
 use super::Connection;
@@ -48,6 +49,8 @@ pub struct PushRequest {
     pub start: Start,
     /// Whether the documents keep their versions.
     pub keeps_versions: bool,
+    /// Whether the target's other writers are stopped, because the writes have moved here.
+    pub fences: bool,
 }
 
 /// How far the push of a shard has come.
@@ -129,7 +132,13 @@ pub(crate) async fn prepare_back(
     if push_of(&services.cluster.state(), index).is_ok_and(|(_, push)| push.is_back && push.paused.is_some()) {
         remove(services, context, index).await?;
     }
-    let request = PushRequest { alias: entry.leader_alias.clone(), target: entry.leader_index.clone(), start: Start::Now, keeps_versions };
+    let request = PushRequest {
+        alias: entry.leader_alias.clone(),
+        target: entry.leader_index.clone(),
+        start: Start::Now,
+        keeps_versions,
+        fences: true,
+    };
     prepare(services, context, index, &request, Some(&entry.leader_uuid)).await
 }
 
@@ -170,7 +179,13 @@ async fn prepare(services: &CcrServices, context: &Context, name: &str, request:
     }
     let versions = if request.keeps_versions { PushVersions::Keep } else { PushVersions::Above(base(services, context, &index).await?) };
     let is_alike = target.stream.is_none() && (leader.is_some() || target::routes_alike(&connection, &request.target, &index).await);
-    let (settings, former_settings) = target.settings_while_pushed(leader.is_some() && target::put_fence(&connection).await);
+    let (mut settings, mut former_settings) = target.settings_while_pushed(request.fences && target::put_fence(&connection).await);
+    // The bulks of an older node would stall too.
+    if request.fences && state.feature_level >= feature_level::BRIDGE_OPTIONS {
+        let (needed, present) = target.settings_that_stall();
+        settings.extend(needed);
+        former_settings.extend(present);
+    }
     let max_seq_nos = target::max_seq_nos(&connection, &request.target, &target.uuid).await?;
     // The lease of an earlier push stays if its primary was not active when that ended.
     ask_primaries(services, context, &index, |uuid, number| EndFeed(uuid, number, LEASE.to_owned())).await?;
@@ -218,8 +233,20 @@ pub(crate) async fn begin(services: &CcrServices, context: &Context, index: &str
     run(services, context, &index, Push::clone(&push)).await
 }
 
-async fn run(services: &CcrServices, context: &Context, index: &IndexMetadata, push: Push) -> Result<()> {
-    target::put_settings(&Connection::get(services, &push.alias)?, &push.target, &push.settings).await?;
+async fn run(services: &CcrServices, context: &Context, index: &IndexMetadata, mut push: Push) -> Result<()> {
+    let connection = Connection::get(services, &push.alias)?;
+    let mut stored = target::put_settings(&connection, &push.target, &push.settings).await;
+    // A cluster may limit its shards, or prescribe the number of replicas. That must not close the way back.
+    if let Err(error) = &stored
+        && error.status() == 400
+        && stops_other_writers(&push)
+    {
+        log::warn!(index = push.target, alias = push.alias, %error, "the deletes and updates of old writers are not stopped");
+        context.warnings.extend([format!("[{}] still takes the deletes and updates of other clients: {error}", push.target)]);
+        target::give_up_stalling(&mut push);
+        stored = target::put_settings(&connection, &push.target, &push.settings).await;
+    }
+    stored?;
     change(services, context, &index.uuid, Some(push.epoch), Some(Push { paused: None, ..push })).await
 }
 

@@ -3,9 +3,13 @@
 use crate::bridge::{Connection, Method, encode};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
-use tandem_common::settings::catalogue::{BLOCKS_WRITE, GC_DELETES, NUMBER_OF_ROUTING_SHARDS, NUMBER_OF_SHARDS};
+use tandem_common::settings::catalogue::{
+    AUTO_EXPAND_REPLICAS, BLOCKS_WRITE, GC_DELETES, INDEX_ALLOCATION_ENABLE, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS,
+    NUMBER_OF_SHARDS, WAIT_FOR_ACTIVE_SHARDS,
+};
 use tandem_common::{Error, Result, log};
 use tandem_state::IndexMetadata;
+use tandem_state::push::Push;
 
 /// The error type of what pauses a push.
 pub(super) const REFUSED: &str = "push_refused_exception";
@@ -17,6 +21,13 @@ const DEFAULT_PIPELINE: &str = "index.default_pipeline";
 const FINAL_PIPELINE: &str = "index.final_pipeline";
 /// The beginnings of the settings that a new target needs to take the mapping and the documents.
 const COPIED: [&str; 5] = ["index.analysis.", "index.similarity.", "index.mapping.", "index.max_ngram_diff", "index.max_shingle_diff"];
+/// The settings of [`Target::settings_that_stall`].
+const STALLING: [&str; 4] = [
+    WAIT_FOR_ACTIVE_SHARDS.definition().key,
+    NUMBER_OF_REPLICAS.definition().key,
+    AUTO_EXPAND_REPLICAS.definition().key,
+    INDEX_ALLOCATION_ENABLE.definition().key,
+];
 
 pub(super) fn refused(reason: String) -> Error {
     Error::named(REFUSED, 400, reason)
@@ -79,13 +90,45 @@ impl Target {
         if is_fenced {
             needed.insert(DEFAULT_PIPELINE.into(), FENCE.into());
         }
+        self.with_present(needed)
+    }
+
+    /// Returns the settings under which no write of another client is carried out, and their present values.
+    ///
+    /// A pipeline sees neither deletes nor updates, and a block would refuse the push too. The number of active copies that a write waits
+    /// for is the one condition that a request can waive. It cannot exceed the number of copies, so one is added that is never allocated.
+    pub(super) fn settings_that_stall(&self) -> (Map<String, Value>, Map<String, Value>) {
+        let replicas: u64 = self.settings[NUMBER_OF_REPLICAS.key].as_str().and_then(|count| count.parse().ok()).unwrap_or(1);
+        let mut needed = Map::new();
+        needed.insert(WAIT_FOR_ACTIVE_SHARDS.key.into(), "all".into());
+        needed.insert(NUMBER_OF_REPLICAS.key.into(), replicas.saturating_add(1).to_string().into());
+        needed.insert(INDEX_ALLOCATION_ENABLE.key.into(), "primaries".into());
+        if !self.settings[AUTO_EXPAND_REPLICAS.key].is_null() {
+            needed.insert(AUTO_EXPAND_REPLICAS.key.into(), "false".into());
+        }
+        self.with_present(needed)
+    }
+
+    fn with_present(&self, needed: Map<String, Value>) -> (Map<String, Value>, Map<String, Value>) {
         let present = needed.keys().map(|key| (key.clone(), self.settings[key].clone())).collect();
         (needed, present)
     }
 }
 
-/// Stores the pipeline [`FENCE`], and returns whether that has succeeded. A write block cannot keep old writers out, because it would
-/// refuse the push too.
+/// Whether the target of a push carries out no write of another client.
+pub fn stops_other_writers(push: &Push) -> bool {
+    push.settings.contains_key(WAIT_FOR_ACTIVE_SHARDS.key)
+}
+
+/// Takes the settings of [`Target::settings_that_stall`] out of a push.
+pub(super) fn give_up_stalling(push: &mut Push) {
+    for settings in [&mut push.settings, &mut push.former_settings] {
+        settings.retain(|key, _| !STALLING.contains(&key.as_str()));
+    }
+}
+
+/// Stores the pipeline [`FENCE`], and returns whether that has succeeded. It refuses new documents at once, where they would otherwise
+/// stall.
 pub(super) async fn put_fence(connection: &Connection) -> bool {
     let fence = json!({
         "description": "Refuses documents for an index that has moved to Tandem",
