@@ -119,6 +119,29 @@ fn an_old_cluster_that_refuses_another_replica_is_pushed_to_and_the_status_says_
 }
 
 #[test]
+fn a_cutover_without_the_block_api_waits_for_the_writes_in_flight() {
+    let old = Old::start();
+    let node = node_beside(&old, "");
+    create(&old.node, "a", 1, 0);
+    migrate(&node, 0, &["start", "--wait"]);
+    let lacks_block_api = |task: fn(usize) -> usize| {
+        let asked = AtomicUsize::new(0);
+        old.intercept(move |request| {
+            let tasks = || json!({"nodes": {"n": {"tasks": {format!("n:{}", task(asked.fetch_add(1, Ordering::Relaxed))): {}}}}});
+            let refused = request.target.contains("_block").then_some((405, Value::Null));
+            refused.or_else(|| request.target.starts_with("/_tasks").then(|| (200, tasks())))
+        });
+    };
+    lacks_block_api(|_| 7);
+    let printed = migrate(&node, 1, &["cutover", "--yes", "--drain-timeout", "500ms"]);
+    assert!(printed.contains("the write [n:7] of the old cluster has not ended"), "{printed}");
+    // Later writes, as to other indices, do not hold it up.
+    lacks_block_api(|asked| asked);
+    migrate(&node, 0, &["cutover", "--yes", "--no-push"]);
+    old.node.must(403, "DELETE", "/a/_doc/1", None);
+}
+
+#[test]
 fn a_plan_names_every_refusal_and_compare_every_difference() {
     let old = Old::start();
     let node = node_beside(&old, "");

@@ -5,15 +5,15 @@ use super::{following, inventory};
 use crate::api;
 use crate::bridge::follower::{self, Depth};
 use crate::bridge::push::{self, target};
-use crate::bridge::{Method, encode};
+use crate::bridge::{Connection, Method, encode};
 use futures::future::join_all;
 use serde_json::{Map, Value, json};
+use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_action::admin::aliases::{self, AliasAction};
 use tandem_action::admin::block;
-use tandem_common::env::clock;
 use tandem_common::settings::catalogue::BLOCKS_WRITE;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, poll_until};
 use tandem_state::ReplicationState;
 use tandem_state::command::Command;
 use tandem_state::command::lifecycle::{Expected, LifecycleCommand};
@@ -24,8 +24,10 @@ use tandem_state::resolve::IndexNames;
 const LAG_MAX_MILLIS: u64 = 10_000;
 /// How long one attempt waits for the last writes.
 const DRAIN_SLICE: Duration = Duration::from_secs(5);
-/// How long the old indices stay blocked after the promotion. A client that was refused by both clusters has asked this one again by then.
-const BLOCK_LINGERS: Duration = Duration::from_secs(3);
+/// The longest that an old index stays blocked after the promotion, while no client writes to its successor.
+const BLOCK_LIMIT: Duration = Duration::from_secs(3);
+/// How often the writes in flight in the old cluster are looked at.
+const LOOK_INTERVAL: Duration = Duration::from_millis(50);
 /// How many indices are worked on at once.
 const AT_ONCE: usize = 16;
 
@@ -90,21 +92,39 @@ async fn note(attempt: &Attempt<'_>, name: &str) -> Result<MigratedIndex> {
 /// Blocks writes in the old cluster.
 #[tandem_common::boxed]
 pub(super) async fn stop_writes(attempt: &Attempt<'_>) -> Result<Step> {
-    for_each(attempt.names(), |name| block_there(attempt, name)).await?;
+    let have_ended = for_each(attempt.names(), |name| block_there(attempt, name)).await?;
+    if have_ended.contains(&false) {
+        // A write that begins from now on meets the block.
+        let earlier = writes_in_flight(&attempt.connection).await?;
+        let are_left = |now: &Result<BTreeSet<String>>| now.as_ref().is_ok_and(|now| !now.is_disjoint(&earlier));
+        let limit = DRAIN_SLICE.min(attempt.migration.drain_timeout);
+        let last = poll_until(LOOK_INTERVAL, limit, || writes_in_flight(&attempt.connection), |now| !are_left(now)).await?;
+        if let Some(task) = last.intersection(&earlier).next() {
+            return Ok(Step::Stay(Some(format!("the write [{task}] of the old cluster has not ended"))));
+        }
+    }
     Ok(Step::Next(Phase::Draining))
 }
 
-/// The block API also waits for the writes in flight. Where it is missing or refuses, as before Elasticsearch 7.9, the setting is used,
-/// and those writes get a moment to end.
-async fn block_there(attempt: &Attempt<'_>, name: String) -> Result<()> {
-    const IN_FLIGHT: Duration = Duration::from_secs(1);
+/// Returns whether the writes in flight have ended too, which the block API waits for. Where that is missing or refuses, as before
+/// Elasticsearch 7.9, the setting is used.
+async fn block_there(attempt: &Attempt<'_>, name: String) -> Result<bool> {
     let answer = attempt.connection.json(Method::PUT, &format!("/{}/_block/write", encode(&name)), None).await;
     if answer.is_ok_and(|answer| answer["acknowledged"] == true && answer["shards_acknowledged"] == true) {
-        return Ok(());
+        return Ok(true);
     }
     target::put_settings(&attempt.connection, &name, &Map::from_iter([(BLOCKS_WRITE.key.to_owned(), Value::from("true"))])).await?;
-    clock::sleep(IN_FLIGHT).await;
-    Ok(())
+    Ok(false)
+}
+
+/// Returns the ids of the old cluster's tasks that write documents. A single write is a bulk too.
+async fn writes_in_flight(connection: &Connection) -> Result<BTreeSet<String>> {
+    let listed = connection.json(Method::GET, &format!("/_tasks?actions={}", encode("indices:data/write/bulk*")), None).await?;
+    if listed["node_failures"].as_array().is_some_and(|failures| !failures.is_empty()) {
+        return Err(Error::Timeout { reason: format!("not every node of [{}] has listed its writes", connection.alias()) });
+    }
+    let nodes = listed["nodes"].as_object().into_iter().flat_map(Map::values);
+    Ok(nodes.filter_map(|node| node["tasks"].as_object()).flat_map(Map::keys).cloned().collect())
 }
 
 /// Waits for the last writes, verifies the copies, and puts the pushes.
@@ -227,14 +247,22 @@ pub(super) async fn promote(attempt: &Attempt<'_>) -> Result<Step> {
 }
 
 /// Replaces the blocks of the old indices with the settings of the push, and lets it run.
+///
+/// A block refuses a delete at once, and the fence only after its timeout. So it stays until a write shows that the clients have turned.
 #[tandem_common::boxed]
 pub(super) async fn start_push(attempt: &Attempt<'_>) -> Result<Step> {
-    clock::sleep(BLOCK_LINGERS.saturating_sub(attempt.elapsed())).await;
     let (services, context, state) = (attempt.services, &attempt.context, attempt.services.cluster.state());
     let mut waiting = attempt.names();
     waiting.retain(|name| {
         state.indices.get(name).and_then(|index| state.pushes.get(&index.uuid)).is_some_and(|found| push::has_not_begun(found))
     });
-    for_each(waiting, |name| async move { push::begin(services, context, &name).await }).await?;
-    Ok(Step::Next(Phase::Moved))
+    let is_late = attempt.elapsed() >= BLOCK_LIMIT;
+    let have_begun = for_each(waiting, |name| async move {
+        let is_due = is_late || push::status(services, context, &name).await?.1.iter().any(|shard| shard.pending > 0);
+        if is_due {
+            push::begin(services, context, &name).await?;
+        }
+        Ok(is_due)
+    });
+    Ok(if have_begun.await?.contains(&false) { Step::Stay(None) } else { Step::Next(Phase::Moved) })
 }
