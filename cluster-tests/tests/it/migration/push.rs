@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use tandem_cluster_tests::client::{Client, Request};
-use tandem_cluster_tests::process::{TestNode, eventually};
+use tandem_cluster_tests::process::{TestNode, eventually, replication_status};
 
 const PUSH: &str = "/_plugins/_replication/a/_push";
 
@@ -168,4 +168,30 @@ pub(super) fn write_during_the_promotion(bug: &str) {
 #[test]
 fn push_back_has_every_write_from_the_promotion_on() {
     write_during_the_promotion("");
+}
+
+#[test]
+fn a_group_is_pushed_back_as_a_whole_or_is_not_promoted() {
+    const GROUP: &str = "/_plugins/_replication/_group/g";
+    let old = Old::start();
+    let node = node_beside(&old, "");
+    for index in ["a", "a2"] {
+        create(&old.node, index, 1, 0);
+        write(&old.node, index, 0..20, "first");
+    }
+    node.must(200, "PUT", GROUP, Some(&json!({"leader_alias": "old", "pattern": "a*"})));
+    let (promote, body) = (format!("{GROUP}/_promote?drain_timeout=30s"), json!({"push_back": true}));
+    let is_syncing = |index| replication_status(&node, index)["status"] == "SYNCING";
+    eventually(LIMIT, "both follow", || is_syncing("a") && is_syncing("a2"));
+    old.intercept(|request| (request.target == "/a2/_stats/docs?level=shards").then_some((403, Value::Null)));
+    node.must(403, "POST", &promote, Some(&body));
+    node.must(404, "GET", PUSH, None);
+    node.must(403, "PUT", "/a/_doc/x", Some(&json!({})));
+    old.intercept(|_| None);
+    assert_eq!(node.must(200, "POST", &promote, Some(&body))["promoted"], 2);
+    for index in ["a", "a2"] {
+        write(&node, index, 10..30, "second");
+        eventually(LIMIT, "the old cluster is current", || sources(&old.node, index) == sources(&node, index));
+        assert_eq!(old.node.must(200, "GET", &format!("/{index}/_doc/1"), None)["_version"], 1, "what was followed is not sent back");
+    }
 }

@@ -3,6 +3,7 @@
 
 use super::drain::drain;
 use super::{require_whole, submit};
+use crate::bridge::push;
 use crate::delay::{self, Target};
 use crate::promote::{OPEN_LIMIT, PROMOTE, Promoted};
 use crate::{CcrServices, api, lead, promote as single, synchronous};
@@ -33,6 +34,10 @@ pub struct GroupPromotion {
     pub target: Option<Target>,
     /// Whether to promote a group with automatic failover without asking its voters.
     pub accept_two_leaders: bool,
+    /// Whether each member is pushed to its leader index from then on.
+    pub pushes_back: bool,
+    /// Whether that push keeps the documents' versions.
+    pub keeps_versions: bool,
 }
 
 /// The report of a promotion.
@@ -58,12 +63,16 @@ struct Planned {
 /// Promotes a group, or some of its members. Works without the leader.
 ///
 /// # Errors
-/// The group is unknown or led here; the target is not available; the voters refuse. Nothing is promoted in these cases.
+/// The group is unknown or led here; the target is not available; the voters refuse; a member cannot be pushed back.
+/// Nothing is promoted in these cases.
 #[tandem_common::boxed]
 pub async fn promote(services: &CcrServices, context: &Context, name: &str, request: GroupPromotion) -> Result<PromotedGroup> {
     let state = services.cluster.state();
     require_whole(services, context, &state, state.followed_group(name)?, PROMOTE)?;
     resolve::refuse_read_only(&state)?;
+    if request.pushes_back {
+        push::check_back(services, &state.followed_group(name)?.rule.leader_alias)?;
+    }
     if request.dry_run || !request.indices.is_empty() {
         if !request.indices.is_empty() {
             state.leads.refuse_while_on(name, "be promoted in part")?;
@@ -115,6 +124,11 @@ async fn drain_and_open(services: &CcrServices, context: &Context, name: &str, r
         let each = some.iter().map(|index| report(services, context, (&planned.before, after.as_deref()), index, &seen));
         indices.extend(futures::future::join_all(each).await);
     }
+    if request.pushes_back && !request.dry_run {
+        for some in planned.opened.chunks(AT_ONCE) {
+            futures::future::join_all(some.iter().map(|index| push::begin_or_warn(services, context, &index.name))).await;
+        }
+    }
     let mut not_promoted = left_out(&planned);
     if request.target.is_none() {
         not_promoted.extend(unfollowed.into_iter().map(|leader| (leader, "the leader has it, and it was not followed")));
@@ -127,6 +141,9 @@ async fn commit(services: &CcrServices, context: &Context, name: &str, request: 
     let mut attempts = 1;
     loop {
         let planned = plan(services, context, name, request).await?;
+        if request.pushes_back {
+            prepare_pushes(services, context, &planned, request).await?;
+        }
         let mut command = planned.command.clone();
         planted!(GroupOneByOne, {
             while command.indices.len() > 1 {
@@ -144,6 +161,25 @@ async fn commit(services: &CcrServices, context: &Context, name: &str, request: 
             }
         }
     }
+}
+
+/// Puts the push of every member that is about to be opened, or of none.
+async fn prepare_pushes(services: &CcrServices, context: &Context, planned: &Planned, request: &GroupPromotion) -> Result<()> {
+    let mut prepared = Vec::new();
+    for some in planned.opened.chunks(AT_ONCE) {
+        let each = some.iter().map(|index| push::prepare_back(services, context, &planned.before, &index.name, request.keeps_versions));
+        let outcomes = futures::future::join_all(each).await;
+        prepared.extend(some.iter().zip(&outcomes).filter(|(_, outcome)| outcome.is_ok()).map(|(index, _)| index.name.clone()));
+        if let Some(error) = outcomes.into_iter().find_map(Result::err) {
+            // The failure may have used up the time of the request.
+            let context = Context::with_timeout(context.subject.clone(), context.action, OPEN_LIMIT);
+            for name in &prepared {
+                push::remove(services, &context, name).await?;
+            }
+            return Err(error);
+        }
+    }
+    Ok(())
 }
 
 async fn plan(services: &CcrServices, context: &Context, name: &str, request: &GroupPromotion) -> Result<Planned> {

@@ -112,6 +112,14 @@ pub async fn put(services: &CcrServices, context: &Context, index: &str, request
     begun
 }
 
+/// Refuses to push back to a leader that is not behind a connection in `rest` mode.
+pub(crate) fn check_back(services: &CcrServices, alias: &str) -> Result<()> {
+    if super::is_rest(&services.settings, alias) {
+        return Ok(());
+    }
+    Err(Error::illegal_argument("[push_back] needs a connection in [rest] mode; a Tandem cluster follows back with [_rejoin]"))
+}
+
 /// Puts a push of a follower to its leader index, which waits for [`begin`]. It retains every write from the promotion on.
 ///
 /// # Errors
@@ -125,9 +133,7 @@ pub(crate) async fn prepare_back(
     keeps_versions: bool,
 ) -> Result<()> {
     let entry = crate::api::entry_of(before, index)?;
-    if !super::is_rest(&services.settings, &entry.leader_alias) {
-        return Err(Error::illegal_argument("[push_back] needs a connection in [rest] mode; a Tandem cluster follows back with [_rejoin]"));
-    }
+    check_back(services, &entry.leader_alias)?;
     // An earlier attempt may have come this far.
     if push_of(&services.cluster.state(), index).is_ok_and(|(_, push)| push.is_back && push.paused.is_some()) {
         remove(services, context, index).await?;
@@ -154,8 +160,14 @@ pub(crate) async fn open_and_push_back(services: &CcrServices, context: &Context
     if services.cluster.state().replications.contains_key(index) {
         crate::api::open(services, context, index).await?;
     }
-    context.warnings.extend(begin(services, context, index).await.err().map(|error| format!("the push of [{index}] is paused: {error}")));
+    begin_or_warn(services, context, index).await;
     Ok(())
+}
+
+/// Lets the push of a promoted index begin. The promotion stands if that fails.
+pub(crate) async fn begin_or_warn(services: &CcrServices, context: &Context, index: &str) {
+    let failure = begin(services, context, index).await.err();
+    context.warnings.extend(failure.map(|error| format!("the push of [{index}] is paused: {error}")));
 }
 
 /// Takes the leases and stores the push, paused. `leader` is the UUID of the target if the index follows it.

@@ -68,6 +68,8 @@ pub(super) fn promotion(call: &Call) -> Result<GroupPromotion> {
             "before_deletion_of" => targets.push(Target::BeforeDeletionOf(field.text()?)),
             "seq_no" => targets.push(Target::SeqNo(seq_nos(&field)?)),
             "accept_two_leaders" => request.accept_two_leaders = field.bool()?,
+            "push_back" => request.pushes_back = field.bool()?,
+            "versions" => request.keeps_versions = crate::replication::push::keeps_versions(&field)?,
             "indices" => {
                 request.indices = texts("indices", Some(&field.value))?;
                 // An empty list must not promote everything.
