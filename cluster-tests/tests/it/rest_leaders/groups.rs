@@ -17,7 +17,7 @@ fn a_rule_finds_new_indices_and_a_group_is_paused_and_promoted_as_one() {
     await_equal(&leader, &follower, "logs-1");
 
     let group = format!("{API}/_group/shop");
-    for (option, value) in [("synchronous", json!(true)), ("apply_delay", json!("1h")), ("templates", json!(["*"]))] {
+    for (option, value) in [("synchronous", json!(true)), ("apply_delay", json!("1h"))] {
         let refused = follower.must(400, "PUT", &group, Some(&json!({"leader_alias": "old", "pattern": "shop-*", (option): value})));
         assert_eq!(refused["error"]["reason"], format!("[{option}] cannot be used with a connection in rest mode"));
     }
@@ -39,4 +39,40 @@ fn a_rule_finds_new_indices_and_a_group_is_paused_and_promoted_as_one() {
         assert_same(&documents(&follower, index), &documents(&leader, index));
     }
     assert_eq!(follower.must(200, "GET", "/shop-a/_alias", None)["shop-a"]["aliases"]["shop"]["is_write_index"], true);
+}
+
+#[test]
+fn a_group_keeps_the_definitions_that_it_names_with_what_they_need() {
+    let leader = TestNode::start(NODE, "rest-kept-leader");
+    let follower = follower_of(&leader, "rest-kept", "");
+    let template = |shards: u32| json!({"index_patterns": ["shop-*"], "composed_of": ["part"], "template": {"settings": {"number_of_shards": shards}}});
+    let script = json!({"script": {"lang": "painless", "source": "ctx.n = 1"}});
+    let kept = [
+        ("/_scripts/called", script.clone()),
+        ("/_scripts/shop", script),
+        ("/_ingest/pipeline/inner", json!({"processors": [{"script": {"id": "called"}}]})),
+        ("/_ingest/pipeline/shop", json!({"processors": [{"pipeline": {"name": "inner"}}]})),
+        ("/_component_template/part", json!({"template": {"mappings": {"properties": {"id": {"type": "keyword"}}}}})),
+        ("/_index_template/shop", template(2)),
+        ("/_template/shop-old", json!({"index_patterns": ["old-*"], "settings": {"number_of_shards": 2}})),
+    ];
+    for (target, body) in &kept {
+        leader.must(200, "PUT", target, Some(body));
+    }
+    leader.must(200, "PUT", "/_ingest/pipeline/other", Some(&json!({"processors": []})));
+    let policy = json!({"policy": {"description": "", "default_state": "s", "states": [{"name": "s", "actions": [], "transitions": []}]}});
+    leader.must(201, "PUT", "/_plugins/_ism/policies/shop", Some(&policy));
+    let names = json!(["shop*"]);
+    let group =
+        json!({"leader_alias": "old", "pattern": "shop-*", "templates": names, "pipelines": names, "scripts": names, "policies": names});
+    follower.must(200, "PUT", &format!("{API}/_group/shop"), Some(&group));
+    let is_kept = |target: &str| follower.client().json("GET", target, None).unwrap().1 == leader.must(200, "GET", target, None);
+    eventually(LIMIT, "the definitions are here", || kept.iter().all(|(target, _)| is_kept(target)));
+    follower.must(404, "GET", "/_ingest/pipeline/other", None);
+    for shards in [3, 4] {
+        leader.must(200, "PUT", "/_index_template/shop", Some(&template(shards)));
+        eventually(LIMIT, "a change arrives", || is_kept("/_index_template/shop"));
+    }
+    assert_eq!(follower.must(200, "GET", "/_plugins/_ism/policies/shop", None)["_version"], 1);
+    assert!(follower.log().matches("replicated a definition").count() <= kept.len() + 3, "what is the same is not stored again");
 }

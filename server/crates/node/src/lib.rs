@@ -173,7 +173,7 @@ impl Node {
             tandem_replication::delay::start(&services);
             tandem_replication::groups::start(&services);
             tandem_replication::synchronous::start(&services);
-            tandem_replication::follower::autofollow::start(&services, &services.tasks);
+            tandem_replication::follower::autofollow::start(&services, &services.tasks, lifecycle::policies::check);
         });
         let context = Context::with_timeout(Subject::Node, Action("internal:cluster/coordination/join"), JOIN_WAIT);
         if let Err(error) = self.services.cluster.joined_unless_isolated(&context).await {

@@ -83,12 +83,13 @@ pub(crate) async fn authorized(
         access::require_cluster(&services.access, context, &[WRITE_POLICY])?;
         rule.user = Some((**user).clone());
     }
-    if bridge::is_rest(&services.settings, &rule.leader_alias) {
+    let is_rest = bridge::is_rest(&services.settings, &rule.leader_alias);
+    if is_rest {
         bridge::follower::check_rule(services, context, &rule)?;
     }
     let request = wire::WatchIndicesRequest { user: roles::user_of(context)?, ..watch_request(&rule) };
     let there = bridge::follower::watch_indices(services, &rule.leader_alias, request, ASK_LIMIT).await?;
-    if !rule.kept.is_empty() {
+    if !rule.kept.is_empty() && !is_rest {
         definitions::read(&there.definitions)?;
     }
     resolve::refuse_read_only(&state)?;

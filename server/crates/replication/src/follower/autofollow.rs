@@ -7,11 +7,13 @@ use super::super::api::{self, StartRequest};
 use super::super::{names, resync, roles};
 use super::{definitions, templates};
 use crate::CcrServices;
+use crate::bridge::Connection;
+use crate::bridge::migrate::{self, PolicyCheck};
 use crate::rule_progress::Attempt;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::env::clock;
+use tandem_common::env::clock::{self, Instant};
 use tandem_common::settings::catalogue::{AUTOFOLLOW_RETRY, AUTOFOLLOW_STARTS};
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Result, Subject, Tasks, log, retry};
@@ -45,16 +47,18 @@ const RETRY_START: Duration = Duration::from_secs(5);
 const EXAMINE_LIMIT: Duration = Duration::from_secs(5);
 /// How many indices are compared concurrently.
 const EXAMINED_AT_ONCE: usize = 32;
+/// The definitions of a REST leader are read once in this many poll intervals.
+const POLLS_PER_DEFINITIONS: u32 = 30;
 
 /// Starts the loop that reconciles the rule tasks with the cluster state.
-pub fn start(services: &CcrServices, tasks: &Tasks) {
+pub fn start(services: &CcrServices, tasks: &Tasks, check: PolicyCheck) {
     let services = services.clone();
     tasks.spawn("autofollow", async move {
         let mut running: BTreeMap<String, (Arc<FollowRule>, CancellationToken)> = BTreeMap::new();
         let mut states = services.cluster.watch();
         loop {
             let state = states.borrow_and_update().clone();
-            reconcile(&services, &state, &mut running);
+            reconcile(&services, &state, check, &mut running);
             if clock::timeout(LOOK_INTERVAL, states.changed()).await.is_some_and(|changed| changed.is_err()) {
                 return;
             }
@@ -62,7 +66,12 @@ pub fn start(services: &CcrServices, tasks: &Tasks) {
     });
 }
 
-fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut BTreeMap<String, (Arc<FollowRule>, CancellationToken)>) {
+fn reconcile(
+    services: &CcrServices,
+    state: &ClusterState,
+    check: PolicyCheck,
+    running: &mut BTreeMap<String, (Arc<FollowRule>, CancellationToken)>,
+) {
     let is_manager = services.cluster.is_manager();
     let wanted: BTreeMap<String, &Arc<FollowRule>> = state.all_follow_rules().filter(|(_, rule)| is_manager && !rule.paused).collect();
     running.retain(|key, (rule, cancelled)| {
@@ -82,7 +91,7 @@ fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut BTreeMa
         }
         let cancelled = services.tasks.cancellation().child_token();
         running.insert(key.clone(), (Arc::clone(rule), cancelled.clone()));
-        let job = RuleTask { services: services.clone(), key: key.clone(), rule: Arc::clone(rule) };
+        let job = RuleTask { services: services.clone(), key: key.clone(), rule: Arc::clone(rule), check };
         services.tasks.spawn("autofollow-rule", async move {
             tokio::select! {
                 biased;
@@ -98,6 +107,7 @@ struct RuleTask {
     services: CcrServices,
     key: String,
     rule: Arc<FollowRule>,
+    check: PolicyCheck,
 }
 
 impl RuleTask {
@@ -125,7 +135,7 @@ impl RuleTask {
 
     async fn carry_out(&self) {
         let progress = &self.services.rules;
-        let mut known = String::new();
+        let (mut known, mut definitions_due) = (String::new(), clock::now());
         let mut backoff = Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD);
         loop {
             match self.ask(&known).await {
@@ -133,7 +143,7 @@ impl RuleTask {
                     progress.record_poll(&self.key, None);
                     progress.keep(&self.key, |leader, _| answer.indices.iter().any(|index| index.name == leader));
                     backoff.reset();
-                    self.take_definitions(&answer).await;
+                    self.take_definitions(&answer, &mut definitions_due).await;
                     tokio::join!(self.report_taken(&answer), self.follow_new(&answer));
                     known = answer.known;
                 }
@@ -168,13 +178,19 @@ impl RuleTask {
     }
 
     /// Syncs the rule's templates, pipelines, scripts and policies from the leader, so that indices behave the same after a promotion.
-    async fn take_definitions(&self, there: &wire::WatchIndicesResponse) {
+    /// A REST leader does not tell when they change, so it is asked when that is `due`.
+    async fn take_definitions(&self, there: &wire::WatchIndicesResponse, due: &mut Instant) {
         let (services, rule) = (&self.services, &*self.rule);
-        if rule.templates.is_empty() && rule.kept.is_empty() {
+        if (rule.templates.is_empty() && rule.kept.is_empty()) || clock::now() < *due {
             return;
         }
-        let taken = match roles::require_definitions(services, &Context::background(ACTION), rule.roles.as_ref()) {
-            Ok(()) => {
+        let allowed = roles::require_definitions(services, &Context::background(ACTION), rule.roles.as_ref());
+        let taken = match (allowed, Connection::get(services, &rule.leader_alias).ok()) {
+            (Ok(()), Some(connection)) => {
+                *due = clock::now() + connection.poll_interval() * POLLS_PER_DEFINITIONS;
+                migrate::keep_definitions(services, &connection, rule, self.check).await
+            }
+            (Ok(()), None) => {
                 // Sync pipelines first, so that no index is created from a template whose pipeline is missing.
                 let kept =
                     if rule.kept.is_empty() { Ok(()) } else { definitions::sync_from_leader(services, rule, &there.definitions).await };
@@ -185,7 +201,7 @@ impl RuleTask {
                 };
                 kept.and(templates)
             }
-            refused => refused,
+            (refused, _) => refused,
         };
         if let Err(error) = &taken {
             log::warn!(rule = self.key, %error, "some of the leader's definitions were not replicated");

@@ -73,18 +73,18 @@ async fn list(connection: &Connection, request: &wire::WatchIndicesRequest) -> R
     Ok(response)
 }
 
-/// Refuses a rule that asks more of a REST leader than its documents.
+/// Refuses a rule that needs the cooperation of a REST leader.
 pub(crate) fn check_rule(services: &CcrServices, context: &Context, rule: &FollowRule) -> Result<()> {
     services.cluster.state().require_feature_level(feature_level::REST_LEADERS, "leaders in rest mode")?;
     // As for a single index, and the rule's starts have no caller.
     roles::require_each(services, context, roles::START, std::slice::from_ref(&rule.pattern))?;
-    refuse(&[
-        ("synchronous", rule.synchronous),
-        ("templates", !rule.templates.is_empty()),
-        ("pipelines", !rule.kept.pipelines.is_empty()),
-        ("scripts", !rule.kept.scripts.is_empty()),
-        ("policies", !rule.kept.policies.is_empty()),
-    ])
+    if !rule.templates.is_empty() || !rule.kept.is_empty() {
+        services
+            .cluster
+            .state()
+            .require_feature_level(feature_level::BRIDGE_OPTIONS, "rules that keep the definitions of a REST leader")?;
+    }
+    refuse(&[("synchronous", rule.synchronous)])
 }
 
 /// Refuses the options of a group that need the leader's cooperation.

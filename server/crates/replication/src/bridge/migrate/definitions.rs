@@ -16,13 +16,13 @@ use tandem_common::settings::catalogue::MAX_INGEST_PROCESSORS;
 use tandem_common::{Context, Error, Result, Settings, budget};
 use tandem_ingest::search::SearchPipeline;
 
-const SCRIPT: &str = "script";
-const INGEST_PIPELINE: &str = "ingest_pipeline";
+pub(super) const SCRIPT: &str = "script";
+pub(super) const INGEST_PIPELINE: &str = "ingest_pipeline";
 const SEARCH_PIPELINE: &str = "search_pipeline";
-const COMPONENT_TEMPLATE: &str = "component_template";
-const INDEX_TEMPLATE: &str = "index_template";
-const LEGACY_TEMPLATE: &str = "legacy_template";
-const POLICY: &str = "policy";
+pub(super) const COMPONENT_TEMPLATE: &str = "component_template";
+pub(super) const INDEX_TEMPLATE: &str = "index_template";
+pub(super) const LEGACY_TEMPLATE: &str = "legacy_template";
+pub(super) const POLICY: &str = "policy";
 const ILM_POLICY: &str = "ilm_policy";
 
 /// Each kind with the request that lists it, in an order in which nothing needs what comes later.
@@ -65,13 +65,24 @@ fn named(kind: &str, answer: &Value) -> BTreeMap<String, Value> {
     }
 }
 
+/// A definition of the old cluster: its kind, its name and its body.
+pub(super) type Found = (&'static str, String, Value);
+
 /// Returns a verdict on each selected definition.
 ///
 /// # Errors
 /// The old cluster does not answer.
 pub(super) async fn judge(services: &CcrServices, connection: &Connection, patterns: &[String], check: PolicyCheck) -> Result<Vec<Item>> {
-    let (version, mut items, mut found) = (connection.version().await?, Vec::new(), Vec::new());
+    let version = connection.version().await?;
     let is_asked = |kind: &str| !patterns.is_empty() && (kind != SEARCH_PIPELINE || version.product == Product::OpenSearch);
+    let (found, mut items) = list(connection, is_asked).await?;
+    items.extend(judge_found(services, version, found, |_, name| selects(patterns, name), check));
+    Ok(items)
+}
+
+/// Returns the definitions of some kinds, and a refusal for each kind that the connection's user may not list.
+pub(super) async fn list(connection: &Connection, is_asked: impl Fn(&str) -> bool) -> Result<(Vec<Found>, Vec<Item>)> {
+    let (mut found, mut refused) = (Vec::new(), Vec::new());
     for (kind, target) in KINDS {
         if !is_asked(kind) {
             continue;
@@ -79,17 +90,29 @@ pub(super) async fn judge(services: &CcrServices, connection: &Connection, patte
         match connection.json(Method::GET, target, None).await {
             Ok(answer) => found.extend(named(kind, &answer).into_iter().map(|(name, body)| (kind, name, body))),
             Err(error) if matches!(error.status(), 401 | 403) => {
-                items.push(Item::new(kind, "*", vec![Note::refused("listing", &error)], Value::Null))
+                refused.push(Item::new(kind, "*", vec![Note::refused("listing", &error)], Value::Null));
             }
             // There are none, or the server does not have the kind.
             Err(error) if matches!(error.status(), 400 | 404 | 405) => {}
             Err(error) => return Err(error),
         }
     }
+    Ok((found, refused))
+}
+
+/// Returns a verdict on the definitions that are wanted by their kind and name, and on the components of those.
+pub(super) fn judge_found(
+    services: &CcrServices,
+    version: ServerVersion,
+    found: Vec<Found>,
+    is_wanted: impl Fn(&str, &str) -> bool,
+    check: PolicyCheck,
+) -> Vec<Item> {
+    let mut items = Vec::new();
     let is_built_in =
         |name: &str, body: &Value| name == FENCE || body["_meta"]["managed"] == true || body["policy"]["_meta"]["managed"] == true;
-    let is_selected = |name: &str, body: &Value| selects(patterns, name) && !is_built_in(name, body);
-    let composed = found.iter().filter(|(kind, name, body)| *kind == INDEX_TEMPLATE && is_selected(name, body));
+    let is_selected = |kind: &str, name: &str, body: &Value| is_wanted(kind, name) && !is_built_in(name, body);
+    let composed = found.iter().filter(|(kind, name, body)| *kind == INDEX_TEMPLATE && is_selected(kind, name, body));
     let parts: BTreeSet<String> = composed
         .filter_map(|(.., body)| body["composed_of"].as_array())
         .flatten()
@@ -98,7 +121,7 @@ pub(super) async fn judge(services: &CcrServices, connection: &Connection, patte
     let mut scripts = StoredScripts::clone(&services.cluster.state().scripts);
     for (kind, name, mut body) in found {
         budget::tick();
-        if is_selected(&name, &body) || (kind == COMPONENT_TEMPLATE && parts.contains(&name)) {
+        if is_selected(kind, &name, &body) || (kind == COMPONENT_TEMPLATE && parts.contains(&name)) {
             let mut notes = translate_definition(version, kind, &mut body, &items);
             let checked = match kind {
                 POLICY => check(services, &name, &body).map(|stored| body = stored),
@@ -108,7 +131,7 @@ pub(super) async fn judge(services: &CcrServices, connection: &Connection, patte
             items.push(Item::new(kind, &name, notes, body));
         }
     }
-    Ok(items)
+    items
 }
 
 /// Turns a definition into one that this cluster reads. `earlier` has the components that a template is composed of. Pure.
@@ -154,7 +177,7 @@ fn translate_definition(version: ServerVersion, kind: &str, body: &mut Value, ea
     notes
 }
 
-fn script_of(body: &Value) -> Result<StoredScript> {
+pub(super) fn script_of(body: &Value) -> Result<StoredScript> {
     serde_json::from_value(body.clone()).map_err(|error| Error::illegal_argument(format!("the script cannot be read: {error}")))
 }
 
@@ -189,7 +212,7 @@ pub(super) async fn copy(services: &CcrServices, context: &Context, plan: &mut P
 }
 
 #[tandem_common::boxed]
-async fn put(services: &CcrServices, context: &Context, item: &Item) -> Result<()> {
+pub(super) async fn put(services: &CcrServices, context: &Context, item: &Item) -> Result<()> {
     let (name, body, text) = (item.name.clone(), item.body.clone(), item.body.to_string());
     match item.kind {
         SCRIPT => scripts::put(services, context, PutScriptRequest { id: name, script: script_of(&body)?, context: None }).await,

@@ -12,11 +12,13 @@ mod definitions;
 mod driver;
 mod following;
 mod inventory;
+mod kept;
 mod plan;
 mod rollback;
 mod status;
 
 pub use driver::start_driver;
+pub(crate) use kept::keep_definitions;
 pub use plan::{Item, Plan, PolicyCheck, Selection};
 pub(crate) use rollback::HANDLERS;
 pub use status::{IndexStatus, Status, status};
