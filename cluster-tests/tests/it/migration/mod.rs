@@ -1,6 +1,7 @@
 //! `_changes`, the push and migrations. The old cluster is a Tandem node behind a proxy that a test can make misbehave.
 
 mod changes;
+mod dated;
 mod old;
 mod planted;
 mod push;

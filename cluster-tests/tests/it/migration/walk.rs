@@ -15,7 +15,7 @@ const MIGRATION: &str = "/_plugins/_replication/_migration/old";
 
 /// Runs `tandem migrate`, and returns what it prints.
 #[track_caller]
-fn migrate(node: &TestNode, code: i32, words: &[&str]) -> String {
+pub(super) fn migrate(node: &TestNode, code: i32, words: &[&str]) -> String {
     let ran = Command::new(NODE).arg("migrate").args(words).args(["--url", &node.url()]).stdin(Stdio::null()).output().unwrap();
     let printed = String::from_utf8_lossy(&[ran.stdout, ran.stderr].concat()).into_owned();
     assert_eq!(ran.status.code(), Some(code), "{printed}");

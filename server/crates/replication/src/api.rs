@@ -510,7 +510,7 @@ pub(crate) async fn rebootstrap_command(
     };
     if entry.rest.is_some() {
         let context = Context::background(context.action);
-        let command = bridge::follower::start_command(services, &context, &request, &entry.leader_alias, &entry.leader_index).await?;
+        let command = bridge::follower::start_command(services, &context, &request, &entry.leader_alias, entry.leader_name()).await?;
         return Ok(StartReplication { replaces: Some(entry.follower_uuid.clone()), ..command });
     }
     let (answer, described) =

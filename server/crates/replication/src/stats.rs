@@ -342,7 +342,7 @@ pub async fn rule_stats(services: &CcrServices, context: &Context) -> Vec<(Follo
 /// Returns whether the leader index of a failed attempt is now followed, whoever started the replication. Pure.
 fn is_followed(state: &ClusterState, rule: &FollowRule, leader_index: &str, attempt: &Attempt) -> bool {
     let entry = state.replications.get(&attempt.follower_index);
-    entry.is_some_and(|entry| entry.leader_alias == rule.leader_alias && entry.leader_index == leader_index)
+    entry.is_some_and(|entry| entry.leader_alias == rule.leader_alias && entry.leader_name() == leader_index)
 }
 
 #[cfg(test)]

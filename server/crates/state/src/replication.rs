@@ -59,6 +59,9 @@ pub struct RestLeader {
     pub histories: Vec<String>,
     /// The highest primary term of its shards.
     pub highest_term: PrimaryTerm,
+    /// Its name without the date, if it is a dated backing index of Elasticsearch that is followed by that name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undated_name: Option<String>,
 }
 
 /// The `use_roles` of a replication.
@@ -171,6 +174,11 @@ impl super::ClusterState {
 }
 
 impl ReplicationEntry {
+    /// The name by which rules, groups and migrations know the leader index.
+    pub fn leader_name(&self) -> &str {
+        self.rest.as_ref().and_then(|rest| rest.undated_name.as_deref()).unwrap_or(&self.leader_index)
+    }
+
     /// Whether `index` is the follower index of this entry, compared by UUID.
     pub fn follows(&self, index: &IndexMetadata) -> bool {
         self.follower_uuid == index.uuid

@@ -1,5 +1,6 @@
 //! The bridge to OpenSearch and Elasticsearch, over their REST API: following them, and keeping them current after a move.
 
+mod backing;
 pub mod changes;
 mod connection;
 pub mod follower;

@@ -297,7 +297,7 @@ fn pause_command(state: &ClusterState, rule: &FollowRule) -> Command {
 
 /// Whether `follower` replicates this index of the rule's leader cluster.
 fn is_followed(state: &ClusterState, rule: &FollowRule, leader: &str, follower: &str) -> bool {
-    state.replications.get(follower).is_some_and(|entry| entry.leader_alias == rule.leader_alias && entry.leader_index == leader)
+    state.replications.get(follower).is_some_and(|entry| entry.leader_alias == rule.leader_alias && entry.leader_name() == leader)
 }
 
 fn millis(time: Duration) -> i64 {

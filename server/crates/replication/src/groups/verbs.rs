@@ -56,7 +56,7 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
         let is_there =
             there.indices.iter().any(|index| (index.is_open || entry.taken.is_some()) && index.uuid == entry.leader_uuid.as_str());
         // A group takes no metadata from a REST leader, so only this replaces the follower of an index that was made anew.
-        let is_replaced = force && entry.rest.is_some() && there.indices.iter().any(|index| index.name == entry.leader_index);
+        let is_replaced = force && entry.rest.is_some() && there.indices.iter().any(|index| index.name == entry.leader_name());
         let list = if is_there || is_replaced { &mut going_on } else { &mut staying };
         list.push(member.clone());
     }

@@ -184,7 +184,7 @@ impl Group {
         self.is_followed()
             && entry.leader_alias == self.rule.leader_alias
             && (!is_system(&entry.leader_index) || self.rule.takes_saved_objects(&entry.leader_index))
-            && self.rule.follower_of(&entry.leader_index).is_some_and(|wanted| wanted == name || name.starts_with(HELD_PREFIX))
+            && self.rule.follower_of(entry.leader_name()).is_some_and(|wanted| wanted == name || name.starts_with(HELD_PREFIX))
     }
 
     /// Whether the patterns match an index of the leader cluster. Hidden indices are excluded, except backing indices and saved objects.

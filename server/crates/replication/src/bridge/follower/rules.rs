@@ -2,7 +2,7 @@
 
 use super::progress::drain_for_promotion;
 use crate::bridge::translate::Product;
-use crate::bridge::{Connection, Method, is_rest};
+use crate::bridge::{Connection, Method, backing, is_rest};
 use crate::promote::{LOOK_INTERVAL, Promoted};
 use crate::rule_progress::Attempt;
 use crate::{CcrServices, names, roles};
@@ -40,12 +40,12 @@ pub(crate) async fn watch_indices(
         // The leader has no long poll.
         clock::sleep((connection.poll_interval() * POLLS_PER_LISTING).min(Duration::from_millis(request.wait_millis.into()))).await;
     }
-    let listed = clock::timeout(limit, list(&connection, &request)).await;
+    let listed = clock::timeout(limit, list(services, &connection, &request)).await;
     listed.unwrap_or_else(|| Err(Error::Timeout { reason: format!("[{alias}] does not list its indices") }))
 }
 
 /// Lists the open indices. A request for the `current` state gets the closed ones too, as if they were open, and the cluster's identity.
-async fn list(connection: &Connection, request: &wire::WatchIndicesRequest) -> Result<wire::WatchIndicesResponse> {
+async fn list(services: &CcrServices, connection: &Connection, request: &wire::WatchIndicesRequest) -> Result<wire::WatchIndicesResponse> {
     let version = super::describe::supported(connection).await?;
     let has_hidden = version.product == Product::OpenSearch || (version.major, version.minor) >= (7, 7);
     let which = match (request.current, has_hidden) {
@@ -55,8 +55,9 @@ async fn list(connection: &Connection, request: &wire::WatchIndicesRequest) -> R
     };
     let target = format!("/_all/_settings/index.uuid,index.hidden?flat_settings=true&expand_wildcards={which}");
     let listed = connection.json(Method::GET, &target, None).await?;
+    let state = services.cluster.state();
     let indices = listed.as_object().into_iter().flatten().map(|(name, index)| wire::WatchedIndex {
-        name: name.clone(),
+        name: backing::name_here(&state, connection.alias(), version, name),
         uuid: index["settings"]["index.uuid"].as_str().unwrap_or_default().to_owned(),
         is_open: true,
         is_hidden: index["settings"]["index.hidden"] == "true",

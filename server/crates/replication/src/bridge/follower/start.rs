@@ -4,11 +4,11 @@ use super::describe::{self, Described};
 use super::poller;
 use super::progress::{ShardProgress, progress};
 use crate::api::{self, StartRequest};
-use crate::bridge::Connection;
+use crate::bridge::{Connection, backing};
 use crate::{CcrServices, analysis, overrides, roles};
 use std::time::Duration;
 use tandem_common::settings::catalogue::{BLOCK_START, warnings};
-use tandem_common::{Context, Error, PrimaryTerm, Result, poll_until};
+use tandem_common::{Context, Error, PrimaryTerm, Result, feature_level, poll_until};
 use tandem_proto::history as wire;
 use tandem_state::command::{Command, ResumeReplication, StartReplication, WantedDeltas};
 use tandem_state::{IndexMetadata, ReplicationEntry, RestLeader, resolve, settings as index_settings};
@@ -49,11 +49,14 @@ pub(crate) async fn start_command(
     // The leader sees only the node's credentials, so the caller's right to read the index there is checked here.
     roles::require_each(services, context, roles::START, &[leader.to_owned()])?;
     let connection = Connection::get(services, alias)?;
-    let Described { mut index, cluster_uuid, .. } = describe::describe(&connection, leader).await?;
-    roles::require_each(services, context, roles::START, std::slice::from_ref(&index.name))?;
+    let knows_dates = services.cluster.state().feature_level >= feature_level::BRIDGE_OPTIONS;
+    let there = if knows_dates { backing::name_there(&connection, leader).await? } else { leader.to_owned() };
+    let undated_name = (there != leader).then(|| leader.to_owned());
+    let Described { mut index, cluster_uuid, .. } = describe::describe(&connection, &there).await?;
+    roles::require_each(services, context, roles::START, std::slice::from_ref(undated_name.as_ref().unwrap_or(&index.name)))?;
     describe::find_routing_shards(&connection, &mut index).await?;
     let highest_term = index.shards.iter().map(|shard| shard.primary_term).max().unwrap_or(PrimaryTerm(0));
-    let rest = RestLeader { histories: histories(&connection, &index).await?, highest_term };
+    let rest = RestLeader { histories: histories(&connection, &index).await?, highest_term, undated_name };
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
     if BLOCK_START.get(&state) && !state.replications.contains_key(&request.follower_index) {
@@ -89,7 +92,7 @@ pub(crate) async fn plan_resume(
     force: bool,
 ) -> Result<Option<ResumeReplication>> {
     let connection = Connection::get(services, &entry.leader_alias)?;
-    let leader = describe::describe(&connection, &entry.leader_index).await?.index;
+    let leader = describe::describe(&connection, &backing::name_there(&connection, entry.leader_name()).await?).await?.index;
     let histories = histories(&connection, &leader).await?;
     let is_same = leader.uuid == entry.leader_uuid && entry.rest.as_ref().is_some_and(|rest| rest.histories == histories);
     if force && (!is_same || entry.reason.starts_with(crate::follower::auto_pause::REASON_PREFIX)) {

@@ -5,7 +5,7 @@ use super::{following, inventory};
 use crate::api;
 use crate::bridge::follower::{self, Depth};
 use crate::bridge::push::{self, target};
-use crate::bridge::{Connection, Method, encode};
+use crate::bridge::{Connection, Method, backing, encode};
 use futures::future::join_all;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
@@ -76,15 +76,16 @@ pub(super) async fn catch_up(attempt: &mut Attempt<'_>) -> Result<Step> {
 }
 
 async fn note(attempt: &Attempt<'_>, name: &str) -> Result<MigratedIndex> {
-    let (state, path) = (attempt.services.cluster.state(), encode(name));
-    let (_, former_settings) = target::Target::describe(&attempt.connection, name).await?.settings_while_pushed(true);
+    let (state, old) = (attempt.services.cluster.state(), &backing::name_there(&attempt.connection, name).await?);
+    let path = encode(old);
+    let (_, former_settings) = target::Target::describe(&attempt.connection, old).await?.settings_while_pushed(true);
     let there = attempt.connection.json(Method::GET, &format!("/{path}/_alias"), None).await?;
     let writes = |(alias, body): &(&String, &Value)| body["is_write_index"].as_bool().unwrap_or_else(|| state.alias(alias).len() == 1);
-    let write_aliases = there[name]["aliases"].as_object().into_iter().flatten().filter(writes).map(|(alias, _)| alias.clone()).collect();
+    let write_aliases = there[old]["aliases"].as_object().into_iter().flatten().filter(writes).map(|(alias, _)| alias.clone()).collect();
     let mut policy = None;
     if !attempt.migration.policies.is_empty() {
         let explained = attempt.connection.json(Method::GET, &format!("/_plugins/_ism/explain/{path}"), None).await?;
-        policy = explained[name]["index.plugins.index_state_management.policy_id"].as_str().map(str::to_owned);
+        policy = explained[old]["index.plugins.index_state_management.policy_id"].as_str().map(str::to_owned);
     }
     Ok(MigratedIndex { uuid: Some(state.index(name)?.uuid.clone()), former_settings, write_aliases, policy })
 }
@@ -109,6 +110,7 @@ pub(super) async fn stop_writes(attempt: &Attempt<'_>) -> Result<Step> {
 /// Returns whether the writes in flight have ended too, which the block API waits for. Where that is missing or refuses, as before
 /// Elasticsearch 7.9, the setting is used.
 async fn block_there(attempt: &Attempt<'_>, name: String) -> Result<bool> {
+    let name = backing::name_there(&attempt.connection, &name).await?;
     let answer = attempt.connection.json(Method::PUT, &format!("/{}/_block/write", encode(&name)), None).await;
     if answer.is_ok_and(|answer| answer["acknowledged"] == true && answer["shards_acknowledged"] == true) {
         return Ok(true);
@@ -135,7 +137,7 @@ pub(super) async fn drain(attempt: &mut Attempt<'_>) -> Result<Step> {
     if let Some(detail) = waits.into_iter().flatten().next() {
         return Ok(Step::Stay(Some(detail)));
     }
-    for (name, listed) in &inventory::list(&attempt.connection, &attempt.migration.patterns).await? {
+    for (name, listed) in &inventory::list(attempt.services, &attempt.connection, &attempt.migration.patterns).await? {
         let is_unknown = !attempt.migration.indices.contains_key(name);
         if is_unknown && inventory::judge(attempt.services, &attempt.connection, name, listed).await?.refusal().is_none() {
             return Err(failed(format!("[{name}] was created during the cut-over; try again")));
@@ -191,6 +193,7 @@ async fn unblock_one(attempt: &Attempt<'_>, name: String) -> Result<()> {
     if attempt.migration.indices.get(&name).is_some_and(was_blocked) {
         return Ok(());
     }
+    let name = backing::name_there(&attempt.connection, &name).await?;
     // A user who was not allowed to add the block is not allowed to lift it either.
     match target::Target::describe(&attempt.connection, &name).await {
         Ok(there) if there.is_blocked() => {

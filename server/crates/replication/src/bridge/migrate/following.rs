@@ -15,7 +15,7 @@ pub(super) async fn keep_up(attempt: &mut Attempt<'_>) -> Result<Step> {
 /// Starts the followers that are missing. Returns why indices that are not to be skipped have none.
 pub(super) async fn follow_all(attempt: &mut Attempt<'_>) -> Result<Vec<String>> {
     let Attempt { services, context, connection, migration } = attempt;
-    let listed = inventory::list(connection, &migration.patterns).await?;
+    let listed = inventory::list(services, connection, &migration.patterns).await?;
     // The follower of a deleted index stays, paused, for its owner to delete or to promote.
     migration.indices.retain(|name, _| listed.contains_key(name));
     let mut left_behind = Vec::new();

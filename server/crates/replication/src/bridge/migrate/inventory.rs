@@ -3,7 +3,7 @@
 use super::plan::Item;
 use crate::CcrServices;
 use crate::bridge::translate::{self, Note, Product, Verdict};
-use crate::bridge::{Connection, Method, encode};
+use crate::bridge::{Connection, Method, backing, encode};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use tandem_common::settings::catalogue::BLOCKS_WRITE;
@@ -14,6 +14,7 @@ use tandem_state::{ClusterState, index_names};
 
 /// An index as `_cat/indices` shows it.
 pub(super) struct Listed {
+    name_there: String,
     is_open: bool,
     bytes: Option<u64>,
 }
@@ -29,24 +30,26 @@ pub(super) fn selects_index(patterns: &[String], name: &str) -> bool {
     selects(patterns, split_backing_name(name).map_or(name, |(stream, _)| stream))
 }
 
-/// Returns the selected indices of the old cluster.
-pub(super) async fn list(connection: &Connection, patterns: &[String]) -> Result<BTreeMap<String, Listed>> {
+/// Returns the selected indices of the old cluster, by their names here.
+pub(super) async fn list(services: &CcrServices, connection: &Connection, patterns: &[String]) -> Result<BTreeMap<String, Listed>> {
     let version = connection.version().await?;
     let has_hidden = version.product == Product::OpenSearch || (version.major, version.minor) >= (7, 7);
     let wildcards = if has_hidden { "&expand_wildcards=all" } else { "" };
     let rows =
         connection.json(Method::GET, &format!("/_cat/indices?format=json&bytes=b&h=index,status,pri.store.size{wildcards}"), None).await?;
+    let state = services.cluster.state();
     let listed = |row: &Value| {
-        let name = row["index"].as_str().filter(|name| selects_index(patterns, name))?;
+        let there = row["index"].as_str()?;
+        let name = Some(backing::name_here(&state, connection.alias(), version, there)).filter(|name| selects_index(patterns, name))?;
         let bytes = row["pri.store.size"].as_str().and_then(|bytes| bytes.parse().ok());
-        Some((name.to_owned(), Listed { is_open: row["status"] != "close", bytes }))
+        Some((name, Listed { name_there: there.to_owned(), is_open: row["status"] != "close", bytes }))
     };
     Ok(rows.as_array().into_iter().flatten().filter_map(listed).collect())
 }
 
 /// Whether the index of this name follows its namesake in the old cluster.
 pub(super) fn is_followed(state: &ClusterState, alias: &str, name: &str) -> bool {
-    state.replications.get(name).is_some_and(|entry| entry.leader_alias == alias && entry.leader_index == name)
+    state.replications.get(name).is_some_and(|entry| entry.leader_alias == alias && entry.leader_name() == name)
 }
 
 /// Whether the index of this name is what a rollback has left, and nobody has opened it for writes since.
@@ -65,8 +68,12 @@ pub(super) fn is_rolled_back(state: &ClusterState, alias: &str, name: &str) -> b
 /// # Errors
 /// The old cluster does not answer. What it refuses is a note.
 pub(super) async fn judge(services: &CcrServices, connection: &Connection, name: &str, listed: &Listed) -> Result<Item> {
-    let (path, mut notes) = (encode(name), Vec::new());
-    let described = ask(connection, &format!("/{path}?flat_settings=true"), "reading its mappings", &mut notes).await?[name].clone();
+    let (path, mut notes) = (encode(&listed.name_there), Vec::new());
+    if listed.name_there != name {
+        notes.push(Note::new(Verdict::Translated, format!("name [{}]", listed.name_there), "the name of a backing index has no date"));
+    }
+    let described =
+        ask(connection, &format!("/{path}?flat_settings=true"), "reading its mappings", &mut notes).await?[&listed.name_there].clone();
     let mut documents = None;
     if listed.is_open {
         documents = ask(connection, &format!("/{path}/_count"), "searching it", &mut notes).await?["count"].as_u64();

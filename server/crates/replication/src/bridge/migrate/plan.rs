@@ -96,7 +96,7 @@ impl Plan {
 pub(super) async fn make(services: &CcrServices, connection: &Connection, selection: &Selection, check: PolicyCheck) -> Result<Plan> {
     let server = connection.version().await?.to_string();
     let mut items = Vec::new();
-    for (name, listed) in &inventory::list(connection, &selection.indices).await? {
+    for (name, listed) in &inventory::list(services, connection, &selection.indices).await? {
         items.push(inventory::judge(services, connection, name, listed).await?);
     }
     items.extend(definitions::judge(services, connection, &selection.definitions, check).await?);

@@ -6,7 +6,7 @@ use super::{Plan, inventory};
 use crate::CcrServices;
 use crate::bridge::changes::{Start, ask_primaries, primary};
 use crate::bridge::push::{self, PushRequest, target};
-use crate::bridge::{Method, encode};
+use crate::bridge::{Method, backing, encode};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -77,8 +77,9 @@ pub(super) async fn push_new_indices(attempt: &mut Attempt<'_>) -> Result<Step> 
 async fn push_new(attempt: &mut Attempt<'_>, index: &IndexMetadata) -> Result<()> {
     let (services, name) = (attempt.services, &index.name);
     if !services.cluster.state().pushes.contains_key(&index.uuid) {
+        let there = backing::name_there(&attempt.connection, name).await?;
         // An empty one may be from an attempt that was cut short.
-        match attempt.connection.json(Method::GET, &format!("/{}/_count", encode(name)), None).await {
+        match attempt.connection.json(Method::GET, &format!("/{}/_count", encode(&there)), None).await {
             Err(Error::IndexNotFound { .. }) => create_backing_index(attempt, index).await?,
             Ok(counted) if counted["count"] == 0 => {}
             Ok(_) => {
@@ -87,7 +88,8 @@ async fn push_new(attempt: &mut Attempt<'_>, index: &IndexMetadata) -> Result<()
             Err(error) => return Err(error),
         }
         let (alias, keeps_versions) = (attempt.connection.alias().to_owned(), attempt.migration.keeps_versions);
-        let request = PushRequest { alias, target: name.clone(), start: Start::Snapshot, keeps_versions, fences: true };
+        let target = backing::name_there(&attempt.connection, name).await?;
+        let request = PushRequest { alias, target, start: Start::Snapshot, keeps_versions, fences: true };
         push::put(services, &attempt.context, name, &request).await?;
     }
     let former_settings = services.cluster.state().pushes.get(&index.uuid).map(|push| push.former_settings.clone()).unwrap_or_default();
@@ -103,8 +105,12 @@ async fn create_backing_index(attempt: &Attempt<'_>, index: &IndexMetadata) -> R
     let state = attempt.services.cluster.state();
     let Some((stream, _)) = state.data_stream_of(&index.name) else { return Ok(()) };
     let (connection, path) = (&attempt.connection, encode(stream));
+    let version = connection.version().await?;
+    let is_it = |next: &str| next == index.name || backing::undated(version, next).as_ref() == Some(&index.name);
     match connection.json(Method::POST, &format!("/{path}/_rollover?dry_run=true"), None).await {
-        Ok(next) if next["new_index"] == index.name => connection.json(Method::POST, &format!("/{path}/_rollover"), None).await.map(drop),
+        Ok(next) if next["new_index"].as_str().is_some_and(is_it) => {
+            connection.json(Method::POST, &format!("/{path}/_rollover"), None).await.map(drop)
+        }
         Ok(_) => Err(failed(format!("[{}] cannot be pushed: [{stream}] is at another generation in the old cluster", index.name))),
         Err(_) => connection.json(Method::PUT, &format!("/_data_stream/{path}"), None).await.map(drop),
     }
@@ -174,7 +180,7 @@ pub(super) async fn restore(attempt: &Attempt<'_>) -> Result<Step> {
     let (services, context, connection, indices) = (attempt.services, &attempt.context, &attempt.connection, &attempt.migration.indices);
     for_each(attempt.names(), |name| async move {
         push::remove(services, context, &name).await?;
-        match target::put_settings(connection, &name, &indices[&name].former_settings).await {
+        match target::put_settings(connection, &backing::name_there(connection, &name).await?, &indices[&name].former_settings).await {
             Err(Error::IndexNotFound { .. }) => Ok(()),
             restored => restored,
         }
@@ -223,7 +229,7 @@ pub(super) async fn finish(attempt: &mut Attempt<'_>) -> Result<Step> {
     let blocked = for_each(attempt.names(), |name| async move {
         let mut settings = indices[&name].former_settings.clone();
         settings.insert(BLOCKS_WRITE.key.to_owned(), "true".into());
-        target::put_settings(connection, &name, &settings).await
+        target::put_settings(connection, &backing::name_there(connection, &name).await?, &settings).await
     })
     .await;
     attempt.migration.failure = blocked.err().map(|error| format!("not every old index is blocked for writes: {error}"));
