@@ -142,6 +142,23 @@ fn a_cutover_without_the_block_api_waits_for_the_writes_in_flight() {
 }
 
 #[test]
+fn a_filtered_source_is_moved_only_if_that_is_accepted() {
+    let old = Old::start();
+    let node = node_beside(&old, "");
+    old.node.must(200, "PUT", "/a", Some(&json!({"mappings": {"_source": {"excludes": ["first"]}}})));
+    write(&old.node, "a", 0..30, "first");
+    assert!(migrate(&node, 3, &["plan"]).contains("[_source]: it is filtered"));
+    migrate(&node, 0, &["start", "--accept-filtered-source", "--wait"]);
+    migrate(&node, 0, &["plan"]);
+    migrate(&node, 0, &["cutover", "--yes"]);
+    write(&node, "a", 20..40, "first");
+    node.must(400, "GET", "/a/_changes", None);
+    migrate(&node, 0, &["rollback", "--yes"]);
+    assert_eq!(sources(&node, "a"), sources(&old.node, "a"));
+    assert_eq!(old.node.must(200, "GET", "/a/_count?q=first:true", None)["count"], 32, "the push has sent what is left out too");
+}
+
+#[test]
 fn a_plan_names_every_refusal_and_compare_every_difference() {
     let old = Old::start();
     let node = node_beside(&old, "");

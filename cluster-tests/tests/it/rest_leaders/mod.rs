@@ -170,3 +170,29 @@ fn a_lost_leader_only_adds_lag_and_an_index_that_is_made_anew_pauses() {
     follower.must(200, "POST", &format!("{API}/shop/_stop"), Some(&json!({})));
     follower.must(201, "PUT", "/shop/_doc/x", Some(&json!({})));
 }
+
+#[test]
+fn a_filtered_source_is_followed_only_if_that_is_accepted() {
+    let leader = TestNode::start(NODE, "rest-filtered-leader");
+    let follower = follower_of(&leader, "rest-filtered", "");
+    for index in ["shop", "logs"] {
+        let mappings = json!({"_source": {"excludes": ["price"]}, "properties": {"id": {"type": "keyword"}}});
+        leader.must(200, "PUT", &format!("/{index}"), Some(&json!({"mappings": mappings})));
+        write(&leader, index, 0..20, 7);
+    }
+    let (start, mut body) = (format!("{API}/shop/_start"), json!({"leader_alias": "old", "leader_index": "shop"}));
+    assert!(follower.must(400, "PUT", &start, Some(&body)).to_string().contains("[accept_filtered_source] allows that"));
+    body["accept_filtered_source"] = json!(true);
+    follower.must(200, "PUT", &start, Some(&body));
+    let rule = json!({"leader_alias": "old", "name": "logs", "pattern": "logs", "accept_filtered_source": true});
+    follower.must(200, "POST", &format!("{API}/_autofollow"), Some(&rule));
+    await_equal(&leader, &follower, "logs");
+    await_equal(&leader, &follower, "shop");
+
+    follower.must(200, "POST", &format!("{API}/shop/_pause"), Some(&json!({})));
+    write(&leader, "shop", 10..30, 4);
+    follower.must(200, "POST", &format!("{API}/shop/_resume"), Some(&json!({})));
+    await_equal(&leader, &follower, "shop");
+    assert_eq!(follower.must(200, "GET", &format!("{API}/shop/_verify?full"), None)["equal"], true);
+    assert_eq!(follower.must(200, "GET", "/shop/_count?q=price:1.1", None)["count"], 0);
+}

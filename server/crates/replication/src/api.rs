@@ -61,6 +61,8 @@ pub struct StartRequest {
     pub wait_for_restore: bool,
     /// The key of the auto-follow rule that made the request, if any.
     pub rule: Option<String>,
+    /// Whether the index of a REST leader is followed even if its `_source` is filtered.
+    pub accepts_filtered_source: bool,
 }
 
 /// Starts replication. Creates the replication entry and the follower index atomically; the bootstrap runs in the background. An existing
@@ -74,6 +76,9 @@ pub async fn start(services: &CcrServices, context: &Context, mut request: Start
     let (alias, leader) = checked_names(&request)?;
     request.roles = roles::to_store(services, context, request.roles.take())?;
     roles::require_start(services, context, request.roles.as_ref(), &request.follower_index)?;
+    if request.accepts_filtered_source {
+        bridge::follower::check_filtered_source(services, &alias)?;
+    }
     if bridge::is_rest(&services.settings, &alias) {
         return bridge::follower::start(services, context, &request, &alias, &leader).await;
     }
@@ -506,6 +511,7 @@ pub(crate) async fn rebootstrap_command(
         leader_index: Some(entry.leader_index.clone()),
         settings: entry.overrides.clone(),
         roles: entry.roles.clone(),
+        accepts_filtered_source: entry.accepts_filtered_source(),
         ..StartRequest::default()
     };
     if entry.rest.is_some() {

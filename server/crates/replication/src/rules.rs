@@ -43,6 +43,8 @@ pub struct RuleRequest {
     pub kept: Kept,
     /// Whether to ask the leader to acknowledge writes only when this cluster has them.
     pub synchronous: bool,
+    /// Whether the indices of a REST leader are followed even if their `_source` is filtered.
+    pub accepts_filtered_source: bool,
 }
 
 /// Creates a rule.
@@ -82,6 +84,9 @@ pub(crate) async fn authorized(
     {
         access::require_cluster(&services.access, context, &[WRITE_POLICY])?;
         rule.user = Some((**user).clone());
+    }
+    if rule.accepts_filtered_source {
+        bridge::follower::check_filtered_source(services, &rule.leader_alias)?;
     }
     let is_rest = bridge::is_rest(&services.settings, &rule.leader_alias);
     if is_rest {
@@ -194,6 +199,7 @@ pub(crate) fn checked(request: RuleRequest) -> Result<FollowRule> {
             roles: request.roles,
             user: None,
             synchronous: request.synchronous,
+            accepts_filtered_source: request.accepts_filtered_source,
         }),
         _ => Err(Error::ActionRequestValidation { reasons }),
     }

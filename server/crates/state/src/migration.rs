@@ -75,6 +75,9 @@ pub struct Migration {
     pub indices: BTreeMap<String, MigratedIndex>,
     /// Whether indices that the plan refuses are left behind, instead of stopping a cut-over.
     pub skips_refused: bool,
+    /// Whether indices are moved even if their `_source` is filtered.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub accepts_filtered_source: bool,
     /// How long writes may be stopped before a cut-over or a rollback is given up.
     pub drain_timeout: Duration,
     /// Whether the old cluster is kept current after the cut-over.

@@ -62,6 +62,9 @@ pub struct RestLeader {
     /// Its name without the date, if it is a dated backing index of Elasticsearch that is followed by that name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undated_name: Option<String>,
+    /// Whether it is followed even if its `_source` is filtered.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub accepts_filtered_source: bool,
 }
 
 /// The `use_roles` of a replication.
@@ -174,6 +177,11 @@ impl super::ClusterState {
 }
 
 impl ReplicationEntry {
+    /// Whether the leader index is followed over REST even if its `_source` is filtered.
+    pub fn accepts_filtered_source(&self) -> bool {
+        self.rest.as_ref().is_some_and(|rest| rest.accepts_filtered_source)
+    }
+
     /// The name by which rules, groups and migrations know the leader index.
     pub fn leader_name(&self) -> &str {
         self.rest.as_ref().and_then(|rest| rest.undated_name.as_deref()).unwrap_or(&self.leader_index)
@@ -221,6 +229,9 @@ pub struct FollowRule {
     /// Whether the rule also matches the indices of saved objects, whatever its patterns. That of a group with `standby` does.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub saved_objects: bool,
+    /// Whether the indices of a REST leader are followed even if their `_source` is filtered.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub accepts_filtered_source: bool,
 }
 
 /// Names or patterns of the leader's definitions that a rule mirrors.

@@ -93,6 +93,9 @@ struct Selection {
     /// Names or patterns of templates, pipelines, scripts and policies, with commas; one that begins with - excludes; default: all
     #[arg(long, value_name = "PATTERNS", value_delimiter = ',', allow_hyphen_values = true)]
     definitions: Vec<String>,
+    /// Move indices whose _source is filtered, although their copies lack the fields that are left out
+    #[arg(long)]
+    accept_filtered_source: bool,
 }
 
 impl Selection {
@@ -107,7 +110,11 @@ impl Selection {
         };
         let mut indices = chosen(&self.indices, "patterns");
         indices.extend(self.exclude.iter().map(|pattern| json!(format!("-{pattern}"))));
-        json!({"indices": indices, "definitions": chosen(&self.definitions, "definitions")})
+        let mut body = json!({"indices": indices, "definitions": chosen(&self.definitions, "definitions")});
+        if self.accept_filtered_source || before["accept_filtered_source"] == true {
+            body["accept_filtered_source"] = json!(true);
+        }
+        body
     }
 }
 

@@ -242,6 +242,7 @@ impl RuleTask {
             settings: self.rule.settings.clone(),
             rule: Some(self.key.clone()),
             roles: self.rule.roles.clone(),
+            accepts_filtered_source: self.rule.accepts_filtered_source,
             ..StartRequest::default()
         };
         let context = Context::with_timeout(Subject::Node, ACTION, START_LIMIT);

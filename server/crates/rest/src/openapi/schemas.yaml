@@ -307,7 +307,7 @@ Restore: {indices: index, ignore_unavailable: boolean, include_global_state: boo
 # Replication
 
 UseRoles: {leader_cluster_role!: string, follower_cluster_role!: string}
-StartReplication: {leader_alias!: string, leader_index!: string, use_roles: UseRoles, settings: IndexSettings}
+StartReplication: {leader_alias!: string, leader_index!: string, use_roles: UseRoles, settings: IndexSettings, accept_filtered_source: boolean}
 PauseReplication: {reason: string}
 ResumeReplication: {force_resume: boolean}
 UpdateReplication: {settings!: IndexSettings}
@@ -315,7 +315,7 @@ Promote: {indices: Indices, pattern: string, push_back: boolean, versions: = seq
 Push: {target_alias!: string, target_index: string, from: = snapshot now, versions: = sequence keep}
 ReadChanges: {since: string}
 ChangesConsumer: {from: = now snapshot}
-Migration: {indices: [string], definitions: [string], skip_refused: boolean}
+Migration: {indices: [string], definitions: [string], skip_refused: boolean, accept_filtered_source: boolean}
 CompareSearches: {searches!: [{index!: string, body: object}]}
 Cutover: {drain_timeout: time, push: boolean, versions: = sequence keep}
 Rollback: {drain_timeout: time}
@@ -331,6 +331,7 @@ FollowRule:
   pipelines: string
   scripts: string
   policies: string
+  accept_filtered_source: boolean
   synchronous: boolean
 Group:
   leader_alias!: string
@@ -343,6 +344,7 @@ Group:
   pipelines: string
   scripts: string
   policies: string
+  accept_filtered_source: boolean
   synchronous: boolean
   apply_delay: time
   forward_writes: boolean

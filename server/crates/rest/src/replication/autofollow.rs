@@ -92,6 +92,7 @@ pub(super) fn read_field(field: &Field<'_>, request: &mut RuleRequest) -> Result
         ("pipelines", names) => request.kept.pipelines = texts("pipelines", Some(names))?,
         ("scripts", names) => request.kept.scripts = texts("scripts", Some(names))?,
         ("policies", names) => request.kept.policies = texts("policies", Some(names))?,
+        ("accept_filtered_source", _) => request.accepts_filtered_source = field.bool()?,
         ("synchronous", _) => request.synchronous = field.bool()?,
         ("settings" | "use_roles" | "filters", _) => return Err(field.wrong_kind()),
         _ => return Err(field.unknown()),
@@ -140,6 +141,9 @@ pub(super) fn rule_json(rule: &FollowRule) -> Value {
     }
     if rule.synchronous {
         body["synchronous"] = true.into();
+    }
+    if rule.accepts_filtered_source {
+        body["accept_filtered_source"] = true.into();
     }
     if rule.paused {
         body["paused"] = true.into();

@@ -212,6 +212,7 @@ fn start_request(call: &Call) -> Result<StartRequest> {
         match (field.name.as_str(), &field.value) {
             ("leader_alias", _) => request.leader_alias = Some(field.text()?),
             ("leader_index", _) => request.leader_index = Some(field.text()?),
+            ("accept_filtered_source", _) => request.accepts_filtered_source = field.bool()?,
             ("settings", Value::Object(_)) => request.settings = Settings::from_json(&field.value)?,
             ("use_roles", Value::Object(_)) => (request.roles, request.half_roles) = use_roles(&field)?,
             ("settings" | "use_roles", _) => return Err(field.wrong_kind()),

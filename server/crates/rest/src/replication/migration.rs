@@ -49,12 +49,14 @@ fn fields_of(call: &Call) -> Result<Vec<Field<'_>>> {
 }
 
 fn selection(call: &Call) -> Result<Selection> {
-    let mut selection = Selection { indices: vec!["*".into()], definitions: vec!["*".into()], skips_refused: false };
+    let mut selection =
+        Selection { indices: vec!["*".into()], definitions: vec!["*".into()], skips_refused: false, accepts_filtered_source: false };
     let patterns = |field: &Field<'_>| serde_json::from_value::<Vec<String>>(field.value.clone()).map_err(|_| field.wrong_kind());
     for field in fields_of(call)? {
         match field.name.as_str() {
             "indices" => selection.indices = patterns(&field)?,
             "definitions" => selection.definitions = patterns(&field)?,
+            "accept_filtered_source" => selection.accepts_filtered_source = field.bool()?,
             "skip_refused" => selection.skips_refused = field.bool()?,
             _ => return Err(field.unknown()),
         }
@@ -93,6 +95,7 @@ fn status_json(alias: &str, Status { migration, indices, time_left }: &Status) -
         "started_at": iso_time(migration.started_millis),
         "patterns": migration.patterns,
         "definitions": migration.definitions,
+        "accept_filtered_source": migration.accepts_filtered_source.then_some(true),
         "push": migration.pushes,
         "copied_documents": indices.iter().map(|index| index.copied_documents).sum::<u64>(),
         "total_documents": indices.iter().map(|index| index.total_documents).sum::<u64>(),

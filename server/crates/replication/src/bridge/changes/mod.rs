@@ -184,6 +184,13 @@ where
 /// # Errors
 /// The caller may not see all of its documents and fields, or nobody may.
 pub(super) fn readable(services: &CcrServices, context: &Context, name: &str, action: &str) -> Result<Arc<IndexMetadata>> {
+    let index = readable_unfiltered(services, context, name, action)?;
+    let (includes, excludes) = index.mapping.source_patterns();
+    if includes.is_empty() && excludes.is_empty() { Ok(index) } else { Err(lacks_source(&index)) }
+}
+
+/// As [`readable`], for a reader that applies the mapping's filter of `_source` itself. Changes have the source as it was written.
+pub(super) fn readable_unfiltered(services: &CcrServices, context: &Context, name: &str, action: &str) -> Result<Arc<IndexMetadata>> {
     let state = services.cluster.state();
     state.require_feature_level(feature_level::CHANGES, "the changes of an index")?;
     let found = resolve::indices(&state, &IndexNames { names: vec![name.to_owned()], ..IndexNames::default() }, Purpose::Open)?;
@@ -198,11 +205,14 @@ pub(super) fn readable(services: &CcrServices, context: &Context, name: &str, ac
     if index.aliases.get(name).is_some_and(|alias| alias.filter.is_some() || alias.search_routing.is_some()) {
         return Err(Error::illegal_argument(format!("alias [{name}] shows a part of [{}], and changes cannot be filtered", index.name)));
     }
-    let (includes, excludes) = index.mapping.source_patterns();
-    if !index.mapping.source_enabled() || !includes.is_empty() || !excludes.is_empty() {
-        return Err(Error::illegal_argument(format!("[{}] does not keep the whole [_source], so it has no changes to read", index.name)));
+    if !index.mapping.source_enabled() {
+        return Err(lacks_source(index));
     }
     Ok(Arc::clone(index))
+}
+
+fn lacks_source(index: &IndexMetadata) -> Error {
+    Error::illegal_argument(format!("[{}] does not keep the whole [_source], so it has no changes to read", index.name))
 }
 
 fn lease_of(consumer: &str) -> Result<String> {

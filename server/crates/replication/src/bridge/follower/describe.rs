@@ -36,7 +36,7 @@ pub(super) struct Described {
 /// # Errors
 /// The leader does not answer; the index is missing or closed; it uses what cannot be followed.
 #[tandem_common::boxed]
-pub(super) async fn describe(connection: &Connection, name: &str) -> Result<Described> {
+pub(super) async fn describe(connection: &Connection, name: &str, accepts_filtered_source: bool) -> Result<Described> {
     let version = supported(connection).await?;
     // The versions come first, so that they are not newer than what is taken under them.
     let parts = "cluster_uuid,metadata.indices.*.state,metadata.indices.*.*_version,metadata.indices.*.routing_num_shards,\
@@ -55,7 +55,11 @@ pub(super) async fn describe(connection: &Connection, name: &str) -> Result<Desc
         return Err(Error::IndexClosed { index: name.clone(), uuid });
     }
     let refused = |error: Error| cannot_follow(format!("index [{name}] cannot be followed: {error}"));
-    let translated = translate::index(version, &shown["settings"], &shown["mappings"]).accepted().map_err(refused)?;
+    let mut translated = translate::index(version, &shown["settings"], &shown["mappings"]);
+    if accepts_filtered_source {
+        translated.accept_filtered_source();
+    }
+    let translated = translated.accepted().map_err(refused)?;
     let mut settings = Settings::from_json(&Value::Object(translated.settings)).map_err(refused)?;
     if let Some(slots) = metadata["routing_num_shards"].as_u64() {
         settings.set(NUMBER_OF_ROUTING_SHARDS.key, slots.to_string());
@@ -123,7 +127,8 @@ pub(super) async fn find_routing_shards(connection: &Connection, index: &mut Ind
 /// As [`describe`]; the follower cannot take the change; it is being reopened for a static setting.
 #[tandem_common::boxed]
 pub(super) async fn sync(services: &CcrServices, connection: &Connection, name: &str, entry: &ReplicationEntry) -> Result<Versions> {
-    let Described { index: mut leader, versions, mappings, .. } = describe(connection, &entry.leader_index).await?;
+    let Described { index: mut leader, versions, mappings, .. } =
+        describe(connection, &entry.leader_index, entry.accepts_filtered_source()).await?;
     if leader.uuid != entry.leader_uuid {
         return Err(Error::IndexNotFound { index: entry.leader_index.clone() });
     }

@@ -4,7 +4,7 @@ use super::describe::{self, Described};
 use super::poller;
 use super::progress::{ShardProgress, progress};
 use crate::api::{self, StartRequest};
-use crate::bridge::{Connection, backing};
+use crate::bridge::{Connection, backing, is_rest};
 use crate::{CcrServices, analysis, overrides, roles};
 use std::time::Duration;
 use tandem_common::settings::catalogue::{BLOCK_START, warnings};
@@ -52,11 +52,16 @@ pub(crate) async fn start_command(
     let knows_dates = services.cluster.state().feature_level >= feature_level::BRIDGE_OPTIONS;
     let there = if knows_dates { backing::name_there(&connection, leader).await? } else { leader.to_owned() };
     let undated_name = (there != leader).then(|| leader.to_owned());
-    let Described { mut index, cluster_uuid, .. } = describe::describe(&connection, &there).await?;
+    let Described { mut index, cluster_uuid, .. } = describe::describe(&connection, &there, request.accepts_filtered_source).await?;
     roles::require_each(services, context, roles::START, std::slice::from_ref(undated_name.as_ref().unwrap_or(&index.name)))?;
     describe::find_routing_shards(&connection, &mut index).await?;
     let highest_term = index.shards.iter().map(|shard| shard.primary_term).max().unwrap_or(PrimaryTerm(0));
-    let rest = RestLeader { histories: histories(&connection, &index).await?, highest_term, undated_name };
+    let rest = RestLeader {
+        histories: histories(&connection, &index).await?,
+        highest_term,
+        undated_name,
+        accepts_filtered_source: request.accepts_filtered_source,
+    };
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
     if BLOCK_START.get(&state) && !state.replications.contains_key(&request.follower_index) {
@@ -70,6 +75,14 @@ pub(crate) async fn start_command(
     roles::drop_foreign_aliases(services, request.roles.as_ref(), &request.follower_index, &mut index);
     let answer = wire::DescribeIndexResponse { cluster_uuid, ..Default::default() };
     Ok(StartReplication { rest: Some(rest), ..api::new_follower(&state, request, alias.to_owned(), index.name.clone(), answer, &index) })
+}
+
+/// Checks that `accept_filtered_source` can be used on the connection `alias`.
+pub(crate) fn check_filtered_source(services: &CcrServices, alias: &str) -> Result<()> {
+    if !is_rest(&services.settings, alias) {
+        return Err(Error::illegal_argument("[accept_filtered_source] needs a connection in [rest] mode"));
+    }
+    services.cluster.state().require_feature_level(feature_level::BRIDGE_OPTIONS, "[accept_filtered_source]")
 }
 
 async fn histories(connection: &Connection, index: &IndexMetadata) -> Result<Vec<String>> {
@@ -92,7 +105,8 @@ pub(crate) async fn plan_resume(
     force: bool,
 ) -> Result<Option<ResumeReplication>> {
     let connection = Connection::get(services, &entry.leader_alias)?;
-    let leader = describe::describe(&connection, &backing::name_there(&connection, entry.leader_name()).await?).await?.index;
+    let there = backing::name_there(&connection, entry.leader_name()).await?;
+    let leader = describe::describe(&connection, &there, entry.accepts_filtered_source()).await?.index;
     let histories = histories(&connection, &leader).await?;
     let is_same = leader.uuid == entry.leader_uuid && entry.rest.as_ref().is_some_and(|rest| rest.histories == histories);
     if force && (!is_same || entry.reason.starts_with(crate::follower::auto_pause::REASON_PREFIX)) {

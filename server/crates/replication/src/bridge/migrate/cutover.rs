@@ -1,7 +1,7 @@
 //! The steps of a cut-over. All that needs the old cluster comes before the promotion, which cannot be called off.
 
 use super::driver::{Attempt, Step, failed};
-use super::{following, inventory};
+use super::{Selection, following, inventory};
 use crate::api;
 use crate::bridge::follower::{self, Depth};
 use crate::bridge::push::{self, target};
@@ -137,9 +137,10 @@ pub(super) async fn drain(attempt: &mut Attempt<'_>) -> Result<Step> {
     if let Some(detail) = waits.into_iter().flatten().next() {
         return Ok(Step::Stay(Some(detail)));
     }
+    let selection = Selection::of(&attempt.migration);
     for (name, listed) in &inventory::list(attempt.services, &attempt.connection, &attempt.migration.patterns).await? {
         let is_unknown = !attempt.migration.indices.contains_key(name);
-        if is_unknown && inventory::judge(attempt.services, &attempt.connection, name, listed).await?.refusal().is_none() {
+        if is_unknown && inventory::judge(attempt.services, &attempt.connection, &selection, name, listed).await?.refusal().is_none() {
             return Err(failed(format!("[{name}] was created during the cut-over; try again")));
         }
     }

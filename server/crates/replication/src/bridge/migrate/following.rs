@@ -1,7 +1,7 @@
 //! Keeps a follower for every selected index of the old cluster, also for those that appear later.
 
 use super::driver::{Attempt, Step};
-use super::inventory;
+use super::{Selection, inventory};
 use crate::api::{self, StartRequest};
 use tandem_common::Result;
 use tandem_state::migration::MigratedIndex;
@@ -18,10 +18,10 @@ pub(super) async fn follow_all(attempt: &mut Attempt<'_>) -> Result<Vec<String>>
     let listed = inventory::list(services, connection, &migration.patterns).await?;
     // The follower of a deleted index stays, paused, for its owner to delete or to promote.
     migration.indices.retain(|name, _| listed.contains_key(name));
-    let mut left_behind = Vec::new();
+    let (selection, mut left_behind) = (Selection::of(migration), Vec::new());
     for (name, listed) in &listed {
         if !inventory::is_followed(&services.cluster.state(), connection.alias(), name) {
-            if let Some(refusal) = inventory::judge(services, connection, name, listed).await?.refusal() {
+            if let Some(refusal) = inventory::judge(services, connection, &selection, name, listed).await?.refusal() {
                 // One that was accepted before is never skipped.
                 if !migration.skips_refused || migration.indices.contains_key(name) {
                     left_behind.push(refusal);
@@ -29,7 +29,13 @@ pub(super) async fn follow_all(attempt: &mut Attempt<'_>) -> Result<Vec<String>>
                 continue;
             }
             let (leader_alias, leader_index) = (Some(connection.alias().to_owned()), Some(name.clone()));
-            let request = StartRequest { follower_index: name.clone(), leader_alias, leader_index, ..StartRequest::default() };
+            let request = StartRequest {
+                follower_index: name.clone(),
+                leader_alias,
+                leader_index,
+                accepts_filtered_source: selection.accepts_filtered_source,
+                ..StartRequest::default()
+            };
             if let Err(error) = api::start(services, context, request).await {
                 left_behind.push(format!("index [{name}]: {error}"));
                 continue;

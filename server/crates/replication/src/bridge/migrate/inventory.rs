@@ -1,6 +1,6 @@
 //! Lists the indices of an old cluster, and judges each.
 
-use super::plan::Item;
+use super::plan::{Item, Selection};
 use crate::CcrServices;
 use crate::bridge::translate::{self, Note, Product, Verdict};
 use crate::bridge::{Connection, Method, backing, encode};
@@ -67,7 +67,13 @@ pub(super) fn is_rolled_back(state: &ClusterState, alias: &str, name: &str) -> b
 ///
 /// # Errors
 /// The old cluster does not answer. What it refuses is a note.
-pub(super) async fn judge(services: &CcrServices, connection: &Connection, name: &str, listed: &Listed) -> Result<Item> {
+pub(super) async fn judge(
+    services: &CcrServices,
+    connection: &Connection,
+    selection: &Selection,
+    name: &str,
+    listed: &Listed,
+) -> Result<Item> {
     let (path, mut notes) = (encode(&listed.name_there), Vec::new());
     if listed.name_there != name {
         notes.push(Note::new(Verdict::Translated, format!("name [{}]", listed.name_there), "the name of a backing index has no date"));
@@ -94,10 +100,13 @@ pub(super) async fn judge(services: &CcrServices, connection: &Connection, name:
             "a backing index must be called [.ds-<stream>-<generation>]; reindex the data stream",
         ));
     }
-    let version = connection.version().await?;
+    let (version, accepts_filtered_source) = (connection.version().await?, selection.accepts_filtered_source);
     let translated = blocking::run(move || {
         let mut translated = translate::index(version, &described["settings"], &described["mappings"]);
         translated.check_analysis();
+        if accepts_filtered_source {
+            translated.accept_filtered_source();
+        }
         Ok(translated)
     });
     notes.extend(translated.await?.notes);

@@ -131,6 +131,7 @@ pub async fn start(services: &CcrServices, context: &Context, alias: &str, selec
         definitions: selection.definitions.clone(),
         indices: plan.accepted_indices().map(|name| (name.clone(), MigratedIndex::default())).collect(),
         skips_refused: selection.skips_refused,
+        accepts_filtered_source: selection.accepts_filtered_source,
         drain_timeout: DRAIN_TIMEOUT,
         pushes: true,
         keeps_versions: false,

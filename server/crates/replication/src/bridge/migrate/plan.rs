@@ -3,7 +3,7 @@
 use super::{definitions, inventory};
 use crate::CcrServices;
 use crate::bridge::translate::{Note, Product, Verdict, verdict_of};
-use crate::bridge::{Connection, Method};
+use crate::bridge::{Connection, Method, follower};
 use serde::Serialize;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -26,11 +26,18 @@ pub struct Selection {
     pub definitions: Vec<String>,
     /// Whether what is refused is left behind, instead of stopping the migration.
     pub skips_refused: bool,
+    /// Whether indices are moved even if their `_source` is filtered.
+    pub accepts_filtered_source: bool,
 }
 
 impl Selection {
     pub(super) fn of(migration: &Migration) -> Self {
-        Self { indices: migration.patterns.clone(), definitions: migration.definitions.clone(), skips_refused: migration.skips_refused }
+        Self {
+            indices: migration.patterns.clone(),
+            definitions: migration.definitions.clone(),
+            skips_refused: migration.skips_refused,
+            accepts_filtered_source: migration.accepts_filtered_source,
+        }
     }
 }
 
@@ -94,10 +101,13 @@ impl Plan {
 }
 
 pub(super) async fn make(services: &CcrServices, connection: &Connection, selection: &Selection, check: PolicyCheck) -> Result<Plan> {
+    if selection.accepts_filtered_source {
+        follower::check_filtered_source(services, connection.alias())?;
+    }
     let server = connection.version().await?.to_string();
     let mut items = Vec::new();
     for (name, listed) in &inventory::list(services, connection, &selection.indices).await? {
-        items.push(inventory::judge(services, connection, name, listed).await?);
+        items.push(inventory::judge(services, connection, selection, name, listed).await?);
     }
     items.extend(definitions::judge(services, connection, &selection.definitions, check).await?);
     Ok(Plan { server, items, warnings: warnings(connection).await })

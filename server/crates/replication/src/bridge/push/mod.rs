@@ -176,7 +176,9 @@ async fn prepare(services: &CcrServices, context: &Context, name: &str, request:
     let state = services.cluster.state();
     state.require_feature_level(feature_level::PUSH, "a push")?;
     state.index(name)?;
-    let index = changes::readable(services, context, name, changes::READ)?;
+    // The index that the writes have moved from filters their sources as this one does.
+    let readable = if request.fences { changes::readable_unfiltered } else { changes::readable };
+    let index = readable(services, context, name, changes::READ)?;
     index_names::validate(&request.target)?;
     if state.pushes.contains_key(&index.uuid) {
         return Err(Error::AlreadyExists { reason: format!("[{name}] has a push already") });

@@ -5,6 +5,8 @@ use serde_json::Value;
 
 /// The id of Elasticsearch 6.0.0, the first release with sequence numbers. Those of OpenSearch are all higher.
 const FIRST_WITH_SEQUENCE_NUMBERS: u64 = 6_000_000;
+/// The reason for refusing a filtered `_source`.
+const FILTERED: &str = "it is filtered, so a copy would lack the fields that are left out; [accept_filtered_source] allows that";
 
 /// Checks the settings as the old cluster has them.
 pub(super) fn check_settings(index: &mut Translated) {
@@ -29,9 +31,16 @@ pub(super) fn check_source(index: &mut Translated) {
     if source["enabled"] == false || source["mode"] == "disabled" {
         index.note(Verdict::Refused, "mapping option [_source]", "it is disabled, so searches do not return the documents");
     } else if has_entries(&source["includes"]) || has_entries(&source["excludes"]) {
-        index.note(Verdict::Refused, "mapping option [_source]", "it is filtered, so a copy would lack the fields that are left out");
+        index.note(Verdict::Refused, "mapping option [_source]", FILTERED);
     }
     if index.mappings.get_mut("_source").and_then(Value::as_object_mut).and_then(|source| source.shift_remove("mode")).is_some() {
         index.note(Verdict::WithoutEffect, "mapping option [_source.mode]", "the source is stored as the old cluster returns it");
+    }
+}
+
+pub(super) fn accept_filtered_source(index: &mut Translated) {
+    for note in index.notes.iter_mut().filter(|note| note.reason == FILTERED) {
+        note.verdict = Verdict::Translated;
+        "it is filtered, so searches do not find the copied documents by the fields that are left out".clone_into(&mut note.reason);
     }
 }

@@ -105,6 +105,11 @@ impl Translated {
         if reasons.is_empty() { Ok(self) } else { Err(Error::illegal_argument(reasons.join("; "))) }
     }
 
+    /// Withdraws the refusal of a filtered `_source`.
+    pub fn accept_filtered_source(&mut self) {
+        followable::accept_filtered_source(self);
+    }
+
     /// Builds the analyzers, and notes each component and each field that cannot have one. It reads files, so it blocks.
     pub fn check_analysis(&mut self) {
         validation::check_analysis(self);
