@@ -23,7 +23,7 @@ use tandem_mapping::FieldType;
 use tandem_query::SourceFilter;
 use tandem_query::query::StoredQueryCheck;
 use tandem_shard::{Condition, IndexShard, ParsedOperation, WriteKind, WriteOperation, WriteOutcome};
-use tandem_state::{ClusterState, IndexMetadata};
+use tandem_state::{ClusterState, IndexMetadata, resolve};
 
 /// Runs with more documents than this are parsed on the blocking pool.
 const PARSE_INLINE_MAX: usize = 8;
@@ -157,7 +157,14 @@ async fn enough_copies(cluster: &ClusterService, context: &Context, bulk: &Shard
     }
     let count = |state: &ClusterState| state.copies(&bulk.index.uuid, bulk.shard).iter().filter(|copy| copy.is_started()).count();
     let waiting = Context { deadline: context.deadline.min(clock::now() + context.timeout), ..context.clone() };
-    cluster.wait_for(&waiting, |state| (count(state) >= wanted as usize).then_some(())).await;
+    // As in OpenSearch, a write that waits is refused by a block that is added meanwhile.
+    let ends = |state: &ClusterState| {
+        if count(state) >= wanted as usize {
+            return Some(Ok(()));
+        }
+        resolve::refuse_blocked(&bulk.index.name, state.write_blocks(state.index_by_uuid(&bulk.index.uuid)?)).err().map(Err)
+    };
+    cluster.wait_for(&waiting, ends).await.transpose()?;
     let active = count(&cluster.state());
     if active < wanted as usize {
         return Err(Error::UnavailableShards {
