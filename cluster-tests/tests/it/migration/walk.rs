@@ -96,7 +96,12 @@ fn the_old_cluster_carries_out_no_write_between_a_cutover_and_a_rollback() {
         old.node.must(503, "DELETE", &format!("{target}?timeout=50ms"), None);
         old.node.must(503, "POST", &format!("/{index}/_update/39?timeout=50ms"), Some(&json!({"doc": {"n": -1}})));
     }
+    let client = old.node.client();
+    let stalled = std::thread::spawn(move || client.json("DELETE", "/a/_doc/39", None).unwrap().0);
+    let is_waiting = || old.node.must(200, "GET", "/_tasks?actions=indices:data/write/delete", None).to_string().contains("write/delete");
+    eventually(LIMIT, "a delete waits", is_waiting);
     migrate(&node, 0, &["rollback", "--yes"]);
+    assert_eq!(stalled.join().unwrap(), 403);
     assert_eq!(settings(), before);
     for index in ["a", "later"] {
         assert_eq!(sources(&old.node, index), sources(&node, index));

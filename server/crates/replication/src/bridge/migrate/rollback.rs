@@ -179,8 +179,15 @@ pub(super) async fn reopen(attempt: &Attempt<'_>) -> Result<Step> {
 pub(super) async fn restore(attempt: &Attempt<'_>) -> Result<Step> {
     let (services, context, connection, indices) = (attempt.services, &attempt.context, &attempt.connection, &attempt.migration.indices);
     for_each(attempt.names(), |name| async move {
+        let (noted, state) = (&indices[&name], services.cluster.state());
         push::remove(services, context, &name).await?;
-        match target::put_settings(connection, &backing::name_there(connection, &name).await?, &indices[&name].former_settings).await {
+        let restored = async {
+            if let Some(ended) = noted.uuid.as_ref().and_then(|uuid| state.pushes.get(uuid)) {
+                target::refuse_stalled(connection, ended).await?;
+            }
+            target::put_settings(connection, &backing::name_there(connection, &name).await?, &noted.former_settings).await
+        };
+        match restored.await {
             Err(Error::IndexNotFound { .. }) => Ok(()),
             restored => restored,
         }

@@ -318,6 +318,7 @@ pub async fn stop(services: &CcrServices, context: &Context, index: &str) -> Res
     let restored = async {
         let connection = Connection::get(services, &push.alias)?;
         target::max_seq_nos(&connection, &push.target, &push.target_uuid).await?;
+        target::refuse_stalled(&connection, &push).await?;
         target::put_settings(&connection, &push.target, &push.former_settings).await
     };
     context.warnings.extend(restored.await.err().map(|error| format!("[{}] has not got its settings back: {error}", push.target)));

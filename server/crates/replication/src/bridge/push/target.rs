@@ -148,6 +148,15 @@ pub(in crate::bridge) async fn put_settings(connection: &Connection, name: &str,
     }
 }
 
+/// Refuses the writes that wait at the fence of a push that has ended, with a block that its former settings lift again. They could
+/// otherwise be carried out long after their clients have given up, or go on waiting for a replica that was missing before.
+pub(in crate::bridge) async fn refuse_stalled(connection: &Connection, push: &Push) -> Result<()> {
+    if !stops_other_writers(push) {
+        return Ok(());
+    }
+    put_settings(connection, &push.target, &Map::from_iter([(BLOCKS_WRITE.key.to_owned(), Value::from("true"))])).await
+}
+
 /// Whether each document is known to be in the shard of the same number there and here.
 pub(super) async fn routes_alike(connection: &Connection, name: &str, index: &IndexMetadata) -> bool {
     let state = connection.json(Method::GET, &format!("/_cluster/state/metadata/{}", encode(name)), None).await.unwrap_or_default();
