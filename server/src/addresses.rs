@@ -6,7 +6,7 @@ use std::time::Duration;
 use tandem_cluster::transport::with_port;
 use tandem_common::env::clock;
 use tandem_common::env::net::{self, Interface, TcpListener};
-use tandem_common::{Error, Result, log};
+use tandem_common::{Backoff, Error, Result, log, retry};
 use tandem_config::{Config, PortRange};
 use tandem_tls::{Options, Port};
 
@@ -44,18 +44,17 @@ enum Failure {
 pub(crate) async fn open(config: &Config, port: Port) -> Result<(TcpListener, PortAddresses)> {
     let ports = if port == Port::Http { config.http_ports()? } else { config.transport_ports()? };
     let (deadline, mut is_told) = (clock::now() + NAME_WAIT, false);
-    loop {
-        match try_open(config, port, ports).await {
-            Ok(opened) => return Ok(opened),
-            Err(Failure::NotYet(error)) if clock::now() < deadline => {
-                if !std::mem::replace(&mut is_told, true) {
-                    log::warn!(%error, "waiting for DNS to have the address of this node");
-                }
-                clock::sleep(NAME_PAUSE).await;
+    let should_retry = |failure: &Failure| match failure {
+        Failure::NotYet(error) if clock::now() < deadline => {
+            if !std::mem::replace(&mut is_told, true) {
+                log::warn!(%error, "waiting for DNS to have the address of this node");
             }
-            Err(Failure::NotYet(error) | Failure::Final(error)) => return Err(error),
+            true
         }
-    }
+        _ => false,
+    };
+    let opened = retry(Backoff::constant(NAME_PAUSE), || try_open(config, port, ports), should_retry).await;
+    opened.map_err(|(Failure::NotYet(error) | Failure::Final(error))| error)
 }
 
 async fn try_open(config: &Config, port: Port, ports: PortRange) -> Result<(TcpListener, PortAddresses), Failure> {

@@ -9,7 +9,7 @@ use tandem_action::security::given_password;
 use tandem_cluster::transport::{enrolment, with_port};
 use tandem_common::env::{clock, net};
 use tandem_common::settings::catalogue::{DUAL_MODE, HTTP_TLS, SECURITY_DISABLED, SSL_ONLY};
-use tandem_common::{Error, Result, blocking, log};
+use tandem_common::{Backoff, Error, Result, blocking, log, retry};
 use tandem_config::Config;
 use tandem_tls::{Authority, Folder, JoinToken, Options, Port, Tls};
 
@@ -222,7 +222,7 @@ async fn enrol(config: &Config, token: &JoinToken) -> Result<Authority> {
         return Err(Error::Settings { reason: "a join token needs [discovery.seed_hosts] with the node that made it".into() });
     }
     let (deadline, mut is_told) = (clock::now() + ENROLMENT_WAIT, false);
-    loop {
+    let ask_all = || async {
         let mut attempts: FuturesUnordered<_> = addresses.iter().map(|address| enrolment::enrol(address, token)).collect();
         let mut failures = Vec::new();
         while let Some(outcome) = attempts.next().await {
@@ -233,14 +233,17 @@ async fn enrol(config: &Config, token: &JoinToken) -> Result<Authority> {
             }
         }
         let reasons: Vec<String> = failures.iter().map(|error| error.cause().unwrap_or(error).to_string()).collect();
-        if clock::now() >= deadline || failures.iter().any(|error| error.status() == 403) {
-            return Err(Error::IllegalState { reason: format!("no seed host has taken the join token: {}", reasons.join("; ")) });
+        Err((reasons.join("; "), failures.iter().any(|error| error.status() == 403)))
+    };
+    let should_retry = |(reason, is_refused): &(String, bool)| {
+        let again = !is_refused && clock::now() < deadline;
+        if again && !std::mem::replace(&mut is_told, true) {
+            log::warn!(reason, "waiting for the node that made the join token");
         }
-        if !std::mem::replace(&mut is_told, true) {
-            log::warn!(reason = reasons.join("; "), "waiting for the node that made the join token");
-        }
-        clock::sleep(ENROLMENT_PAUSE).await;
-    }
+        again
+    };
+    let enrolled = retry(Backoff::constant(ENROLMENT_PAUSE), ask_all, should_retry).await;
+    enrolled.map_err(|(reason, _)| Error::IllegalState { reason: format!("no seed host has taken the join token: {reason}") })
 }
 
 #[cfg(test)]

@@ -15,9 +15,9 @@ use ring::digest::{SHA256, digest};
 use serde_json::{Map, Value, json};
 use std::time::Duration;
 use tandem_cluster::ClusterService;
-use tandem_common::env::{clock, rng};
+use tandem_common::env::clock;
 use tandem_common::security::UserKind;
-use tandem_common::{Context, Error, Result, Subject, feature_level};
+use tandem_common::{Backoff, Context, Error, Result, Subject, feature_level, retry};
 use tandem_state::command::Command;
 use tandem_state::standby::SAVED_OBJECTS_INDEX;
 use tandem_state::{Layers, resolve};
@@ -33,8 +33,9 @@ const COLLECTION_BYTES_MAX: usize = 1 << 20;
 /// The deepest nesting of an object. It is far below the parser's limit, so that whatever is stored can be read again.
 const DEPTH_MAX: usize = 32;
 const NAME_CHARS_MAX: usize = 200;
-/// The maximum backoff before a change is retried after a version conflict.
-const RETRY_PAUSE_MILLIS_MAX: u64 = 50;
+/// The pause before a change is retried after a version conflict, and its maximum jitter.
+const RETRY_PAUSE: Duration = Duration::from_millis(1);
+const RETRY_SPREAD: Duration = Duration::from_millis(50);
 
 /// What a put does if the name is taken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -148,16 +149,13 @@ impl<'a> Collection<'a> {
 
     /// Applies `edit` and writes the result. Starts again if the document has changed meanwhile, until the request's deadline.
     async fn change(&self, edit: &(dyn Fn(&mut Objects) -> Result<bool> + Sync)) -> Result<bool> {
-        loop {
+        let attempt = || async {
             let (mut objects, unchanged) = self.read().await?;
             let outcome = edit(&mut objects)?;
-            match self.write(objects, unchanged).await {
-                Err(Error::VersionConflict { .. }) if !self.context.remaining().is_zero() => {
-                    clock::sleep(Duration::from_millis(1 + rng::below(RETRY_PAUSE_MILLIS_MAX))).await;
-                }
-                written => return written.map(|()| outcome),
-            }
-        }
+            self.write(objects, unchanged).await.map(|()| outcome)
+        };
+        let should_retry = |error: &Error| matches!(error, Error::VersionConflict { .. }) && !self.context.remaining().is_zero();
+        retry(Backoff::new(RETRY_PAUSE, RETRY_PAUSE, RETRY_SPREAD), attempt, should_retry).await
     }
 
     async fn write(&self, objects: Objects, unchanged: Option<Versioning>) -> Result<()> {

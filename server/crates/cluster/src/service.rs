@@ -22,7 +22,7 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
 use tandem_common::settings::catalogue::NO_CLUSTER_MANAGER_BLOCK;
-use tandem_common::{Action, Context, Error, NodeId, Result, Settings, Tasks, planted};
+use tandem_common::{Action, Backoff, Context, Error, NodeId, Result, Settings, Tasks, planted, retry};
 use tandem_proto::cluster as wire;
 use tandem_state::command::{Command, NodeJoined};
 use tandem_state::settings::{check_cluster, decided_by_manager};
@@ -369,13 +369,8 @@ impl ClusterService {
     /// No cluster manager is confirmed before the deadline.
     #[tandem_common::boxed]
     pub async fn read_index(&self, context: &Context) -> Result<Arc<ClusterState>> {
-        let asked = async {
-            while lease::renew(self).await.is_err() {
-                clock::sleep(RETRY_PAUSE).await;
-            }
-            self.state()
-        };
-        clock::timeout(context.remaining(), asked).await.ok_or_else(timed_out)
+        let renewed = retry(Backoff::constant(RETRY_PAUSE), || lease::renew(self), |_| true);
+        clock::timeout(context.remaining(), renewed).await.map(|_| self.state()).ok_or_else(timed_out)
     }
 
     /// Waits until the metadata can no longer be persisted. The process must then exit, because a node whose durable Raft state is unknown

@@ -15,7 +15,9 @@ use tandem_analysis::AnalyzerRegistry;
 use tandem_cluster::ClusterService;
 use tandem_common::env::{clock, rng};
 use tandem_common::settings::catalogue::{BLOCK_START, LEADER_INDEX, warnings};
-use tandem_common::{Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SeqNo, Settings, Subject, feature_level, log, planted};
+use tandem_common::{
+    Backoff, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SeqNo, Settings, Subject, feature_level, log, planted, retry,
+};
 use tandem_proto::history as wire;
 use tandem_state::command::{
     ChangeOverrides, Command, CreateIndex, PauseReplication, ResumeReplication, StartReplication, StopReplication,
@@ -341,16 +343,9 @@ async fn release_leases(services: &CcrServices, state: &ClusterState, entry: &Re
     let released = (0..follower.number_of_shards()).map(async |number| {
         let (lease_id, _) = lease_of(state, follower, number);
         let request = wire::RemoveLeaseRequest { shard: Some(shard_ref(entry, number)), lease_id };
-        let release = async {
-            let mut attempts = 1;
-            loop {
-                match remote.remove_lease(request.clone(), RELEASE_LIMIT).await {
-                    Err(Error::ConnectTransport { .. }) if attempts < RELEASE_ATTEMPTS => clock::sleep(RELEASE_PAUSE).await,
-                    outcome => return outcome,
-                }
-                attempts += 1;
-            }
-        };
+        let mut retries = 1..RELEASE_ATTEMPTS;
+        let should_retry = |error: &Error| matches!(error, Error::ConnectTransport { .. }) && retries.next().is_some();
+        let release = retry(Backoff::constant(RELEASE_PAUSE), || remote.remove_lease(request.clone(), RELEASE_LIMIT), should_retry);
         // The timeout also covers connecting, which hangs if the host is down.
         let answer = clock::timeout(RELEASE_LIMIT, release).await;
         answer.unwrap_or_else(|| Err(Error::Timeout { reason: format!("[{}] does not answer", entry.leader_alias) }))

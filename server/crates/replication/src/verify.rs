@@ -13,7 +13,7 @@ use std::time::Duration;
 use tandem_action::ask::ask;
 use tandem_cluster::transport::RemoteCluster;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Context, Error, Result, SeqNo, log};
+use tandem_common::{Context, Error, Result, SeqNo, log, poll_until};
 use tandem_index::searcher::ShardSearcher;
 use tandem_indices::history::digests;
 use tandem_proto::history as wire;
@@ -166,24 +166,23 @@ impl Drop for Held<'_> {
 
 /// Waits for a searcher that sees exactly the operations up to `checkpoint`.
 async fn searcher_at(shard: &IndexShard, checkpoint: SeqNo, deadline: Instant) -> Result<ShardSearcher> {
-    loop {
+    let observe = || async {
         if shard.history().global_checkpoint >= checkpoint {
             shard.refresh().await?;
         }
-        let searcher = shard.searcher();
-        if searcher.checkpoint == checkpoint {
-            return Ok(searcher);
-        }
-        if searcher.checkpoint > checkpoint {
-            let detail = format!("the follower is at [{}], the leader at [{checkpoint}]", searcher.checkpoint);
-            return Err(Error::HistoryMismatch { seq_no: checkpoint.0, detail });
-        }
-        if clock::now() >= deadline {
-            let reason = format!("the follower did not reach [{checkpoint}] in time; it is at [{}]", searcher.checkpoint);
-            return Err(Error::Timeout { reason });
-        }
-        clock::sleep(LOOK_INTERVAL).await;
+        Ok(shard.searcher())
+    };
+    let is_done = |seen: &Result<ShardSearcher>| !seen.as_ref().is_ok_and(|searcher| searcher.checkpoint < checkpoint);
+    let searcher = poll_until(LOOK_INTERVAL, deadline.saturating_duration_since(clock::now()), observe, is_done).await?;
+    let at = searcher.checkpoint;
+    if at > checkpoint {
+        let detail = format!("the follower is at [{at}], the leader at [{checkpoint}]");
+        return Err(Error::HistoryMismatch { seq_no: checkpoint.0, detail });
     }
+    if at < checkpoint {
+        return Err(Error::Timeout { reason: format!("the follower did not reach [{checkpoint}] in time; it is at [{at}]") });
+    }
+    Ok(searcher)
 }
 
 struct Sides<'a> {

@@ -8,7 +8,7 @@ use crate::Services;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Error, Result, log};
+use tandem_common::{Backoff, Error, Result, log, retry};
 use tandem_repository::{Progress, Repositories};
 use tandem_state::command::snapshots::SnapshotCommand;
 use tandem_state::snapshots::{ShardOutcome, ShardSnapshotStats};
@@ -50,29 +50,21 @@ pub(super) async fn run(services: &Services, job: &SnapshotShard) -> Result<()> 
     let turn = services.repositories.copy_turns.acquire().await;
     let listed = Listed::new(&services.repositories, job);
     let began = clock::now();
-    let outcome = loop {
+    let attempt = || {
         *listed.progress.lock() = ShardSnapshotStats { start_millis: clock::wall_millis(), ..ShardSnapshotStats::default() };
-        match copy(services, job, &listed.progress).await {
-            Ok(outcome) => break outcome,
-            Err(error) if error.is_retryable() && clock::now().saturating_duration_since(began) < NOT_READY_LIMIT => {
-                clock::sleep(RETRY_PAUSE).await;
-            }
-            Err(error) => {
-                log::warn!(index = job.index, shard = job.shard, %error, "the snapshot of a shard failed");
-                let reason = error.to_string().chars().take(REASON_MAX).collect();
-                break ShardOutcome::Failed { node: Some(services.cluster.local_node().id.clone()), reason };
-            }
-        }
+        copy(services, job, &listed.progress)
     };
+    let should_retry = |error: &Error| error.is_retryable() && clock::now().saturating_duration_since(began) < NOT_READY_LIMIT;
+    let outcome = retry(Backoff::constant(RETRY_PAUSE), attempt, should_retry).await.unwrap_or_else(|error| {
+        log::warn!(index = job.index, shard = job.shard, %error, "the snapshot of a shard failed");
+        let reason = error.to_string().chars().take(REASON_MAX).collect();
+        ShardOutcome::Failed { node: Some(services.cluster.local_node().id.clone()), reason }
+    });
     drop(turn);
     let report = SnapshotCommand::FinishShard { snapshot: job.snapshot.clone(), index: job.index.clone(), shard: job.shard, outcome };
-    for _ in 1..REPORTS_MAX {
-        match commit(services, report.clone()).await {
-            Err(error) if error.is_retryable() => clock::sleep(RETRY_PAUSE).await,
-            reported => return reported,
-        }
-    }
-    commit(services, report).await
+    let mut retries = 1..REPORTS_MAX;
+    let should_retry = |error: &Error| error.is_retryable() && retries.next().is_some();
+    retry(Backoff::constant(RETRY_PAUSE), || commit(services, report.clone()), should_retry).await
 }
 
 async fn copy(services: &Services, job: &SnapshotShard, progress: &Progress) -> Result<ShardOutcome> {

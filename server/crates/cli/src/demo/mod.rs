@@ -28,7 +28,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Error, Result, blocking};
+use tandem_common::{Error, Result, blocking, poll_until};
 use tokio::signal::unix::{SignalKind, signal};
 
 const DEFAULT_FOLDER: &str = "tandem-demo";
@@ -198,12 +198,9 @@ async fn end(folder: &Folder, removes_data: bool, output: Output) -> Result<()> 
     let running = folder.supervisor()?;
     if let Some(pid) = running {
         kill(pid, Signal::SIGTERM).map_err(|error| Error::illegal_argument(format!("cannot stop the demo, process {pid}: {error}")))?;
-        let deadline = clock::now() + STOP_MAX;
-        while folder.supervisor()? == Some(pid) {
-            if clock::now() >= deadline {
-                return Err(Error::Timeout { reason: format!("the demo, process {pid}, has not ended; its nodes end when it is killed") });
-            }
-            clock::sleep(LOOK_INTERVAL).await;
+        let supervisor = || std::future::ready(folder.supervisor());
+        if poll_until(LOOK_INTERVAL, STOP_MAX, supervisor, |seen| *seen != Ok(running)).await? == running {
+            return Err(Error::Timeout { reason: format!("the demo, process {pid}, has not ended; its nodes end when it is killed") });
         }
     }
     let (is_removed, path) = (removes_data && folder.clean()?, folder.path().display());

@@ -152,12 +152,11 @@ async fn load(east: &Api, count: u64) -> Result<()> {
 /// Makes west follow east, and waits for the end of the bootstrap.
 async fn follow(west: &Api) -> Result<()> {
     let path = |verb: &str| format!("/_plugins/_replication/{INDEX}/{verb}");
-    if west.get(&path("_status")).await?["leader_alias"].is_null() {
+    let status = path("_status");
+    if west.get(&status).await?["leader_alias"].is_null() {
         west.call("PUT", &path("_start"), Some(&json!({"leader_alias": CLUSTERS[0], "leader_index": INDEX}))).await?;
     }
     west.get(&format!("/_cluster/health/{INDEX}?wait_for_status=green&timeout={}s", START_MAX.as_secs())).await?;
-    while west.get(&path("_status")).await?["status"] != "SYNCING" {
-        clock::sleep(LOOK_INTERVAL).await;
-    }
-    Ok(())
+    let is_done = |seen: &Result<Value>| !seen.as_ref().is_ok_and(|status| status["status"] != "SYNCING");
+    poll_until(LOOK_INTERVAL, Duration::MAX, || west.get(&status), is_done).await.map(drop)
 }

@@ -28,7 +28,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::{clock, rng};
-use tandem_common::{Error, NodeId, Result, blocking, log};
+use tandem_common::{Backoff, Error, NodeId, Result, blocking, log, retry};
 use tandem_proto::cluster::RaftKind;
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
@@ -85,19 +85,16 @@ const SPACE_RETRY: Duration = Duration::from_millis(250);
 const STOP_LIMIT: Duration = Duration::from_secs(2);
 
 /// Retries `attempt` while the disk is full. Failing would take the node out of the cluster, along with data that is still readable.
-async fn once_there_is_space<T, A: Future<Output = Result<T>>>(what: &str, mut attempt: impl FnMut() -> A) -> Result<T> {
+async fn once_there_is_space<T, A: Future<Output = Result<T>>>(what: &str, attempt: impl FnMut() -> A) -> Result<T> {
     let mut told = false;
-    loop {
-        match attempt().await {
-            Err(Error::DiskFull { reason }) => {
-                if !std::mem::replace(&mut told, true) {
-                    log::error!(what, reason, "waiting for space on the disk");
-                }
-                clock::sleep(SPACE_RETRY).await;
-            }
-            outcome => return outcome,
+    let is_full = |error: &Error| {
+        let Error::DiskFull { reason } = error else { return false };
+        if !std::mem::replace(&mut told, true) {
+            log::error!(what, reason, "waiting for space on the disk");
         }
-    }
+        true
+    };
+    retry(Backoff::constant(SPACE_RETRY), attempt, is_full).await
 }
 
 /// This node's Raft instance.

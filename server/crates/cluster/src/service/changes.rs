@@ -13,7 +13,7 @@ use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::{clock, rng};
 use tandem_common::json::to_bytes;
-use tandem_common::{Context, Error, Result, Tasks, budget, planted};
+use tandem_common::{Backoff, Context, Error, Result, Tasks, budget, planted, retry};
 use tandem_proto::cluster as wire;
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
@@ -31,6 +31,8 @@ const BATCH_MAX: usize = 256;
 const HAND_OVER_LIMIT: Duration = Duration::from_secs(3);
 /// How long a batch is retried while there is no cluster manager. By then the submitter has timed out or retried.
 const BATCH_LIMIT: Duration = Duration::from_secs(30);
+/// The maximum jitter added to the pause before a batch is sent again.
+const RETRY_SPREAD: Duration = Duration::from_millis(20);
 /// The maximum number of batches in flight. With several, a slow batch does not block the others.
 const BATCHES_MAX: usize = 8;
 
@@ -209,7 +211,7 @@ pub(super) async fn run_batches(service: ClusterService, mut waiting: mpsc::Rece
 /// Commits a batch, locally or through the cluster manager. Returns for each change the version of the state that includes it.
 async fn commit_batch(service: &ClusterService, submissions: &[Submission]) -> Result<Vec<Result<u64>>> {
     let give_up = clock::now() + BATCH_LIMIT;
-    loop {
+    let commit = || async {
         let attempt = match service.manager_address() {
             Ok(None) => propose(service, submissions).await,
             Ok(Some(address)) => {
@@ -227,12 +229,10 @@ async fn commit_batch(service: &ClusterService, submissions: &[Submission]) -> R
                 return Ok(submissions.iter().map(|_| Ok(0)).collect());
             }
         });
-        match attempt {
-            Ok(outcomes) => return Ok(outcomes),
-            Err(error) if !error.is_retryable() || clock::now() >= give_up => return Err(error),
-            Err(_) => clock::sleep(RETRY_PAUSE + Duration::from_millis(rng::below(20))).await,
-        }
-    }
+        attempt
+    };
+    retry(Backoff::new(RETRY_PAUSE, RETRY_PAUSE, RETRY_SPREAD), commit, |error: &Error| error.is_retryable() && clock::now() < give_up)
+        .await
 }
 
 /// Waits until the cluster manager changes.

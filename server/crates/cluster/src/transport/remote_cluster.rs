@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Backoff, Error, Result, Settings, log};
+use tandem_common::{Backoff, Error, Result, Settings, log, retry};
 use tandem_proto::history as wire;
 use tandem_proto::shard::{AskRequest, AskResponse};
 use tandem_state::ClusterState;
@@ -278,10 +278,7 @@ impl RemoteCluster {
     /// Waits until a connection is open, retrying with backoff. All waiters share that connection.
     #[tandem_common::boxed]
     pub async fn reachable(&self) {
-        let mut backoff = Backoff::new(RECONNECT_WAIT, RECONNECT_WAIT, RECONNECT_SPREAD);
-        while self.connected().await.is_err() {
-            clock::sleep(backoff.step()).await;
-        }
+        _ = retry(Backoff::new(RECONNECT_WAIT, RECONNECT_WAIT, RECONNECT_SPREAD), || self.connected(), |_| true).await;
     }
 
     /// Returns the metadata of a remote index.

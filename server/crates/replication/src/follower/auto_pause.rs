@@ -3,9 +3,8 @@
 use super::shard_task::{ACTION, CALL_LIMIT, backoff};
 use crate::{CcrServices, delay};
 use tandem_cluster::ClusterService;
-use tandem_common::env::clock;
 use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
-use tandem_common::{Context, Error, Result, Subject, log};
+use tandem_common::{Context, Error, Result, Subject, log, retry};
 use tandem_state::command::{AbandonReplication, AliasChange, Command, PauseReplication, UpdateAliases};
 use tandem_state::{ReplicationEntry, ReplicationState};
 
@@ -23,13 +22,13 @@ pub(crate) enum Cause<'e> {
 
 /// Commits the pause or deletion. Retries until it succeeds or the epoch changes, so that a halted follower is not reported as syncing.
 pub(crate) async fn commit(services: &CcrServices, index: &str, epoch: u64, cause: Cause<'_>) {
-    let mut backoff = backoff();
-    while let Some(entry) = super::running_entry(services, index, epoch) {
+    let attempt = || async {
+        let Some(entry) = super::running_entry(services, index, epoch) else { return Ok(()) };
         let command = command(services, index, &entry, cause).await;
-        let Err(refused) = services.cluster.submit(&Context::background(ACTION), command).await else { return };
-        log::info!(index, %refused, "the end of a replication was not committed");
-        clock::sleep(backoff.step()).await;
-    }
+        let committed = services.cluster.submit(&Context::background(ACTION), command).await;
+        committed.map(drop).inspect_err(|refused| log::info!(index, %refused, "the end of a replication was not committed"))
+    };
+    _ = retry(backoff(), attempt, |_| true).await;
 }
 
 async fn command(services: &CcrServices, index: &str, entry: &ReplicationEntry, cause: Cause<'_>) -> Command {

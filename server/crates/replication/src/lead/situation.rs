@@ -10,6 +10,7 @@ use tandem_action::ask::{Request as _, ask};
 use tandem_action::requests::AwaitApplied;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
+use tandem_common::poll_until;
 use tandem_state::groups::Group;
 use tandem_state::{ClusterState, IndexMetadata, IndexState, ReplicationState};
 
@@ -77,11 +78,7 @@ fn active_primaries<'a>(state: &'a ClusterState, index: &'a IndexMetadata) -> im
 /// That holds once every earlier node lease has expired. It holds immediately if all current nodes have applied the state and host all
 /// primaries, because a primary on a removed node is fenced by its successor.
 pub(super) async fn fence(services: &CcrServices, group: &str) {
-    let known_to_all = async {
-        while !is_known_to_all(services, group).await {
-            clock::sleep(FENCE_PAUSE).await;
-        }
-    };
+    let known_to_all = poll_until(FENCE_PAUSE, Duration::MAX, || is_known_to_all(services, group), |is_known| *is_known);
     clock::timeout(ClusterService::STALE_NODE_LIMIT, known_to_all).await;
 }
 
