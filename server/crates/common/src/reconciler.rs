@@ -23,6 +23,11 @@ impl<K: Ord> Reconciler<K> {
         Self { restarts: true, ..Self::new(tasks, name) }
     }
 
+    /// Returns the keys that were wanted in the last pass.
+    pub fn keys(&self) -> impl Iterator<Item = &K> {
+        self.running.keys()
+    }
+
     /// Cancels the tasks whose keys are not in `wanted`, and spawns what `start` returns for each key that has no task.
     pub fn reconcile<V, F>(&mut self, wanted: impl IntoIterator<Item = (K, V)>, mut start: impl FnMut(&K, V) -> F)
     where

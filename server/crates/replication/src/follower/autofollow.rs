@@ -15,8 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::settings::catalogue::{AUTOFOLLOW_RETRY, AUTOFOLLOW_STARTS};
-use tandem_common::tasks::CancellationToken;
-use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Result, Subject, Tasks, log, retry};
+use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Reconciler, Result, Subject, Tasks, log, retry};
 use tandem_proto::history as wire;
 use tandem_state::command::groups::{GroupCommand, PauseGroup};
 use tandem_state::command::{Command, PauseFollowRule};
@@ -54,7 +53,7 @@ const POLLS_PER_DEFINITIONS: u32 = 30;
 pub fn start(services: &CcrServices, tasks: &Tasks, check: PolicyCheck) {
     let services = services.clone();
     tasks.spawn("autofollow", async move {
-        let mut running: BTreeMap<String, (Arc<FollowRule>, CancellationToken)> = BTreeMap::new();
+        let mut running = Reconciler::new(&services.tasks, "autofollow-rule");
         let mut states = services.cluster.watch();
         loop {
             let state = states.borrow_and_update().clone();
@@ -66,40 +65,18 @@ pub fn start(services: &CcrServices, tasks: &Tasks, check: PolicyCheck) {
     });
 }
 
-fn reconcile(
-    services: &CcrServices,
-    state: &ClusterState,
-    check: PolicyCheck,
-    running: &mut BTreeMap<String, (Arc<FollowRule>, CancellationToken)>,
-) {
+/// The key of a task is that of its rule and the rule's JSON, so that a changed rule gets a new task.
+fn reconcile(services: &CcrServices, state: &ClusterState, check: PolicyCheck, running: &mut Reconciler<(String, String)>) {
     let is_manager = services.cluster.is_manager();
-    let wanted: BTreeMap<String, &Arc<FollowRule>> = state.all_follow_rules().filter(|(_, rule)| is_manager && !rule.paused).collect();
-    running.retain(|key, (rule, cancelled)| {
-        let keep = wanted.get(key).is_some_and(|wanted| ***wanted == **rule);
-        if !keep {
-            cancelled.cancel();
-            services.rules.forget(key);
-        }
-        keep
-    });
-    for (key, &rule) in &wanted {
+    let rules = state.all_follow_rules().filter(|(_, rule)| is_manager && !rule.paused);
+    let wanted: BTreeMap<_, _> = rules.map(|(key, rule)| ((key, serde_json::to_string(&**rule).unwrap_or_default()), rule)).collect();
+    running.keys().filter(|task| !wanted.contains_key(*task)).for_each(|(key, _)| services.rules.forget(key));
+    for ((key, _), rule) in &wanted {
         // Clear a recorded failure once an operator has started the index.
-        let rules = &services.rules;
-        rules.keep(key, |leader, attempt| attempt.failure.is_none() || !is_followed(state, rule, leader, &attempt.follower_index));
-        if running.contains_key(key) {
-            continue;
-        }
-        let cancelled = services.tasks.cancellation().child_token();
-        running.insert(key.clone(), (Arc::clone(rule), cancelled.clone()));
-        let job = RuleTask { services: services.clone(), key: key.clone(), rule: Arc::clone(rule), check };
-        services.tasks.spawn("autofollow-rule", async move {
-            tokio::select! {
-                biased;
-                () = cancelled.cancelled() => {}
-                () = job.run() => {}
-            }
-        });
+        services.rules.keep(key, |leader, attempt| attempt.failure.is_none() || !is_followed(state, rule, leader, &attempt.follower_index));
     }
+    running
+        .reconcile(wanted, |(key, _), rule| RuleTask { services: services.clone(), key: key.clone(), rule: Arc::clone(rule), check }.run());
 }
 
 /// The task of one auto-follow rule.
