@@ -1,6 +1,7 @@
 //! Parses the bodies of template requests as OpenSearch does.
 
 use super::aliases;
+use crate::streams::rollover_body::wrong_type;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use tandem_common::json::{self, Location, Node, NodeValue};
@@ -69,8 +70,7 @@ pub fn composable(body: &[u8]) -> Result<IndexTemplate> {
 /// Parses the `data_stream` section. As in OpenSearch, unknown keys are ignored.
 fn data_stream(node: &Node<'_>) -> Result<DataStreamTemplate> {
     if !node.is_object() {
-        let what = format!("data_stream doesn't support values of type: {}", node.token_name());
-        return Err(json::located("index_template", node.place, &what, None));
+        return Err(wrong_type("index_template", ("data_stream", node)));
     }
     let Some(field) = node.get("timestamp_field") else { return Ok(DataStreamTemplate { timestamp_field: TIMESTAMP_FIELD.to_owned() }) };
     if let Some(name) = field.get("name").and_then(Node::as_str).filter(|name| !name.is_empty()) {

@@ -2,7 +2,8 @@
 
 use super::versioning::Versioning;
 use serde_json::Value;
-use tandem_common::json::{self, Fields, Node, NodeValue, token_name};
+use tandem_common::json::{self, Fields, Location, Node, NodeValue, failed_exactly_at, located, token_name};
+use tandem_common::settings::parse_bool;
 use tandem_common::{Error, Result};
 use tandem_query::SourceFilter;
 use tandem_script::Script;
@@ -22,9 +23,8 @@ pub(super) struct Update<'a> {
     pub(super) condition: Option<Condition>,
 }
 
-fn shape_error(reason: String) -> Error {
-    Error::XContentParse { reason, cause: None }
-}
+/// The name of OpenSearch's parser for this body, as error messages show it.
+const PARSER: &str = "UpdateRequest";
 
 /// Parses a body. `conditional` tells whether the request has `if_seq_no` outside of it.
 pub(super) fn parse(body: &[u8], conditional: bool) -> Result<Update<'_>> {
@@ -34,7 +34,7 @@ pub(super) fn parse(body: &[u8], conditional: bool) -> Result<Update<'_>> {
     if !body.iter().all(u8::is_ascii_whitespace) {
         let root = json::parse_tree(body)?;
         let NodeValue::Object(fields) = root.value else {
-            return Err(shape_error(format!("[1:1] [UpdateRequest] Expected START_OBJECT but was: {}", root.kind_name())));
+            return Err(located(PARSER, (1, 1), &format!("Expected START_OBJECT but was: {}", root.kind_name()), None));
         };
         for (key, node) in fields {
             let value = match (&*key, node.value) {
@@ -48,28 +48,30 @@ pub(super) fn parse(body: &[u8], conditional: bool) -> Result<Update<'_>> {
                 }
                 (_, option) => Node::from(option).to_value()?,
             };
-            let place = position_of(body, &key);
-            match (&*key, value) {
-                ("script", value @ (Value::Object(_) | Value::String(_))) => {
-                    update.script = Some(Script::from_json(&value).map_err(|cause| parse_error(&key, place.1, Some(cause)))?);
+            let (key_at, at) = locations_of(body, &key);
+            let failed = |cause| failed_exactly_at(PARSER, &key, at, cause);
+            let wrong_kind = || located(PARSER, at, &format!("{key} doesn't support values of type: {}", token_name(&value)), None);
+            let flag = || match &value {
+                Value::Bool(flag) => Ok(*flag),
+                Value::String(text) => parse_bool(text).map_err(failed),
+                _ => Err(wrong_kind()),
+            };
+            let number = || {
+                let number = value.as_i64().or_else(|| value.as_str()?.parse().ok()).filter(|number| *number >= 0);
+                number.ok_or_else(|| located(PARSER, at, &format!("failed to parse field [{key}]"), None))
+            };
+            match &*key {
+                "script" if value.is_object() || value.is_string() => update.script = Some(Script::from_json(&value).map_err(failed)?),
+                "doc_as_upsert" => update.doc_as_upsert = flag()?,
+                "scripted_upsert" => update.scripted_upsert = flag()?,
+                "detect_noop" => update.detect_noop = flag()?,
+                "if_seq_no" => if_seq_no = Some(number()?),
+                "if_primary_term" => if_primary_term = Some(number()?),
+                "_source" if !value.is_null() && !value.is_number() => {
+                    update.source_filter = Some(SourceFilter::parse(&value).map_err(failed)?);
                 }
-                ("doc_as_upsert", value) => update.doc_as_upsert = flag(&key, &value, place.1)?,
-                ("scripted_upsert", value) => update.scripted_upsert = flag(&key, &value, place.1)?,
-                ("detect_noop", value) => update.detect_noop = flag(&key, &value, place.1)?,
-                ("if_seq_no", value) => if_seq_no = Some(number(&key, &value, place.1)?),
-                ("if_primary_term", value) => if_primary_term = Some(number(&key, &value, place.1)?),
-                ("_source", value) if !value.is_null() && !value.is_number() => {
-                    let filter = SourceFilter::parse(&value).map_err(|cause| parse_error(&key, place.1, Some(cause)))?;
-                    update.source_filter = Some(filter);
-                }
-                (known @ ("doc" | "upsert" | "script" | "_source"), value) => {
-                    return Err(shape_error(format!(
-                        "[1:{}] [UpdateRequest] {known} doesn't support values of type: {}",
-                        place.1,
-                        token_name(&value)
-                    )));
-                }
-                (unknown, _) => return Err(shape_error(format!("[1:{}] [UpdateRequest] unknown field [{unknown}]", place.0))),
+                "doc" | "upsert" | "script" | "_source" => return Err(wrong_kind()),
+                unknown => return Err(located(PARSER, key_at, &format!("unknown field [{unknown}]"), None)),
             }
         }
     }
@@ -101,35 +103,13 @@ pub(super) fn parse(body: &[u8], conditional: bool) -> Result<Update<'_>> {
     Ok(update)
 }
 
-fn parse_error(key: &str, column: usize, cause: Option<Error>) -> Error {
-    Error::XContentParse { reason: format!("[1:{column}] [UpdateRequest] failed to parse field [{key}]"), cause: cause.map(Box::new) }
-}
-
-fn number(key: &str, value: &Value, column: usize) -> Result<i64> {
-    let number = value.as_i64().or_else(|| value.as_str()?.parse().ok()).filter(|number| *number >= 0);
-    number.ok_or_else(|| parse_error(key, column, None))
-}
-
-fn flag(key: &str, value: &Value, column: usize) -> Result<bool> {
-    match value {
-        Value::Bool(flag) => Ok(*flag),
-        Value::String(text) => tandem_common::settings::parse_bool(text).map_err(|cause| parse_error(key, column, Some(cause))),
-        other => Err(shape_error(format!("[1:{column}] [UpdateRequest] {key} doesn't support values of type: {}", token_name(other)))),
-    }
-}
-
-/// Returns the 1-based columns of a top-level key and its value. Assumes a single-line body.
-fn position_of(body: &[u8], key: &str) -> (usize, usize) {
-    let text = String::from_utf8_lossy(body);
-    let quoted = format!("\"{key}\"");
-    match text.find(&quoted) {
-        Some(at) => {
-            let after = &text[at + quoted.len()..];
-            let skipped = after.len() - after.trim_start_matches([' ', '\t', ':', '\n', '\r']).len();
-            (at + 1, at + quoted.len() + skipped + 1)
-        }
-        None => (1, 1),
-    }
+/// Returns the locations of a top-level key and its value, as if the body had a single line.
+fn locations_of(body: &[u8], key: &str) -> (Location, Location) {
+    let (text, quoted) = (String::from_utf8_lossy(body), format!("\"{key}\""));
+    let Some(at) = text.find(&quoted) else { return ((1, 1), (1, 1)) };
+    let value = text[at + quoted.len()..].trim_start_matches([' ', '\t', ':', '\n', '\r']);
+    let location = |offset: usize| (1, u32::try_from(offset + 1).unwrap_or(u32::MAX));
+    (location(at), location(text.len() - value.len()))
 }
 
 #[cfg(test)]

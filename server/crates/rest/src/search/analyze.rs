@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 use tandem_action::admin::refresh_search_analyzers;
 use tandem_action::read::analyze::{self, AnalyzeTextRequest};
 use tandem_analysis::{AnalyzeDetail, AnalyzeOutcome, ComponentRef, StageTokens, Token};
-use tandem_common::json::{Node, NodeValue, parse_tree};
+use tandem_common::json::{Node, NodeValue, ObjectField, failed_exactly_at, parse_tree, text_of};
 use tandem_common::{Action, Error, Result};
 use tandem_state::resolve::IndicesOptions;
 
@@ -58,78 +58,34 @@ async fn analyze(app: App, call: Call) -> Result<Answer> {
 /// Parses a body into a request and the attributes that `explain` should show.
 fn read(body: &Node<'_>) -> Result<(AnalyzeTextRequest, Vec<String>)> {
     let (mut request, mut attributes) = (AnalyzeTextRequest::default(), Vec::new());
-    let NodeValue::Object(fields) = &body.value else {
-        let ((line, column), kind) = (body.place, body.kind_name());
-        return Err(parse_error(format!("[{line}:{column}] [{PARSER}] Expected START_OBJECT but was: {kind}"), None));
-    };
-    for (name, node) in fields {
-        match &**name {
-            "analyzer" => request.analyze.analyzer = Some(text(name, node)?),
-            "normalizer" => request.analyze.normalizer = Some(text(name, node)?),
-            "field" => request.field = Some(text(name, node)?),
-            "text" => request.analyze.texts = texts(name, node)?,
-            "attributes" => attributes = texts(name, node)?,
-            "tokenizer" => request.analyze.tokenizer = Some(component(node).ok_or_else(|| wrong_kind(name, node))?),
-            "filter" => request.analyze.filters = components(name, node)?,
-            "char_filter" => request.analyze.char_filters = components(name, node)?,
-            "explain" => {
-                request.analyze.explain = match &node.value {
-                    NodeValue::Bool(value) => *value,
-                    NodeValue::Text(value) => {
-                        tandem_common::settings::parse_bool(value).map_err(|error| field_error(name, node.place, error))?
-                    }
-                    _ => return Err(wrong_kind(name, node)),
-                }
-            }
-            unknown => {
-                let (line, column) = node.key_place;
-                return Err(parse_error(format!("[{line}:{column}] [{PARSER}] unknown field [{unknown}]"), None));
-            }
+    for field in ObjectField::all(PARSER, body)? {
+        match field.key {
+            "analyzer" => request.analyze.analyzer = Some(field.text()?.to_owned()),
+            "normalizer" => request.analyze.normalizer = Some(field.text()?.to_owned()),
+            "field" => request.field = Some(field.text()?.to_owned()),
+            "text" => request.analyze.texts = texts(field)?,
+            "attributes" => attributes = texts(field)?,
+            "tokenizer" => request.analyze.tokenizer = Some(component(field.node).ok_or_else(|| field.wrong_kind())?),
+            "filter" => request.analyze.filters = components(field)?,
+            "char_filter" => request.analyze.char_filters = components(field)?,
+            "explain" => request.analyze.explain = field.flag()?,
+            _ => return Err(field.unknown()),
         }
     }
     Ok((request, attributes))
 }
 
-fn parse_error(reason: String, cause: Option<Error>) -> Error {
-    Error::XContentParse { reason, cause: cause.map(Box::new) }
-}
-
-fn wrong_kind(name: &str, node: &Node<'_>) -> Error {
-    let ((line, column), kind) = (node.place, node.kind_name());
-    parse_error(format!("[{line}:{column}] [{PARSER}] {name} doesn't support values of type: {kind}"), None)
-}
-
-fn field_error(name: &str, (line, column): (u32, u32), cause: Error) -> Error {
-    parse_error(format!("[{line}:{column}] [{PARSER}] failed to parse field [{name}]"), Some(cause))
-}
-
-fn text(name: &str, node: &Node<'_>) -> Result<String> {
-    match &node.value {
-        NodeValue::Text(text) => Ok(text.to_string()),
-        _ => Err(wrong_kind(name, node)),
-    }
-}
-
 /// Parses a string or a list of strings. In a list, numbers and booleans are converted to strings.
-fn texts(name: &str, node: &Node<'_>) -> Result<Vec<String>> {
-    let items = match &node.value {
-        NodeValue::Text(text) => return Ok(vec![text.to_string()]),
-        NodeValue::Array(items) => items,
-        _ => return Err(wrong_kind(name, node)),
-    };
-    let one = |item: &Node<'_>| match &item.value {
-        NodeValue::Text(text) => Ok(text.to_string()),
-        NodeValue::Number(number) => Ok((*number).to_owned()),
-        NodeValue::Bool(value) => Ok(value.to_string()),
-        NodeValue::Array(_) => {
-            let cause = Error::IllegalState { reason: "expected value but got [START_ARRAY]".into() };
-            Err(field_error(name, item.place, cause))
-        }
-        NodeValue::Null | NodeValue::Object(_) | NodeValue::Broken(_) => {
-            let ((line, column), kind) = (item.place, item.kind_name());
-            let cause = Error::IllegalState { reason: format!("Can't get text on a {kind} at {line}:{column}") };
-            Err(field_error(name, item.place, cause))
-        }
+fn texts(field: ObjectField<'_>) -> Result<Vec<String>> {
+    let NodeValue::Array(items) = &field.node.value else { return field.texts() };
+    let one = |item: &Node<'_>| {
+        let ((line, column), kind) = (item.place, item.kind_name());
+        let reason = match item.value {
+            NodeValue::Text(_) | NodeValue::Number(_) | NodeValue::Bool(_) => return text_of(item),
+            NodeValue::Array(_) => "expected value but got [START_ARRAY]".to_owned(),
+            NodeValue::Null | NodeValue::Object(_) | NodeValue::Broken(_) => format!("Can't get text on a {kind} at {line}:{column}"),
+        };
+        Err(failed_exactly_at(PARSER, field.key, item.place, Error::IllegalState { reason }))
     };
     items.iter().map(one).collect()
 }
@@ -145,13 +101,13 @@ fn component(node: &Node<'_>) -> Option<ComponentRef> {
     }
 }
 
-fn components(name: &str, node: &Node<'_>) -> Result<Vec<ComponentRef>> {
-    let NodeValue::Array(items) = &node.value else { return Err(wrong_kind(name, node)) };
+fn components(field: ObjectField<'_>) -> Result<Vec<ComponentRef>> {
+    let NodeValue::Array(items) = &field.node.value else { return Err(field.wrong_kind()) };
     let one = |item: &Node<'_>| {
         component(item).ok_or_else(|| {
             let ((line, column), kind) = (item.place, item.kind_name());
-            let cause = parse_error(format!("[{line}:{column}] Expected [VALUE_STRING] or [START_OBJECT], got {kind}"), None);
-            field_error(name, item.place, cause)
+            let reason = format!("[{line}:{column}] Expected [VALUE_STRING] or [START_OBJECT], got {kind}");
+            failed_exactly_at(PARSER, field.key, item.place, Error::XContentParse { reason, cause: None })
         })
     };
     items.iter().map(one).collect()
