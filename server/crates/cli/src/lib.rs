@@ -43,7 +43,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::LazyLock;
 use tandem_common::escape::escaped;
-use tandem_common::{Error, Result, build};
+use tandem_common::{Error, ErrorKind, Result, build};
 use tandem_config::{Config, ConfigSources};
 use tandem_tls::JoinToken;
 
@@ -195,7 +195,7 @@ impl Arguments {
             if output == Output::Json {
                 output::print_json(&error_json(&error));
             }
-            if error.type_name() == plan::NOT_CONFIRMED { ExitCode::from(output::NOT_CONFIRMED) } else { ExitCode::FAILURE }
+            if error.is(ErrorKind::NotConfirmed) { ExitCode::from(output::NOT_CONFIRMED) } else { ExitCode::FAILURE }
         })
     }
 }

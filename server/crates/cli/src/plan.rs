@@ -4,10 +4,7 @@ use super::answer::entries;
 use super::output::{Output, Page, Tone};
 use serde_json::{Value, json};
 use std::io::{IsTerminal as _, Write as _};
-use tandem_common::{Error, Result};
-
-/// The error type for a plan that was not confirmed.
-pub(crate) const NOT_CONFIRMED: &str = "not_confirmed_exception";
+use tandem_common::{ErrorKind, Result};
 
 /// The options of a command that has a plan.
 #[derive(Debug, clap::Args)]
@@ -56,7 +53,7 @@ impl Consent {
     /// Shows the plan and asks for confirmation. Returns `false` after a dry run.
     ///
     /// # Errors
-    /// [`NOT_CONFIRMED`]: the answer was no, or there is no terminal to ask on.
+    /// [`ErrorKind::NotConfirmed`]: the answer was no, or there is no terminal to ask on.
     pub(crate) fn is_given(&self, plan: &Plan, output: Output) -> Result<bool> {
         let mut page = plan.page();
         if self.dry_run {
@@ -72,7 +69,7 @@ impl Consent {
         if self.yes {
             return Ok(true);
         }
-        let refusal = |reason: &str| Error::named(NOT_CONFIRMED, 400, reason);
+        let refusal = |reason: &str| ErrorKind::NotConfirmed.because(reason);
         if !std::io::stdin().is_terminal() {
             return Err(refusal("nothing was changed: there is no terminal to ask on; --yes confirms the plan"));
         }

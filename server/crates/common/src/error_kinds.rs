@@ -1,9 +1,47 @@
-//! Questions about the kind of an error. They go by OpenSearch's name, because one kind can arrive as its own variant or as
+//! Tests for the kind of an error. They go by OpenSearch's name, because one kind can arrive as its own variant or as
 //! [`Error::Named`], from another node or over REST.
 
 use crate::Error;
 
+/// The errors of Tandem's own that code tells apart. They are an [`Error::Named`], which earlier releases can read.
+#[derive(Clone, Copy, Debug)]
+pub enum ErrorKind {
+    /// The cluster manager does not count the caller as a member.
+    NotAMember,
+    /// A leader has not consented to a switchover.
+    SwitchoverNotAllowed,
+    /// One cluster has given a switchover up. It ends the other's half at any step.
+    SwitchoverGivenUp,
+    /// A cluster has no connection that reaches the other.
+    MissingConnection,
+    /// The user of the command line has not confirmed a plan.
+    NotConfirmed,
+}
+
+impl ErrorKind {
+    /// Creates an error of this kind.
+    pub fn because(self, reason: impl Into<String>) -> Error {
+        let (name, status) = self.name_and_status();
+        Error::named(name, status, reason)
+    }
+
+    fn name_and_status(self) -> (&'static str, u16) {
+        match self {
+            Self::NotAMember => ("not_a_member_exception", 503),
+            Self::SwitchoverNotAllowed => ("switchover_not_allowed_exception", 403),
+            Self::SwitchoverGivenUp => ("switchover_given_up_exception", 409),
+            Self::MissingConnection => ("missing_connection_exception", 400),
+            Self::NotConfirmed => ("not_confirmed_exception", 400),
+        }
+    }
+}
+
 impl Error {
+    /// Whether the error is of this kind.
+    pub fn is(&self, kind: ErrorKind) -> bool {
+        self.type_name() == kind.name_and_status().0
+    }
+
     /// Whether the caller was not authenticated or lacks a permission.
     pub fn is_security_refusal(&self) -> bool {
         self.type_name() == "security_exception"

@@ -38,6 +38,7 @@ pub mod units;
 pub use backoff::{Backoff, poll_until, retry, wait_until};
 pub use context::{Action, Context, Subject};
 pub use error::{Error, Result};
+pub use error_kinds::ErrorKind;
 pub use ids::{AllocationId, Checkpoint, HistoryId, IndexUuid, NodeId, PrimaryTerm, SeqNo, SessionId, ShardId};
 pub use interner::Interner;
 pub use reconciler::Reconciler;

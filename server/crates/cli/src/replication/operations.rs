@@ -10,9 +10,6 @@ use serde_json::{Value, json};
 use std::process::ExitCode;
 use tandem_common::{Error, Result};
 
-/// The error type for a cluster that lacks a feature until it is upgraded.
-pub(super) const TOO_OLD: &str = "unsupported_operation_exception";
-
 #[derive(Debug, clap::Args)]
 pub(super) struct Operations {
     /// The id of one operation, to show its steps
@@ -79,7 +76,7 @@ pub(crate) async fn call_new(api: &Api, method: &str, path: &str, body: Option<&
         }
         let reason =
             format!("{} runs a release that is too old for this command; upgrade it, or use the tandem of that release", api.url());
-        Error::named(TOO_OLD, 400, reason)
+        Error::named("unsupported_operation_exception", 400, reason)
     })
 }
 

@@ -1,7 +1,7 @@
 //! `tandem replication switchover`, `failback` and `rejoin`. Each is one operation of the server: the command shows its plan, starts it
 //! and watches it.
 
-use super::operations::{self, TOO_OLD, call_new};
+use super::operations::{self, call_new};
 use super::side::Side;
 use super::{API, Follower, Group, Roles, Selection, follower, one_selection, stepwise_failback};
 use crate::answer::{entries, items, text, texts};
@@ -14,7 +14,7 @@ use crate::words::{self, listed, quoted};
 use serde_json::{Map, Value, json};
 use std::process::ExitCode;
 use std::time::Duration;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, ErrorKind, Result};
 
 #[derive(Debug, clap::Args)]
 #[command(group = one_selection(&["group"]))]
@@ -59,7 +59,7 @@ impl Switch {
         let body = self.body(&here, there.as_ref()).await?;
         let is_stepwise = verb == "_failback" && self.group.is_none() && !self.no_wait;
         let (planned, there) = match (call_new(api, "POST", &format!("{path}?dry_run=true"), Some(&body)).await, there) {
-            (Err(error), Some(there)) if is_stepwise && error.type_name() == TOO_OLD => {
+            (Err(error), Some(there)) if is_stepwise && error.is_unsupported() => {
                 return Box::pin(stepwise_failback::run(self, here, there, output)).await;
             }
             (planned, there) => (planned.map_err(|error| with_way_out(error, &here, there.as_ref()))?, there),
@@ -168,7 +168,7 @@ impl Switch {
 
 /// Adds the command that makes a missing connection.
 fn with_way_out(error: Error, here: &Side, there: Option<&Side>) -> Error {
-    if error.type_name() != "missing_connection_exception" {
+    if !error.is(ErrorKind::MissingConnection) {
         return error;
     }
     let words = format!("remote add {} HOST:9300", quoted(&here.name));

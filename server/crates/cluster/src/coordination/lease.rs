@@ -12,7 +12,7 @@ use crate::service::ClusterService;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Action, Context, Error, NodeId, Result, Tasks, log};
+use tandem_common::{Action, Context, ErrorKind, NodeId, Result, Tasks, log};
 use tandem_proto::cluster as wire;
 use tandem_state::NODE_LEASE;
 use tokio::sync::watch;
@@ -26,8 +26,6 @@ const FRESH_FOR: Duration = Duration::from_secs(4);
 const RENEW_LIMIT: Duration = Duration::from_secs(2);
 /// The timeout for probing a node that requests a lease but is not a member.
 const PROBE_LIMIT: Duration = Duration::from_millis(500);
-/// The type of the error for a caller that the cluster manager does not count as a member.
-const NOT_A_MEMBER: &str = "not_a_member_exception";
 
 /// The expiry time of this node's lease.
 #[derive(Debug)]
@@ -78,7 +76,7 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
                     service.lease.extend(sent);
                     RENEW_INTERVAL
                 }
-                Some(Err(error)) if error.type_name() == NOT_A_MEMBER && was_member && service.is_member() => {
+                Some(Err(error)) if error.is(ErrorKind::NotAMember) && was_member && service.is_member() => {
                     if join_again(&service).await.is_ok() { RETRY_INTERVAL } else { RENEW_INTERVAL }
                 }
                 Some(Err(_)) | None => RETRY_INTERVAL,
@@ -122,7 +120,7 @@ pub(crate) async fn grant(service: &ClusterService, request: &wire::LeaseRequest
     // Tell only a reachable process to rejoin. One that is stopping, or is behind a one-way partition, would be removed again.
     let address = service.address_of(NodeId(request.node_id.clone()).raft_id()).ok_or_else(crate::raft::not_discovered)?;
     match fault_detection::ask(service, &address, PROBE_LIMIT).await {
-        Some(node) if node.session.0 == request.session => Err(Error::named(NOT_A_MEMBER, 503, "the node is not a member of the cluster")),
+        Some(node) if node.session.0 == request.session => Err(ErrorKind::NotAMember.because("the node is not a member of the cluster")),
         _ => Err(crate::raft::not_discovered()),
     }
 }

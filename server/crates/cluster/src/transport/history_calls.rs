@@ -51,17 +51,11 @@ fn typed(error: tonic::Status) -> tonic::Status {
     if error.code() != tonic::Code::Unimplemented {
         return error;
     }
-    status::from_error(&Error::named(
-        HistoryCalls::UNIMPLEMENTED,
-        400,
-        "the leader runs a release without synchronous followers; upgrade it",
-    ))
+    let reason = "the leader runs a release without synchronous followers; upgrade it";
+    status::from_error(&Error::named("unsupported_operation_exception", 400, reason))
 }
 
 impl HistoryCalls {
-    /// The type of the error for a call that the other node does not know.
-    pub const UNIMPLEMENTED: &'static str = "unsupported_operation_exception";
-
     pub(super) fn new(address: String, channel: Channel, identity: Identity) -> Self {
         Self { address, channel, identity, encoding: None, connection: 0, lanes: None }
     }
@@ -133,7 +127,7 @@ impl HistoryCalls {
     /// Opens a stream of operations. It lasts until either side ends it; `limit` applies only to the opening.
     ///
     /// # Errors
-    /// An error of the type [`Self::UNIMPLEMENTED`] if the node runs a release without streams.
+    /// One that [`Error::is_unsupported`], if the node runs a release without streams.
     #[tandem_common::boxed]
     pub async fn follow_operations(
         &self,
@@ -163,7 +157,7 @@ impl HistoryCalls {
     /// Changes or queries whether the writes of the other cluster wait for this one.
     ///
     /// # Errors
-    /// An error of the type [`Self::UNIMPLEMENTED`] if the node runs a release without synchronous followers.
+    /// One that [`Error::is_unsupported`], if the node runs a release without synchronous followers.
     #[tandem_common::boxed]
     pub async fn change_synchronous(
         &self,

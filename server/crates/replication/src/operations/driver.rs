@@ -9,7 +9,7 @@ use tandem_cluster::ClusterService;
 use tandem_common::backoff::Backoff;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::units::format_time;
-use tandem_common::{Context, Error, Result, log};
+use tandem_common::{Context, Error, ErrorKind, Result, log};
 use tandem_state::ClusterState;
 use tandem_state::command::operations::Progress;
 use tandem_state::operations::{Kind, Operation, Outcome, Step};
@@ -98,7 +98,7 @@ fn decide(operation: &Operation, step: Step, attempted: Result<Attempt>, waited:
     let detail = match attempted {
         Ok(Attempt::Done(report)) => return Progress::Advance(report),
         Ok(Attempt::Waiting(detail)) => detail,
-        Err(error) if error.type_name() == handover::GIVEN_UP => return Progress::Stop(Outcome::Failed(error)),
+        Err(error) if error.is(ErrorKind::SwitchoverGivenUp) => return Progress::Stop(Outcome::Failed(error)),
         Err(error) if operation.is_committed() || is_transient(&error) => error.to_string(),
         Err(error) => return Progress::Stop(Outcome::Failed(error)),
     };

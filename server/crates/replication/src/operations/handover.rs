@@ -11,17 +11,13 @@ use tandem_action::requests::copy_stats;
 use tandem_common::env::clock;
 use tandem_common::security::{User, UserKind};
 use tandem_common::settings::catalogue::MAY_HOLD_WRITES;
-use tandem_common::{Context, Error, Result, Subject, log};
+use tandem_common::{Context, Error, ErrorKind, Result, Subject, log};
 use tandem_indices::history::guard::{Follower, VALIDATE};
 use tandem_state::command::operations::OperationCommand;
 use tandem_state::groups::Peer;
 use tandem_state::operations::{Kind, Operation, Report, Scope, Step};
 use tandem_state::{ClusterState, IndexMetadata, IndexState, resolve};
 
-/// The error type for a leader that has not consented.
-pub(super) const NOT_ALLOWED: &str = "switchover_not_allowed_exception";
-/// The error type for a switch that one cluster has given up. It ends the other's half at any step.
-pub(super) const GIVEN_UP: &str = "switchover_given_up_exception";
 /// How long a leader waits for its follower's word. It is short, because the wait delays lifting the fence.
 const STATUS_LIMIT: Duration = Duration::from_secs(2);
 /// How long it waits for a connection to say which cluster it reaches.
@@ -30,7 +26,7 @@ const IDENTIFY_LIMIT: Duration = Duration::from_secs(4);
 const AT_ONCE: usize = 64;
 
 pub(super) fn given_up(reason: String) -> Error {
-    Error::named(GIVEN_UP, 409, reason)
+    ErrorKind::SwitchoverGivenUp.because(reason)
 }
 
 /// Checks a request for a handover, and stores it unless it is a dry run. Storing it is the fence.
@@ -117,11 +113,7 @@ async fn connection(services: &CcrServices, state: &ClusterState, caller: &Peer,
 
 pub(super) fn missing_connection(state: &ClusterState, caller: &Peer) -> Error {
     let (here, there) = (&state.cluster_name, &caller.name);
-    Error::named(
-        "missing_connection_exception",
-        400,
-        format!("cluster [{here}] has no connection that reaches cluster [{there}]; add one there"),
-    )
+    ErrorKind::MissingConnection.because(format!("cluster [{here}] has no connection that reaches cluster [{there}]; add one there"))
 }
 
 /// Returns whose permissions a handover runs with. The permission to follow is not enough: a handover stops this cluster's writes and
@@ -149,7 +141,7 @@ fn consenting(state: &ClusterState, caller: &Peer, asked: &Handover) -> Result<S
                 "Cluster [{here}] has to consent: send POST /_plugins/_replication/_allow_switchover there, or name [{there}] in its \
                  [{MAY_HOLD_WRITES}]."
             );
-            Err(Error::named(NOT_ALLOWED, 403, reason))
+            Err(ErrorKind::SwitchoverNotAllowed.because(reason))
         }
     }
 }

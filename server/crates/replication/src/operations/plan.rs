@@ -1,12 +1,12 @@
 //! Turns a request into the steps that are left to do, and checks them against both clusters. Changes nothing.
 
 use super::calls::{self, CALL_LIMIT, Call, GroupView};
-use super::{api, handover, plan_indices, rebuilt, switch};
+use super::{api, plan_indices, rebuilt, switch};
 use crate::{CcrServices, lead, names, readiness, roles};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::{Context, Error, Result};
+use tandem_common::{Context, Error, ErrorKind, Result};
 use tandem_state::groups::{Group, Peer};
 use tandem_state::operations::{Definition, Kind, Operation, Outcome, Report, Scope, Step};
 use tandem_state::{ClusterState, UseRoles};
@@ -120,7 +120,7 @@ pub(super) async fn plan(services: &CcrServices, context: &Context, state: &Clus
     }
     if operation.steps.contains(&Step::Promote) {
         match switch::ask_to_hand_over(services, context, &operation).await {
-            Err(error) if request.dry_run && error.type_name() == handover::NOT_ALLOWED => operation.warnings.push(error.to_string()),
+            Err(error) if request.dry_run && error.is(ErrorKind::SwitchoverNotAllowed) => operation.warnings.push(error.to_string()),
             checked => drop(checked?),
         }
         let status = if operation.scope.group().is_some() { 503 } else { 403 };

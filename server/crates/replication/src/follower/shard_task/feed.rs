@@ -106,7 +106,7 @@ impl<'a> Feed<'a> {
             match outcome {
                 Ok(()) if pulls_until.is_some_and(|until| began < until) => {}
                 Ok(()) => clock::sleep((began + REOPEN_PAUSE).saturating_duration_since(clock::now())).await,
-                Err(error) if error.type_name() == HistoryCalls::UNIMPLEMENTED => pulls_until = Some(began + PULL_TIME),
+                Err(error) if error.is_unsupported() => pulls_until = Some(began + PULL_TIME),
                 Err(error) => break error,
             }
         };

@@ -42,7 +42,7 @@ pub(in crate::groups) async fn run(services: &CcrServices, name: &str) {
         } else {
             Err(unsupported())
         };
-        let failure = outcome.as_ref().err().filter(|error| !is_unsupported(error));
+        let failure = outcome.as_ref().err().filter(|error| !error.is_unsupported());
         moment_task::note_metadata_failure(services, name, failure.cloned());
         // The task of the moments reports a leader that cannot be reached.
         let message = failure.filter(|error| !error.is_retryable()).map(Error::to_string);
@@ -53,17 +53,13 @@ pub(in crate::groups) async fn run(services: &CcrServices, name: &str) {
         if let Err(error) = outcome {
             // The leader may have been put back to an older state meanwhile, in which the version would mean something else.
             cursor = Cursor::default();
-            clock::sleep(if is_unsupported(&error) { UPGRADE_PAUSE } else { FAILURE_PAUSE }).await;
+            clock::sleep(if error.is_unsupported() { UPGRADE_PAUSE } else { FAILURE_PAUSE }).await;
         }
     }
 }
 
 fn unsupported() -> Error {
     Error::named(REGION_UNSUPPORTED, 400, "this cluster is below feature level [6]")
-}
-
-fn is_unsupported(error: &Error) -> bool {
-    error.is_unsupported()
 }
 
 /// Confirms the previous response, waits for the next, and takes it.
@@ -207,7 +203,7 @@ pub(in crate::groups) async fn first_plan(
         return Ok(None);
     }
     let there = match list(services, state, group).await {
-        Err(error) if is_unsupported(&error) && !group.options.standby => return Ok(None),
+        Err(error) if error.is_unsupported() && !group.options.standby => return Ok(None),
         there => there?,
     };
     let plan = plan(services, context, (state, group), &there, true).await?;
