@@ -276,17 +276,19 @@ fn rejected(used: u64, bytes: u64, limit: u64) -> Error {
     Error::Rejected { reason }
 }
 
+/// From this size on, parsing a body would hold up the other clients of a network thread, and its memory is accounted for.
+pub const HEAVY_BODY_BYTES: usize = 256 << 10;
+
 /// Checks that the request has room for what a change of metadata takes once it can no longer be refused: in the Raft log, in the states
 /// before and after it, in a snapshot, and in the shards. Commas within strings count too, since lists of words are split at them.
 ///
 /// # Errors
 /// `circuit_breaking_exception`
 pub fn require_room_for_metadata(json: &[u8]) -> Result<()> {
-    const SMALL_BYTES: usize = 256 << 10;
     const PER_BYTE: usize = 24;
     const PER_ITEM: usize = 256;
     const PER_KEY: usize = 768;
-    if json.len() < SMALL_BYTES {
+    if json.len() < HEAVY_BODY_BYTES {
         return Ok(());
     }
     let [items, keys] = [b',', b':'].map(|mark| memchr::memchr_iter(mark, json).count());

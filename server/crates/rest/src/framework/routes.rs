@@ -10,7 +10,7 @@ use http::{Method, Uri};
 use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::sync::Arc;
-use tandem_action::memory::require_room_for_metadata;
+use tandem_action::memory::{HEAVY_BODY_BYTES, require_room_for_metadata};
 use tandem_common::settings::catalogue::MAX_VALIDATION_TIME;
 use tandem_common::{Action, Error, Result, budget};
 
@@ -20,8 +20,6 @@ const CANCELLABLE: [&str; 2] = [SEARCH, "indices:data/read/msearch"];
 
 /// The actions of writes. They are not parsed on the blocking pool, where they would wait for searches.
 const WRITES: [&str; 3] = ["indices:data/write/bulk", "indices:data/write/index", "indices:data/write/update"];
-/// The parsing of a body of this size would hold up the other clients of a network thread.
-const HEAVY_BODY_BYTES: usize = 256 << 10;
 
 /// Whether a request changes nothing, so that it can be stopped at any point and sent again.
 fn is_read(action: Action) -> bool {
