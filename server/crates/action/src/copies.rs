@@ -5,7 +5,6 @@ use super::vectors::VectorOrder;
 use super::{Services, ShardsHeader};
 use crate::admin::{block, clear_cache};
 use std::sync::Arc;
-use tandem_common::error::ShardFailure;
 use tandem_common::{Context, IndexUuid};
 use tandem_state::{ClusterState, IndexMetadata};
 
@@ -46,17 +45,9 @@ pub(crate) async fn tell_copies<R: Request<Services = Services, Response = ()>>(
             }
         }
     }
-    let outcomes = futures::future::join_all(asked).await;
-    let mut failures = Vec::new();
-    for ((index, shard, node), outcome) in copies.iter().zip(outcomes) {
-        if let Err(error) = outcome {
-            failures.push(ShardFailure {
-                shard: *shard,
-                index: String::clone(index),
-                node: Some(node.to_string()),
-                reason: Box::new(error),
-            });
-        }
+    let mut header = ShardsHeader { total, ..ShardsHeader::default() };
+    for ((index, shard, node), outcome) in copies.into_iter().zip(futures::future::join_all(asked).await) {
+        header.count(index, shard, node, &outcome);
     }
-    ShardsHeader { total, ..ShardsHeader::of(copies.len() - failures.len(), failures) }
+    header
 }

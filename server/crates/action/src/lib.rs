@@ -154,4 +154,15 @@ impl ShardsHeader {
         let [successful, failed] = [successful, failures.len()].map(|count| u32::try_from(count).unwrap_or(u32::MAX));
         Self { total: successful.saturating_add(failed), successful, skipped: 0, failed, failures }
     }
+
+    /// Counts the outcome of a request about one copy as a success or a failure.
+    fn count<T>(&mut self, index: &str, shard: u32, node: &tandem_common::NodeId, outcome: &tandem_common::Result<T>) {
+        let Err(error) = outcome else {
+            self.successful += 1;
+            return;
+        };
+        let (index, node, reason) = (index.to_owned(), Some(node.to_string()), Box::new(error.clone()));
+        self.failed += 1;
+        self.failures.push(tandem_common::error::ShardFailure { shard, index, node, reason });
+    }
 }

@@ -4,7 +4,6 @@ use crate::ask::ask;
 use crate::requests::{ReloadAnalyzers, nodes_of};
 use crate::{Services, ShardsHeader};
 use std::collections::BTreeSet;
-use tandem_common::error::ShardFailure;
 use tandem_common::{Context, Result, feature_level};
 use tandem_state::resolve::{self, IndexNames, Purpose};
 
@@ -34,18 +33,12 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
         for (shard, copies) in (0u32..).zip(state.shards(&index.uuid)) {
             for copy in copies.iter().filter(|copy| !copy.is_target()) {
                 header.total += 1;
-                match nodes.iter().zip(&answers).find(|(node, _)| copy.node.as_ref() == Some(*node)) {
-                    Some((_, Ok(reloaded))) => {
-                        header.successful += 1;
-                        names.extend(reloaded.iter().cloned());
-                    }
-                    Some((node, Err(error))) => {
-                        (is_whole, header.failed) = (false, header.failed + 1);
-                        let (index, node, reason) = (index.name.clone(), Some(node.to_string()), Box::new(error.clone()));
-                        header.failures.push(ShardFailure { shard, index, node, reason });
-                    }
-                    _ => {}
-                }
+                let Some((node, outcome)) = nodes.iter().zip(&answers).find(|(node, _)| copy.node.as_ref() == Some(*node)) else {
+                    continue;
+                };
+                header.count(&index.name, shard, node, outcome);
+                names.extend(outcome.iter().flatten().cloned());
+                is_whole &= outcome.is_ok();
             }
         }
         refreshed.indices.extend(is_whole.then(|| (index.name.clone(), names)));
