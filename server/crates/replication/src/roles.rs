@@ -1,7 +1,7 @@
 //! The follower's side of `use_roles`: who may start a replication under which role, and whether the role still allows it.
 
 use bytes::Bytes;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use tandem_action::Services;
 use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, Result, Subject, feature_level};
@@ -75,10 +75,16 @@ pub(crate) fn drop_foreign_aliases(services: &Services, roles: Option<&UseRoles>
     let Some(Caller { state, grants, .. }) = follower_role(services, &context, roles) else { return };
     // Dashboards moves the alias of a tenant to a new index when it migrates, and no follower role reaches the old one.
     let is_carried = |name: &str| holds_saved_objects(follower) && holds_saved_objects(name) && state.is_standby_member(name);
+    let mut holders: BTreeMap<&String, Vec<&str>> = BTreeMap::new();
+    for index in state.indices.values().take_while(|_| !leader.aliases.is_empty()) {
+        for alias in index.aliases.keys().filter(|alias| leader.aliases.contains_key(*alias)) {
+            holders.entry(alias).or_default().push(&index.name);
+        }
+    }
     leader.aliases.retain(|alias, _| {
-        let holders = state.alias(alias);
-        holders.iter().any(|index| index.name == follower)
-            || holders.iter().all(|index| is_carried(&index.name) || grants.allows(&state, CHANGES, &index.name))
+        let Some(holders) = holders.get(alias) else { return true };
+        holders.contains(&follower)
+            || holders.iter().all(|name| is_carried(name) || grants.allows(&state, CHANGES, name))
             || grants.allows(&state, "indices:admin/aliases", alias)
     });
 }
