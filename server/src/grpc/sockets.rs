@@ -87,10 +87,10 @@ async fn secured(socket: TcpStream, from: SocketAddr, tls: Arc<Tls>, cluster: Cl
     if !peer.is_stranger(&cluster.state()) {
         return Some(Socket { stream, peer, life: Life::Unlimited });
     }
-    let place = strangers.try_acquire_owned().ok()?;
+    let permit = strangers.try_acquire_owned().ok()?;
     let life = Life::Until(Box::pin(async move {
         clock::sleep(STRANGER_LIFETIME).await;
-        drop(place);
+        drop(permit);
     }));
     Some(Socket { stream, peer, life })
 }

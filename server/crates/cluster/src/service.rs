@@ -411,7 +411,7 @@ impl ClusterService {
             cluster_uuid: self.state().cluster_uuid.clone(),
             manager_address: manager,
             seed_nodes: self.contacts.seed_nodes(),
-            confirmed: self.raft.confirmed_by(caller.id.raft_id()).map(|place| to_bytes(&place)).transpose()?.unwrap_or_default(),
+            confirmed: self.raft.confirmed_by(caller.id.raft_id()).map(|position| to_bytes(&position)).transpose()?.unwrap_or_default(),
         })
     }
 

@@ -91,8 +91,8 @@ where
     F: FnOnce() -> Result<T> + Send + 'static,
 {
     let outcome = Arc::new(Mutex::new(None));
-    let place = Arc::clone(&outcome);
-    let ended = start(lane, budgeted(lane, waiting.as_ref(), Box::new(move || *place.lock() = Some(work())))).await;
+    let slot = Arc::clone(&outcome);
+    let ended = start(lane, budgeted(lane, waiting.as_ref(), Box::new(move || *slot.lock() = Some(work())))).await;
     let outcome = outcome.lock().take();
     outcome.unwrap_or_else(|| Err(waiting.and_then(|waiting| waiting.stopped.get().cloned()).unwrap_or_else(|| without_outcome(ended))))
 }

@@ -201,13 +201,13 @@ impl<'m> Reader<'m> {
         if !mapping.root.enabled {
             return Ok(());
         }
-        let place = ObjectContext { object: &mapping.root, path: "", dynamic: mapping.root.dynamic.unwrap_or(Dynamic::True), depth: 0 };
-        self.fields(fields, place)?;
+        let context = ObjectContext { object: &mapping.root, path: "", dynamic: mapping.root.dynamic.unwrap_or(Dynamic::True), depth: 0 };
+        self.fields(fields, context)?;
         self.add_path_contexts()
     }
 
-    fn fields(&mut self, fields: &[(std::borrow::Cow<'_, str>, Json<'_>)], place: ObjectContext<'_>) -> Result<()> {
-        if place.depth > 0 && place.depth >= self.limits.depth {
+    fn fields(&mut self, fields: &[(std::borrow::Cow<'_, str>, Json<'_>)], context: ObjectContext<'_>) -> Result<()> {
+        if context.depth > 0 && context.depth >= self.limits.depth {
             return self.refuse(|| too_deep(self.limits.depth));
         }
         for (key, value) in fields {
@@ -215,15 +215,15 @@ impl<'m> Reader<'m> {
                 // The input ends here, and the key may be incomplete.
                 return Ok(());
             }
-            if place.path.is_empty() && self.is_metadata(key, value)? {
+            if context.path.is_empty() && self.is_metadata(key, value)? {
                 continue;
             }
             if key.contains('.') {
-                self.dotted(key, value, place)?;
+                self.dotted(key, value, context)?;
             } else if key.is_empty() {
                 self.refuse(|| failed_to_parse(Error::illegal_argument("field name cannot be an empty string")))?;
             } else {
-                self.entry(key, key, value, place)?;
+                self.entry(key, key, value, context)?;
             }
         }
         Ok(())
@@ -248,7 +248,7 @@ impl<'m> Reader<'m> {
     }
 
     /// Parses a dotted key: `a.b.c` is the field `c` in the object `a.b`.
-    fn dotted(&mut self, key: &str, value: &Json<'_>, place: ObjectContext<'_>) -> Result<()> {
+    fn dotted(&mut self, key: &str, value: &Json<'_>, context: ObjectContext<'_>) -> Result<()> {
         let mut parts: Vec<&str> = key.split('.').collect();
         // Java's `split` drops trailing empty parts.
         while parts.last().is_some_and(|part| part.is_empty()) {
@@ -262,23 +262,23 @@ impl<'m> Reader<'m> {
             };
             return self.refuse(|| failed_to_parse(Error::illegal_argument(reason)));
         }
-        if parts.len() + place.depth > self.limits.depth + 1 {
+        if parts.len() + context.depth > self.limits.depth + 1 {
             return self.refuse(|| too_deep(self.limits.depth));
         }
-        if value.is_null() && self.mapping.resolve(&join(place.path, key)).is_none() {
-            return self.unknown_null(key, place);
+        if value.is_null() && self.mapping.resolve(&join(context.path, key)).is_none() {
+            return self.unknown_null(key, context);
         }
-        self.descend(&parts, key, value, place)
+        self.descend(&parts, key, value, context)
     }
 
-    fn descend(&mut self, parts: &[&str], key: &str, value: &Json<'_>, place: ObjectContext<'_>) -> Result<()> {
+    fn descend(&mut self, parts: &[&str], key: &str, value: &Json<'_>, context: ObjectContext<'_>) -> Result<()> {
         let (first, rest) = match parts {
             [] => return Ok(()),
-            [last] => return self.entry(last, key, value, place),
+            [last] => return self.entry(last, key, value, context),
             [first, rest @ ..] => (*first, rest),
         };
-        let path = join(place.path, first);
-        let known = place.object.children.get(first).filter(|node| self.node_is_known(node));
+        let path = join(context.path, first);
+        let known = context.object.children.get(first).filter(|node| self.node_is_known(node));
         match known {
             Some(Node::Object(object)) => {
                 if !object.enabled {
@@ -292,8 +292,8 @@ impl<'m> Reader<'m> {
                         ))
                     });
                 }
-                let dynamic = object.dynamic.unwrap_or(place.dynamic);
-                self.descend(rest, key, value, ObjectContext { object, path: &path, dynamic, depth: place.depth + 1 })
+                let dynamic = object.dynamic.unwrap_or(context.dynamic);
+                self.descend(rest, key, value, ObjectContext { object, path: &path, dynamic, depth: context.depth + 1 })
             }
             Some(Node::Field(field)) => {
                 let kind = self.mapping.leaf(field.leaf).map_or("unknown", |leaf| leaf.field_type.name());
@@ -306,14 +306,14 @@ impl<'m> Reader<'m> {
                 })
             }
             None => {
-                if value.is_absent() || !self.may_add(first, &path, place)? {
+                if value.is_absent() || !self.may_add(first, &path, context)? {
                     return Ok(());
                 }
                 self.descend(
                     rest,
                     key,
                     value,
-                    ObjectContext { object: &UNKNOWN_OBJECT, path: &path, dynamic: place.dynamic, depth: place.depth + 1 },
+                    ObjectContext { object: &UNKNOWN_OBJECT, path: &path, dynamic: context.dynamic, depth: context.depth + 1 },
                 )
             }
         }
@@ -326,11 +326,11 @@ impl<'m> Reader<'m> {
         }
     }
 
-    fn entry(&mut self, name: &str, key: &str, value: &Json<'_>, place: ObjectContext<'_>) -> Result<()> {
-        match place.object.children.get(name).filter(|node| self.node_is_known(node)) {
-            Some(Node::Object(object)) => self.object(object, (name, Some(key)), value, place, 0),
+    fn entry(&mut self, name: &str, key: &str, value: &Json<'_>, context: ObjectContext<'_>) -> Result<()> {
+        match context.object.children.get(name).filter(|node| self.node_is_known(node)) {
+            Some(Node::Object(object)) => self.object(object, (name, Some(key)), value, context, 0),
             Some(Node::Field(field)) => self.field(field, value, 0),
-            None => self.unknown(name, value, place, 0),
+            None => self.unknown(name, value, context, 0),
         }
     }
 
@@ -351,10 +351,10 @@ impl<'m> Reader<'m> {
             NodeValue::Null | NodeValue::Broken(_) => Ok(()),
             NodeValue::Object(fields) => {
                 let dynamic = object.dynamic.unwrap_or(parent.dynamic);
-                let place = ObjectContext { object, path: &path, dynamic, depth: parent.depth + 1 };
+                let context = ObjectContext { object, path: &path, dynamic, depth: parent.depth + 1 };
                 match object.nested {
-                    None => self.fields(fields, place),
-                    Some(nested) => self.nested(fields, place, nested),
+                    None => self.fields(fields, context),
+                    Some(nested) => self.nested(fields, context, nested),
                 }
             }
             NodeValue::Bool(_) | NodeValue::Number(_) | NodeValue::Text(_) => self.refuse(|| {
@@ -374,7 +374,7 @@ impl<'m> Reader<'m> {
     }
 
     /// Parses one value of a nested object into a nested document, which precedes its parent.
-    fn nested(&mut self, fields: &[(std::borrow::Cow<'_, str>, Json<'_>)], place: ObjectContext<'_>, nested: Nested) -> Result<()> {
+    fn nested(&mut self, fields: &[(std::borrow::Cow<'_, str>, Json<'_>)], context: ObjectContext<'_>, nested: Nested) -> Result<()> {
         if self.out.nested.len() + self.around.len() >= self.limits.nested_objects {
             let limit = self.limits.nested_objects;
             return self.refuse(|| {
@@ -385,7 +385,7 @@ impl<'m> Reader<'m> {
             });
         }
         self.around.push(std::mem::take(&mut self.out.values));
-        let read = self.fields(fields, place);
+        let read = self.fields(fields, context);
         let own = std::mem::replace(&mut self.out.values, self.around.pop().unwrap_or_default());
         read?;
         let mapping = self.mapping;
@@ -399,7 +399,7 @@ impl<'m> Reader<'m> {
         if nested.include_in_root && !(is_root_parent && nested.include_in_parent) {
             self.around.first_mut().unwrap_or(&mut self.out.values).extend(included());
         }
-        self.out.nested.push(NestedDocument { path: place.path.into(), values: own });
+        self.out.nested.push(NestedDocument { path: context.path.into(), values: own });
         Ok(())
     }
 
@@ -460,9 +460,9 @@ impl<'m> Reader<'m> {
             Some(_) => Ok(()),
             None => {
                 let dynamic = mapping.root.dynamic.unwrap_or(Dynamic::True);
-                let place = ObjectContext { object: &UNKNOWN_OBJECT, path: "", dynamic, depth: 0 };
-                if self.may_add(target, target, place)? {
-                    self.unknown(target, value, place, 0)?;
+                let context = ObjectContext { object: &UNKNOWN_OBJECT, path: "", dynamic, depth: 0 };
+                if self.may_add(target, target, context)? {
+                    self.unknown(target, value, context, 0)?;
                 }
                 Ok(())
             }

@@ -1,6 +1,6 @@
 //! The persistent state of delayed followers: how far each may apply its translog, and the leader's metadata that is not applied yet.
 
-use super::groups::{HELD_PREFIX, IndexPlace};
+use super::groups::{HELD_PREFIX, IndexPosition};
 use super::{ClusterState, IndexMetadata, LeaderVersions, ReplicationEntry};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -106,17 +106,17 @@ impl Journal {
     }
 
     /// Returns the position of the leader's metadata as of a moment. Falls back to the next later version, or else to the last.
-    pub(crate) fn position_at(&self, place: &IndexPlace) -> usize {
-        let wanted = [place.mapping_version, place.versions.settings, place.versions.aliases];
+    pub(crate) fn position_at(&self, position: &IndexPosition) -> usize {
+        let wanted = [position.mapping_version, position.versions.settings, position.versions.aliases];
         self.metadata.partition_point(|known| !is_at_least(known, wanted)).min(self.metadata.len().saturating_sub(1))
     }
 
-    /// Drops all versions except the first, the last, and those that `places` refer to.
-    pub(crate) fn thin<'a>(&mut self, places: impl Iterator<Item = &'a Arc<IndexPlace>>) {
+    /// Drops all versions except the first, the last, and those that `positions` refer to.
+    pub(crate) fn thin<'a>(&mut self, positions: impl Iterator<Item = &'a Arc<IndexPosition>>) {
         let last = self.metadata.len().saturating_sub(1);
         let mut needed: Vec<bool> = (0..=last).map(|position| position == 0 || position == last).collect();
-        for place in places {
-            needed[self.position_at(place)] = true;
+        for wanted in positions {
+            needed[self.position_at(wanted)] = true;
         }
         let mut needed = needed.into_iter();
         self.metadata.retain(|_| needed.next().unwrap_or(true));

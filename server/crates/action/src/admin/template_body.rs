@@ -173,12 +173,12 @@ fn for_each_field(node: &Node<'_>, mut read: impl FnMut(&str, &Node<'_>) -> Resu
 fn within<T>(parser: Parser, name: &str, node: &Node<'_>, read: Result<T>) -> Result<T> {
     read.map_err(|error| match error {
         error @ (Error::XContentParse { .. } | Error::NumberFormat { .. }) => {
-            let place = match &error {
+            let location = match &error {
                 Error::XContentParse { .. } => unknown_field_location(node),
                 _ => node.place,
             };
             let cause = if let Error::NumberFormat { .. } = error { Error::illegal_argument(error.to_string()) } else { error };
-            json::failed_exactly_at(parser, name, place, cause)
+            json::failed_exactly_at(parser, name, location, cause)
         }
         other => other,
     })

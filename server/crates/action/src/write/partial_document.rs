@@ -5,10 +5,10 @@ use tandem_common::json::{Fields, Node, NodeValue, is_whole};
 
 /// Merges `changes` into `document`: objects are merged, and everything else is replaced. Returns whether anything changed.
 pub(super) fn merge<'a>(document: &mut Fields<'a>, changes: Fields<'a>) -> bool {
-    let places: HashMap<_, _> = document.iter().enumerate().map(|(at, (key, _))| (key.clone(), at)).collect();
+    let positions: HashMap<_, _> = document.iter().enumerate().map(|(at, (key, _))| (key.clone(), at)).collect();
     let mut changed = false;
     for (key, change) in changes {
-        let Some((_, present)) = places.get(&key).and_then(|at| document.get_mut(*at)) else {
+        let Some((_, present)) = positions.get(&key).and_then(|at| document.get_mut(*at)) else {
             document.push((key, change));
             changed = true;
             continue;

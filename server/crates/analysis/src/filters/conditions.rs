@@ -22,15 +22,15 @@ pub(crate) struct Condition {
 struct ScriptEvaluator {
     script: Runner,
     /// The position of the last token, counted from 1.
-    places: usize,
+    positions: usize,
 }
 
 impl ScriptEvaluator {
     fn holds(&mut self, word: &Word) -> bool {
-        self.places += word.increment;
+        self.positions += word.increment;
         let token = TokenView {
             term: &word.text,
-            position: self.places.saturating_sub(1),
+            position: self.positions.saturating_sub(1),
             position_increment: word.increment,
             position_length: word.length,
             start_offset: word.start,
@@ -51,7 +51,7 @@ struct KeepExpander {
 
 impl ExpanderFactory for Keep {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(KeepExpander { judge: ScriptEvaluator { script: self.0.runner(), places: 0 }, empty: 0 })
+        Box::new(KeepExpander { judge: ScriptEvaluator { script: self.0.runner(), positions: 0 }, empty: 0 })
     }
 }
 
@@ -85,7 +85,7 @@ impl ExpanderFactory for Condition {
     }
 
     fn start(&self) -> Box<dyn Expander + '_> {
-        let judge = ScriptEvaluator { script: self.script.runner(), places: 0 };
+        let judge = ScriptEvaluator { script: self.script.runner(), positions: 0 };
         Box::new(ConditionExpander { judge, filters: &self.filters, run: Vec::new(), empty: 0 })
     }
 }

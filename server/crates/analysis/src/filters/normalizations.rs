@@ -223,8 +223,8 @@ fn serbian(text: &mut String) {
 fn sorani(text: &mut String) {
     let source: Vec<char> = text.chars().collect();
     let mut out = String::with_capacity(text.len());
-    for (place, letter) in source.iter().copied().enumerate() {
-        let last = place + 1 == source.len();
+    for (position, letter) in source.iter().copied().enumerate() {
+        let last = position + 1 == source.len();
         match letter {
             '\u{64A}' | '\u{649}' => out.push('\u{6CC}'),
             '\u{643}' => out.push('\u{6A9}'),
@@ -237,7 +237,7 @@ fn sorani(text: &mut String) {
             '\u{647}' if last => out.push('\u{6D5}'),
             '\u{629}' => out.push('\u{6D5}'),
             '\u{6BE}' => out.push('\u{647}'),
-            '\u{631}' if place == 0 => out.push('\u{695}'),
+            '\u{631}' if position == 0 => out.push('\u{695}'),
             '\u{692}' => out.push('\u{695}'),
             '\u{640}' | '\u{64B}'..='\u{652}' => {}
             other if is_format(other) => {}
@@ -260,13 +260,13 @@ fn is_format(letter: char) -> bool {
 fn hindi(text: &mut String) {
     let source: Vec<char> = text.chars().collect();
     let mut out = String::with_capacity(text.len());
-    let mut place = 0;
-    while let Some(letter) = source.get(place).copied() {
-        place += 1;
+    let mut position = 0;
+    while let Some(letter) = source.get(position).copied() {
+        position += 1;
         let plain = match letter {
             // A dead n (n with a virama) becomes an anusvara.
-            '\u{928}' if source.get(place) == Some(&'\u{94D}') => {
-                place += 1;
+            '\u{928}' if source.get(position) == Some(&'\u{94D}') => {
+                position += 1;
                 '\u{902}'
             }
             '\u{901}' => '\u{902}',
@@ -305,10 +305,10 @@ fn hindi(text: &mut String) {
 fn bengali(text: &mut String) {
     let source: Vec<char> = text.chars().collect();
     let mut out: Vec<char> = Vec::with_capacity(source.len());
-    let mut place = 0;
-    while let Some(letter) = source.get(place).copied() {
-        let next = source.get(place + 1).copied();
-        place += 1;
+    let mut position = 0;
+    while let Some(letter) = source.get(position).copied() {
+        let next = source.get(position + 1).copied();
+        position += 1;
         match letter {
             '\u{981}' => {}
             '\u{9C0}' => out.push('\u{9BF}'),
@@ -326,15 +326,15 @@ fn bengali(text: &mut String) {
             },
             // A ya-phala, a y joined to the previous letter, is pronounced as a vowel after the first letter.
             '\u{9CD}' if next == Some('\u{9AF}') => {
-                place += 1;
+                position += 1;
                 if out.len() == 1 {
                     out.push('\u{9C7}');
-                    place += usize::from(source.get(place) == Some(&'\u{9BE}'));
+                    position += usize::from(source.get(position) == Some(&'\u{9BE}'));
                 }
             }
             // A ba-phala, a joined b, doubles the previous letter, unless that starts the word or is joined itself.
             '\u{9CD}' if next == Some('\u{9AC}') => {
-                place += 1;
+                position += 1;
                 let joined = out.len().checked_sub(2).and_then(|at| out.get(at)) == Some(&'\u{9CD}');
                 if out.len() > 1 && !joined {
                     out.extend(out.last().copied());

@@ -38,11 +38,11 @@ impl TypedRunsExpander {
     /// Emits the shingle that starts with the first token, and removes that token.
     fn emit(&mut self, out: &mut Queue) {
         let mut run = String::new();
-        for place in 0..self.runs.size {
-            if place > 0 {
+        for position in 0..self.runs.size {
+            if position > 0 {
                 run.push(' ');
             }
-            run.push_str(self.words.get(place).and_then(Option::as_ref).map_or("", |word| word.text.as_str()));
+            run.push_str(self.words.get(position).and_then(Option::as_ref).map_or("", |word| word.text.as_str()));
         }
         self.increment += 1;
         let Some(mut first) = self.words.pop_front().flatten() else { return };

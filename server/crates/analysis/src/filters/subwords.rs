@@ -166,18 +166,18 @@ impl<'a> Subwords<'a> {
         subwords
     }
 
-    fn kind_at(&self, place: usize) -> u8 {
-        self.letters.get(place).map_or(Types::DELIMITER, |(_, kind)| *kind)
+    fn kind_at(&self, position: usize) -> u8 {
+        self.letters.get(position).map_or(Types::DELIMITER, |(_, kind)| *kind)
     }
 
-    fn ends_with_possessive(&self, place: usize) -> bool {
-        let letter = |back: usize| place.checked_sub(back).and_then(|at| self.letters.get(at));
+    fn ends_with_possessive(&self, position: usize) -> bool {
+        let letter = |back: usize| position.checked_sub(back).and_then(|at| self.letters.get(at));
         self.types.stem_possessive
-            && place > 2
+            && position > 2
             && letter(2).is_some_and(|(letter, _)| *letter == '\'')
             && letter(1).is_some_and(|(letter, _)| matches!(letter, 's' | 'S'))
             && letter(3).is_some_and(|(_, kind)| kind & Types::ALPHA != 0)
-            && (place == self.last || self.kind_at(place) & Types::DELIMITER != 0)
+            && (position == self.last || self.kind_at(position) & Types::DELIMITER != 0)
     }
 
     fn bound(&self) -> usize {
@@ -245,7 +245,7 @@ impl<'a> Subwords<'a> {
     }
 
     /// The UTF-16 offset of a character.
-    pub(super) fn unit(&self, place: usize) -> usize {
-        self.units.get(place).copied().unwrap_or(0)
+    pub(super) fn unit(&self, position: usize) -> usize {
+        self.units.get(position).copied().unwrap_or(0)
     }
 }

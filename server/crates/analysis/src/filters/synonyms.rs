@@ -109,12 +109,12 @@ impl FlatExpander<'_> {
             let end = self.ahead.get(length - 1).map_or(0, |word| word.end);
             for output in &synonyms.outputs {
                 let is_single = output.len() == 1;
-                for (place, text) in output.iter().enumerate() {
-                    while self.future.len() <= place {
+                for (position, text) in output.iter().enumerate() {
+                    while self.future.len() <= position {
                         self.future.push_back(Vec::new());
                     }
                     let spans = if is_single && synonyms.keeps_original { length } else { 1 };
-                    if let Some(there) = self.future.get_mut(place) {
+                    if let Some(there) = self.future.get_mut(position) {
                         there.push(PendingSynonym { text: text.clone(), end: is_single.then_some(end), length: spans });
                     }
                 }
@@ -155,9 +155,9 @@ impl Expander for FlatExpander<'_> {
         while !self.ahead.is_empty() {
             self.step(out);
         }
-        for place in std::mem::take(&mut self.future) {
+        for position in std::mem::take(&mut self.future) {
             let mut increment = 1;
-            for future in place {
+            for future in position {
                 let end = future.end.unwrap_or(self.last.1);
                 out.push_back(synonym(future.text, increment, future.length, self.last.0, end));
                 increment = 0;
@@ -289,22 +289,22 @@ impl FlattenExpander {
         let mut order: Vec<(usize, usize)> = held.iter().map(|(from, to, _)| (*from, *to)).collect();
         order.sort_unstable();
         for (from, to) in order {
-            let place = flat.get(&from).copied().unwrap_or(self.base) + 1;
-            let known = flat.entry(to).or_insert(place);
-            *known = place.max(*known);
+            let position = flat.get(&from).copied().unwrap_or(self.base) + 1;
+            let known = flat.entry(to).or_insert(position);
+            *known = position.max(*known);
         }
-        let place = |node: &usize| flat.get(node).copied().unwrap_or(0);
+        let position = |node: &usize| flat.get(node).copied().unwrap_or(0);
         let mut starts: BTreeMap<usize, usize> = BTreeMap::new();
         let mut ends: BTreeMap<usize, usize> = BTreeMap::new();
         for (from, to, word) in &held {
-            let start = starts.entry(place(from)).or_insert(word.start);
+            let start = starts.entry(position(from)).or_insert(word.start);
             *start = word.start.max(*start);
-            let end = ends.entry(place(to)).or_insert(word.end);
+            let end = ends.entry(position(to)).or_insert(word.end);
             *end = word.end.min(*end);
         }
         let mut words: Vec<(usize, usize, usize, Word)> =
-            held.into_iter().map(|(from, to, word)| (place(&from), from, place(&to), word)).collect();
-        words.sort_by_key(|(place, from, ..)| (*place, *from));
+            held.into_iter().map(|(from, to, word)| (position(&from), from, position(&to), word)).collect();
+        words.sort_by_key(|(position, from, ..)| (*position, *from));
         for (from, _, to, mut word) in words {
             word.increment = from + 1 - self.last.min(from + 1);
             word.length = (to - from.min(to)).max(1);

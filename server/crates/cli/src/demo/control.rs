@@ -111,14 +111,14 @@ fn admit(headers: &HeaderMap, ports: Ports) -> Result<()> {
 }
 
 async fn act(method: &str, path: &str, demo: &Demo<'_>) -> Result<Value> {
-    let place = |names: &[&str], name: &str| names.iter().position(|known| *known == name);
+    let position = |names: &[&str], name: &str| names.iter().position(|known| *known == name);
     let unknown = || Error::named("resource_not_found_exception", 404, format!("there is no [{path}]"));
     let unavailable = |reason: String| Error::named("unavailable_exception", 503, reason);
     let parts: Vec<&str> = path.trim_matches('/').split('/').collect();
     let (mut nodes, verb) = match parts.as_slice() {
         [verb @ ("state" | "documents")] => (0..0, *verb),
-        ["clusters", name, verb @ ("start" | "stop")] => (nodes_of(place(&CLUSTERS, name).ok_or_else(unknown)?), *verb),
-        ["nodes", name, verb @ ("start" | "stop")] => (place(&NODES, name).map(|node| node..node + 1).ok_or_else(unknown)?, *verb),
+        ["clusters", name, verb @ ("start" | "stop")] => (nodes_of(position(&CLUSTERS, name).ok_or_else(unknown)?), *verb),
+        ["nodes", name, verb @ ("start" | "stop")] => (position(&NODES, name).map(|node| node..node + 1).ok_or_else(unknown)?, *verb),
         _ => return Err(unknown()),
     };
     match (method, verb) {

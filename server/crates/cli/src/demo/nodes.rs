@@ -133,9 +133,9 @@ impl<'a> Nodes<'a> {
     /// Reaps the nodes that have exited on their own, and returns a message for each.
     pub(super) fn reap(&self) -> Vec<String> {
         let mut ended = Vec::new();
-        for (node, place) in self.children.borrow_mut().iter_mut().enumerate() {
-            if let Some(Ok(Some(status))) = place.as_mut().map(Child::try_wait) {
-                *place = None;
+        for (node, slot) in self.children.borrow_mut().iter_mut().enumerate() {
+            if let Some(Ok(Some(status))) = slot.as_mut().map(Child::try_wait) {
+                *slot = None;
                 let log = self.folder.log(node);
                 let written = if status.code() == Some(1) { fs::read(&log).unwrap_or_default() } else { Vec::new() };
                 let why = String::from_utf8_lossy(&written).lines().last().map_or_else(|| status.to_string(), str::to_owned);

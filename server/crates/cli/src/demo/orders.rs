@@ -92,6 +92,6 @@ fn order(millis: i64, status: &str) -> Value {
 
 /// Picks a random element of `all`, favouring earlier ones.
 fn pick<T: Copy>(all: &[T]) -> T {
-    let place = || rng::below(all.len() as u64) as usize;
-    all[place().min(place())]
+    let position = || rng::below(all.len() as u64) as usize;
+    all[position().min(position())]
 }

@@ -95,8 +95,8 @@ impl Facts {
         for ((name, _), answer) in questions.iter().zip(answers) {
             found.push(self.answer(name, answer));
         }
-        let places = [&mut self.node_stats, &mut self.node_info, &mut self.settings, &mut self.remotes, &mut self.rules, &mut repositories];
-        places.into_iter().zip(found).for_each(|(place, answer)| *place = answer);
+        let slots = [&mut self.node_stats, &mut self.node_info, &mut self.settings, &mut self.remotes, &mut self.rules, &mut repositories];
+        slots.into_iter().zip(found).for_each(|(slot, answer)| *slot = answer);
         self.replication = replication.map_err(|error| self.note("replication", &error)).unwrap_or_default();
         if !self.replication.followers.is_empty() || self.replication.groups.iter().any(Group::is_followed) {
             self.readiness = self.answer("readiness", call_new(api, "GET", "/_plugins/_replication/_readiness", None).await);

@@ -151,12 +151,12 @@ fn page(findings: &[Finding]) -> Page {
     let mut page = Page::default();
     for (at, finding) in findings.iter().enumerate() {
         let alike = |some: &[Finding]| some.iter().filter(|other| other.check == finding.check).count();
-        let place = alike(&findings[..at]);
-        if place > SHOWN_MAX {
+        let position = alike(&findings[..at]);
+        if position > SHOWN_MAX {
             continue;
         }
         page.gap();
-        if place == SHOWN_MAX {
+        if position == SHOWN_MAX {
             page.line(&format!("({} more of the check {}; --json shows all)", alike(&findings[at..]), finding.check));
             continue;
         }

@@ -110,12 +110,12 @@ mod tests {
 
     #[test]
     fn a_rolled_back_node_rejects_candidates_behind_its_acknowledged_position() {
-        let place = |term, index| Some(LogPosition { term, leader: 1, index });
+        let position = |term, index| Some(LogPosition { term, leader: 1, index });
         let part = Participation::silent();
-        part.take(place(3, 20));
-        assert!(!part.may_vote_for(None) && !part.may_vote_for(place(3, 19)) && !part.may_vote_for(place(2, 90)));
-        assert!(part.may_vote_for(place(3, 20)) && part.may_vote_for(place(4, 10)));
-        assert!(!part.settle(place(3, 19)) && part.owes());
-        assert!(part.settle(place(3, 20)) && !part.owes() && part.may_vote_for(None));
+        part.take(position(3, 20));
+        assert!(!part.may_vote_for(None) && !part.may_vote_for(position(3, 19)) && !part.may_vote_for(position(2, 90)));
+        assert!(part.may_vote_for(position(3, 20)) && part.may_vote_for(position(4, 10)));
+        assert!(!part.settle(position(3, 19)) && part.owes());
+        assert!(part.settle(position(3, 20)) && !part.owes() && part.may_vote_for(None));
     }
 }

@@ -158,9 +158,9 @@ impl Applied {
     /// Records acknowledged positions. They precede a committed entry, so they are committed too and are never truncated.
     fn note_confirmed(&mut self, now: Confirmed) {
         let Applied { confirmed, membership, .. } = self;
-        for (id, place) in now.into_iter().filter(|(id, _)| membership.membership().get_node(id).is_some()) {
-            let known = confirmed.entry(id).or_insert(place);
-            *known = place.max(*known);
+        for (id, position) in now.into_iter().filter(|(id, _)| membership.membership().get_node(id).is_some()) {
+            let known = confirmed.entry(id).or_insert(position);
+            *known = position.max(*known);
         }
     }
 }

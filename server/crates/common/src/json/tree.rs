@@ -141,8 +141,8 @@ impl Node<'_> {
             },
             _ => {
                 let (token, (line, column)) = (self.token_name(), self.after());
-                let place = location_text(line, column);
-                Err(Error::JsonParse { reason: format!("Current token ({token}) not of boolean type\n at {place}") })
+                let location = location_text(line, column);
+                Err(Error::JsonParse { reason: format!("Current token ({token}) not of boolean type\n at {location}") })
             }
         }
     }

@@ -11,46 +11,48 @@ use tandem_common::json::{Node as Json, NodeValue};
 
 impl Reader<'_> {
     /// Whether to map an unknown field dynamically: only in `ParseMode::Strict`, and only if `dynamic` allows it.
-    pub(super) fn may_add(&self, name: &str, _path: &str, place: ObjectContext<'_>) -> Result<bool> {
+    pub(super) fn may_add(&self, name: &str, _path: &str, context: ObjectContext<'_>) -> Result<bool> {
         if !self.is_strict() {
             return Ok(false);
         }
-        match place.dynamic {
+        match context.dynamic {
             Dynamic::True | Dynamic::StrictAllowTemplates => Ok(true),
             Dynamic::False => Ok(false),
-            Dynamic::Strict => Err(self.strict_error(name, place)),
+            Dynamic::Strict => Err(self.strict_error(name, context)),
         }
     }
 
-    fn strict_error(&self, name: &str, place: ObjectContext<'_>) -> Error {
-        let object = if place.path.is_empty() { "_doc" } else { place.path };
-        Error::StrictDynamicMapping { dynamic: place.dynamic.name().to_owned(), field: name.to_owned(), object: object.to_owned() }
+    fn strict_error(&self, name: &str, context: ObjectContext<'_>) -> Error {
+        let object = if context.path.is_empty() { "_doc" } else { context.path };
+        Error::StrictDynamicMapping { dynamic: context.dynamic.name().to_owned(), field: name.to_owned(), object: object.to_owned() }
     }
 
     /// A null or an empty array adds no field, but strict `dynamic` modes still reject it.
-    fn check_unmapped_empty_value(&self, name: &str, place: ObjectContext<'_>, dynamic: Dynamic) -> Result<()> {
+    fn check_unmapped_empty_value(&self, name: &str, context: ObjectContext<'_>, dynamic: Dynamic) -> Result<()> {
         match dynamic {
-            Dynamic::Strict | Dynamic::StrictAllowTemplates => self.refuse(|| self.strict_error(name, ObjectContext { dynamic, ..place })),
+            Dynamic::Strict | Dynamic::StrictAllowTemplates => {
+                self.refuse(|| self.strict_error(name, ObjectContext { dynamic, ..context }))
+            }
             Dynamic::True | Dynamic::False => Ok(()),
         }
     }
 
     /// For a null, OpenSearch uses only the parent object's own `dynamic`, not an inherited one.
-    pub(super) fn unknown_null(&self, name: &str, place: ObjectContext<'_>) -> Result<()> {
-        self.check_unmapped_empty_value(name, place, place.object.dynamic.unwrap_or(Dynamic::True))
+    pub(super) fn unknown_null(&self, name: &str, context: ObjectContext<'_>) -> Result<()> {
+        self.check_unmapped_empty_value(name, context, context.object.dynamic.unwrap_or(Dynamic::True))
     }
 
-    pub(super) fn unknown(&mut self, name: &str, value: &Json<'_>, place: ObjectContext<'_>, array_depth: usize) -> Result<()> {
+    pub(super) fn unknown(&mut self, name: &str, value: &Json<'_>, context: ObjectContext<'_>, array_depth: usize) -> Result<()> {
         budget::spend(16);
         match &value.value {
             NodeValue::Broken(_) => return Ok(()),
-            NodeValue::Null if array_depth == 0 => return self.unknown_null(name, place),
-            NodeValue::Null => return self.check_unmapped_empty_value(name, place, place.dynamic),
-            NodeValue::Array(items) if items.is_empty() => return self.check_unmapped_empty_value(name, place, place.dynamic),
+            NodeValue::Null if array_depth == 0 => return self.unknown_null(name, context),
+            NodeValue::Null => return self.check_unmapped_empty_value(name, context, context.dynamic),
+            NodeValue::Array(items) if items.is_empty() => return self.check_unmapped_empty_value(name, context, context.dynamic),
             _ => {}
         }
-        let path = join(place.path, name);
-        if !self.may_add(name, &path, place)? {
+        let path = join(context.path, name);
+        if !self.may_add(name, &path, context)? {
             return Ok(());
         }
         if let NodeValue::Array(items) = &value.value {
@@ -62,11 +64,11 @@ impl Reader<'_> {
                 return Ok(());
             }
             for item in items {
-                self.unknown(name, item, place, array_depth + 1)?;
+                self.unknown(name, item, context, array_depth + 1)?;
             }
             return Ok(());
         }
-        let templates_only = place.dynamic == Dynamic::StrictAllowTemplates;
+        let templates_only = context.dynamic == Dynamic::StrictAllowTemplates;
         let guessed = guess(&self.mapping.options, value);
         if self.guessed.get(&path) != Some(&guessed) {
             let mapping = guessed.as_ref().and_then(|guessed| mapping_for(&self.mapping.options, name, &path, guessed, templates_only));
@@ -74,7 +76,7 @@ impl Reader<'_> {
                 (Some(mapping), Some(known)) => check_same_type(&path, known, &mapping)?,
                 (Some(mapping), None) => drop(self.additions.insert(path.clone(), mapping)),
                 (None, Some(_)) => {}
-                (None, None) if templates_only => return Err(self.strict_error(name, place)),
+                (None, None) if templates_only => return Err(self.strict_error(name, context)),
                 (None, None) => return Ok(()),
             }
             self.guessed.insert(path.clone(), guessed);
@@ -84,8 +86,10 @@ impl Reader<'_> {
         if let NodeValue::Object(fields) = &value.value
             && is_plain_object
         {
-            return self
-                .fields(fields, ObjectContext { object: &UNKNOWN_OBJECT, path: &path, dynamic: place.dynamic, depth: place.depth + 1 });
+            return self.fields(
+                fields,
+                ObjectContext { object: &UNKNOWN_OBJECT, path: &path, dynamic: context.dynamic, depth: context.depth + 1 },
+            );
         }
         Ok(())
     }

@@ -280,7 +280,7 @@ impl<'a> Planner<'a> {
         let mut cut_points = CutPoints::new();
         for shard in 0..index.number_of_shards() {
             let received = SeqNo(self.stats(index, shard)?.max_seq_no);
-            cut_points.push(match moment.place(&entry.leader_uuid, shard) {
+            cut_points.push(match moment.seq_no(&entry.leader_uuid, shard) {
                 // A deleted index receives no further operations, so it keeps what it has.
                 Some(cut_at) if now.is_none() && cut_at > received => None,
                 Some(cut_at) if cut_at > received => return Err(refuse(&self.why_not_received(entry, shard, received, cut_at))),
@@ -320,7 +320,7 @@ impl<'a> Planner<'a> {
         let first_moment = self.state.delays.journals.get(&index.uuid).map_or(0, |journal| journal.first_moment);
         let has_all = |moment: &&Arc<Moment>| {
             let has =
-                |(shard, cut_at): (u32, &Option<SeqNo>)| cut_at.is_some() && moment.place(&member.entry.leader_uuid, shard) >= *cut_at;
+                |(shard, cut_at): (u32, &Option<SeqNo>)| cut_at.is_some() && moment.seq_no(&member.entry.leader_uuid, shard) >= *cut_at;
             moment.id >= first_moment && (0u32..).zip(&cut_points).all(has)
         };
         let moment = self.group.moments.kept.iter().find(has_all);
@@ -347,7 +347,8 @@ impl<'a> Planner<'a> {
     }
 
     fn assemble(&self, moment: Option<&Arc<Moment>>, cuts: Vec<(Member<'a>, CutPoints)>) -> Result<Plan> {
-        let way_back = PromotionTarget { moment: moment.map(|moment| moment.id), partial: !self.asked.is_empty(), places: BTreeMap::new() };
+        let way_back =
+            PromotionTarget { moment: moment.map(|moment| moment.id), partial: !self.asked.is_empty(), cut_points: BTreeMap::new() };
         let mut plan = Plan { way_back, at_millis: moment.map(|moment| moment.at_millis), ..Plan::default() };
         for (Member { index, .. }, cut_points) in cuts {
             let name = if moment.is_some() { index.wanted_name() } else { index.name.as_str() };
@@ -365,7 +366,7 @@ impl<'a> Planner<'a> {
             plan.dropped_operations += total;
             plan.indices.push(index.name.clone());
             if cut_points.iter().any(Option::is_some) {
-                plan.way_back.places.insert(index.uuid.clone(), cut_points);
+                plan.way_back.cut_points.insert(index.uuid.clone(), cut_points);
             }
         }
         let members = self.state.followers_of(self.group).into_iter().map(|(name, _)| name);

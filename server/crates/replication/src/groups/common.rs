@@ -8,7 +8,7 @@ use tandem_action::ask::ask;
 use tandem_common::{Context, IndexUuid, NodeId, SeqNo};
 use tandem_indices::{Role, ShardKey};
 use tandem_state::ClusterState;
-use tandem_state::groups::{Group, IndexPlace, Moment};
+use tandem_state::groups::{Group, IndexPosition, Moment};
 
 /// The timeout for asking a node for its checkpoints.
 const ASK_LIMIT: Duration = Duration::from_secs(1);
@@ -67,7 +67,7 @@ pub(super) struct Reached {
 /// that this cluster no longer follows. Pure.
 pub(super) fn reached(moments: &[&Moment], confirmed: &Confirmed, is_exempt: &dyn Fn(&IndexUuid) -> bool) -> Reached {
     let Some(newest) = moments.last() else { return Reached::default() };
-    let has = |uuid: &IndexUuid, position: &IndexPlace| {
+    let has = |uuid: &IndexUuid, position: &IndexPosition| {
         // An index that is deleted or closed on the leader sends no further operations, so what was received counts as complete.
         let goes_on = newest.indices.get(uuid).is_some_and(|now| !now.checkpoints.is_empty()) && !is_exempt(uuid);
         let is_here = |(number, wanted): (u32, &SeqNo)| confirmed.get(uuid).and_then(|shards| shards.get(&number)) >= Some(wanted);
@@ -111,7 +111,7 @@ pub(super) mod tests {
     /// A moment of indices with one shard each.
     pub(in crate::groups) fn moment(id: u64, positions: &[(&str, i64)]) -> Moment {
         let position = |(name, position): &(&str, i64)| {
-            let position = IndexPlace { name: (*name).into(), checkpoints: vec![SeqNo(*position)], ..IndexPlace::default() };
+            let position = IndexPosition { name: (*name).into(), checkpoints: vec![SeqNo(*position)], ..IndexPosition::default() };
             (IndexUuid((*name).into()), Arc::new(position))
         };
         Moment { id, indices: positions.iter().map(position).collect(), ..Moment::default() }

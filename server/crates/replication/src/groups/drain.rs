@@ -8,7 +8,7 @@ use crate::promote::{LOOK_INTERVAL, Promoted, is_draining, observe};
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, IndexUuid};
-use tandem_state::groups::{Group, IndexPlace};
+use tandem_state::groups::{Group, IndexPosition};
 use tandem_state::{ClusterState, LeaderVersions, ReplicationState};
 
 /// The timeout for asking the leader which indices it has. A leader that is down must not hold up a promotion.
@@ -73,7 +73,7 @@ async fn observe_members(services: &CcrServices, context: &Context, state: &Clus
 fn has_metadata(services: &CcrServices, state: &ClusterState, group: &Group, moment: &LeaderMoment) -> bool {
     let covers = |here: LeaderVersions, wanted: LeaderVersions| here.settings >= wanted.settings && here.aliases >= wanted.aliases;
     let (members, attempts) = (state.followers_of(group), services.rules.of(&group.rule.key()).attempts);
-    let has = |(leader, position): (&IndexUuid, &IndexPlace)| {
+    let has = |(leader, position): (&IndexUuid, &IndexPosition)| {
         let Some((name, entry)) = members.iter().find(|(_, entry)| entry.leader_uuid == *leader) else {
             let has_failed = attempts.get(&position.name).is_some_and(|attempt| attempt.failure.is_some());
             let is_taken = group.rule.follower_of(&position.name).is_some_and(|name| state.indices.contains_key(&name));

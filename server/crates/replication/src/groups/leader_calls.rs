@@ -10,7 +10,7 @@ use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, IndexUuid, Result, SeqNo};
 use tandem_proto::region as wire;
 pub(super) use tandem_proto::region::take_moment_request::Purpose;
-use tandem_state::groups::{Group, IndexPlace, Peer};
+use tandem_state::groups::{Group, IndexPosition, Peer};
 use tandem_state::{ClusterState, IndexMetadata, LeaderVersions};
 
 /// The timeout of a call that may commit a command in the leader cluster.
@@ -22,7 +22,7 @@ pub(super) struct LeaderMoment {
     pub(super) at_millis: i64,
     /// How long ago the cluster that leads the indices was last known to be at this moment.
     pub(super) age: Duration,
-    pub(super) indices: BTreeMap<IndexUuid, IndexPlace>,
+    pub(super) indices: BTreeMap<IndexUuid, IndexPosition>,
     /// The index metadata that differs from the newest recorded moment. Present only if the group may hold operations back.
     pub(super) metadata: Vec<Arc<IndexMetadata>>,
     /// The indices that this cluster knows and that no longer exist.
@@ -109,7 +109,7 @@ fn read(response: wire::TakeMomentResponse) -> Result<LeaderMoment> {
         if !index.metadata.is_empty() {
             moment.metadata.push(Arc::new(crate::leader::read_metadata(&index.metadata)?));
         }
-        let position = IndexPlace {
+        let position = IndexPosition {
             name: index.name,
             checkpoints: index.checkpoints.into_iter().map(SeqNo).collect(),
             versions: LeaderVersions { settings: index.settings_version, aliases: index.aliases_version },

@@ -14,7 +14,7 @@ use tandem_action::ask::ask;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result};
 use tandem_state::ClusterState;
-use tandem_state::groups::{Group, IndexPlace};
+use tandem_state::groups::{Group, IndexPosition};
 
 /// The timeout for asking the cluster manager. Without its response, ages are computed from the timestamps of the moments.
 const ASK_LIMIT: Duration = Duration::from_secs(1);
@@ -135,7 +135,7 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Re
 
 /// Returns the indices that were recreated on the leader, and whose names are still used by the followers of the deleted ones. Pure.
 fn blocked_successors(state: &ClusterState, group: &Group) -> Vec<(String, Error)> {
-    let blocked = |position: &Arc<IndexPlace>| {
+    let blocked = |position: &Arc<IndexPosition>| {
         let name = group.rule.follower_of(&position.name)?;
         state.replications.get(&name).filter(|entry| group.deleted.contains(&entry.leader_uuid))?;
         let reason = format!(

@@ -58,8 +58,8 @@ pub(crate) fn commands(body: &[u8]) -> Result<Vec<RerouteCommand>> {
     Ok(commands)
 }
 
-fn in_commands(place: (u32, u32), cause: Error) -> Error {
-    failed_exactly_at(REROUTE, "commands", place, cause)
+fn in_commands(location: (u32, u32), cause: Error) -> Error {
+    failed_exactly_at(REROUTE, "commands", location, cause)
 }
 
 fn command(item: &Node<'_>) -> Result<RerouteCommand> {
@@ -67,9 +67,9 @@ fn command(item: &Node<'_>) -> Result<RerouteCommand> {
         let reason = format!("allocation command is malformed, got [{}] instead", item.kind_name());
         return Err(in_commands(item.place, Error::parse(reason)));
     };
-    let unknown = |name: &str, place: (u32, u32)| {
-        let reason = format!("[{}:{}] unknown field [{name}]", place.0, place.1);
-        in_commands(place, Error::NamedObjectNotFound { reason })
+    let unknown = |name: &str, location: (u32, u32)| {
+        let reason = format!("[{}:{}] unknown field [{name}]", location.0, location.1);
+        in_commands(location, Error::NamedObjectNotFound { reason })
     };
     let Some((name, body)) = entries.iter().next() else {
         return Err(unknown("null", (item.close.0, item.close.1 + 1)));
@@ -82,7 +82,7 @@ fn command(item: &Node<'_>) -> Result<RerouteCommand> {
         "allocate_empty_primary" => ("allocate_empty_primary", &["index", "shard", "node", "accept_data_loss"]),
         other => return Err(unknown(other, body.place)),
     };
-    let refuse = |place, reason: String| in_commands(place, Error::parse(reason));
+    let refuse = |location, reason: String| in_commands(location, Error::parse(reason));
     let close = if matches!(body.value, NodeValue::Object(_)) { body.close } else { item.close };
     let mut given: Vec<(&str, &Node<'_>)> = Vec::new();
     if let NodeValue::Object(fields) = &body.value {

@@ -33,9 +33,9 @@ impl<'b> Field<'b> {
         of_node(self.node, parser)
     }
 
-    /// The error for a value that is invalid at `place`.
-    pub(crate) fn failed(&self, place: Location, cause: Error) -> Error {
-        json::failed_exactly_at(self.parser, &self.name, place, cause)
+    /// The error for a value that is invalid at `location`.
+    pub(crate) fn failed(&self, location: Location, cause: Error) -> Error {
+        json::failed_exactly_at(self.parser, &self.name, location, cause)
     }
 
     pub(crate) fn unknown(&self) -> Error {

@@ -98,14 +98,14 @@ impl Builder {
         operation
     }
 
-    fn parameter(&mut self, line: &str, place: &str, name: &str) -> Value {
-        let described = |schema: Value| json!({"name": name, "in": place, "required": place == "path", "schema": schema});
+    fn parameter(&mut self, line: &str, location: &str, name: &str) -> Value {
+        let described = |schema: Value| json!({"name": name, "in": location, "required": location == "path", "schema": schema});
         let exception =
             entries(&self.facts["exceptions"]).find_map(|(lines, types)| types.get(name).filter(|_| pattern::matches(lines, line)));
         if let Some(shorthand) = exception {
             return described(schema::expand(shorthand));
         }
-        let key = if place == "path" { format!("path.{name}") } else { name.to_owned() };
+        let key = if location == "path" { format!("path.{name}") } else { name.to_owned() };
         if !self.parameters.contains_key(&key) {
             let has_name = |names: &Value| names.as_str().is_some_and(|names| names.split_whitespace().any(|known| known == name));
             let shorthand =

@@ -50,7 +50,7 @@ async fn delete(app: App, call: Call) -> Result<Answer> {
 }
 
 fn parse(body: &[u8]) -> Result<StoredScript> {
-    let unexpected = |reason, place| Err(Error::Parsing { reason, position: Some(place), cause: None });
+    let unexpected = |reason, location| Err(Error::Parsing { reason, position: Some(location), cause: None });
     match fields::of_object(body, PARSER)?.into_iter().next() {
         None => Err(Error::illegal_argument("must specify [script] for stored script")),
         Some(field) if field.name != "script" => {

@@ -62,8 +62,8 @@ pub(crate) fn count_source(body: &[u8]) -> Result<SearchSource> {
     for field in root.fields() {
         let (key, node) = field.map_err(failed)?;
         if key != "query" {
-            let place = node.key_place;
-            return Err(Error::Parsing { reason: format!("request does not support [{key}]"), position: Some(place), cause: None });
+            let location = node.key_place;
+            return Err(Error::Parsing { reason: format!("request does not support [{key}]"), position: Some(location), cause: None });
         }
         source.parse_query(node).map_err(failed)?;
     }

@@ -233,7 +233,7 @@ impl RerouteCommand {
 
     fn relocate(&self, state: &mut ClusterState, facts: &mut Facts, (name, shard): (&str, u32), from: &str, to: &str) -> Outcome {
         let (from, to) = (resolve(state, from).map_err(always)?, resolve(state, to).map_err(always)?);
-        let found = place_of(state, name, shard, &from);
+        let found = position_of(state, name, shard, &from);
         let Some((index, position)) = found else {
             let explanation = format!("shard {shard} not found");
             return Err(self.refuse(explanation, format!("[move_allocation] can't move {shard}, failed to find it on node {from}")));
@@ -277,7 +277,7 @@ impl RerouteCommand {
 
     fn cancel(&self, state: &mut ClusterState, facts: &Facts, (name, shard): (&str, u32), node: &str, allow_primary: bool) -> Outcome {
         let node = resolve(state, node).map_err(always)?;
-        let Some((index, position)) = place_of(state, name, shard, &node) else {
+        let Some((index, position)) = position_of(state, name, shard, &node) else {
             let sentence = format!("can't cancel {shard}, failed to find it on node {node}");
             return Err(self.refuse(sentence.clone(), format!("[cancel_allocation] {sentence}")));
         };
@@ -409,7 +409,7 @@ fn decide(routing_nodes: &RoutingNodes, subject: &Subject<'_>, node: &DiscoveryN
 }
 
 /// Returns the index and the position of the shard's copy on `node`.
-fn place_of(state: &ClusterState, name: &str, shard: u32, node: &DiscoveryNode) -> Option<(Arc<IndexMetadata>, usize)> {
+fn position_of(state: &ClusterState, name: &str, shard: u32, node: &DiscoveryNode) -> Option<(Arc<IndexMetadata>, usize)> {
     let index = state.indices.get(name)?;
     let position = state.copies(&index.uuid, shard).iter().position(|copy| copy.node.as_ref() == Some(&node.id))?;
     Some((Arc::clone(index), position))

@@ -8,7 +8,7 @@ mod moments;
 mod thinning;
 
 pub use metadata::{MetadataPart, TakenMetadata};
-pub use moments::{IndexPlace, MOMENTS_MAX, Moment, Moments, PLACES_MAX, Places};
+pub use moments::{IndexPosition, IndexPositions, MOMENTS_MAX, Moment, Moments, SEQ_NOS_MAX};
 
 use super::streams::split_backing_name;
 use super::{ClusterState, FollowRule, IndexMetadata, ReplicationEntry};

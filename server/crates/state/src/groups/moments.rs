@@ -1,4 +1,4 @@
-//! Moments. A moment is a consistent cut of a group, with one sequence number (a *place*) per shard. If write A was acknowledged before
+//! Moments. A moment is a consistent cut of a group, with one sequence number per shard. If write A was acknowledged before
 //! write B began, then every moment that includes B also includes A.
 //!
 //! Indices are identified by their UUID in the leader cluster, because a moment may name an index that is not followed yet.
@@ -12,11 +12,11 @@ use tandem_common::{IndexUuid, SeqNo};
 
 /// The maximum number of moments that a group keeps.
 pub const MOMENTS_MAX: usize = 512;
-/// The maximum number of places in all groups of a cluster.
-pub const PLACES_MAX: usize = 200_000;
+/// The maximum number of sequence numbers in all groups of a cluster.
+pub const SEQ_NOS_MAX: usize = 200_000;
 
 /// The indices of a moment, by the UUID of the leader index. Moments share the entries that did not change.
-pub type Places = BTreeMap<IndexUuid, Arc<IndexPlace>>;
+pub type IndexPositions = BTreeMap<IndexUuid, Arc<IndexPosition>>;
 
 /// A consistent state of all indices of a group.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -29,7 +29,7 @@ pub struct Moment {
     /// this clock.
     pub heard_millis: u64,
     /// The indices that the group had on the leader. An index that an earlier moment has and this one lacks was deleted.
-    pub indices: Places,
+    pub indices: IndexPositions,
     /// Set if a gap follows: from this time on the leader's clock until the next moment, the leader's state is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub gap_from_millis: Option<i64>,
@@ -37,7 +37,7 @@ pub struct Moment {
 
 /// One leader index in a moment.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct IndexPlace {
+pub struct IndexPosition {
     /// The name of the leader index.
     pub name: String,
     /// The global checkpoint of each shard. Empty if the index was closed.
@@ -58,25 +58,25 @@ pub struct Moments {
     pub kept: Vec<Arc<Moment>>,
     /// The id of the last stored moment; 0 if there was none.
     pub last_id: u64,
-    /// The id of the common checkpoint: the newest moment whose places are all confirmed.
+    /// The id of the common checkpoint: the newest moment whose sequence numbers are all confirmed.
     pub common: Option<u64>,
     /// The id of the newest moment that a delayed group has released.
     pub released: Option<u64>,
 }
 
 impl Moment {
-    /// Returns the place of a shard of a leader index.
-    pub fn place(&self, leader: &IndexUuid, shard: u32) -> Option<SeqNo> {
+    /// Returns the sequence number of a shard of a leader index.
+    pub fn seq_no(&self, leader: &IndexUuid, shard: u32) -> Option<SeqNo> {
         self.indices.get(leader)?.checkpoints.get(shard as usize).copied()
     }
 
-    /// Returns the number of places.
-    pub fn places(&self) -> usize {
+    /// Returns the number of sequence numbers.
+    pub fn seq_no_count(&self) -> usize {
         self.indices.values().map(|index| index.checkpoints.len().max(1)).sum()
     }
 
     /// Returns the indices of this moment that `next` lacks.
-    pub fn deleted_by<'a>(&'a self, next: &'a Moment) -> impl Iterator<Item = &'a Arc<IndexPlace>> {
+    pub fn deleted_by<'a>(&'a self, next: &'a Moment) -> impl Iterator<Item = &'a Arc<IndexPosition>> {
         self.indices.iter().filter(|(uuid, _)| !next.indices.contains_key(*uuid)).map(|(_, index)| index)
     }
 }

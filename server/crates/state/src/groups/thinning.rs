@@ -24,7 +24,7 @@ struct Tier {
 impl Moments {
     /// Thins out the moments, and then drops more until both bounds hold. The oldest, the newest, the common and the released moment are
     /// always kept. The last moment before an index deletion is dropped only as a last resort, and those around a gap only for the bounds.
-    pub fn thin(&mut self, moments_max: usize, places_max: usize) {
+    pub fn thin(&mut self, moments_max: usize, seq_nos_max: usize) {
         let mut position = 1;
         while position + 1 < self.kept.len() {
             let (before, this) = (self.kept[position - 1].heard_millis, self.kept[position].heard_millis);
@@ -35,11 +35,11 @@ impl Moments {
                 position += 1;
             }
         }
-        let mut places: usize = self.kept.iter().map(|moment| moment.places()).sum();
-        while self.kept.len() > moments_max || places > places_max {
+        let mut seq_nos: usize = self.kept.iter().map(|moment| moment.seq_no_count()).sum();
+        while self.kept.len() > moments_max || seq_nos > seq_nos_max {
             let Some(position) = self.least_useful() else { return };
             let dropped = self.kept.remove(position);
-            places -= dropped.places();
+            seq_nos -= dropped.seq_no_count();
             if let Some(from_millis) = dropped.gap_from_millis {
                 self.note_gap(position - 1, from_millis);
             }
@@ -76,22 +76,22 @@ impl Moments {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{IndexPlace, MOMENTS_MAX, Moment, PLACES_MAX};
+    use super::super::{IndexPosition, MOMENTS_MAX, Moment, SEQ_NOS_MAX};
     use super::*;
     use std::sync::Arc;
     use std::time::Duration;
     use tandem_common::{IndexUuid, SeqNo};
 
     /// Stores one moment per second. The index `b` is deleted after moment `deleted_after`.
-    fn noted(seconds: u64, deleted_after: u64, moments_max: usize, places_max: usize) -> Moments {
+    fn noted(seconds: u64, deleted_after: u64, moments_max: usize, seq_nos_max: usize) -> Moments {
         let mut moments = Moments::default();
-        let place = Arc::new(IndexPlace { checkpoints: vec![SeqNo(0); 5], ..IndexPlace::default() });
+        let position = Arc::new(IndexPosition { checkpoints: vec![SeqNo(0); 5], ..IndexPosition::default() });
         for id in 1..=seconds {
             let names: &[&str] = if id <= deleted_after { &["a", "b"] } else { &["a"] };
-            let indices = names.iter().map(|name| (IndexUuid((*name).into()), Arc::clone(&place))).collect();
+            let indices = names.iter().map(|name| (IndexUuid((*name).into()), Arc::clone(&position))).collect();
             moments.kept.push(Arc::new(Moment { id, at_millis: 0, heard_millis: id * 1_000, indices, gap_from_millis: None }));
             moments.common = Some(id);
-            moments.thin(moments_max, places_max);
+            moments.thin(moments_max, seq_nos_max);
         }
         moments
     }
@@ -102,7 +102,7 @@ mod tests {
 
     #[test]
     fn old_moments_are_thinned_out_but_not_the_one_before_a_deletion() {
-        let moments = noted(1_800, 77, MOMENTS_MAX, PLACES_MAX);
+        let moments = noted(1_800, 77, MOMENTS_MAX, SEQ_NOS_MAX);
         assert_eq!([1_740, 1_200, 1].map(|from| widest_gap(&moments, from)), [1, 10, 60]);
         assert!(moments.get(1).is_some() && moments.get(77).is_some() && moments.get(76).is_none());
         assert!(moments.kept.len() < 140, "{}", moments.kept.len());
@@ -110,7 +110,7 @@ mod tests {
 
     #[test]
     fn within_tight_bounds_moments_of_every_age_stay() {
-        for moments in [noted(3_600, 77, 40, PLACES_MAX), noted(3_600, 77, MOMENTS_MAX, 200)] {
+        for moments in [noted(3_600, 77, 40, SEQ_NOS_MAX), noted(3_600, 77, MOMENTS_MAX, 200)] {
             assert!(moments.kept.len() <= 40 && moments.get(77).is_some() && moments.get(3_600).is_some());
             assert!(widest_gap(&moments, 1) < 2_400 && widest_gap(&moments, 3_540) < 10);
         }
@@ -118,18 +118,18 @@ mod tests {
 
     #[test]
     fn a_gap_keeps_the_moments_around_it_and_outlasts_them() {
-        let mut moments = noted(50, 0, MOMENTS_MAX, PLACES_MAX);
+        let mut moments = noted(50, 0, MOMENTS_MAX, SEQ_NOS_MAX);
         moments.note_gap(22, 7);
         moments.kept.push(Arc::new(Moment { id: 51, heard_millis: 900_000, ..Moment::clone(&moments.kept[0]) }));
-        moments.thin(MOMENTS_MAX, PLACES_MAX);
+        moments.thin(MOMENTS_MAX, SEQ_NOS_MAX);
         assert_eq!(moments.kept.iter().map(|moment| moment.id).collect::<Vec<_>>(), [1, 23, 24, 50, 51]);
-        moments.thin(3, PLACES_MAX);
+        moments.thin(3, SEQ_NOS_MAX);
         assert_eq!(moments.kept.iter().map(|moment| moment.gap_from_millis).collect::<Vec<_>>(), [Some(7), None, None]);
     }
 
     #[test]
     fn a_moment_is_due_when_it_is_common_and_old_enough() {
-        let mut moments = noted(20, 0, MOMENTS_MAX, PLACES_MAX);
+        let mut moments = noted(20, 0, MOMENTS_MAX, SEQ_NOS_MAX);
         let due = |moments: &Moments, seconds| moments.due(Duration::from_secs(seconds)).map(|moment| moment.id);
         assert_eq!([5, 20].map(|seconds| due(&moments, seconds)), [Some(15), None]);
         moments.common = Some(9);

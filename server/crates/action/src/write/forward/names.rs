@@ -62,8 +62,8 @@ fn is_leaders_write_index(state: &ClusterState, index: &IndexMetadata, alias: &s
         return index.aliases.get(alias).is_some_and(|alias| alias.writes_when_promoted);
     }
     let moment = group.and_then(|group| group.moments.newest());
-    let place = moment.zip(state.replications.get(&index.name)).and_then(|(moment, entry)| moment.indices.get(&entry.leader_uuid));
-    place.is_some_and(|place| place.write_aliases.iter().any(|name| name == alias))
+    let position = moment.zip(state.replications.get(&index.name)).and_then(|(moment, entry)| moment.indices.get(&entry.leader_uuid));
+    position.is_some_and(|position| position.write_aliases.iter().any(|name| name == alias))
 }
 
 /// Returns the forwarding group that would follow a new leader index of this name under the same name.

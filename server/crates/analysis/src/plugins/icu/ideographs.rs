@@ -74,8 +74,8 @@ pub(super) fn word_ends(text: &str) -> Vec<usize> {
             }
         }
     }
-    let places = std::iter::successors(Some(letters.len()), |place| (*place > 0).then(|| best[*place].1));
-    let mut ends: Vec<usize> = places.map(|place| starts[place]).filter(|end| *end > 0).collect();
+    let positions = std::iter::successors(Some(letters.len()), |position| (*position > 0).then(|| best[*position].1));
+    let mut ends: Vec<usize> = positions.map(|position| starts[position]).filter(|end| *end > 0).collect();
     ends.dedup();
     ends.reverse();
     ends

@@ -75,7 +75,7 @@ impl Splitter<'_> {
         let (mut cursor, mut ends, mut read) = (trie.cursor(), Vec::new(), 0);
         for letter in &self.letters[start..] {
             read += 1;
-            let Some(byte) = alphabet.position(*letter).and_then(|place| u8::try_from(place).ok()) else { break };
+            let Some(byte) = alphabet.position(*letter).and_then(|position| u8::try_from(position).ok()) else { break };
             cursor.step(byte);
             ends.extend(cursor.take_value().map(|_| start + read));
             if cursor.is_empty() {

@@ -65,8 +65,8 @@ impl CharFilter for IterationMarks {
         let (mut at, mut limit) = (0, 0);
         while let Some(&letter) = letters.get(at) {
             let count = letters[at..].iter().take(at - limit).take_while(|letter| self.is_mark(**letter)).count();
-            for place in at..at + count {
-                letters[place] = repeated(letters[place - count], letters[place]);
+            for position in at..at + count {
+                letters[position] = repeated(letters[position - count], letters[position]);
             }
             at += count.max(1);
             if self.is_mark(letter) || letter == '。' || letter.len_utf16() > 1 {

@@ -15,7 +15,7 @@ impl Japanese {
         // For each place, the words that begin there: their left context, and the cost from there to the end.
         let mut onwards: Vec<Vec<(u16, i32)>> = vec![Vec::new(); end - start + 1];
         let mut found = Vec::new();
-        for node in (start + 1..=end).rev().flat_map(|place| lattice.ending_at(place)) {
+        for node in (start + 1..=end).rev().flat_map(|position| lattice.ending_at(position)) {
             let followers = &onwards[node.end - start];
             budget::spend(1 + followers.len() / 8);
             let through = if node.end == end {

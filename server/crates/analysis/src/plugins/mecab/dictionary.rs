@@ -63,7 +63,7 @@ struct Lexicon {
 
 impl Lexicon {
     fn new(bytes: Vec<u8>, origin: Origin) -> Result<Self, String> {
-        let number = |place: usize| u32_at(&bytes, 4 * place).unwrap_or(0);
+        let number = |position: usize| u32_at(&bytes, 4 * position).unwrap_or(0);
         if (number(0) ^ MAGIC) as usize != bytes.len() {
             return Err("it is cut short, or no compiled MeCab dictionary".to_owned());
         }

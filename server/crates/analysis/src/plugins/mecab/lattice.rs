@@ -71,7 +71,7 @@ impl Lattice {
     }
 
     pub(in crate::plugins) fn ending_at(&self, end: usize) -> &[Node] {
-        end.checked_sub(self.start).and_then(|place| self.ends.get(place)).map_or(&[], Vec::as_slice)
+        end.checked_sub(self.start).and_then(|position| self.ends.get(position)).map_or(&[], Vec::as_slice)
     }
 
     /// Removes and returns the nodes that end at a place.
@@ -105,11 +105,11 @@ impl Lattice {
     }
 
     pub(in crate::plugins) fn push(&mut self, node: Node) {
-        let place = node.end - self.start;
-        if self.ends.len() <= place {
-            self.ends.resize_with(place + 1, Vec::new);
+        let position = node.end - self.start;
+        if self.ends.len() <= position {
+            self.ends.resize_with(position + 1, Vec::new);
         }
-        self.ends[place].push(node);
+        self.ends[position].push(node);
         self.farthest = self.farthest.max(node.end);
     }
 }

@@ -56,14 +56,14 @@ impl Koelner {
                 _ => rest.find(letters),
             };
             let found = self.variations.iter().find_map(|(letters, other)| Some((find(letters)?, *letters, *other)));
-            let Some((place, letters, other)) = found.filter(|_| spellings.len() < CODES_MAX) else {
+            let Some((position, letters, other)) = found.filter(|_| spellings.len() < CODES_MAX) else {
                 return spellings.into_iter().map(|spelling| spelling + rest).collect();
             };
-            let before = &rest[..place];
+            let before = &rest[..position];
             spellings =
                 [letters, other].iter().flat_map(|way| spellings.iter().map(move |start| format!("{start}{before}{way}"))).collect();
             // OpenSearch counts `^` as a letter, and so loses the one after the match.
-            at = name.ceil_char_boundary(at + place + letters.len());
+            at = name.ceil_char_boundary(at + position + letters.len());
         }
         spellings
     }

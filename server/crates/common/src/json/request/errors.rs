@@ -29,13 +29,13 @@ pub fn wrong_kind(parser: &str, key: &str, value: &Node<'_>) -> Error {
 }
 
 /// `[1:35] [bool] failed to parse field [must]`
-pub fn failed_exactly_at(parser: &str, key: &str, place: Location, cause: Error) -> Error {
-    located(parser, place, &format!("failed to parse field [{key}]"), Some(cause))
+pub fn failed_exactly_at(parser: &str, key: &str, location: Location, cause: Error) -> Error {
+    located(parser, location, &format!("failed to parse field [{key}]"), Some(cause))
 }
 
 /// As [`failed_exactly_at`], with the location of the cause if it has one.
-pub fn failed_at(parser: &str, key: &str, place: Location, cause: Error) -> Error {
+pub fn failed_at(parser: &str, key: &str, location: Location, cause: Error) -> Error {
     let mut chain = std::iter::successors(Some(&cause), |error| error.cause());
     let named = chain.find_map(|error| if let Error::Parsing { position, .. } = error { *position } else { None });
-    failed_exactly_at(parser, key, named.unwrap_or(place), cause)
+    failed_exactly_at(parser, key, named.unwrap_or(location), cause)
 }

@@ -102,7 +102,7 @@ fn seq_nos(field: &Field<'_>) -> Result<BTreeMap<u32, i64>> {
     let shards = field.value.as_object().ok_or_else(|| field.wrong_kind())?;
     let read = shards.iter().map(|(shard, seq_no)| Some((shard.parse::<u32>().ok()?, seq_no.as_i64().filter(|seq_no| *seq_no >= -1)?)));
     let wrong = || Error::invalid_request("seq_no must map shard numbers to sequence numbers, as in {\"0\": 812}");
-    read.collect::<Option<BTreeMap<_, _>>>().filter(|places| !places.is_empty()).ok_or_else(wrong)
+    read.collect::<Option<BTreeMap<_, _>>>().filter(|seq_nos| !seq_nos.is_empty()).ok_or_else(wrong)
 }
 
 fn optional_fields<'c>(call: &'c Call, parser: &'static str) -> Result<Vec<Field<'c>>> {
@@ -144,7 +144,7 @@ mod tests {
         assert!(promotion(&call("")).is_ok_and(|request| request.target.is_none() && request.indices.is_empty()));
         assert!(matches!(promotion(&call(r#"{"at":"1970-01-01T00:00:02Z"}"#)).unwrap().target, Some(Target::At(2_000))));
         let one = promotion(&call(r#"{"indices":["a"],"seq_no":{"0":812}}"#)).unwrap();
-        assert!(matches!(one.target, Some(Target::SeqNo(places)) if places[&0] == 812));
+        assert!(matches!(one.target, Some(Target::SeqNo(seq_nos)) if seq_nos[&0] == 812));
         for bad in [
             r#"{"at":"noon"}"#,
             r#"{"moment":-1}"#,

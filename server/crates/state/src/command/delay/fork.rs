@@ -68,7 +68,7 @@ impl CrossFork {
             let names_abandoned = moment.indices.get(&self.leader.uuid).is_some_and(|index| {
                 first_mapping.is_some_and(|first| index.mapping_version >= first) && Some(index.versions.settings) <= last_settings
             });
-            moment.id >= first_moment && (names_abandoned || moment.place(&self.leader.uuid, self.fork.shard) > Some(self.fork.place))
+            moment.id >= first_moment && (names_abandoned || moment.seq_no(&self.leader.uuid, self.fork.shard) > Some(self.fork.place))
         };
         let group = state.group_mut(&group)?;
         if group.moments.void(is_beyond) {

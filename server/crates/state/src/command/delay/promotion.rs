@@ -19,7 +19,8 @@ pub struct PromotionTarget {
     pub partial: bool,
     /// The last operation that each shard keeps, by follower index. A shard with `None` keeps everything that it has received, and its
     /// index gets the newest metadata.
-    pub places: BTreeMap<IndexUuid, Vec<Option<SeqNo>>>,
+    #[serde(rename = "places")]
+    pub cut_points: BTreeMap<IndexUuid, Vec<Option<SeqNo>>>,
 }
 
 /// The work that remains after a promotion has stopped the replications.
@@ -50,7 +51,7 @@ pub(in crate::command) fn begin_promotion(
     let members = journal::members(state, group);
     let group = Arc::clone(state.followed_group(group)?);
     let chosen = way_back.and_then(|way_back| way_back.moment);
-    if way_back.is_some_and(|way_back| !way_back.places.is_empty() && !group.is_delayed()) {
+    if way_back.is_some_and(|way_back| !way_back.cut_points.is_empty() && !group.is_delayed()) {
         return Err(already_released(&group));
     }
     let moment = match chosen {
@@ -62,9 +63,9 @@ pub(in crate::command) fn begin_promotion(
     let mut promotion = Promotion { renames: Vec::new() };
     for stop in stops {
         let name = &stop.follower_index;
-        let places = state.indices.get(name).and_then(|index| way_back?.places.get(&index.uuid));
-        cut(state, &group, stop, places.map(Vec::as_slice).unwrap_or_default())?;
-        let exact = moment.filter(|_| chosen.is_some() && places.is_some_and(|places| places.iter().all(Option::is_some)));
+        let cut_points = state.indices.get(name).and_then(|index| way_back?.cut_points.get(&index.uuid));
+        cut(state, &group, stop, cut_points.map(Vec::as_slice).unwrap_or_default())?;
+        let exact = moment.filter(|_| chosen.is_some() && cut_points.is_some_and(|cut_points| cut_points.iter().all(Option::is_some)));
         let renames = renames_of(state, name, moment.map(Arc::as_ref), chosen.is_none());
         open(state, facts, name, exact.map(Arc::as_ref), !renames.is_empty());
         promotion.renames.extend(renames);
@@ -108,18 +109,21 @@ fn already_released(group: &Group) -> Error {
 }
 
 /// Records where the shards of an index are truncated.
-fn cut(state: &mut ClusterState, group: &Group, stop: &StopReplication, places: &[Option<SeqNo>]) -> Result<()> {
-    if places.iter().all(Option::is_none) {
+fn cut(state: &mut ClusterState, group: &Group, stop: &StopReplication, cut_points: &[Option<SeqNo>]) -> Result<()> {
+    if cut_points.iter().all(Option::is_none) {
         return Ok(());
     }
     let index = state.index(&stop.follower_index)?;
-    for (shard, place) in (0u32..).zip(places) {
-        if place.is_some_and(|place| state.ceiling(index, shard).is_none_or(|ceiling| place < ceiling)) {
+    for (shard, seq_no) in (0u32..).zip(cut_points) {
+        if seq_no.is_some_and(|seq_no| state.ceiling(index, shard).is_none_or(|ceiling| seq_no < ceiling)) {
             return Err(already_released(group));
         }
     }
-    let cuts =
-        places.iter().zip(&stop.histories).map(|(place, history)| place.map(|place| Cut { place, history: history.clone() })).collect();
+    let cuts = cut_points
+        .iter()
+        .zip(&stop.histories)
+        .map(|(seq_no, history)| seq_no.map(|place| Cut { place, history: history.clone() }))
+        .collect();
     let uuid = index.uuid.clone();
     Arc::make_mut(&mut state.delays).cuts.insert(uuid, cuts);
     Ok(())
@@ -129,8 +133,8 @@ fn cut(state: &mut ClusterState, group: &Group, stop: &StopReplication, places: 
 fn open(state: &mut ClusterState, facts: &mut Facts, name: &str, moment: Option<&Moment>, gets_its_name: bool) {
     let Some(entry) = state.replications.get(name).cloned() else { return };
     let Some(journal) = state.journal_mut(&entry.follower_uuid) else { return };
-    if let Some(place) = moment.and_then(|moment| moment.indices.get(&entry.leader_uuid)) {
-        let position = journal.position_at(place);
+    if let Some(leader) = moment.and_then(|moment| moment.indices.get(&entry.leader_uuid)) {
+        let position = journal.position_at(leader);
         journal.metadata.truncate(position + 1);
     }
     let leader = journal.metadata.last().cloned();

@@ -63,10 +63,10 @@ impl ReleaseMoment {
 fn release_up_to(state: &mut ClusterState, facts: &mut Facts, name: &str, moment: &Moment) {
     journal::begin_holding(state, name);
     let Some(entry) = state.replications.get(name).cloned() else { return };
-    let Some(place) = moment.indices.get(&entry.leader_uuid) else { return };
+    let Some(leader) = moment.indices.get(&entry.leader_uuid) else { return };
     let Some(journal) = state.journal_mut(&entry.follower_uuid).filter(|journal| journal.first_moment <= moment.id) else { return };
-    journal.raise(&place.checkpoints);
-    let position = journal.position_at(place);
+    journal.raise(&leader.checkpoints);
+    let position = journal.position_at(leader);
     journal.metadata.drain(..position);
     if let Some(leader) = journal.metadata.first().filter(|_| position > 0).cloned() {
         metadata::take_settings(state, Some(facts), name, &leader);

@@ -5,7 +5,7 @@ use super::super::tests::{cluster_with, create, facts, following, joined_as, sta
 use super::super::{Command, CreateIndex, StartReplication};
 use super::*;
 use crate::delay::LeaderFork;
-use crate::groups::{Group, GroupOptions, IndexPlace};
+use crate::groups::{Group, GroupOptions, IndexPosition};
 use crate::{AliasMetadata, FollowRule, IndexMetadata, IndexOrigin, LeaderVersions, ReplicationState};
 use std::sync::Arc;
 use std::time::Duration;
@@ -63,14 +63,14 @@ impl West {
         let mut moment = NewMoment { elapsed_millis: 1000, gone: gone.iter().map(|leader| uuid(leader)).collect(), ..NewMoment::default() };
         for (leader, seq_no, version) in changed.iter().copied() {
             let versions = LeaderVersions { settings: version, aliases: version };
-            let place = IndexPlace {
+            let position = IndexPosition {
                 name: "shop".into(),
                 checkpoints: vec![SeqNo(seq_no)],
                 versions,
                 mapping_version: version,
                 ..Default::default()
             };
-            moment.changed.insert(uuid(leader), place);
+            moment.changed.insert(uuid(leader), position);
             moment.metadata.push(self.leader(leader, version));
         }
         let (epoch, after) = (self.0.groups["g"].epoch, self.0.groups["g"].moments.last_id);
@@ -99,7 +99,7 @@ impl West {
 }
 
 fn back_to(moment: u64, follower: &str, seq_no: i64) -> Option<PromotionTarget> {
-    Some(PromotionTarget { moment: Some(moment), partial: false, places: [(uuid(follower), vec![Some(SeqNo(seq_no))])].into() })
+    Some(PromotionTarget { moment: Some(moment), partial: false, cut_points: [(uuid(follower), vec![Some(SeqNo(seq_no))])].into() })
 }
 
 #[test]
@@ -203,10 +203,10 @@ fn a_promotion_has_the_metadata_of_its_moment_and_fails_once_a_release_has_passe
     assert_eq!(west.shows("shop"), (None, 3, vec!["a3"]));
 }
 
-/// Returns the command by which "shop" follows a fork after `place`.
-fn cross(west: &West, place: i64, leader: Arc<IndexMetadata>) -> Command {
+/// Returns the command by which "shop" follows a fork after `position`.
+fn cross(west: &West, position: i64, leader: Arc<IndexMetadata>) -> Command {
     let (left, history) = (HistoryId("old".into()), HistoryId("new".into()));
-    let fork = LeaderFork { shard: 0, place: SeqNo(place), parents: vec![(left.clone(), SeqNo(place))], left, history };
+    let fork = LeaderFork { shard: 0, place: SeqNo(position), parents: vec![(left.clone(), SeqNo(position))], left, history };
     let command = CrossFork { follower: uuid("u-shop"), epoch: west.0.replications["shop"].epoch, fork, leader };
     Command::Delay(Box::new(DelayCommand::CrossFork(command)))
 }

@@ -2,7 +2,7 @@
 
 use super::super::delay;
 use super::stale;
-use crate::groups::{IndexPlace, MOMENTS_MAX, Moment, PLACES_MAX};
+use crate::groups::{IndexPosition, MOMENTS_MAX, Moment, SEQ_NOS_MAX};
 use crate::{ClusterState, IndexMetadata};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,7 +35,7 @@ pub struct NewMoment {
     /// How long the follower has been in contact with the leader since the previous moment, in milliseconds.
     pub elapsed_millis: u64,
     /// The indices that are new or have changed.
-    pub changed: BTreeMap<IndexUuid, IndexPlace>,
+    pub changed: BTreeMap<IndexUuid, IndexPosition>,
     /// The indices that are gone.
     pub gone: Vec<IndexUuid>,
     /// The metadata of the leader indices whose versions have changed. Only a delayed group asks for them.
@@ -52,7 +52,7 @@ impl NewMoment {
     pub fn after(&self, before: Option<&Arc<Moment>>, id: u64) -> Moment {
         let mut indices = before.map(|moment| moment.indices.clone()).unwrap_or_default();
         indices.retain(|uuid, _| !self.gone.contains(uuid));
-        indices.extend(self.changed.iter().map(|(uuid, place)| (uuid.clone(), Arc::new(place.clone()))));
+        indices.extend(self.changed.iter().map(|(uuid, position)| (uuid.clone(), Arc::new(position.clone()))));
         let heard_millis = before.map_or(0, |moment| moment.heard_millis).saturating_add(self.elapsed_millis);
         Moment { id, at_millis: self.at_millis, heard_millis, indices, gap_from_millis: None }
     }
@@ -65,7 +65,7 @@ impl NoteMoment {
             return Err(stale(&self.group));
         }
         let may_hold_back = group.may_hold_back();
-        let places_max = PLACES_MAX / state.groups.values().filter(|group| group.is_followed()).count().max(1);
+        let seq_nos_max = SEQ_NOS_MAX / state.groups.values().filter(|group| group.is_followed()).count().max(1);
         let moments = &mut state.group_mut(&self.group)?.moments;
         if let Some(new) = &self.moment {
             if let Some((before, from_millis)) = moments.kept.len().checked_sub(1).zip(new.gap_from_millis) {
@@ -79,7 +79,7 @@ impl NoteMoment {
         if let Some(common) = moments.common.filter(|_| !may_hold_back) {
             moments.kept.retain(|moment| moment.id >= common);
         }
-        moments.thin(MOMENTS_MAX, places_max);
+        moments.thin(MOMENTS_MAX, seq_nos_max);
         self.note_departures(state)?;
         if let Some(new) = &self.moment {
             delay::note_moment(state, &self.group, &new.metadata);

@@ -71,15 +71,15 @@ impl PromoteGroup {
         for (stop, leader) in stops.iter().zip(&leaders) {
             stop.fork(state)?;
             start_empty(state, facts, &stop.follower_index);
-            if let Some(place) = moment.and_then(|moment| moment.indices.get(leader)) {
-                write_aliases::restore(state, &stop.follower_index, &place.write_aliases);
+            if let Some(position) = moment.and_then(|moment| moment.indices.get(leader)) {
+                write_aliases::restore(state, &stop.follower_index, &position.write_aliases);
             }
         }
         // The leader may have rolled over to an index that never arrived. The alias then keeps the write index that it had before.
         if let Some((newest, common)) = moment.zip(group.moments.common()).filter(|_| self.whole && chosen.is_none()) {
-            let is_written = |alias: &&String| newest.indices.values().any(|place| place.write_aliases.contains(alias));
+            let is_written = |alias: &&String| newest.indices.values().any(|position| position.write_aliases.contains(alias));
             for (stop, leader) in stops.iter().zip(&leaders) {
-                let before = common.indices.get(leader).into_iter().flat_map(|place| &place.write_aliases);
+                let before = common.indices.get(leader).into_iter().flat_map(|position| &position.write_aliases);
                 write_aliases::restore(state, &stop.follower_index, &before.filter(is_written).cloned().collect::<Vec<_>>());
             }
         }

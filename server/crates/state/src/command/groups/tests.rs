@@ -3,7 +3,7 @@
 use super::super::tests::{cluster_with, create, facts, following, joined_as, start_all};
 use super::super::{Command, ResumeReplication, WantedDeltas};
 use super::*;
-use crate::groups::{Group, IndexPlace, Peer, Side};
+use crate::groups::{Group, IndexPosition, Peer, Side};
 use crate::{AliasMetadata, FollowRule, ReplicationState};
 use std::time::Duration;
 use tandem_common::{IndexUuid, PrimaryTerm, SeqNo};
@@ -48,11 +48,11 @@ fn members(state: &ClusterState) -> Vec<&str> {
 }
 
 fn note(state: &ClusterState, changed: &[(&str, i64)]) -> NoteMoment {
-    let place = |(name, at): &(&str, i64)| {
+    let position = |(name, at): &(&str, i64)| {
         let write_aliases = if *name == "shop-b" { vec!["writes".to_owned()] } else { Vec::new() };
-        (leader_of(name), IndexPlace { name: (*name).into(), checkpoints: vec![SeqNo(*at)], write_aliases, ..IndexPlace::default() })
+        (leader_of(name), IndexPosition { name: (*name).into(), checkpoints: vec![SeqNo(*at)], write_aliases, ..IndexPosition::default() })
     };
-    let moment = NewMoment { elapsed_millis: 1_000, changed: changed.iter().map(place).collect(), ..NewMoment::default() };
+    let moment = NewMoment { elapsed_millis: 1_000, changed: changed.iter().map(position).collect(), ..NewMoment::default() };
     let group = &state.groups["shop"];
     NoteMoment { group: "shop".into(), epoch: group.epoch, after: group.moments.last_id, moment: Some(moment), ..NoteMoment::default() }
 }
@@ -117,8 +117,8 @@ fn an_alias_whose_new_write_index_never_arrived_keeps_the_one_before() {
     let common = NoteMoment { common: Some(1), ..note(&state, &[("shop-a", 3), ("shop-b", 4)]) };
     apply(&mut state, GroupCommand::NoteMoment(common)).unwrap();
     let mut rolled = note(&state, &[("shop-b", 4), ("shop-c", 0)]);
-    for place in rolled.moment.iter_mut().flat_map(|moment| moment.changed.values_mut()) {
-        place.write_aliases = if place.name == "shop-c" { vec!["writes".into()] } else { Vec::new() };
+    for position in rolled.moment.iter_mut().flat_map(|moment| moment.changed.values_mut()) {
+        position.write_aliases = if position.name == "shop-c" { vec!["writes".into()] } else { Vec::new() };
     }
     apply(&mut state, GroupCommand::NoteMoment(rolled)).unwrap();
     let whole = promotion(&state, &["shop-a", "shop-b"], true);
@@ -145,7 +145,7 @@ fn a_moment_builds_on_the_previous_one_and_those_before_the_common_checkpoint_ar
     apply(&mut state, GroupCommand::NoteMoment(second)).unwrap();
     let moments = &state.groups["shop"].moments;
     let common = moments.common().unwrap();
-    assert_eq!(["shop-a", "shop-b"].map(|name| common.place(&leader_of(name), 0)), [Some(SeqNo(9)), Some(SeqNo(4))]);
+    assert_eq!(["shop-a", "shop-b"].map(|name| common.seq_no(&leader_of(name), 0)), [Some(SeqNo(9)), Some(SeqNo(4))]);
     assert_eq!((moments.kept.len(), common.heard_millis), (1, 2_000));
     assert_eq!(members(&state), ["shop-a"], "the follower of a deleted index leaves the group");
 }
