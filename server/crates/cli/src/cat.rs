@@ -82,8 +82,8 @@ fn page(rows: &[Value]) -> Page {
     let names: Vec<&str> = rows.first().into_iter().flat_map(entries).map(|(name, _)| name).collect();
     let heading = |name: &&str| {
         let mut cells = rows.iter().map(|row| text(&row[*name])).filter(|cell| !cell.is_empty()).peekable();
-        let has_figures = cells.peek().is_some() && cells.all(is_figure);
-        format!("{}{name}", if has_figures { ">" } else { "" })
+        let has_numbers = cells.peek().is_some() && cells.all(is_number);
+        format!("{}{name}", if has_numbers { ">" } else { "" })
     };
     let headings: Vec<String> = names.iter().map(heading).collect();
     let line = |row: &Value| (tone(row), names.iter().map(|name| text(&row[*name]).to_owned()).collect::<Vec<_>>());
@@ -93,7 +93,7 @@ fn page(rows: &[Value]) -> Page {
 }
 
 /// Whether a cell is a number, with or without a unit.
-fn is_figure(cell: &str) -> bool {
+fn is_number(cell: &str) -> bool {
     cell.trim_end_matches(['k', 'm', 'g', 't', 'p', 'b', 's', 'h', 'd', '%']).parse::<f64>().is_ok_and(f64::is_finite)
 }
 

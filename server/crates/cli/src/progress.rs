@@ -44,24 +44,24 @@ impl Progress {
     /// Updates the progress. A `total` of 0 means unknown, and shows the elapsed time instead.
     pub(crate) fn update(&mut self, unit: Unit, done: u64, total: u64) {
         let now = clock::now();
-        let (template, figures) = if total == 0 {
+        let (template, summary) = if total == 0 {
             ("{spinner} {wide_msg}", seconds((now - self.began).as_secs() as f64))
         } else {
             let (since, _, first) = self.first.filter(|first| first.1 == unit && first.2 <= done).unwrap_or((now, unit, done));
             self.first = Some((since, unit, first));
             let rate = (done > first && now > since).then(|| (done - first) as f64 / (now - since).as_secs_f64());
-            ("[{bar:16}] {wide_msg}", figures(unit, done, total, rate))
+            ("[{bar:16}] {wide_msg}", summary(unit, done, total, rate))
         };
         if self.bar.is_hidden() {
             if now >= self.next_line {
                 self.next_line = now + LINE_INTERVAL;
-                complain(&format!("{}: {figures}", self.label));
+                complain(&format!("{}: {summary}", self.label));
             }
         } else if now - self.began >= BAR_DELAY {
             if let Ok(style) = ProgressStyle::with_template(template) {
                 self.bar.set_style(style.progress_chars("=> "));
             }
-            self.bar.set_message(format!("{}: {figures}", self.label));
+            self.bar.set_message(format!("{}: {summary}", self.label));
             self.bar.update(|state| {
                 state.set_len(total);
                 state.set_pos(done.min(total));
@@ -98,7 +98,7 @@ pub(crate) async fn during<T>(label: &str, work: impl Future<Output = T>) -> T {
 }
 
 /// `12mb of 48mb (25%), 4mb/s, 9s left`; the rate is per second.
-pub(crate) fn figures(unit: Unit, done: u64, total: u64, rate: Option<f64>) -> String {
+pub(crate) fn summary(unit: Unit, done: u64, total: u64, rate: Option<f64>) -> String {
     let percent = (u128::from(done.min(total)) * 100).checked_div(u128::from(total)).unwrap_or(100);
     let mut text = match unit {
         Unit::Bytes => format!("{} of {} ({percent}%)", format_bytes(done), format_bytes(total)),
@@ -121,8 +121,8 @@ mod tests {
 
     #[test]
     fn the_time_left_follows_from_the_rate() {
-        assert_eq!(figures(Unit::Bytes, 12 << 20, 48 << 20, Some(f64::from(4 << 20))), "12mb of 48mb (25%), 4mb/s, 9s left");
-        assert_eq!(figures(Unit::Things("indices"), 1, 4, Some(0.5)), "1 of 4 indices (25%), 0.5/s, 6s left");
-        assert_eq!(figures(Unit::Bytes, 0, 0, Some(0.0)), "0b of 0b (100%)");
+        assert_eq!(summary(Unit::Bytes, 12 << 20, 48 << 20, Some(f64::from(4 << 20))), "12mb of 48mb (25%), 4mb/s, 9s left");
+        assert_eq!(summary(Unit::Things("indices"), 1, 4, Some(0.5)), "1 of 4 indices (25%), 0.5/s, 6s left");
+        assert_eq!(summary(Unit::Bytes, 0, 0, Some(0.0)), "0b of 0b (100%)");
     }
 }

@@ -156,7 +156,7 @@ pub async fn local_stats(services: &Services) -> Result<NodeStats> {
     let (stats, disk, volume, os_version) = blocking::run(move || {
         let space = fs::disk_space(Path::new(&path))?;
         let (volume, os_version) = (volume::of(Path::new(&path)), volume::kernel_text("/proc/sys/kernel/osrelease"));
-        Ok((machine.figures(), Disk { path, total: space.total, available: space.available }, volume, os_version))
+        Ok((machine.stats(), Disk { path, total: space.total, available: space.available }, volume, os_version))
     })
     .await?;
     let (in_flight, writes) = services.memory_use();

@@ -159,14 +159,14 @@ fn index_stats(services: &Services, state: &ClusterState, index: &IndexMetadata,
 }
 
 fn shard_copy(
-    figures: &StatsByCopy,
+    by_copy: &StatsByCopy,
     state: &ClusterState,
     index: &IndexMetadata,
     shard: u32,
     copy: &ShardRouting,
     primary_term: u64,
 ) -> ShardCopy {
-    let found = copy.node.as_ref().and_then(|node| figures.get(&(node.clone(), (index.uuid.clone(), shard))));
+    let found = copy.node.as_ref().and_then(|node| by_copy.get(&(node.clone(), (index.uuid.clone(), shard))));
     let stats = found.map(|found| found.stats.clone());
     let leases = found.map(|found| found.leases.clone()).unwrap_or_default();
     ShardCopy {

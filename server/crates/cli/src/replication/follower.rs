@@ -4,7 +4,7 @@ use super::API;
 use crate::answer::{entries, items, number, reason, text};
 use crate::api::Api;
 use crate::output::{Page, Tone};
-use crate::progress::{Unit, figures};
+use crate::progress::{Unit, summary};
 use crate::words::{counted, grouped, seconds};
 use serde_json::Value;
 use tandem_common::Result;
@@ -111,7 +111,7 @@ impl Follower {
             _ if !why.is_empty() => Some(format!("{index} is interrupted{why}")),
             "BOOTSTRAPPING" if self.copied().1 > 0 => {
                 let ((done, total), rate) = (self.copied(), self.status["tandem"]["bootstrap"]["bytes_per_second"].as_f64());
-                Some(format!("{index} has copied {}", figures(Unit::Bytes, done, total, rate)))
+                Some(format!("{index} has copied {}", summary(Unit::Bytes, done, total, rate)))
             }
             _ => None,
         }

@@ -74,7 +74,7 @@ pub(super) async fn until(api: &Api, indices: &[&str], goal: Goal, timeout: Dura
             let reason = format!("the time is up while [{}] is behind{}; replication goes on", listed(&names), why.unwrap_or_default());
             return Err(Error::Timeout { reason });
         }
-        let sum = |figure: fn(&Follower) -> u64| followers.iter().map(figure).fold(0, u64::saturating_add);
+        let sum = |count: fn(&Follower) -> u64| followers.iter().map(count).fold(0, u64::saturating_add);
         if open.iter().all(|follower| follower.is_syncing()) {
             let behind = sum(|follower| follower.lag().map_or(0, |lag| lag.0));
             backlog = behind.max(backlog);

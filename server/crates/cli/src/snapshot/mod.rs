@@ -135,10 +135,10 @@ async fn status(api: &Api, names: [&Option<String>; 2], output: Output) -> Resul
     for snapshot in items(&answer["snapshots"]) {
         let (state, (done, total)) = (text(&snapshot["state"]), copied(snapshot));
         let rate = snapshot["stats"]["bytes_per_second"].as_f64().filter(|_| done < total);
-        let (repository, name, figures) =
-            (text(&snapshot["repository"]), text(&snapshot["snapshot"]), progress::figures(Unit::Bytes, done, total, rate));
+        let (repository, name, summary) =
+            (text(&snapshot["repository"]), text(&snapshot["snapshot"]), progress::summary(Unit::Bytes, done, total, rate));
         page.gap();
-        page.toned(tone(state), &format!("{repository}/{name}: {}, copied {figures}", state.to_lowercase()));
+        page.toned(tone(state), &format!("{repository}/{name}: {}, copied {summary}", state.to_lowercase()));
         let row = |(index, status): (&str, &Value)| {
             let shards = |stage: &str| number(&status["shards_stats"][stage]);
             let sizes = [copied(status).0, number(&status["stats"]["total"]["size_in_bytes"])].map(format_bytes);

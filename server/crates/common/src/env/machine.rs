@@ -74,7 +74,7 @@ impl Machine {
     }
 
     /// Returns the current statistics. Reads a few small files in `/proc`, which never block on disk I/O.
-    pub fn figures(&self) -> MachineStats {
+    pub fn stats(&self) -> MachineStats {
         let text = |path: &str| std::fs::read_to_string(path).unwrap_or_default();
         let (meminfo, status, stat) = (text("/proc/meminfo"), text("/proc/self/status"), text("/proc/self/stat"));
         let process_ticks = ticks_of_process(&stat);
@@ -196,7 +196,7 @@ mod tests {
     #[test]
     fn this_process_has_statistics() {
         let machine = Machine::default();
-        let stats = machine.figures();
+        let stats = machine.stats();
         assert!(stats.resident > 0 && stats.memory_total > stats.resident && stats.threads > 0 && stats.open_files > 0);
         assert!(stats.cpu_percent <= 100 && stats.process_cpu_percent <= 100);
         assert!(threads().values().any(|(_, time)| *time > Duration::ZERO));

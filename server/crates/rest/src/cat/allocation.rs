@@ -39,11 +39,11 @@ async fn table(app: App, call: Call) -> Result<Answer> {
     let indices = node_stats::all_indices(&app.services, &call.context).await?;
     let copies: Vec<&ShardCopy> = indices.iter().flat_map(|index| &index.copies).collect();
     let mut rows = Vec::new();
-    for (node, figures) in &answers {
+    for (node, outcome) in &answers {
         let here = copies.iter().filter(|copy| copy.node.as_ref() == Some(&node.id));
         let bytes = here.clone().filter_map(|copy| copy.stats.as_ref()).map(|stats| stats.store_bytes).sum();
         let mut row = vec![Cell::Number(i64::try_from(here.count()).unwrap_or(i64::MAX)), Cell::Bytes(bytes)];
-        row.extend(disk_cells(figures.as_ref().ok().map(|figures| &figures.disk)));
+        row.extend(disk_cells(outcome.as_ref().ok().map(|stats| &stats.disk)));
         let host = host_of(&node.transport_address);
         row.extend([Cell::Text(host.clone()), Cell::Text(host), node.name.as_str().into()]);
         rows.push(row);

@@ -1,6 +1,6 @@
 //! `_cat/indices`: the indices and how big they are.
 
-use super::figures::{self, Figure};
+use super::statistics::{self, Statistic};
 use super::{App, Call, Cell, Column, TABLE, Table, limits, number, on_demand, text, wants_help};
 use crate::framework::call::{INDICES, OPEN_AND_CLOSED};
 use crate::framework::respond::Answer;
@@ -27,24 +27,24 @@ const OF_INDEX: &[Column] = &[
 ];
 
 /// Each is shown for all copies and, as `pri.…`, for the primaries.
-const FIGURES: [&[Figure]; 9] = [
-    &figures::CACHES,
-    &figures::REQUEST_CACHE,
-    &figures::WORK,
-    &figures::SEARCHES,
-    &figures::POINTS_OF_NODE,
-    &figures::SEGMENTS,
-    &figures::WARMERS,
-    &figures::SUGGESTIONS,
-    &figures::MEMORY,
+const STATISTICS: [&[Statistic]; 9] = [
+    &statistics::CACHES,
+    &statistics::REQUEST_CACHE,
+    &statistics::WORK,
+    &statistics::SEARCHES,
+    &statistics::POINTS_OF_NODE,
+    &statistics::SEGMENTS,
+    &statistics::WARMERS,
+    &statistics::SUGGESTIONS,
+    &statistics::MEMORY,
 ];
 
 static PRIMARY_NAMES: LazyLock<Vec<String>> =
-    LazyLock::new(|| FIGURES.into_iter().flatten().map(|figure| format!("pri.{}", figure.column.name)).collect());
+    LazyLock::new(|| STATISTICS.into_iter().flatten().map(|stat| format!("pri.{}", stat.column.name)).collect());
 
 pub(super) static COLUMNS: LazyLock<Vec<Column>> = LazyLock::new(|| {
-    let named = FIGURES.into_iter().flatten().zip(&*PRIMARY_NAMES);
-    let pairs = named.flat_map(|(figure, name)| [figure.column, Column { name, aliases: &[], ..figure.column }]);
+    let named = STATISTICS.into_iter().flatten().zip(&*PRIMARY_NAMES);
+    let pairs = named.flat_map(|(stat, name)| [stat.column, Column { name, aliases: &[], ..stat.column }]);
     let throttled = on_demand(text("search.throttled", &["sth"], "whether searches of the index are throttled"));
     OF_INDEX.iter().copied().chain(pairs).chain([throttled]).collect()
 });
@@ -92,14 +92,14 @@ fn row(index: &IndexStats) -> Vec<Cell> {
         index.uuid.as_str().into(),
         count(index.number_of_shards),
         count(index.number_of_replicas),
-        primaries.map(|stats| figures::count(stats.docs)).into(),
-        primaries.map(|stats| figures::count(stats.deleted_docs)).into(),
+        primaries.map(|stats| statistics::count(stats.docs)).into(),
+        primaries.map(|stats| statistics::count(stats.deleted_docs)).into(),
         Cell::Number(index.creation_date),
         Cell::Text(iso_time(index.creation_date)),
         total.map(|stats| Cell::Bytes(stats.store_bytes)).into(),
         primaries.map(|stats| Cell::Bytes(stats.store_bytes)).into(),
     ];
-    row.extend(FIGURES.into_iter().flatten().flat_map(|figure| [total, primaries].map(|stats| stats.map_or(Cell::None, figure.value))));
+    row.extend(STATISTICS.into_iter().flatten().flat_map(|stat| [total, primaries].map(|stats| stats.map_or(Cell::None, stat.value))));
     row.push("false".into());
     row
 }

@@ -42,7 +42,7 @@ async fn of_indices(app: App, call: Call) -> Result<Answer> {
     }
     let request = page_request(&call, Unit::Index, INDICES_PAGE)?;
     let page = listing::page(&app.services, &call.indices(OPEN_AND_CLOSED)?, &request)?;
-    let table = indices::table_of(&call, &figures(&app, &call, &page).await?)?;
+    let table = indices::table_of(&call, &stats_of(&app, &call, &page).await?)?;
     table.page(&call, "indices", page.next.as_ref().map(|next| token(next, Unit::Index)))
 }
 
@@ -55,12 +55,12 @@ async fn of_shards(app: App, call: Call) -> Result<Answer> {
         return Err(Error::illegal_argument(format!("size should at least be [{}]", SHARDS_PAGE.0)));
     }
     let page = listing::page(&app.services, &shards::named(&call)?, &request)?;
-    let table = shards::table_of(&app, &call, figures(&app, &call, &page).await?).await?;
+    let table = shards::table_of(&app, &call, stats_of(&app, &call, &page).await?).await?;
     table.page(&call, "shards", page.next.as_ref().map(|next| token(next, Unit::Shard)))
 }
 
 /// Returns the statistics of the indices on the page, in page order.
-async fn figures(app: &App, call: &Call, page: &Page) -> Result<Vec<IndexStats>> {
+async fn stats_of(app: &App, call: &Call, page: &Page) -> Result<Vec<IndexStats>> {
     if page.indices.is_empty() {
         return Ok(Vec::new());
     }

@@ -29,13 +29,13 @@ async fn table(app: App, call: Call) -> Result<Answer> {
         return Ok(Table::help(COLUMNS));
     }
     let mut rows = Vec::new();
-    for (node, figures) in node_stats::execute(&app.services, &call.context, "").await? {
+    for (node, stats) in node_stats::execute(&app.services, &call.context, "").await? {
         let (host, port) = (host_of(&node.transport_address), node.transport_address.rsplit_once(':').map(|(_, port)| port));
         for (name, value) in &node.attributes {
             rows.push(vec![
                 node.name.as_str().into(),
                 super::id_cell(&call, node.id.as_str())?,
-                figures.as_ref().map_or(Cell::None, |figures| Cell::Number(i64::from(figures.process_id))),
+                stats.as_ref().map_or(Cell::None, |stats| Cell::Number(i64::from(stats.process_id))),
                 Cell::Text(host.clone()),
                 Cell::Text(host.clone()),
                 port.into(),

@@ -1,6 +1,6 @@
 //! `_cat/nodes`: the nodes and their statistics.
 
-use super::figures::{self, Figure};
+use super::statistics::{self, Statistic};
 use super::{App, Call, Cell, Column, TABLE, Table, id_cell, number, on_demand, text, wants_help};
 use crate::framework::respond::Answer;
 use crate::framework::routes::Route;
@@ -50,20 +50,20 @@ const OF_NODE: &[Column] = &[
 ];
 
 /// The statistics of the shard copies on a node.
-const FIGURES: [&[Figure]; 9] = [
-    &figures::CACHES,
-    &figures::CACHES_OF_NODE,
-    &figures::REQUEST_CACHE,
-    &figures::WORK,
-    &figures::SCRIPTS,
-    &figures::SEARCHES,
-    &figures::POINTS_OF_NODE,
-    &figures::SEGMENTS,
-    &figures::SUGGESTIONS,
+const STATISTICS: [&[Statistic]; 9] = [
+    &statistics::CACHES,
+    &statistics::CACHES_OF_NODE,
+    &statistics::REQUEST_CACHE,
+    &statistics::WORK,
+    &statistics::SCRIPTS,
+    &statistics::SEARCHES,
+    &statistics::POINTS_OF_NODE,
+    &statistics::SEGMENTS,
+    &statistics::SUGGESTIONS,
 ];
 
 static COLUMNS: LazyLock<Vec<Column>> =
-    LazyLock::new(|| OF_NODE.iter().copied().chain(FIGURES.into_iter().flat_map(figures::columns)).collect());
+    LazyLock::new(|| OF_NODE.iter().copied().chain(STATISTICS.into_iter().flat_map(statistics::columns)).collect());
 
 /// The routes of this table.
 pub(super) fn routes() -> Vec<Route> {
@@ -77,14 +77,14 @@ async fn table(app: App, call: Call) -> Result<Answer> {
     }
     let indices = node_stats::all_indices(&app.services, &call.context).await?;
     let mut rows = Vec::new();
-    for (node, figures) in node_stats::execute(&app.services, &call.context, "").await? {
-        let figures = figures.as_ref().ok();
-        let mut row = described(&call, &node, figures)?;
-        row.extend(measured(figures));
+    for (node, stats) in node_stats::execute(&app.services, &call.context, "").await? {
+        let stats = stats.as_ref().ok();
+        let mut row = described(&call, &node, stats)?;
+        row.extend(measured(stats));
         row.extend(named(&node));
         let done = sums(&node, &indices);
-        row.extend(FIGURES.into_iter().flat_map(|list| figures::cells(list, Some(&done))));
-        let (compilations, evictions) = figures.map(|figures| figures.scripts).unwrap_or_default();
+        row.extend(STATISTICS.into_iter().flat_map(|list| statistics::cells(list, Some(&done))));
+        let (compilations, evictions) = stats.map(|stats| stats.scripts).unwrap_or_default();
         for (column, cell) in COLUMNS.iter().zip(&mut row) {
             match column.name {
                 "script.compilations" => *cell = count(compilations),
@@ -108,18 +108,18 @@ fn sums(node: &NodeDescription, indices: &[IndexStats]) -> ShardStats {
 }
 
 /// The columns from `id` to `jdk`.
-fn described(call: &Call, node: &NodeDescription, figures: Option<&NodeStats>) -> Result<Vec<Cell>> {
+fn described(call: &Call, node: &NodeDescription, stats: Option<&NodeStats>) -> Result<Vec<Cell>> {
     let port = node.transport_address.rsplit_once(':').map(|(_, port)| port);
     Ok(vec![
         id_cell(call, node.id.as_str())?,
-        figures.map_or(Cell::None, |figures| Cell::Number(i64::from(figures.process_id))),
+        stats.map_or(Cell::None, |stats| Cell::Number(i64::from(stats.process_id))),
         Cell::Text(host_of(&node.transport_address)),
         port.into(),
         node.http_address.as_str().into(),
         VERSION.into(),
         "tar".into(),
-        figures.map(|stats| stats.build.hash.as_str()).into(),
-        figures.map(|stats| stats.build.version.as_str()).into(),
+        stats.map(|stats| stats.build.hash.as_str()).into(),
+        stats.map(|stats| stats.build.version.as_str()).into(),
     ])
 }
 
@@ -128,10 +128,10 @@ fn percent(part: u64, whole: u64) -> Cell {
 }
 
 /// The columns from `disk.total` to `uptime`.
-fn measured(figures: Option<&NodeStats>) -> Vec<Cell> {
+fn measured(stats: Option<&NodeStats>) -> Vec<Cell> {
     const COUNT: usize = 18;
-    let Some(figures) = figures else { return std::iter::repeat_n(Cell::None, COUNT).collect() };
-    let (machine, disk) = (&figures.machine, &figures.disk);
+    let Some(stats) = stats else { return std::iter::repeat_n(Cell::None, COUNT).collect() };
+    let (machine, disk) = (&stats.machine, &stats.disk);
     let disk_used = disk.total.saturating_sub(disk.available);
     let ram_used = machine.memory_total.saturating_sub(machine.memory_available);
     let [one, five, fifteen] = machine.load_average.map(|load| Cell::Text(format!("{load:.2}")));
@@ -142,8 +142,8 @@ fn measured(figures: Option<&NodeStats>) -> Vec<Cell> {
         Cell::Bytes(disk.available),
         Cell::Text(format!("{share:.2}")),
         Cell::Bytes(machine.resident),
-        percent(machine.resident, figures.memory_max),
-        Cell::Bytes(figures.memory_max),
+        percent(machine.resident, stats.memory_max),
+        Cell::Bytes(stats.memory_max),
         Cell::Bytes(ram_used),
         percent(ram_used, machine.memory_total),
         Cell::Bytes(machine.memory_total),
@@ -154,9 +154,9 @@ fn measured(figures: Option<&NodeStats>) -> Vec<Cell> {
         one,
         five,
         fifteen,
-        Cell::Time(Duration::from_millis(figures.uptime_millis)),
+        Cell::Time(Duration::from_millis(stats.uptime_millis)),
     ];
-    debug_assert_eq!(cells.len(), COUNT, "as many as are left out without figures");
+    debug_assert_eq!(cells.len(), COUNT, "as many as are left out without stats");
     cells
 }
 
@@ -203,14 +203,14 @@ mod tests {
     }
 
     #[test]
-    fn a_node_with_and_without_figures_has_a_value_for_each_column() {
+    fn a_node_with_and_without_stats_has_a_value_for_each_column() {
         let node = some_node();
-        for figures in [None, Some(&NodeStats::default())] {
+        for stats in [None, Some(&NodeStats::default())] {
             let parts = [
-                described(&Call::of("", ""), &node, figures).unwrap(),
-                measured(figures),
+                described(&Call::of("", ""), &node, stats).unwrap(),
+                measured(stats),
                 named(&node),
-                FIGURES.into_iter().flat_map(|list| figures::cells(list, None)).collect(),
+                STATISTICS.into_iter().flat_map(|list| statistics::cells(list, None)).collect(),
             ];
             assert_eq!(parts.concat().len(), COLUMNS.len());
         }

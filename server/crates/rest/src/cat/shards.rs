@@ -1,6 +1,6 @@
 //! `_cat/shards`: every copy and where it is.
 
-use super::figures::{self, Figure};
+use super::statistics::{self, Statistic};
 use super::{App, Call, Cell, Column, TABLE, Table, hosts, limits, number, on_demand, text, wants_help};
 use crate::framework::call::INDICES;
 use crate::framework::respond::Answer;
@@ -34,14 +34,14 @@ const OF_COPY: &[Column] = &[
 ];
 
 /// The statistics of a shard copy.
-const FIGURES: [&[Figure]; 7] = [
-    &figures::CACHES,
-    &figures::WORK,
-    &figures::SEARCHES,
-    &figures::POINTS_OF_SHARD,
-    &figures::SEGMENTS,
-    &figures::POSITIONS,
-    &figures::WARMERS,
+const STATISTICS: [&[Statistic]; 7] = [
+    &statistics::CACHES,
+    &statistics::WORK,
+    &statistics::SEARCHES,
+    &statistics::POINTS_OF_SHARD,
+    &statistics::SEGMENTS,
+    &statistics::POSITIONS,
+    &statistics::WARMERS,
 ];
 
 const LAST: &[Column] = &[
@@ -51,8 +51,8 @@ const LAST: &[Column] = &[
 ];
 
 pub(super) static COLUMNS: LazyLock<Vec<Column>> = LazyLock::new(|| {
-    let figures = FIGURES.into_iter().flat_map(figures::columns);
-    OF_COPY.iter().copied().chain(figures).chain(LAST.iter().copied()).collect()
+    let shared = STATISTICS.into_iter().flat_map(statistics::columns);
+    OF_COPY.iter().copied().chain(shared).chain(LAST.iter().copied()).collect()
 });
 
 /// The routes of this table.
@@ -116,7 +116,7 @@ fn row(index: &str, copy: &stats::ShardCopy, hosts: &HashMap<NodeId, String>, na
         why.map(|why| why.details.as_str()).filter(|details| !details.is_empty()).into(),
         if copy.routing.is_started() { Cell::None } else { source.into() },
     ];
-    row.extend(FIGURES.into_iter().flat_map(|list| figures::cells(list, stats)));
+    row.extend(STATISTICS.into_iter().flat_map(|list| statistics::cells(list, stats)));
     let path = copy.store.as_ref().map(|store| store.data_path.as_str());
     row.extend([path.into(), path.into(), count(stats.map(|stats| stats.deleted_docs))]);
     row

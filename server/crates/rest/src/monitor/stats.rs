@@ -152,15 +152,15 @@ fn totals<'a>(copies: impl Iterator<Item = &'a ShardCopy> + Clone, asked: &Stats
 
 /// The sum over copies.
 pub(crate) fn sum_json<'a>(copies: impl Iterator<Item = &'a ShardCopy>, asked: &StatsSelection) -> Map<String, Value> {
-    figures(&stats::sum_of(copies).unwrap_or_default(), asked)
+    metrics_json(&stats::sum_of(copies).unwrap_or_default(), asked)
 }
 
-fn figures(stats: &ShardStats, asked: &StatsSelection) -> Map<String, Value> {
-    asked.metrics.iter().map(|at| (METRICS[*at].1.to_owned(), figure(METRICS[*at].0, stats, asked))).collect()
+fn metrics_json(stats: &ShardStats, asked: &StatsSelection) -> Map<String, Value> {
+    asked.metrics.iter().map(|at| (METRICS[*at].1.to_owned(), metric_json(METRICS[*at].0, stats, asked))).collect()
 }
 
 /// Renders one metric in OpenSearch's format. Statistics of features that Tandem lacks are zero.
-fn figure(metric: &str, stats: &ShardStats, asked: &StatsSelection) -> Value {
+fn metric_json(metric: &str, stats: &ShardStats, asked: &StatsSelection) -> Value {
     match metric {
         "docs" => json!({"count": stats.docs, "deleted": stats.deleted_docs}),
         "store" => json!({"size_in_bytes": stats.store_bytes, "reserved_in_bytes": 0}),
@@ -353,7 +353,7 @@ pub(crate) fn copy_json(copy: &ShardCopy, asked: &StatsSelection) -> Value {
     let mut body =
         json!({"routing": {"state": copy.state, "primary": copy.primary, "node": copy.node, "relocating_node": copy.relocating_to}});
     if let (Value::Object(fields), Some(stats)) = (&mut body, &copy.stats) {
-        fields.extend(figures(stats, asked));
+        fields.extend(metrics_json(stats, asked));
         let seq_no = json!({
             "max_seq_no": stats.max_seq_no,
             "local_checkpoint": stats.local_checkpoint,

@@ -176,10 +176,10 @@ mod tests {
     #[test]
     fn pools_are_sorted_by_name_and_refused_writes_count_as_rejected() {
         assert!(POOLS.windows(2).all(|pair| pair[0].name < pair[1].name));
-        let mut figures = NodeStats::default();
-        figures.writes.refused = 3;
-        figures.leader_readers.active = 2;
-        let stats = stats_json(&figures);
+        let mut measured = NodeStats::default();
+        measured.writes.refused = 3;
+        measured.leader_readers.active = 2;
+        let stats = stats_json(&measured);
         assert_eq!((&stats["replication_leader"]["active"], &stats["get"]["active"]), (&json!(2), &json!(0)));
         assert_eq!((&stats["write"]["rejected"], &stats["search"]["rejected"]), (&json!(3), &json!(0)));
     }

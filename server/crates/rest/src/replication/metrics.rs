@@ -146,11 +146,11 @@ impl Text {
         });
         self.series("follower_index_state", "gauge", "1 for the state that a follower index is in.", states);
         let each = |value: fn(&FollowerStats) -> String| {
-            let of = stats.indices.iter().chain(&stats.still).map(move |(index, figures)| (labels_of(stats, index), value(figures)));
+            let of = stats.indices.iter().chain(&stats.still).map(move |(index, counters)| (labels_of(stats, index), value(counters)));
             of.collect::<Vec<_>>()
         };
         let copies = |value: fn(&CopyingStats) -> u64| {
-            let of = stats.copies.iter().map(move |(index, figures)| (labels_of(stats, index), value(figures).to_string()));
+            let of = stats.copies.iter().map(move |(index, counters)| (labels_of(stats, index), value(counters).to_string()));
             of.collect::<Vec<_>>()
         };
         self.series("bootstrap_bytes", "gauge", "Bytes of the first copy.", copies(|copy| copy.bytes_total));
@@ -163,7 +163,7 @@ impl Text {
         self.series("lag_seconds", "gauge", "For how long the follower has been behind.", each(|f| f.seconds_behind.to_string()));
         self.series("leader_checkpoint", "gauge", "Sum of the leader's checkpoints.", each(|f| f.leader_checkpoint.to_string()));
         self.series("follower_checkpoint", "gauge", "Sum of the follower's checkpoints.", each(|f| f.follower_checkpoint.to_string()));
-        let tasks = stats.indices.iter().map(|(index, figures)| (labels_of(stats, index), figures.shards.to_string()));
+        let tasks = stats.indices.iter().map(|(index, counters)| (labels_of(stats, index), counters.shards.to_string()));
         self.series("shard_tasks", "gauge", "Shards that follow.", tasks);
         self.series("operations_read_total", "counter", "Operations received.", each(|f| f.operations_read.to_string()));
         self.series("operations_written_total", "counter", "Operations written.", each(|f| f.operations_written.to_string()));
@@ -175,7 +175,7 @@ impl Text {
     fn reachable(&mut self, stats: &FollowerStatsResponse, remotes: &[RemoteInfo]) {
         let values = stats.aliases.iter().map(|(index, alias)| {
             let answers = remotes.iter().any(|remote| remote.alias == *alias && remote.contact.is_connected);
-            let is_heard = stats.indices.get(index).is_none_or(|figures| figures.unheard == 0);
+            let is_heard = stats.indices.get(index).is_none_or(|counters| counters.unheard == 0);
             (labels_of(stats, index), u8::from(answers && is_heard).to_string())
         });
         self.series("leader_reachable", "gauge", "Whether the cluster answers that an index follows.", values);
@@ -279,11 +279,11 @@ mod tests {
 
     /// Two indices of one leader: `a` follows, `b` is paused.
     fn stats() -> FollowerStatsResponse {
-        let figures = FollowerStats { leader_checkpoint: 9, follower_checkpoint: 7, seconds_behind: 1.5, ..FollowerStats::default() };
+        let counters = FollowerStats { leader_checkpoint: 9, follower_checkpoint: 7, seconds_behind: 1.5, ..FollowerStats::default() };
         FollowerStatsResponse {
             states: BTreeMap::from([("a".to_owned(), FollowerState::Syncing), ("b".to_owned(), FollowerState::Paused)]),
-            indices: BTreeMap::from([("a".to_owned(), figures)]),
-            still: BTreeMap::from([("b".to_owned(), FollowerStats { seconds_behind: 60.0, ..figures })]),
+            indices: BTreeMap::from([("a".to_owned(), counters)]),
+            still: BTreeMap::from([("b".to_owned(), FollowerStats { seconds_behind: 60.0, ..counters })]),
             aliases: ["a", "b"].map(|index| (index.to_owned(), "e".to_owned())).into(),
             ..FollowerStatsResponse::default()
         }

@@ -102,7 +102,8 @@ fn follower_json(stats: &FollowerStatsResponse) -> Value {
     ];
     body.extend(states.into_iter().map(|(name, value)| (name.to_owned(), value.into())));
     body.extend(follower_counters(&total));
-    let each: Map<String, Value> = stats.indices.iter().map(|(name, figures)| (name.clone(), follower_counters(figures).into())).collect();
+    let each: Map<String, Value> =
+        stats.indices.iter().map(|(name, counters)| (name.clone(), follower_counters(counters).into())).collect();
     body.insert("index_stats".into(), each.into());
     body.into()
 }

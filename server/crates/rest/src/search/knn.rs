@@ -74,15 +74,15 @@ async fn stats(app: App, call: Call) -> Result<Answer> {
     let answers = node_stats::execute(&app.services, &call.context, call.value("node_id")).await?;
     let sees = |index: &str| access::sees(&app.services.access, &call.context, index);
     let mut body =
-        answers_json(&app, &answers, |_, figures| node_json(figures, &sees).into_iter().filter(|(name, _)| is_wanted(name)).collect());
+        answers_json(&app, &answers, |_, stats| node_json(stats, &sees).into_iter().filter(|(name, _)| is_wanted(name)).collect());
     of_cluster.iter().filter(|(name, _)| is_wanted(name)).for_each(|(name, value)| body[*name] = value.clone());
     Answer::ok(&body)
 }
 
 /// Vectors are memory-mapped, so there is no capacity to reach and nothing to evict. The share is that of the node's memory.
-fn node_json(figures: &NodeStats, sees: &dyn Fn(&str) -> bool) -> Map<String, Value> {
-    let (counts, open, queries) = (figures.vectors.counts, &figures.vectors.open, figures.requests.vector_queries);
-    let percentage = |bytes: u64| bytes as f64 * 100.0 / figures.memory_max.max(1) as f64;
+fn node_json(node: &NodeStats, sees: &dyn Fn(&str) -> bool) -> Map<String, Value> {
+    let (counts, open, queries) = (node.vectors.counts, &node.vectors.open, node.requests.vector_queries);
+    let percentage = |bytes: u64| bytes as f64 * 100.0 / node.memory_max.max(1) as f64;
     let of_index = |&(fields, bytes): &(u64, u64)| json!({"graph_memory_usage": bytes.div_ceil(1024), "graph_memory_usage_percentage": percentage(bytes), "graph_count": fields});
     let indices: Map<String, Value> = open.iter().filter(|(name, _)| sees(name)).map(|(name, sum)| (name.clone(), of_index(sum))).collect();
     let bytes: u64 = open.values().map(|(_, bytes)| bytes).sum();
