@@ -95,14 +95,14 @@ pub(crate) async fn ask(config: &Config, password: &str) -> Result<JoinToken> {
 async fn ask_one(address: String, password: &str, identity: &Identity, deadline: Instant) -> Result<Result<JoinToken>> {
     let ask = || async {
         let (exchange, spake2) = Spake2::<Ed25519Group>::start_a(&Password::new(password), identity, identity);
-        enrolment::invite(&address, wire::InviteRequest { spake2: spake2.into() }).await.map(|answer| open(exchange, &answer, &address))
+        enrolment::invite(&address, wire::InviteRequest { spake2: spake2.into() }).await.map(|response| open(exchange, &response, &address))
     };
     retry(Backoff::constant(ENROLMENT_PAUSE), ask, |_| clock::now() < deadline).await
 }
 
-fn open(exchange: Spake2<Ed25519Group>, answer: &wire::InviteResponse, address: &str) -> Result<JoinToken> {
-    let mut sealed = answer.sealed_token.to_vec();
-    let opened = agreed_key(exchange, &answer.spake2)?.open_in_place(only_nonce(), Aad::empty(), &mut sealed);
+fn open(exchange: Spake2<Ed25519Group>, response: &wire::InviteResponse, address: &str) -> Result<JoinToken> {
+    let mut sealed = response.sealed_token.to_vec();
+    let opened = agreed_key(exchange, &response.spake2)?.open_in_place(only_nonce(), Aad::empty(), &mut sealed);
     let text = opened.map_err(|_| Error::illegal_argument(format!("[{address}] has another first password or cluster name")))?;
     JoinToken::parse(&String::from_utf8_lossy(text))
 }

@@ -104,12 +104,12 @@ pub(crate) fn segment(name: &str) -> String {
 fn refusal(status: u16, body: &[u8]) -> Error {
     /// The maximum length shown of an error response that is not from Tandem, such as a proxy's error page.
     const SHOWN_MAX: usize = 200;
-    let answer: Value = serde_json::from_slice(body).unwrap_or_default();
+    let response: Value = serde_json::from_slice(body).unwrap_or_default();
     let why =
-        [reason(&answer["error"]), text(&answer["message"]).to_owned()].into_iter().find(|why| !why.is_empty()).unwrap_or_else(|| {
+        [reason(&response["error"]), text(&response["message"]).to_owned()].into_iter().find(|why| !why.is_empty()).unwrap_or_else(|| {
             format!("status {status}: {}", String::from_utf8_lossy(body).trim().chars().take(SHOWN_MAX).collect::<String>())
         });
-    Error::named(answer["error"]["type"].as_str().unwrap_or("exception"), status, escaped(&why, &[]))
+    Error::named(response["error"]["type"].as_str().unwrap_or("exception"), status, escaped(&why, &[]))
 }
 
 #[cfg(test)]

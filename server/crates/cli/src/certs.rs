@@ -160,13 +160,13 @@ fn client(authority: &Authority, name: &str, out: &Path, lifetime: Duration, out
 }
 
 async fn list(target: &Target, output: Output) -> Result<()> {
-    let answer = succeeded(target.json("GET", "/_plugins/_security/api/certificates", None).await?)?;
+    let response = succeeded(target.json("GET", "/_plugins/_security/api/certificates", None).await?)?;
     if output == Output::Json {
-        print_json(&answer);
+        print_json(&response);
         return Ok(());
     }
     let mut text = format!("{:<16} {:<9} {:<24} {:<64} subject\n", "node", "port", "valid until", "SHA-256");
-    for node in answer["nodes"].as_object().into_iter().flat_map(|nodes| nodes.values()) {
+    for node in response["nodes"].as_object().into_iter().flat_map(|nodes| nodes.values()) {
         for (port, all) in node["certificates"].as_object().into_iter().flatten() {
             for one in all.as_array().into_iter().flatten() {
                 let [name, until, fingerprint, subject] = [&node["name"], &one["not_after"], &one["fingerprint"], &one["subject_dn"]]

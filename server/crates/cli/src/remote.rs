@@ -84,9 +84,9 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     match &arguments.verb {
         Verb::Invite { valid_for, roles, target } => {
             let body = json!({"valid_for": valid_for, "roles": roles_or_null(roles)});
-            let answer = succeeded(target.json("POST", "/_plugins/_security/api/remote_clusters/_invite", Some(&body)).await?)?;
+            let response = succeeded(target.json("POST", "/_plugins/_security/api/remote_clusters/_invite", Some(&body)).await?)?;
             complain(&format!("valid once, for {valid_for}. At the other cluster: tandem remote add ALIAS HOST:9300"));
-            output.print_line(&answer, text(&answer["code"]));
+            output.print_line(&response, text(&response["code"]));
         }
         Verb::Add(arguments) => add(arguments, output).await?,
         Verb::List(target) => {
@@ -114,9 +114,10 @@ async fn add(arguments: &Add, output: Output) -> Result<()> {
         let code = blocking::run(|| Ok(std::io::stdin().lines().next().transpose()?.unwrap_or_default())).await?;
         outcome = request(arguments, Some(&code)).await?;
     }
-    let answer = succeeded(outcome)?;
-    let line = format!("{} is connected: the cluster {} with the UUID {}", arguments.alias, answer["cluster_name"], answer["cluster_uuid"]);
-    output.print_line(&answer, &line);
+    let response = succeeded(outcome)?;
+    let line =
+        format!("{} is connected: the cluster {} with the UUID {}", arguments.alias, response["cluster_name"], response["cluster_uuid"]);
+    output.print_line(&response, &line);
     Ok(())
 }
 

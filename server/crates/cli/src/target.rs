@@ -192,13 +192,13 @@ impl Target {
 }
 
 /// Returns the response of a successful request, or else the server's reason as an error.
-pub(crate) fn succeeded((status, answer): (u16, Value)) -> Result<Value> {
+pub(crate) fn succeeded((status, response): (u16, Value)) -> Result<Value> {
     if status < 400 {
-        return Ok(answer);
+        return Ok(response);
     }
-    let reason = [&answer["error"]["reason"], &answer["error"], &answer["message"], &answer].into_iter().find_map(Value::as_str);
-    let reason = escaped(&reason.map_or_else(|| answer.to_string(), str::to_owned), &[]);
-    Err(Error::named(answer["error"]["type"].as_str().unwrap_or("exception"), status, format!("status {status}: {reason}")))
+    let reason = [&response["error"]["reason"], &response["error"], &response["message"], &response].into_iter().find_map(Value::as_str);
+    let reason = escaped(&reason.map_or_else(|| response.to_string(), str::to_owned), &[]);
+    Err(Error::named(response["error"]["type"].as_str().unwrap_or("exception"), status, format!("status {status}: {reason}")))
 }
 
 fn is_loopback(authority: &str) -> bool {

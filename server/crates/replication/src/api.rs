@@ -84,7 +84,7 @@ pub async fn start(services: &CcrServices, context: &Context, mut request: Start
     if bridge::is_rest(&services.settings, &alias) {
         return bridge::follower::start(services, context, &request, &alias, &leader).await;
     }
-    let (answer, described) = ask_leader(services, context, &request, &alias, &leader).await?;
+    let (response, described) = ask_leader(services, context, &request, &alias, &leader).await?;
     overrides::refuse_files(&request.settings)?;
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
@@ -95,12 +95,12 @@ pub async fn start(services: &CcrServices, context: &Context, mut request: Start
     context.warnings.extend(warnings(&request.settings));
     let starting = Context::with_timeout(context.subject.clone(), context.action, START_LIMIT);
     let restored = if state.indices.contains_key(&request.follower_index) {
-        let leader = resync::Leader { alias: &alias, answer: &answer, index: &described, roles: request.roles.as_ref() };
+        let leader = resync::Leader { alias: &alias, answer: &response, index: &described, roles: request.roles.as_ref() };
         resync::start(services, context, &request, &leader).await?;
         !request.wait_for_restore || resync::wait_for_deltas(&services.cluster, &starting, &request.follower_index).await
     } else {
         overrides::check(&request.settings)?;
-        let command = new_follower(&state, &request, alias, leader, answer, &described);
+        let command = new_follower(&state, &request, alias, leader, response, &described);
         super::analysis::check_follower(services, context, &described, &request.settings).await?;
         let uuid = command.index.uuid.clone();
         services.cluster.submit(context, Command::StartReplication(Box::new(command))).await?;
@@ -120,11 +120,11 @@ pub(crate) async fn ask_leader(
     let state = services.cluster.state();
     let remote = services.remotes.get(&state, alias)?;
     let (role, user) = (roles::leader_role(request.roles.as_ref()), roles::user_of(context)?);
-    let answer = remote.describe_index(wire::DescribeIndexRequest { index: leader.to_owned(), role, user }, ASK_LIMIT).await?;
-    let mut described = leader::metadata_of(&answer)?;
-    check_leader(&state, alias, leader, &answer, &described, request)?;
+    let response = remote.describe_index(wire::DescribeIndexRequest { index: leader.to_owned(), role, user }, ASK_LIMIT).await?;
+    let mut described = leader::metadata_of(&response)?;
+    check_leader(&state, alias, leader, &response, &described, request)?;
     roles::drop_foreign_aliases(services, request.roles.as_ref(), &request.follower_index, &mut described);
-    Ok((answer, described))
+    Ok((response, described))
 }
 
 /// Builds the command that creates the follower index.
@@ -133,7 +133,7 @@ pub(crate) fn new_follower(
     request: &StartRequest,
     alias: String,
     leader: String,
-    answer: wire::DescribeIndexResponse,
+    response: wire::DescribeIndexResponse,
     described: &IndexMetadata,
 ) -> StartReplication {
     let mut index = follower_index(request, &alias, &leader, described);
@@ -141,13 +141,13 @@ pub(crate) fn new_follower(
     index.aliases.retain(|alias, _| !state.indices.contains_key(alias));
     StartReplication {
         roles: request.roles.clone(),
-        leader_policy: leader_policy(state, &answer),
+        leader_policy: leader_policy(state, &response),
         rest: None,
         follower_index: request.follower_index.clone(),
         leader_alias: alias,
         leader_index: leader,
         leader_uuid: described.uuid.clone(),
-        leader_cluster: answer.cluster_uuid,
+        leader_cluster: response.cluster_uuid,
         taken_over: metadata::versions(described),
         overrides: request.settings.clone(),
         index,
@@ -157,8 +157,8 @@ pub(crate) fn new_follower(
 }
 
 /// Returns the policy of the leader index, if every node can store it.
-pub(crate) fn leader_policy(state: &ClusterState, answer: &wire::DescribeIndexResponse) -> Option<String> {
-    (state.feature_level >= feature_level::LIFECYCLE && !answer.policy.is_empty()).then(|| answer.policy.clone())
+pub(crate) fn leader_policy(state: &ClusterState, response: &wire::DescribeIndexResponse) -> Option<String> {
+    (state.feature_level >= feature_level::LIFECYCLE && !response.policy.is_empty()).then(|| response.policy.clone())
 }
 
 fn checked_names(request: &StartRequest) -> Result<(String, String)> {
@@ -186,7 +186,7 @@ fn check_leader(
     state: &ClusterState,
     alias: &str,
     leader: &str,
-    answer: &wire::DescribeIndexResponse,
+    response: &wire::DescribeIndexResponse,
     described: &IndexMetadata,
     request: &StartRequest,
 ) -> Result<()> {
@@ -197,7 +197,7 @@ fn check_leader(
         return Err(Error::IndexClosed { index: leader.to_owned(), uuid: described.uuid.clone() });
     }
     create_index::check_version(leader, &described.settings)?;
-    if !answer.primaries_active {
+    if !response.primaries_active {
         return Err(Error::Validation { reasons: vec![format!("Primary shards in the Index[{alias}:{leader}] are not active")] });
     }
     // Reject cycles: the chain of leaders must not lead back to this index. An auto-follow rule also rejects any index that came from this
@@ -205,9 +205,9 @@ fn check_leader(
     let follower = &request.follower_index;
     let here = format!("{}/", state.cluster_uuid);
     let this = state.indices.get(follower).map(|index| format!("{here}{}", index.uuid));
-    let same = answer.cluster_uuid == state.cluster_uuid && leader == follower;
-    let came_from_here = request.rule.is_some() && answer.follows.iter().any(|followed| followed.starts_with(&here));
-    if same || came_from_here || this.is_some_and(|this| answer.follows.contains(&this)) {
+    let same = response.cluster_uuid == state.cluster_uuid && leader == follower;
+    let came_from_here = request.rule.is_some() && response.follows.iter().any(|followed| followed.starts_with(&here));
+    if same || came_from_here || this.is_some_and(|this| response.follows.contains(&this)) {
         return Err(Error::illegal_argument(format!("Cannot Replicate a Replicated Index {leader}")));
     }
     Ok(())
@@ -347,8 +347,8 @@ async fn release_leases(services: &CcrServices, state: &ClusterState, entry: &Re
         let should_retry = |error: &Error| matches!(error, Error::ConnectTransport { .. }) && retries.next().is_some();
         let release = retry(Backoff::constant(RELEASE_PAUSE), || remote.remove_lease(request.clone(), RELEASE_LIMIT), should_retry);
         // The timeout also covers connecting, which hangs if the host is down.
-        let answer = clock::timeout(RELEASE_LIMIT, release).await;
-        answer.unwrap_or_else(|| Err(Error::Timeout { reason: format!("[{}] does not answer", entry.leader_alias) }))
+        let response = clock::timeout(RELEASE_LIMIT, release).await;
+        response.unwrap_or_else(|| Err(Error::Timeout { reason: format!("[{}] does not answer", entry.leader_alias) }))
     });
     let mut all = true;
     for error in futures::future::join_all(released).await.into_iter().filter_map(Result::err) {
@@ -434,15 +434,15 @@ pub(crate) async fn plan_resume(
         return bridge::follower::plan_resume(services, index, entry, force).await;
     }
     let remote = services.remotes.get(state, &entry.leader_alias)?;
-    let answer = remote.describe_index(describe_request(entry), ASK_LIMIT).await?;
-    let described = leader::metadata_of(&answer)?;
+    let response = remote.describe_index(describe_request(entry), ASK_LIMIT).await?;
+    let described = leader::metadata_of(&response)?;
     if described.state == IndexState::Close && entry.taken.is_none() {
         return Err(Error::IndexClosed { index: entry.leader_index.clone(), uuid: described.uuid });
     }
     super::analysis::check_follower(services, context, &described, &entry.overrides).await?;
     let command = |deltas, restored_leader| ResumeReplication { follower_index: index.to_owned(), deltas, restored_leader };
     if described.uuid != entry.leader_uuid {
-        let leader = resync::Leader { alias: &entry.leader_alias, answer: &answer, index: &described, roles: entry.roles.as_ref() };
+        let leader = resync::Leader { alias: &entry.leader_alias, answer: &response, index: &described, roles: entry.roles.as_ref() };
         return match (resync::is_restored(services, context, state, entry, &leader).await?, force) {
             (true, true) => {
                 let deltas = resync::wanted((0..described.number_of_shards()).collect(), &described);
@@ -514,10 +514,10 @@ pub(crate) async fn rebootstrap_command(
         let command = bridge::follower::start_command(services, &context, &request, &entry.leader_alias, entry.leader_name()).await?;
         return Ok(StartReplication { replaces: Some(entry.follower_uuid.clone()), ..command });
     }
-    let (answer, described) =
+    let (response, described) =
         ask_leader(services, &Context::background(context.action), &request, &entry.leader_alias, &entry.leader_index).await?;
     let state = services.cluster.state();
-    let mut command = new_follower(&state, &request, entry.leader_alias.clone(), entry.leader_index.clone(), answer, &described);
+    let mut command = new_follower(&state, &request, entry.leader_alias.clone(), entry.leader_index.clone(), response, &described);
     command.replaces = Some(entry.follower_uuid.clone());
     synchronous::give_up_copy(services, context, index).await?;
     Ok(command)

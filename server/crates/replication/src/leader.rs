@@ -146,9 +146,9 @@ async fn chain(services: &Services, index: &IndexMetadata) -> Vec<String> {
     let Some(entry) = state.replications.get(&index.name).filter(|entry| entry.follows(index)) else { return Vec::new() };
     let Ok(remote) = services.remotes.get(&state, &entry.leader_alias) else { return Vec::new() };
     match remote.describe_index(describe_request(entry), CHAIN_LIMIT).await {
-        Ok(answer) => {
-            let mut chain = vec![format!("{}/{}", answer.cluster_uuid, entry.leader_uuid)];
-            chain.extend(answer.follows);
+        Ok(response) => {
+            let mut chain = vec![format!("{}/{}", response.cluster_uuid, entry.leader_uuid)];
+            chain.extend(response.follows);
             chain
         }
         Err(_) => Vec::new(),
@@ -159,8 +159,8 @@ async fn chain(services: &Services, index: &IndexMetadata) -> Vec<String> {
 ///
 /// # Errors
 /// The metadata cannot be parsed.
-pub fn metadata_of(answer: &wire::DescribeIndexResponse) -> Result<IndexMetadata> {
-    read_metadata(&answer.metadata)
+pub fn metadata_of(response: &wire::DescribeIndexResponse) -> Result<IndexMetadata> {
+    read_metadata(&response.metadata)
 }
 
 /// Parses the metadata of a leader index.

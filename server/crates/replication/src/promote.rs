@@ -96,12 +96,12 @@ pub async fn promote(services: &CcrServices, context: &Context, request: Promote
     }
     let chosen = chosen?;
     roles::require_each(services, context, PROMOTE, &chosen)?;
-    let mut answers = Vec::with_capacity(chosen.len());
+    let mut responses = Vec::with_capacity(chosen.len());
     for some in chosen.chunks(AT_ONCE) {
         let each = some.iter().map(|index| promote_one(services, context, index, &request));
-        answers.extend(futures::future::join_all(each).await);
+        responses.extend(futures::future::join_all(each).await);
     }
-    Ok(answers)
+    Ok(responses)
 }
 
 fn chosen(state: &ClusterState, request: &PromoteRequest) -> Result<Vec<String>> {

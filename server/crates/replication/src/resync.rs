@@ -126,8 +126,8 @@ pub(crate) async fn examine(
         return Ok(Some(Obstacle::NameTaken));
     }
     let request = StartRequest { follower_index: name.to_owned(), roles: roles.cloned(), ..StartRequest::default() };
-    let (answer, index) = ask_leader(services, context, &request, alias, leader_index).await?;
-    obstacle(services, context, &state, state.index(name)?, &Leader { alias, answer: &answer, index: &index, roles }).await
+    let (response, index) = ask_leader(services, context, &request, alias, leader_index).await?;
+    obstacle(services, context, &state, state.index(name)?, &Leader { alias, answer: &response, index: &index, roles }).await
 }
 
 /// Returns the obstacle, if any, to making `here` follow `leader`.
@@ -365,6 +365,6 @@ pub(crate) async fn ask_leader_to_compare(
         lineage: to_bytes(&history.lineage)?,
         max_seq_no: history.max_seq_no.0,
     };
-    let answer = services.remotes.get(&state, &pair.leader_alias)?.compare_history(request, COMPARE_LIMIT).await?;
-    Ok((history, answer))
+    let response = services.remotes.get(&state, &pair.leader_alias)?.compare_history(request, COMPARE_LIMIT).await?;
+    Ok((history, response))
 }

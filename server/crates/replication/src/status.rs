@@ -336,22 +336,22 @@ pub(crate) async fn shard_status(services: &CcrServices, name: &str, number: u32
         // Under a delay the global checkpoint stays behind on purpose, so the lag counts what has been received.
         let at = shard.confirmed_checkpoint();
         let shared = SharedHistory { history: &history.history, last: at, op_term: history.lineage.op_term_at(at) };
-        let answer = ask_leader(services, state, entry, number, shared).await;
+        let response = ask_leader(services, state, entry, number, shared).await;
         let stats = shard.stats();
         let progress = services.follow_progress(&key).unwrap_or_default();
         let known = progress.get();
         let follower_checkpoint = stats.confirmed();
         let last_heard = known.leader_checkpoint.map_or(-1, |checkpoint| checkpoint.0);
-        let leader_checkpoint = answer.as_ref().map_or(last_heard, |answer| answer.global_checkpoint).max(follower_checkpoint);
+        let leader_checkpoint = response.as_ref().map_or(last_heard, |response| response.global_checkpoint).max(follower_checkpoint);
         let operations = leader_checkpoint - follower_checkpoint;
-        let bytes = answer.as_ref().map_or(known.bytes_behind, |answer| answer.bytes_behind);
+        let bytes = response.as_ref().map_or(known.bytes_behind, |response| response.bytes_behind);
         let lag = match operations {
-            0 if answer.is_some() => Lag::default(),
+            0 if response.is_some() => Lag::default(),
             0 => Lag { seconds: known.seconds_behind(), ..Lag::default() },
             _ => Lag { operations, bytes, seconds: known.seconds_behind() },
         };
         let (failure, failed_millis) = progress.failure().unzip();
-        let leader = LeaderContact { is_reachable: answer.is_some(), answered_millis: known.answered_millis, failure, failed_millis };
+        let leader = LeaderContact { is_reachable: response.is_some(), answered_millis: known.answered_millis, failure, failed_millis };
         let details = SyncingDetails { leader_checkpoint, follower_checkpoint, seq_no: stats.local_checkpoint + 1 };
         return Some(ShardStatus::Syncing { shard_id, details, lag, leader });
     }

@@ -31,7 +31,7 @@ pub(crate) fn routes() -> Vec<Route> {
 
 async fn root(app: App, _call: Call) -> Result<Answer> {
     let cluster = nodes::main(&app.services.cluster);
-    let answer = Answer::ok(&json!({
+    let response = Answer::ok(&json!({
         "name": cluster.node_name,
         "cluster_name": cluster.cluster_name,
         "cluster_uuid": cluster.cluster_uuid,
@@ -48,7 +48,7 @@ async fn root(app: App, _call: Call) -> Result<Answer> {
         },
         "tagline": "The OpenSearch Project: https://opensearch.org/",
     }))?;
-    Ok(answer.pretty_by_default())
+    Ok(response.pretty_by_default())
 }
 
 /// A node is live if it responds at all.

@@ -80,10 +80,10 @@ fn handshake_timeout_error() -> io::Error {
 
 async fn send_https_hint(mut socket: TcpStream) {
     let length = HINT.len();
-    let answer = format!(
+    let response = format!(
         "HTTP/1.1 400 Bad Request\r\ncontent-type: application/json\r\ncontent-length: {length}\r\nconnection: close\r\n\r\n{HINT}"
     );
-    if socket.write_all(answer.as_bytes()).await.is_ok() && socket.shutdown().await.is_ok() {
+    if socket.write_all(response.as_bytes()).await.is_ok() && socket.shutdown().await.is_ok() {
         tokio::io::copy(&mut socket.take(DRAINED_BYTES_MAX), &mut tokio::io::sink()).await.ok();
     }
 }

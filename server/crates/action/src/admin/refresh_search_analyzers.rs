@@ -28,12 +28,12 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
     for index in resolve::indices(&state, &indices, Purpose::Open)? {
         let nodes = nodes_of(&services.cluster, std::slice::from_ref(&index.uuid));
         let asked = nodes.iter().map(|node| ask(services, context, node, ReloadAnalyzers(index.uuid.clone()), context.remaining()));
-        let answers = futures::future::join_all(asked).await;
+        let responses = futures::future::join_all(asked).await;
         let (header, mut names, mut is_whole) = (&mut refreshed.shards, BTreeSet::new(), true);
         for (shard, copies) in (0u32..).zip(state.shards(&index.uuid)) {
             for copy in copies.iter().filter(|copy| !copy.is_target()) {
                 header.total += 1;
-                let Some((node, outcome)) = nodes.iter().zip(&answers).find(|(node, _)| copy.node.as_ref() == Some(*node)) else {
+                let Some((node, outcome)) = nodes.iter().zip(&responses).find(|(node, _)| copy.node.as_ref() == Some(*node)) else {
                     continue;
                 };
                 header.count(&index.name, shard, node, outcome);

@@ -93,8 +93,8 @@ pub(super) async fn redeem(
     let mut last = Error::illegal_argument("a remote cluster needs an address");
     for address in addresses {
         match enrolment::pair(address, server_name, request.clone()).await {
-            Ok(answer) if key.verify(&[&own[..], &answer.offer[..]], &answer.proof) => {
-                return trust(services, context, &answer.offer, roles_or_default(roles), None).await;
+            Ok(response) if key.verify(&[&own[..], &response.offer[..]], &response.proof) => {
+                return trust(services, context, &response.offer, roles_or_default(roles), None).await;
             }
             Ok(_) => return Err(Error::named("security_exception", 403, format!("[{address}] does not know the pairing code"))),
             Err(error) if error.is_absence() => last = error,

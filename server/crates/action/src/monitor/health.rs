@@ -151,28 +151,28 @@ pub struct IndexHealth {
 pub async fn execute(services: &Services, context: &Context, request: HealthRequest) -> Result<HealthResponse> {
     let wait = Wait::of(&request)?;
     let confirmed = request.local || (wait.has_no_conditions() && services.cluster.is_member());
-    let answer = async {
+    let response = async {
         if !confirmed {
             Box::pin(services.cluster.read_index(context)).await.ok()?;
         }
         Some(await_conditions(services, &request, &wait).await)
     };
-    let answer = match clock::timeout(context.remaining(), answer).await.flatten() {
-        Some(answer) => answer,
+    let response = match clock::timeout(context.remaining(), response).await.flatten() {
+        Some(response) => response,
         None => {
-            let answer = describe(services, &services.cluster.state(), &request).unwrap_or_else(|| missing(&services.cluster));
-            return Ok(HealthResponse { timed_out: true, ..answer });
+            let response = describe(services, &services.cluster.state(), &request).unwrap_or_else(|| missing(&services.cluster));
+            return Ok(HealthResponse { timed_out: true, ..response });
         }
     };
     if request.local {
-        return Ok(answer);
+        return Ok(response);
     }
     let pending = clock::timeout(PENDING_LIMIT, Box::pin(pending_tasks::execute(services, context))).await;
     let pending = pending.and_then(Result::ok).unwrap_or_default();
     Ok(HealthResponse {
         pending_changes: u32::try_from(pending.len()).unwrap_or(u32::MAX),
         pending_millis: pending.iter().map(|change| change.in_queue_millis).max().unwrap_or(0),
-        ..answer
+        ..response
     })
 }
 
@@ -183,8 +183,8 @@ async fn await_conditions(services: &Services, request: &HealthRequest, wait: &W
         let state = states.borrow_and_update().clone();
         shards.borrow_and_update();
         let checked = match describe(services, &state, request) {
-            Some(answer) if wait.is_satisfied(&answer) => return answer,
-            answer => answer.map_or(0, |answer| answer.indices.len()),
+            Some(response) if wait.is_satisfied(&response) => return response,
+            response => response.map_or(0, |response| response.indices.len()),
         };
         let pause = PAUSE_PER_INDEX.saturating_mul(u32::try_from(checked).unwrap_or(u32::MAX));
         if pause >= PAUSE_MIN {
@@ -248,21 +248,21 @@ impl Wait {
         matches!(self, Self { status: None, nodes: None, active: None, no_initializing: false, no_relocating: false })
     }
 
-    fn is_satisfied(&self, answer: &HealthResponse) -> bool {
-        let status = self.status.is_none_or(|wanted| answer.status >= wanted);
+    fn is_satisfied(&self, response: &HealthResponse) -> bool {
+        let status = self.status.is_none_or(|wanted| response.status >= wanted);
         let nodes = self.nodes.is_none_or(|(comparison, wanted)| match comparison {
-            Comparison::Equal => answer.number_of_nodes == wanted,
-            Comparison::AtLeast => answer.number_of_nodes >= wanted,
-            Comparison::AtMost => answer.number_of_nodes <= wanted,
-            Comparison::More => answer.number_of_nodes > wanted,
-            Comparison::Less => answer.number_of_nodes < wanted,
+            Comparison::Equal => response.number_of_nodes == wanted,
+            Comparison::AtLeast => response.number_of_nodes >= wanted,
+            Comparison::AtMost => response.number_of_nodes <= wanted,
+            Comparison::More => response.number_of_nodes > wanted,
+            Comparison::Less => response.number_of_nodes < wanted,
         });
         let active = self.active.is_none_or(|wanted| match wanted {
-            ActiveShards::All => answer.shards.unassigned == 0 && answer.shards.initializing == 0,
-            ActiveShards::AtLeast(number) => answer.shards.active >= number,
+            ActiveShards::All => response.shards.unassigned == 0 && response.shards.initializing == 0,
+            ActiveShards::AtLeast(number) => response.shards.active >= number,
         });
-        let settled = !self.no_initializing || answer.shards.initializing == 0;
-        let settled = settled && (!self.no_relocating || answer.shards.relocating == 0);
+        let settled = !self.no_initializing || response.shards.initializing == 0;
+        let settled = settled && (!self.no_relocating || response.shards.relocating == 0);
         status && nodes && active && settled
     }
 }
@@ -311,19 +311,19 @@ fn data_nodes(state: &ClusterState) -> u32 {
 /// Returns the health of the requested indices, or `None` while a named index is missing.
 fn describe(services: &Services, state: &ClusterState, request: &HealthRequest) -> Option<HealthResponse> {
     let found = resolve::indices(state, &request.indices, Purpose::Metadata).ok()?;
-    let mut answer = HealthResponse { status: HealthStatus::Green, timed_out: false, ..missing(&services.cluster) };
+    let mut response = HealthResponse { status: HealthStatus::Green, timed_out: false, ..missing(&services.cluster) };
     for index in found {
         let health = index_health(services, state, &index);
-        answer.status = answer.status.min(health.status);
-        answer.shards.add(health.counts);
-        answer.indices.insert(index.name.clone(), health);
+        response.status = response.status.min(health.status);
+        response.shards.add(health.counts);
+        response.indices.insert(index.name.clone(), health);
     }
-    answer.attributes = match &request.attributes {
+    response.attributes = match &request.attributes {
         Attributes::None => Vec::new(),
         Attributes::Awareness => health::of_attributes(state, None),
         Attributes::One(attribute) => health::of_attributes(state, Some(attribute)),
     };
-    Some(answer)
+    Some(response)
 }
 
 fn index_health(services: &Services, state: &ClusterState, index: &IndexMetadata) -> IndexHealth {
@@ -379,7 +379,7 @@ mod tests {
         for (text, nodes, over) in [("1", 1, true), (">=3", 1, false), ("ge(1)", 1, true), ("<2", 1, true), ("le(0)", 1, false)] {
             let wait =
                 Wait { status: None, nodes: Some(parse_nodes(text).unwrap()), active: None, no_initializing: false, no_relocating: false };
-            let answer = HealthResponse {
+            let response = HealthResponse {
                 cluster_name: String::new(),
                 status: HealthStatus::Green,
                 timed_out: false,
@@ -392,7 +392,7 @@ mod tests {
                 pending_changes: 0,
                 pending_millis: 0,
             };
-            assert_eq!(wait.is_satisfied(&answer), over, "{text}");
+            assert_eq!(wait.is_satisfied(&response), over, "{text}");
         }
         assert!(parse_nodes("abc").is_err());
     }

@@ -145,12 +145,12 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
 async fn numbers(services: &Services, context: &Context, uuids: Vec<IndexUuid>) -> BTreeMap<(NodeId, ShardKey), RecoveryCounters> {
     let nodes = nodes_of(&services.cluster, &uuids);
     let asked = nodes.iter().map(async |node| {
-        let answer = ask(services, context, node, GetRecoveries(uuids.clone()), STATS_TIMEOUT).await;
-        (node.clone(), answer)
+        let response = ask(services, context, node, GetRecoveries(uuids.clone()), STATS_TIMEOUT).await;
+        (node.clone(), response)
     });
     let mut found = BTreeMap::new();
-    for (node, answer) in futures::future::join_all(asked).await {
-        match answer {
+    for (node, response) in futures::future::join_all(asked).await {
+        match response {
             Ok(numbers) => found.extend(numbers.into_iter().map(|(key, numbers)| ((node.clone(), key), numbers))),
             Err(error) => log::debug!(%node, %error, "a node did not tell how its copies get on"),
         }

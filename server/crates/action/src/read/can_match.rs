@@ -37,9 +37,9 @@ pub(super) async fn pre_filter(asking: &ShardRequestParams<'_>, source: &Arc<Sea
     let asked = by_node(asking, source, targets).into_iter().map(|(node, positions)| async move {
         let keys = positions.iter().map(|position| (targets[*position].index.uuid.clone(), targets[*position].shard)).collect();
         // A node of an earlier release does not know the request. Its shards are queried, like those of any node that fails.
-        let answer = ask(services, context, &node, CanMatch(Arc::clone(source), now_millis, keys), STATS_TIMEOUT).await;
-        let answer = answer.inspect_err(|error| log::debug!(%node, %error, "a node did not pre-filter its shards"));
-        (node, positions, answer.unwrap_or_default())
+        let response = ask(services, context, &node, CanMatch(Arc::clone(source), now_millis, keys), STATS_TIMEOUT).await;
+        let response = response.inspect_err(|error| log::debug!(%node, %error, "a node did not pre-filter its shards"));
+        (node, positions, response.unwrap_or_default())
     });
     for (node, positions, can_match) in join_all(asked).await {
         for (position, _) in positions.into_iter().zip(can_match).filter(|(_, can_match)| !can_match) {

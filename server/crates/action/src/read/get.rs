@@ -272,9 +272,9 @@ async fn get_remote(
         restriction: permission::to_wire(restriction)?,
     };
     let calls = cluster.peers().shards(address);
-    let answer = cluster.while_member(address, calls.get(message, context.remaining())).await?;
-    budget::adopt(answer.found.as_ref().and_then(|found| found.source.as_ref()).map_or(0, Bytes::len));
-    Ok(answer.found.map(|found| GetResult {
+    let response = cluster.while_member(address, calls.get(message, context.remaining())).await?;
+    budget::adopt(response.found.as_ref().and_then(|found| found.source.as_ref()).map_or(0, Bytes::len));
+    Ok(response.found.map(|found| GetResult {
         version: found.version,
         seq_no: SeqNo(found.seq_no),
         op_term: PrimaryTerm(found.primary_term),

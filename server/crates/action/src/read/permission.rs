@@ -49,8 +49,12 @@ pub(super) fn is_refusal(error: &Error) -> bool {
 }
 
 /// Fails with the first refusal among the answers of several nodes.
-pub(super) fn none_refused<T>(answers: &[Result<T>]) -> Result<()> {
-    answers.iter().filter_map(|answer| answer.as_ref().err()).find(|error| is_refusal(error)).map_or(Ok(()), |error| Err(error.clone()))
+pub(super) fn none_refused<T>(responses: &[Result<T>]) -> Result<()> {
+    responses
+        .iter()
+        .filter_map(|response| response.as_ref().err())
+        .find(|error| is_refusal(error))
+        .map_or(Ok(()), |error| Err(error.clone()))
 }
 
 /// Encodes a restriction for a request to another node; empty for none.

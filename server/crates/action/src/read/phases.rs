@@ -147,17 +147,17 @@ async fn query(
         restriction: permission::to_wire(restriction)?,
     };
     let calls = services.cluster.peers().shards(address);
-    let answer = services.cluster.while_member(address, calls.query(request, context.remaining())).await?;
-    budget::adopt(answer.result.len() + answer.aggregations.len());
-    let (mut result, suggested, checkpoint, awaited): Answered = decode(&answer.result)?;
+    let response = services.cluster.while_member(address, calls.query(request, context.remaining())).await?;
+    budget::adopt(response.result.len() + response.aggregations.len());
+    let (mut result, suggested, checkpoint, awaited): Answered = decode(&response.result)?;
     if source.aggregations.is_some() {
-        if answer.aggregations.is_empty() {
+        if response.aggregations.is_empty() {
             return Err(Error::ShardNotReady { reason: "the node is of a release without aggregations".to_owned() });
         }
-        result.aggregations = Some(from_wire(&answer.aggregations)?);
+        result.aggregations = Some(from_wire(&response.aggregations)?);
     }
-    let snapshot = if keep { Snapshot::There { calls, context_id: answer.context_id } } else { Snapshot::None };
-    Ok(Found { snapshot, node, skipped: answer.skipped, checkpoint, awaited, result, suggested })
+    let snapshot = if keep { Snapshot::There { calls, context_id: response.context_id } } else { Snapshot::None };
+    Ok(Found { snapshot, node, skipped: response.skipped, checkpoint, awaited, result, suggested })
 }
 
 /// Loads the top docs from the searcher that found them, in their order. The first `hits` are hits, the others suggestions.

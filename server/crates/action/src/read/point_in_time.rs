@@ -56,8 +56,8 @@ pub async fn create(services: &Services, context: &Context, request: CreatePitRe
 #[tandem_common::boxed]
 pub async fn list(services: &Services, context: &Context) -> Vec<PitInfo> {
     let mut found = BTreeMap::new();
-    for answer in contexts::ask_all(services, context, ContextRequest::PointsInTime).await {
-        if let Ok(ContextResponse::PointsInTime(pits)) = answer {
+    for response in contexts::ask_all(services, context, ContextRequest::PointsInTime).await {
+        if let Ok(ContextResponse::PointsInTime(pits)) = response {
             found.extend(pits.into_iter().map(|pit| ((pit.creation_millis, pit.id.to_string()), pit)));
         }
     }
@@ -73,9 +73,9 @@ pub async fn delete(services: &Services, context: &Context, ids: Vec<String>) ->
     let is_all = ids == ["_all"];
     let mut deleted = Vec::new();
     for id in expanded(services, context, ids).await? {
-        let answers = contexts::free(services, context, &readers_of(&id)?).await;
-        permission::none_refused(&answers)?;
-        deleted.push((id, answers.iter().all(Result::is_ok)));
+        let responses = contexts::free(services, context, &readers_of(&id)?).await;
+        permission::none_refused(&responses)?;
+        deleted.push((id, responses.iter().all(Result::is_ok)));
     }
     if is_all {
         // These were opened by other clusters.

@@ -42,19 +42,19 @@ pub async fn execute(services: &Services, context: &Context, id: String, keep_al
 /// No id, or a malformed one.
 #[tandem_common::boxed]
 pub async fn clear(services: &Services, context: &Context, ids: Vec<String>) -> Result<Cleared> {
-    let mut answers = Vec::new();
+    let mut responses = Vec::new();
     match ids.as_slice() {
         [] => return Err(Error::invalid_request("no scroll ids specified")),
-        [all] if all == "_all" => answers = contexts::ask_all(services, context, ContextRequest::FreeAll(Kind::Scroll)).await,
+        [all] if all == "_all" => responses = contexts::ask_all(services, context, ContextRequest::FreeAll(Kind::Scroll)).await,
         ids => {
             for id in ids.iter().filter(|id| !is_of_opensearch(id)) {
-                answers.extend(contexts::free(services, context, &readers_of(id)?).await);
+                responses.extend(contexts::free(services, context, &readers_of(id)?).await);
             }
         }
     }
-    permission::none_refused(&answers)?;
-    let freed = answers.iter().map(|answer| if let Ok(ContextResponse::Freed(count)) = answer { *count } else { 0 }).sum();
-    Ok(Cleared { succeeded: answers.iter().all(Result::is_ok), freed })
+    permission::none_refused(&responses)?;
+    let freed = responses.iter().map(|response| if let Ok(ContextResponse::Freed(count)) = response { *count } else { 0 }).sum();
+    Ok(Cleared { succeeded: responses.iter().all(Result::is_ok), freed })
 }
 
 /// Whether OpenSearch made the id. A client may still hold one after a migration, and there is nothing to free for it.

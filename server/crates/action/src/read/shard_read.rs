@@ -80,7 +80,7 @@ async fn ask_any(
     loop {
         let copy = copies.next().await?;
         match ask(services, context, &copy.node, request.clone(), context.remaining()).await {
-            Ok(answer) => return Ok(answer),
+            Ok(response) => return Ok(response),
             Err(error) => copies.missed(error)?,
         }
     }

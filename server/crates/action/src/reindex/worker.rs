@@ -170,12 +170,12 @@ impl<'a> Worker<'a> {
         let mut retries = Retries::new(RETRIES_MAX, RETRY_FIRST);
         while !items.is_empty() && !self.cancelled.is_cancelled() {
             match self.bulk(items.clone()).await {
-                Ok(answers) => {
+                Ok(responses) => {
                     let mut again = Vec::new();
-                    for (item, answer) in items.into_iter().zip(answers) {
-                        match &answer.outcome {
+                    for (item, response) in items.into_iter().zip(responses) {
+                        match &response.outcome {
                             Err(error) if error.status() == 429 && retries.left > 0 => again.push(item),
-                            _ => self.record(answer),
+                            _ => self.record(response),
                         }
                     }
                     items = again;
@@ -201,8 +201,8 @@ impl<'a> Worker<'a> {
         Ok(bulk::execute(services, &context, bulk).await?.items)
     }
 
-    fn record(&mut self, answer: BulkItemResponse) {
-        match answer.outcome {
+    fn record(&mut self, response: BulkItemResponse) {
+        match response.outcome {
             Ok(written) => {
                 self.count(|counts| match written.result {
                     WriteResult::Created => counts.created += 1,
@@ -216,7 +216,7 @@ impl<'a> Worker<'a> {
                 let is_conflict = matches!(cause, Error::VersionConflict { .. });
                 self.count(|counts| counts.version_conflicts += u64::from(is_conflict));
                 if !(is_conflict && self.job.request.proceeds_on_conflict) {
-                    self.ended.failures.push(Failure::Write { index: answer.index, id: answer.id, cause: Box::new(cause) });
+                    self.ended.failures.push(Failure::Write { index: response.index, id: response.id, cause: Box::new(cause) });
                 }
             }
         }

@@ -139,13 +139,13 @@ async fn verify_on_nodes(services: &Services, context: &Context, name: &str, met
     let asking = with_time(context, VERIFY_LIMIT);
     let request = VerifyRepository(name.to_owned(), metadata.clone(), probe.clone());
     let asked: Vec<_> = nodes.iter().map(|node| ask(services, &asking, &node.id, request.clone(), VERIFY_LIMIT)).collect();
-    let answers = futures::future::join_all(asked).await;
+    let responses = futures::future::join_all(asked).await;
     if let Some(key) = &probe {
         repository.remove(key).await.map_err(|error| failed(error.to_string()))?;
     }
     let describe = |node: &DiscoveryNode, error: &Error| format!("[{}, '{}']", node.name, error.cause().unwrap_or(error));
     let faults: Vec<String> =
-        nodes.iter().zip(&answers).filter_map(|(node, answer)| Some(describe(node, answer.as_ref().err()?))).collect();
+        nodes.iter().zip(&responses).filter_map(|(node, response)| Some(describe(node, response.as_ref().err()?))).collect();
     if faults.is_empty() { Ok(nodes) } else { Err(failed(format!("[{}]", faults.join(", ")))) }
 }
 

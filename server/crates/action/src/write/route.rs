@@ -144,13 +144,13 @@ async fn send(
     wait_for: Option<&str>,
 ) -> Result<Vec<Outcome>> {
     let request = wire::bulk_to_wire(context, bulk, wait_for)?;
-    let answer = cluster.peers().shards(address).write(request, context.remaining()).await?;
-    outcomes_of(context, bulk, answer)
+    let response = cluster.peers().shards(address).write(request, context.remaining()).await?;
+    outcomes_of(context, bulk, response)
 }
 
 /// Reads the response to `bulk`.
-pub(super) fn outcomes_of(context: &Context, bulk: &ShardBulk, answer: message::WriteResponse) -> Result<Vec<Outcome>> {
-    let outcomes = wire::response_from_wire(context, &bulk.index.name, answer)?;
+pub(super) fn outcomes_of(context: &Context, bulk: &ShardBulk, response: message::WriteResponse) -> Result<Vec<Outcome>> {
+    let outcomes = wire::response_from_wire(context, &bulk.index.name, response)?;
     if outcomes.len() == bulk.items.len() { Ok(outcomes) } else { Err(Error::internal("the primary did not answer for each document")) }
 }
 

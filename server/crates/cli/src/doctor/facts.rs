@@ -81,7 +81,7 @@ impl Facts {
     }
 
     async fn ask_the_cluster(&mut self, api: &Api) {
-        let questions = [
+        let requests = [
             ("disks and file limits", "/_nodes/stats/fs,process"),
             ("versions", "/_nodes/http,jvm,settings?flat_settings=true"),
             ("settings", "/_cluster/settings?include_defaults=true&flat_settings=true"),
@@ -89,14 +89,14 @@ impl Facts {
             ("auto-follow rules", "/_plugins/_replication/autofollow_stats"),
             ("snapshots", "/_snapshot"),
         ];
-        let (answers, replication) = tokio::join!(join_all(questions.iter().map(|(_, path)| api.get(path))), Overview::of(api, &[]));
+        let (responses, replication) = tokio::join!(join_all(requests.iter().map(|(_, path)| api.get(path))), Overview::of(api, &[]));
         let mut repositories = Value::Null;
         let mut found = Vec::new();
-        for ((name, _), answer) in questions.iter().zip(answers) {
-            found.push(self.answer(name, answer));
+        for ((name, _), response) in requests.iter().zip(responses) {
+            found.push(self.answer(name, response));
         }
         let slots = [&mut self.node_stats, &mut self.node_info, &mut self.settings, &mut self.remotes, &mut self.rules, &mut repositories];
-        slots.into_iter().zip(found).for_each(|(slot, answer)| *slot = answer);
+        slots.into_iter().zip(found).for_each(|(slot, response)| *slot = response);
         self.replication = replication.map_err(|error| self.note("replication", &error)).unwrap_or_default();
         if !self.replication.followers.is_empty() || self.replication.groups.iter().any(Group::is_followed) {
             self.readiness = self.answer("readiness", call_new(api, "GET", "/_plugins/_replication/_readiness", None).await);
@@ -110,7 +110,7 @@ impl Facts {
         for (name, _) in entries(&repositories) {
             match api.get(&format!("/_snapshot/{}/_all", segment(name))).await {
                 Err(error) if error.status() == 403 => self.note("snapshots", &error),
-                answer => self.snapshots.push((name.to_owned(), answer)),
+                response => self.snapshots.push((name.to_owned(), response)),
             }
         }
         self.unfilled = copy_to::find(api).await.map_err(|error| self.note("copy_to targets", &error)).unwrap_or_default();
@@ -133,8 +133,8 @@ impl Facts {
         }
     }
 
-    fn answer(&mut self, name: &str, answer: Result<Value>) -> Value {
-        answer.map_err(|error| self.note(name, &error)).unwrap_or_default()
+    fn answer(&mut self, name: &str, response: Result<Value>) -> Value {
+        response.map_err(|error| self.note(name, &error)).unwrap_or_default()
     }
 
     fn note(&mut self, name: &str, error: &Error) {

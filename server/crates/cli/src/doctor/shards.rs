@@ -135,10 +135,10 @@ fn blocks(facts: &Facts, report: &mut Report<'_>) {
 }
 
 fn snapshots(facts: &Facts, report: &mut Report<'_>) {
-    for (repository, answer) in &facts.snapshots {
+    for (repository, response) in &facts.snapshots {
         let verify = format!("snapshot repositories verify {}", quoted(repository));
-        let snapshots = match answer {
-            Ok(answer) => items(&answer["snapshots"]),
+        let snapshots = match response {
+            Ok(response) => items(&response["snapshots"]),
             Err(error) => {
                 report.add(Problem, "snapshot", format!("the repository {repository} cannot be read: {error}"));
                 report.advise("Check that every node reaches it:").command(&verify);

@@ -100,8 +100,8 @@ impl Resume {
         }
         let (body, mut members) = (json!({"force_resume": self.force}), Vec::new());
         for group in groups {
-            if let Some(answer) = outcomes.call_group(api, group, "_resume", &body, "is resumed").await {
-                let (mut still_paused, deleted) = (texts(&answer["still_paused"]), group.held_deletions());
+            if let Some(response) = outcomes.call_group(api, group, "_resume", &body, "is resumed").await {
+                let (mut still_paused, deleted) = (texts(&response["still_paused"]), group.held_deletions());
                 for index in still_paused.iter().filter(|index| !deleted.contains(index)) {
                     outcomes.failed(index, "still paused; `tandem doctor` says why");
                 }
@@ -195,9 +195,9 @@ impl Outcomes {
         for (at, some) in calls.chunks(AT_ONCE).enumerate() {
             progress.update(Unit::Things("indices"), (at * AT_ONCE) as u64, calls.len() as u64);
             let paths: Vec<String> = some.iter().map(|(index, _)| path_of(index, verb)).collect();
-            let answers = join_all(some.iter().zip(&paths).map(|((_, body), path)| api.call(method, path, Some(body)))).await;
-            for ((index, _), answer) in some.iter().zip(answers) {
-                match answer {
+            let responses = join_all(some.iter().zip(&paths).map(|((_, body), path)| api.call(method, path, Some(body)))).await;
+            for ((index, _), response) in some.iter().zip(responses) {
+                match response {
                     Ok(_) => {
                         self.changed(index, result);
                         succeeded.push(*index);
@@ -213,12 +213,12 @@ impl Outcomes {
 
     /// Calls `verb` for a group. Returns the response on success.
     async fn call_group(&mut self, api: &Api, group: &Group, verb: &str, body: &Value, result: &str) -> Option<Value> {
-        let answer = api.call("POST", &Group::path(&group.name, verb), Some(body)).await;
-        match &answer {
+        let response = api.call("POST", &Group::path(&group.name, verb), Some(body)).await;
+        match &response {
             Ok(_) => self.changed(&key_of(group), result),
             Err(error) => self.failed(&key_of(group), &error.to_string()),
         }
-        answer.ok()
+        response.ok()
     }
 
     /// Records the result of waiting for the followers.

@@ -111,15 +111,15 @@ impl Define {
             Define::Create(definition) => definition.put(api, false, output).await?,
             Define::Edit(definition) => definition.put(api, true, output).await?,
             Define::Show { name } => {
-                let answer = api.get(&name.as_deref().map_or_else(|| format!("{API}/_group"), path)).await?;
+                let response = api.get(&name.as_deref().map_or_else(|| format!("{API}/_group"), path)).await?;
                 let mut page = Page::default();
-                for group in if name.is_some() { std::slice::from_ref(&answer) } else { items(&answer["groups"]) } {
+                for group in if name.is_some() { std::slice::from_ref(&response) } else { items(&response["groups"]) } {
                     let does = if group["role"] == "follower" { "followed from" } else { "led for" };
                     page.gap();
                     page.toned(Tone::Heading, &format!("{}, {does} {}", text(&group["name"]), text(&group["peer"]["cluster_name"])));
                     add_definition(&mut page, &group["definition"]);
                 }
-                output.print(&answer, &page);
+                output.print(&response, &page);
             }
             Define::Delete { name, accept_data_loss, consent } => {
                 let group = api.get(&path(name)).await?;
@@ -127,8 +127,8 @@ impl Define {
                 plan.subject.line(&format!("{name}: {}", listed(&texts(&group["indices"]))));
                 plan.steps.push(format!("Delete the group {name}. Its indices stay, and no longer act as one."));
                 if consent.is_given(&plan, output)? {
-                    let answer = api.call("DELETE", &format!("{}?accept_data_loss={accept_data_loss}", path(name)), None).await?;
-                    output.print_line(&answer, &format!("group {name} is deleted"));
+                    let response = api.call("DELETE", &format!("{}?accept_data_loss={accept_data_loss}", path(name)), None).await?;
+                    output.print_line(&response, &format!("group {name} is deleted"));
                 }
             }
         }
@@ -170,8 +170,8 @@ impl Definition {
         if (self.consent.dry_run || !plan.warnings.is_empty()) && !self.consent.is_given(&plan, output)? {
             return Ok(());
         }
-        let answer = api.call("PUT", &path(name), Some(&definition)).await?;
-        output.print_line(&answer, &format!("group {name} follows {}", text(&definition["leader_alias"])));
+        let response = api.call("PUT", &path(name), Some(&definition)).await?;
+        output.print_line(&response, &format!("group {name} follows {}", text(&definition["leader_alias"])));
         Ok(())
     }
 

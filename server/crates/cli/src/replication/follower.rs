@@ -24,8 +24,8 @@ impl Follower {
     }
 
     /// Returns the followers in a response of `_status`.
-    pub(crate) fn list(answer: &Value) -> Vec<Follower> {
-        entries(&answer["indices"]).map(|(index, status)| Follower { index: index.to_owned(), status: status.clone() }).collect()
+    pub(crate) fn list(response: &Value) -> Vec<Follower> {
+        entries(&response["indices"]).map(|(index, status)| Follower { index: index.to_owned(), status: status.clone() }).collect()
     }
 
     /// `SYNCING`, `BOOTSTRAPPING`, `PAUSED`, `FAILED`, or `RUNNING` while no shard answers.

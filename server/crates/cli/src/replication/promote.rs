@@ -72,24 +72,24 @@ impl Promote {
         for rule in &rules {
             rule.change(api, "_pause").await;
         }
-        let mut answer = json!({"acknowledged": true, "promoted": 0, "failed": 0, "indices": {}});
+        let mut response = json!({"acknowledged": true, "promoted": 0, "failed": 0, "indices": {}});
         if !followers.is_empty() {
-            answer = call(api, &names(&followers), self.drain_timeout).await?;
+            response = call(api, &names(&followers), self.drain_timeout).await?;
         }
         for group in &groups {
             let path = Group::path(&group.name, &format!("_promote?drain_timeout={}ms", self.drain_timeout.as_millis()));
             match progress::during("promoting", api.within(ANSWER_WAIT_MAX).call("POST", &path, Some(&body))).await {
                 Err(error) if self.group.is_some() => return Err(error),
-                outcome => merge(&mut answer, &group.name, outcome.unwrap_or_else(|error| error_json(&error))),
+                outcome => merge(&mut response, &group.name, outcome.unwrap_or_else(|error| error_json(&error))),
             }
         }
         let mut page = Page::default();
-        add_report(&mut page, &answer);
-        if number(&answer["promoted"]) > 0 && groups.is_empty() {
+        add_report(&mut page, &response);
+        if number(&response["promoted"]) > 0 && groups.is_empty() {
             self.add_next_steps(&mut page, api);
         }
-        output.print(&answer, &page);
-        Ok(failure_if(number(&answer["failed"]) > 0))
+        output.print(&response, &page);
+        Ok(failure_if(number(&response["failed"]) > 0))
     }
 
     fn add_next_steps(&self, page: &mut Page, api: &Api) {
@@ -153,13 +153,13 @@ fn way_back(dry_run: &Value, is_partial: bool) -> Plan {
 }
 
 /// Merges the response or the error of a group into the response for all indices.
-fn merge(answer: &mut Value, group: &str, mut of_group: Value) {
-    let failed = number(&answer["failed"]).saturating_add(number(&of_group["failed"]).max(u64::from(!of_group["error"].is_null())));
-    answer["promoted"] = number(&answer["promoted"]).saturating_add(number(&of_group["promoted"])).into();
-    (answer["failed"], answer["acknowledged"]) = (failed.into(), (failed == 0).into());
+fn merge(response: &mut Value, group: &str, mut of_group: Value) {
+    let failed = number(&response["failed"]).saturating_add(number(&of_group["failed"]).max(u64::from(!of_group["error"].is_null())));
+    response["promoted"] = number(&response["promoted"]).saturating_add(number(&of_group["promoted"])).into();
+    (response["failed"], response["acknowledged"]) = (failed.into(), (failed == 0).into());
     let indices = of_group.as_object_mut().and_then(|fields| fields.remove("indices")).unwrap_or_default();
-    entries(&indices).for_each(|(index, one)| answer["indices"][index] = one.clone());
-    answer["groups"][group] = of_group;
+    entries(&indices).for_each(|(index, one)| response["indices"][index] = one.clone());
+    response["groups"][group] = of_group;
 }
 
 /// Calls `_promote` with explicit index names, so that only the indices in the plan are promoted.
@@ -216,9 +216,9 @@ fn plan(followers: &[Follower], voting: &[&str], drain_timeout: Duration) -> Pla
 }
 
 /// Adds a report of the `_promote` response.
-pub(super) fn add_report(page: &mut Page, answer: &Value) {
+pub(super) fn add_report(page: &mut Page, response: &Value) {
     let (mut rows, mut notes) = (Vec::new(), Vec::new());
-    for (index, one) in entries(&answer["indices"]) {
+    for (index, one) in entries(&response["indices"]) {
         let missing = items(&one["shards"]).iter().map(|shard| number(&shard["missing_operations"])).fold(0, u64::saturating_add);
         let is_exact = one["leader"] == "reachable";
         let (tone, result) = match one["promoted"] == true {
@@ -228,7 +228,7 @@ pub(super) fn add_report(page: &mut Page, answer: &Value) {
         };
         let missing = if is_exact { grouped(missing) } else { format!("{} or more", grouped(missing)) };
         // An earlier state lacks the leader's later operations on purpose.
-        let is_earlier = entries(&answer["groups"]).any(|(_, group)| !group["way_back"]["indices"][index].is_null());
+        let is_earlier = entries(&response["groups"]).any(|(_, group)| !group["way_back"]["indices"][index].is_null());
         let (leader, missing) = if is_earlier { Default::default() } else { (text(&one["leader"]).to_owned(), missing) };
         rows.push((tone, vec![index.to_owned(), result.to_owned(), leader, missing]));
         if !one["error"].is_null() {
@@ -246,7 +246,7 @@ pub(super) fn add_report(page: &mut Page, answer: &Value) {
                 .extend((!lacking.is_empty()).then(|| (Tone::Warning, format!("{index} needs what this cluster lacks: {kind} {lacking}"))));
         }
     }
-    for (name, group) in entries(&answer["groups"]) {
+    for (name, group) in entries(&response["groups"]) {
         if !group["error"].is_null() {
             notes.push((Tone::Bad, format!("the group {name} is not promoted: {}", reason(&group["error"]))));
         }

@@ -24,8 +24,8 @@ pub(super) struct Readiness {
 impl Readiness {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         let path = self.group.as_ref().map_or_else(|| format!("{API}/_readiness"), |name| Group::path(name, "_readiness"));
-        let answer = call_new(api, "GET", &format!("{path}?max_lag={}ms", self.max_lag.as_millis()), None).await?;
-        let (all, mut page) = (if self.group.is_some() { vec![&answer] } else { subjects(&answer) }, Page::default());
+        let response = call_new(api, "GET", &format!("{path}?max_lag={}ms", self.max_lag.as_millis()), None).await?;
+        let (all, mut page) = (if self.group.is_some() { vec![&response] } else { subjects(&response) }, Page::default());
         page.table(&["LEADER", "GROUP", "READY", ">LAG", ">OPERATIONS", "TAKEOVER"], &all.iter().map(|one| row(one)).collect::<Vec<_>>());
         page.gap();
         for one in &all {
@@ -34,23 +34,23 @@ impl Readiness {
                 .iter()
                 .for_each(|problem| page.toned(Tone::Warning, &format!("{subject}: {}", text(&problem["reason"]))));
         }
-        let retired: Vec<&str> = items(&answer["retired"]).iter().map(|one| text(&one["index"])).collect();
+        let retired: Vec<&str> = items(&response["retired"]).iter().map(|one| text(&one["index"])).collect();
         if !retired.is_empty() {
             page.line(&format!("Retired: {}", listed(&retired)));
         }
         if all.is_empty() {
             page.toned(Tone::Warning, "This cluster follows no other; is --url that of the follower cluster?");
-        } else if answer["ready"] == true {
+        } else if response["ready"] == true {
             page.toned(Tone::Good, "Nothing would be missing beyond the lag.");
         }
-        output.print(&answer, &page);
-        Ok(trouble_if(answer["ready"] != true))
+        output.print(&response, &page);
+        Ok(trouble_if(response["ready"] != true))
     }
 }
 
 /// Returns each leader of a response of `_readiness`, followed by its groups.
-pub(crate) fn subjects(answer: &Value) -> Vec<&Value> {
-    items(&answer["leaders"]).iter().flat_map(|leader| std::iter::once(leader).chain(items(&leader["groups"]))).collect()
+pub(crate) fn subjects(response: &Value) -> Vec<&Value> {
+    items(&response["leaders"]).iter().flat_map(|leader| std::iter::once(leader).chain(items(&leader["groups"]))).collect()
 }
 
 fn row(one: &Value) -> (Tone, Vec<String>) {

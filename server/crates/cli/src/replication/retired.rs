@@ -37,11 +37,11 @@ pub(super) enum Retired {
 
 impl Retired {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
-        let answer = call_new(api, "GET", &format!("{API}/_retired"), None).await?;
-        let (all, path) = (items(&answer["retired"]), |one: &Value| format!("{API}/_retired/{}", segment(text(&one["id"]))));
+        let response = call_new(api, "GET", &format!("{API}/_retired"), None).await?;
+        let (all, path) = (items(&response["retired"]), |one: &Value| format!("{API}/_retired/{}", segment(text(&one["id"]))));
         match self {
-            Retired::List if all.is_empty() => output.print_line(&answer, "No index is retired."),
-            Retired::List => output.print(&answer, &table(all)),
+            Retired::List if all.is_empty() => output.print_line(&response, "No index is retired."),
+            Retired::List => output.print(&response, &table(all)),
             Retired::Restore { index, name } => {
                 let one = find(all, index)?;
                 let name = name.as_deref().unwrap_or_else(|| text(&one["index"]));

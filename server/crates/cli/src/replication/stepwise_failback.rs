@@ -336,8 +336,8 @@ impl Failback<'_> {
             if settings[&pair.there]["settings"][WRITE_BLOCK] != "true" {
                 blocked.push(&pair.there);
             }
-            let answer = self.there.api.call("PUT", &format!("/{index}/_block/write"), None).await?;
-            if answer["acknowledged"] != true {
+            let response = self.there.api.call("PUT", &format!("/{index}/_block/write"), None).await?;
+            if response["acknowledged"] != true {
                 return Err(Error::Timeout { reason: format!("not every node has confirmed the write block of [{}]", pair.there) });
             }
         }

@@ -110,8 +110,8 @@ fn add_table(page: &mut Page, repositories: &Map<String, Value>) {
 async fn list(api: &Api, repository: Option<&str>, output: Output) -> Result<()> {
     let mut found = Map::new();
     for (name, _) in entries(&api.get(&format!("/_snapshot/{}", segment(repository.unwrap_or("_all")))).await?) {
-        let answer = progress::during(&format!("reading {name}"), api.get(&path_of(name, "_all"))).await?;
-        found.insert(name.to_owned(), answer["snapshots"].clone());
+        let response = progress::during(&format!("reading {name}"), api.get(&path_of(name, "_all"))).await?;
+        found.insert(name.to_owned(), response["snapshots"].clone());
     }
     let mut page = Page::default();
     add_table(&mut page, &found);
@@ -131,8 +131,8 @@ fn copied(status: &Value) -> (u64, u64) {
 
 async fn status(api: &Api, names: [&Option<String>; 2], output: Output) -> Result<()> {
     let names: String = names.into_iter().flatten().map(|name| format!("/{}", segment(name))).collect();
-    let (answer, mut page) = (api.get(&format!("/_snapshot{names}/_status")).await?, Page::default());
-    for snapshot in items(&answer["snapshots"]) {
+    let (response, mut page) = (api.get(&format!("/_snapshot{names}/_status")).await?, Page::default());
+    for snapshot in items(&response["snapshots"]) {
         let (state, (done, total)) = (text(&snapshot["state"]), copied(snapshot));
         let rate = snapshot["stats"]["bytes_per_second"].as_f64().filter(|_| done < total);
         let (repository, name, summary) =
@@ -148,10 +148,10 @@ async fn status(api: &Api, names: [&Option<String>; 2], output: Output) -> Resul
         };
         page.table(&["INDEX", ">SHARDS", ">FAILED", ">COPIED", ">SIZE"], &entries(&snapshot["indices"]).map(row).collect::<Vec<_>>());
     }
-    if items(&answer["snapshots"]).is_empty() {
+    if items(&response["snapshots"]).is_empty() {
         page.line("No snapshot is running.");
     }
-    output.print(&answer, &page);
+    output.print(&response, &page);
     Ok(())
 }
 

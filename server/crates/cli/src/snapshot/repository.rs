@@ -53,20 +53,20 @@ impl Repositories {
             }
             Some(Verb::Add { name, location, settings }) => {
                 let body = definition(location, settings);
-                let answer = progress::during("verifying", api.call("PUT", &path(name), Some(&body))).await?;
-                output.print_line(&answer, &format!("{name} is registered"));
+                let response = progress::during("verifying", api.call("PUT", &path(name), Some(&body))).await?;
+                output.print_line(&response, &format!("{name} is registered"));
             }
             Some(Verb::Verify { name }) => {
-                let answer = progress::during("verifying", api.call("POST", &format!("{}/_verify", path(name)), None)).await?;
-                let nodes: Vec<&str> = entries(&answer["nodes"]).map(|(_, node)| text(&node["name"])).collect();
-                output.print_line(&answer, &format!("{name} works on {}", listed(&nodes)));
+                let response = progress::during("verifying", api.call("POST", &format!("{}/_verify", path(name)), None)).await?;
+                let nodes: Vec<&str> = entries(&response["nodes"]).map(|(_, node)| text(&node["name"])).collect();
+                output.print_line(&response, &format!("{name} works on {}", listed(&nodes)));
             }
             Some(Verb::Remove { name }) if name.contains('*') || name == "_all" => {
                 return Err(Error::illegal_argument("a repository is removed by its name, not by a pattern"));
             }
             Some(Verb::Remove { name }) => {
-                let answer = api.call("DELETE", &path(name), None).await?;
-                output.print_line(&answer, &format!("{name} is unregistered; its snapshots stay where they are"));
+                let response = api.call("DELETE", &path(name), None).await?;
+                output.print_line(&response, &format!("{name} is unregistered; its snapshots stay where they are"));
             }
         }
         Ok(())

@@ -64,20 +64,20 @@ impl Restore {
         }
         let (restore, body) = (format!("{path}/_restore?wait_for_completion={}", !self.no_wait), self.body());
         let patient = api.within(WORK_WAIT_MAX);
-        let answer = tokio::select! {
-            answer = patient.call("POST", &restore, Some(&body)) => answer?,
+        let response = tokio::select! {
+            response = patient.call("POST", &restore, Some(&body)) => response?,
             never = self.show_progress(api, &path, &targets) => match never {},
         };
-        let (mut page, failed) = (Page::default(), number(&answer["snapshot"]["shards"]["failed"]));
-        if answer["snapshot"].is_null() {
+        let (mut page, failed) = (Page::default(), number(&response["snapshot"]["shards"]["failed"]));
+        if response["snapshot"].is_null() {
             page.line(&format!("the restore has begun; to see how far it is: {}", api.command("cat recovery")));
         } else if failed > 0 {
             page.toned(Tone::Bad, &format!("{} could not be restored; to see why: {}", counted(failed, "shard"), api.command("doctor")));
         } else {
-            let indices = texts(&answer["snapshot"]["indices"]);
+            let indices = texts(&response["snapshot"]["indices"]);
             page.line(&format!("{} restored: {}", counted(indices.len() as u64, "index"), listed(&indices)));
         }
-        output.print(&answer, &page);
+        output.print(&response, &page);
         Ok(failure_if(failed > 0))
     }
 

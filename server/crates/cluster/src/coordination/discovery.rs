@@ -145,8 +145,8 @@ async fn run_round(service: &ClusterService, config: &DiscoveryConfig, was_membe
     if config.alone && !me.initialized {
         service.raft.begin_cluster(BTreeMap::from([(me.raft_id, me.address.clone())])).await?;
     }
-    let answers: Vec<_> = probe_all(service, config).collect().await;
-    let found: Vec<Found> = answers.iter().map(|(found, _)| found.clone()).collect();
+    let responses: Vec<_> = probe_all(service, config).collect().await;
+    let found: Vec<Found> = responses.iter().map(|(found, _)| found.clone()).collect();
     let is_new = !config.alone && !me.initialized && !found.iter().any(|node| node.initialized);
     let mut awaited = None;
     if is_new {
@@ -168,9 +168,9 @@ async fn run_round(service: &ClusterService, config: &DiscoveryConfig, was_membe
     service.contacts.note_awaited(awaited);
     let mine = service.state().cluster_uuid.clone();
     let (theirs, ours): (Vec<_>, Vec<_>) =
-        answers.iter().map(|(_, answer)| answer).partition(|answer| is_another_cluster(&mine, &answer.cluster_uuid));
-    let elsewhere = theirs.first().map(|answer| another_cluster(&mine, &answer.cluster_uuid));
-    let told = ours.into_iter().map(|answer| answer.manager_address.as_str()).filter(|address| !address.is_empty());
+        responses.iter().map(|(_, response)| response).partition(|response| is_another_cluster(&mine, &response.cluster_uuid));
+    let elsewhere = theirs.first().map(|response| another_cluster(&mine, &response.cluster_uuid));
+    let told = ours.into_iter().map(|response| response.manager_address.as_str()).filter(|address| !address.is_empty());
     let mut managers: BTreeSet<String> = told.map(str::to_owned).collect();
     if me.initialized || config.alone {
         // A sole voter is elected at once. Otherwise the next round follows soon.
@@ -228,8 +228,8 @@ async fn probe_seeds(service: &ClusterService, config: &DiscoveryConfig) -> Resu
             ask(service, &seed).await.map_err(|_| format!("without [{setting}], a new cluster needs every seed host, also [{seed}]"))
         }
     };
-    let answers = futures::future::try_join_all(config.seed_hosts.iter().map(probe)).await?;
-    Ok(answers.into_iter().flatten().map(|(found, answer)| (found, answer.seed_nodes)).collect())
+    let responses = futures::future::try_join_all(config.seed_hosts.iter().map(probe)).await?;
+    Ok(responses.into_iter().flatten().map(|(found, response)| (found, response.seed_nodes)).collect())
 }
 
 /// Whether the node with this name and transport address is the one of `initial_nodes` that bootstraps the cluster.
@@ -265,9 +265,9 @@ pub(super) fn probe_all<'a>(service: &'a ClusterService, config: &DiscoveryConfi
     hosts.extend(service.raft.members().1.into_values());
     hosts.remove(&service.node.transport_address);
     let probe = move |address: String| async move {
-        let answer = ask(service, &address).await.transpose()?;
-        service.contacts.note(address, answer.as_ref().err());
-        answer.ok()
+        let response = ask(service, &address).await.transpose()?;
+        service.contacts.note(address, response.as_ref().err());
+        response.ok()
     };
     let asked = FuturesUnordered::new();
     for host in hosts {
@@ -278,13 +278,13 @@ pub(super) fn probe_all<'a>(service: &'a ClusterService, config: &DiscoveryConfi
 
 /// Probes one address. Returns `None` if it is another address of this node.
 async fn ask(service: &ClusterService, address: &str) -> Result<Option<(Found, wire::DiscoverResponse)>> {
-    let answer = service.peers.discover(address, wire::DiscoverRequest { node: to_bytes(&*service.node)? }, ASK_LIMIT).await?;
-    let node = read_node(&answer.node)?;
+    let response = service.peers.discover(address, wire::DiscoverRequest { node: to_bytes(&*service.node)? }, ASK_LIMIT).await?;
+    let node = read_node(&response.node)?;
     if node.id == service.node.id {
         return Ok(None);
     }
-    if *answer.cluster_name != *service.cluster_name {
-        let reason = format!("[{address}] belongs to the cluster [{}], not to [{}]", answer.cluster_name, service.cluster_name);
+    if *response.cluster_name != *service.cluster_name {
+        let reason = format!("[{address}] belongs to the cluster [{}], not to [{}]", response.cluster_name, service.cluster_name);
         return Err(Error::IllegalState { reason });
     }
     service.peers.note_address(node.id.raft_id(), &node.transport_address);
@@ -294,7 +294,7 @@ async fn ask(service: &ClusterService, address: &str) -> Result<Option<(Found, w
         member: is_member(&service.state(), &node),
         name: node.name,
         address: node.transport_address,
-        initialized: answer.initialized,
+        initialized: response.initialized,
     };
-    Ok(Some((found, answer)))
+    Ok(Some((found, response)))
 }

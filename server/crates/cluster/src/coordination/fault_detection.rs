@@ -102,8 +102,8 @@ async fn await_failure(service: &ClusterService, address: &str, check: Check, is
 /// Probes `address` and returns the node that responds, if any.
 pub(super) async fn ask(service: &ClusterService, address: &str, limit: Duration) -> Option<DiscoveryNode> {
     let node = tandem_common::json::to_bytes(&*service.node).ok()?;
-    let answer = service.peers.discover(address, wire::DiscoverRequest { node }, limit).await.ok()?;
-    serde_json::from_slice(&answer.node).ok()
+    let response = service.peers.discover(address, wire::DiscoverRequest { node }, limit).await.ok()?;
+    serde_json::from_slice(&response.node).ok()
 }
 
 /// Starts both directions of fault detection.

@@ -45,8 +45,8 @@ async fn answers(service: &ClusterService, mut heard: BTreeSet<u64>) -> bool {
     let probe = |id| async move { fault_detection::ask(service, &service.address_of(id)?, PROBE_LIMIT).await };
     let mut probes: FuturesUnordered<_> = others.into_iter().map(probe).collect();
     while !configurations.iter().all(|voters| is_majority(&heard, voters)) {
-        let Some(answer) = probes.next().await else { return false };
-        heard.extend(answer.map(|node| node.id.raft_id()));
+        let Some(response) = probes.next().await else { return false };
+        heard.extend(response.map(|node| node.id.raft_id()));
     }
     true
 }

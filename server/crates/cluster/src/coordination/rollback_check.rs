@@ -27,24 +27,24 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
     let mut confirmed = None;
     // The voters may have changed, so a peer that has a cluster manager counts as a quorum.
     let mut managed = false;
-    let mut answers = pin!(probe_all(service, config));
+    let mut responses = pin!(probe_all(service, config));
     loop {
         let enough = managed || is_majority(&heard, &voters);
         // A slow peer may be the only one that knows the position.
-        let next = if enough { clock::timeout(LAST_WAIT, answers.next()).await.flatten() } else { answers.next().await };
-        let Some((node, answer)) = next else {
+        let next = if enough { clock::timeout(LAST_WAIT, responses.next()).await.flatten() } else { responses.next().await };
+        let Some((node, response)) = next else {
             if enough {
                 break;
             }
             return Err(not_discovered());
         };
-        if is_another_cluster(&cluster_uuid, &answer.cluster_uuid) {
+        if is_another_cluster(&cluster_uuid, &response.cluster_uuid) {
             continue;
         }
-        managed |= !answer.manager_address.is_empty();
+        managed |= !response.manager_address.is_empty();
         heard.insert(node.raft_id);
         // Ignore parse errors: another release may encode the position differently.
-        confirmed = confirmed.max(serde_json::from_slice::<LogPosition>(&answer.confirmed).ok());
+        confirmed = confirmed.max(serde_json::from_slice::<LogPosition>(&response.confirmed).ok());
     }
     let owed = confirmed.filter(|confirmed| Some(*confirmed) > remembered);
     if let Some(owed) = owed {

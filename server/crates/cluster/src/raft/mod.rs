@@ -329,7 +329,7 @@ impl RaftNode {
     pub(crate) async fn answer(&self, kind: RaftKind, message: &[u8], data: Vec<u8>) -> Result<Vec<u8>> {
         self.part.taken().await?;
         let broken = |error: serde_json::Error| Error::illegal_argument(format!("a message of Raft cannot be read: {error}"));
-        let answer = match kind {
+        let response = match kind {
             RaftKind::Append | RaftKind::Append2 | RaftKind::Append3 | RaftKind::Append5 => {
                 serde_json::to_vec(&self.raft.append_entries(serde_json::from_slice(message).map_err(broken)?).await)
             }
@@ -349,7 +349,7 @@ impl RaftNode {
         if self.part.settle(self.raft.metrics().borrow().last_applied.map(LogPosition::from)) {
             self.raft.runtime_config().elect(true);
         }
-        answer.map_err(broken)
+        response.map_err(broken)
     }
 
     /// Waits for a fatal Raft error, such as a failed log or snapshot write, and returns it. A node whose durable state is unknown must not

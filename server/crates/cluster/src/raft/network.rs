@@ -104,13 +104,13 @@ impl Link {
     }
 
     /// Waits for a response and parses it.
-    async fn receive<A, E>(&self, answer: impl Future<Output = tandem_common::Result<Bytes>>) -> RpcResult<A, E>
+    async fn receive<A, E>(&self, response: impl Future<Output = tandem_common::Result<Bytes>>) -> RpcResult<A, E>
     where
         A: DeserializeOwned,
         E: std::error::Error + DeserializeOwned,
     {
-        let answer = answer.await.map_err(|error| Unreachable::new(&error))?;
-        let outcome: Result<A, E> = serde_json::from_slice(&answer).map_err(|error| NetworkError::new(&error))?;
+        let response = response.await.map_err(|error| Unreachable::new(&error))?;
+        let outcome: Result<A, E> = serde_json::from_slice(&response).map_err(|error| NetworkError::new(&error))?;
         Ok(outcome.map_err(|error| RemoteError::new(self.target, error))?)
     }
 
@@ -146,8 +146,8 @@ impl InFlight {
 }
 
 /// Turns a success into a partial success up to `last`, because openraft's request may have had more entries than were sent.
-fn matched_up_to(answer: AppendEntriesResponse<u64>, last: Option<LogId<u64>>) -> AppendEntriesResponse<u64> {
-    if answer.is_success() { AppendEntriesResponse::PartialSuccess(last) } else { answer }
+fn matched_up_to(response: AppendEntriesResponse<u64>, last: Option<LogId<u64>>) -> AppendEntriesResponse<u64> {
+    if response.is_success() { AppendEntriesResponse::PartialSuccess(last) } else { response }
 }
 
 impl RaftNetwork<TypeConfig> for Connection {
@@ -169,11 +169,11 @@ impl RaftNetwork<TypeConfig> for Connection {
         };
         tokio::select! {
             biased;
-            answer = link.receive(sent.answer) => {
+            response = link.receive(sent.answer) => {
                 self.in_flight = None;
-                Ok(matched_up_to(answer?, sent.last))
+                Ok(matched_up_to(response?, sent.last))
             }
-            answer = link.receive(beat) => Ok(matched_up_to(answer?, sent.previous)),
+            response = link.receive(beat) => Ok(matched_up_to(response?, sent.previous)),
         }
     }
 
@@ -185,7 +185,7 @@ impl RaftNetwork<TypeConfig> for Connection {
         let data = Bytes::from(std::mem::take(&mut rpc.data));
         tokio::select! {
             biased;
-            answer = self.link.receive(self.link.send(RaftKind::Snapshot, rpc.vote, &rpc, data)) => answer,
+            response = self.link.receive(self.link.send(RaftKind::Snapshot, rpc.vote, &rpc, data)) => response,
             never = self.link.keep_alive(rpc.vote) => match never {},
         }
     }

@@ -190,17 +190,17 @@ pub(super) async fn run_batches(service: ClusterService, mut waiting: mpsc::Rece
         let Ok(turn) = Arc::clone(&turns).acquire_owned().await else { return };
         let Some(batch) = next_batch(&mut waiting).await else { return };
         let orders: Vec<u64> = batch.iter().map(|waiting: &Waiting| waiting.order).collect();
-        let (submissions, answers): (Vec<_>, Vec<_>) = batch.into_iter().map(|waiting| (waiting.submission, waiting.answer)).unzip();
+        let (submissions, responses): (Vec<_>, Vec<_>) = batch.into_iter().map(|waiting| (waiting.submission, waiting.answer)).unzip();
         let service = service.clone();
         service.pending.begin(&orders);
         tasks.spawn("cluster-state-batch", async move {
             let outcomes = match commit_batch(&service, &submissions).await {
                 Ok(outcomes) => outcomes,
-                Err(error) => answers.iter().map(|_| Err(error.clone())).collect(),
+                Err(error) => responses.iter().map(|_| Err(error.clone())).collect(),
             };
-            for (answer, outcome) in answers.into_iter().zip(outcomes) {
+            for (response, outcome) in responses.into_iter().zip(outcomes) {
                 // The submitter may have stopped waiting, which does not affect the change.
-                let _ = answer.send(outcome);
+                let _ = response.send(outcome);
             }
             service.pending.end(&orders);
             drop(turn);
@@ -257,16 +257,16 @@ async fn forward_to_manager(service: &ClusterService, address: &str, submissions
     for submission in submissions {
         request.submissions.push(wire::Submission { id: submission.id, command: to_bytes(&submission.command)? });
     }
-    let answer = service.peers.submit(address, request, HAND_OVER_LIMIT).await?;
-    if answer.outcomes.len() != submissions.len() {
+    let response = service.peers.submit(address, request, HAND_OVER_LIMIT).await?;
+    if response.outcomes.len() != submissions.len() {
         return Err(Error::internal("the cluster manager did not answer for each change"));
     }
-    let version = answer.version;
+    let version = response.version;
     let outcome = |outcome: Bytes| match outcome.is_empty() {
         true => Ok(version),
         false => Err(serde_json::from_slice(&outcome).unwrap_or_else(|error| Error::internal(error.to_string()))),
     };
-    Ok(answer.outcomes.into_iter().map(outcome).collect())
+    Ok(response.outcomes.into_iter().map(outcome).collect())
 }
 
 #[cfg(test)]

@@ -21,8 +21,9 @@ type Client = EnrolmentClient<Channel>;
 pub async fn enrol(address: &str, token: &JoinToken) -> Result<Authority> {
     let channel = connect(address, None, Dialer::Enrolment(token.fingerprint.clone())).await?;
     let (request, nobody) = (wire::EnrolRequest { secret: token.secret.clone() }, Identity::default());
-    let answer = unary(channel, address, &nobody, LIMIT, request, async |mut client: Client, request| client.enrol(request).await).await?;
-    Authority::of(Issued { certificate: answer.certificate, key: answer.key })
+    let response =
+        unary(channel, address, &nobody, LIMIT, request, async |mut client: Client, request| client.enrol(request).await).await?;
+    Authority::of(Issued { certificate: response.certificate, key: response.key })
 }
 
 /// Asks for a join token without authenticating the server. Only a server that knows the password can seal one.

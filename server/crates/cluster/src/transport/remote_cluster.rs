@@ -267,10 +267,10 @@ impl RemoteCluster {
     async fn greeted(&self, calls: &HistoryCalls) -> Result<()> {
         let began = clock::now();
         self.nodes.lock().asked = Some(began);
-        let answer = calls.describe_cluster(GREETING_LIMIT).await?;
+        let response = calls.describe_cluster(GREETING_LIMIT).await?;
         self.contact.lock().round_trip = Some(clock::now().saturating_duration_since(began));
-        if self.settings.mode == RemoteMode::Sniff && !answer.addresses.is_empty() {
-            self.nodes.lock().addresses = answer.addresses;
+        if self.settings.mode == RemoteMode::Sniff && !response.addresses.is_empty() {
+            self.nodes.lock().addresses = response.addresses;
         }
         Ok(())
     }

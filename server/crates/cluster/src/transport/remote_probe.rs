@@ -40,27 +40,27 @@ impl fmt::Display for OtherService {
 
 /// Returns the service that listens at `address`, if it is recognized.
 pub(super) async fn identify(address: &str) -> Option<OtherService> {
-    let mut answer = Vec::new();
+    let mut response = Vec::new();
     let exchange = async {
         let mut stream = net::connect(address).await?;
         stream.write_all(REQUEST).await?;
-        stream.take(ANSWER_BYTES_MAX).read_to_end(&mut answer).await
+        stream.take(ANSWER_BYTES_MAX).read_to_end(&mut response).await
     };
     // Use the bytes received so far, even after an error or a timeout.
     clock::timeout(ANSWER_LIMIT, exchange).await;
-    recognize(&String::from_utf8_lossy(&answer))
+    recognize(&String::from_utf8_lossy(&response))
 }
 
-fn recognize(answer: &str) -> Option<OtherService> {
-    if answer.starts_with("This is not an HTTP port") {
+fn recognize(response: &str) -> Option<OtherService> {
+    if response.starts_with("This is not an HTTP port") {
         return Some(OtherService::OpenSearchTransport);
     }
-    let status = answer.strip_prefix("HTTP/1.")?.split_whitespace().nth(1)?.parse().ok()?;
-    Some(rest_port(answer).unwrap_or(OtherService::Http { status }))
+    let status = response.strip_prefix("HTTP/1.")?.split_whitespace().nth(1)?.parse().ok()?;
+    Some(rest_port(response).unwrap_or(OtherService::Http { status }))
 }
 
-fn rest_port(answer: &str) -> Option<OtherService> {
-    let body: Value = serde_json::from_str(answer.split_once("\r\n\r\n")?.1).ok()?;
+fn rest_port(response: &str) -> Option<OtherService> {
+    let body: Value = serde_json::from_str(response.split_once("\r\n\r\n")?.1).ok()?;
     let node = body["nodes"].as_object()?.values().next()?;
     Some(OtherService::Rest {
         cluster: body["cluster_name"].as_str()?.to_owned(),

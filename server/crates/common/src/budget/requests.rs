@@ -82,7 +82,7 @@ pub async fn serve_read<T: Send + 'static>(mut handler: BoxFuture<'static, Resul
     let woken = Arc::new(Woken::default());
     loop {
         match poll_on_pool(Stops::Always, handler, Waker::from(Arc::clone(&woken))).await? {
-            Polled::Done(answer) => return Ok(answer),
+            Polled::Done(response) => return Ok(response),
             Polled::Waiting(rest) => handler = rest,
         }
         woken.0.notified().await;
@@ -97,7 +97,7 @@ pub async fn serve_read<T: Send + 'static>(mut handler: BoxFuture<'static, Resul
 pub async fn serve_change<T: Send + 'static>(mut handler: BoxFuture<'static, Result<T>>) -> Result<T> {
     if with_account(|account| account.is_heavy.load(Ordering::Relaxed)) == Some(true) {
         return match poll_on_pool(Stops::UntilChange, handler, Waker::noop().clone()).await? {
-            Polled::Done(answer) => Ok(answer),
+            Polled::Done(response) => Ok(response),
             Polled::Waiting(rest) => rest.await,
         };
     }

@@ -189,8 +189,8 @@ impl Attempt<'_> {
     /// The one action that is not idempotent: a new cluster manager may send the message again.
     async fn notify(&self, notification: &Notification) -> Result<&'static str> {
         let message = notification.message(ACTION_TITLE, self.index, self.policy_id, &self.progress);
-        let answer = Box::pin(notification.recipient.send(self.services, &self.context, &message)).await?;
-        Ok(if answer.is_some() { "Successfully sent notification" } else { "Skipped the notification of a muted channel" })
+        let response = Box::pin(notification.recipient.send(self.services, &self.context, &message)).await?;
+        Ok(if response.is_some() { "Successfully sent notification" } else { "Skipped the notification of a muted channel" })
     }
 
     fn snapshot_name(&mut self) -> Option<&mut Option<String>> {

@@ -57,13 +57,13 @@ async fn start(services: &CcrServices, context: &Context, group: &Group, success
         ..StartRequest::default()
     };
     roles::require_start(services, context, request.roles.as_ref(), &request.follower_index)?;
-    let (answer, described) = api::ask_leader(services, context, &request, &rule.leader_alias, &leader_index).await?;
+    let (response, described) = api::ask_leader(services, context, &request, &rule.leader_alias, &leader_index).await?;
     if described.uuid != uuid {
         // The index was recreated again. The next moment will list the new one.
         return Ok(());
     }
     // Build it with the final name, so that this becomes its `index.provided_name`.
-    let mut command = api::new_follower(&services.cluster.state(), &request, rule.leader_alias.clone(), leader_index, answer, &described);
+    let mut command = api::new_follower(&services.cluster.state(), &request, rule.leader_alias.clone(), leader_index, response, &described);
     command.follower_index = held_name(&uuid);
     command.index.name = held_name(&uuid);
     services.cluster.submit(context, Command::StartReplication(Box::new(command))).await?;

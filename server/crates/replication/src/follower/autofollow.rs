@@ -116,13 +116,13 @@ impl RuleTask {
         let mut backoff = Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD);
         loop {
             match self.ask(&known).await {
-                Ok(answer) => {
+                Ok(response) => {
                     progress.record_poll(&self.key, None);
-                    progress.keep(&self.key, |leader, _| answer.indices.iter().any(|index| index.name == leader));
+                    progress.keep(&self.key, |leader, _| response.indices.iter().any(|index| index.name == leader));
                     backoff.reset();
-                    self.take_definitions(&answer, &mut definitions_due).await;
-                    tokio::join!(self.report_taken(&answer), self.follow_new(&answer));
-                    known = answer.known;
+                    self.take_definitions(&response, &mut definitions_due).await;
+                    tokio::join!(self.report_taken(&response), self.follow_new(&response));
+                    known = response.known;
                 }
                 Err(error) => {
                     log::warn!(rule = self.key, %error, "cannot list the leader's indices");

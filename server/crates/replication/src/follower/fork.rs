@@ -28,18 +28,18 @@ pub(super) async fn follow(task: &ShardTask, entry: &ReplicationEntry) -> Result
     }
     // Read before the leader is asked, so that nothing in it is newer than the answers.
     let state = task.services.cluster.state();
-    let (here, answer) = resync::ask_leader_to_compare(&task.services, &ShardPair::of(entry, task.number)).await?;
+    let (here, response) = resync::ask_leader_to_compare(&task.services, &ShardPair::of(entry, task.number)).await?;
     let Some(index) = state.index_by_uuid(&entry.follower_uuid).filter(|index| state.holds_back(index)) else {
-        if answer.forked {
+        if response.forked {
             log::info!(index = task.index, shard = task.number, "the leader has switched to another history; following it");
             want_deltas(task, entry, vec![task.number], &describe(task, entry).await?).await?;
         }
-        return Ok(answer.forked);
+        return Ok(response.forked);
     };
-    if state.feature_level < feature_level::DELAY_ACROSS_FORKS || answer.lineage.is_empty() {
+    if state.feature_level < feature_level::DELAY_ACROSS_FORKS || response.lineage.is_empty() {
         return Ok(false);
     }
-    let Some(fork) = fork_of(task.number, &here, read_lineage(&answer.lineage)?) else { return Ok(false) };
+    let Some(fork) = fork_of(task.number, &here, read_lineage(&response.lineage)?) else { return Ok(false) };
     follow_delayed(task, entry, (&state, index), &here, fork).await.map(|()| true)
 }
 

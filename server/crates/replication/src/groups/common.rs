@@ -34,8 +34,8 @@ pub(super) async fn confirmed(services: &CcrServices, context: &Context, state: 
         asked.push(ask(services, context, node, GetConfirmed(shards), ASK_LIMIT));
     }
     let mut confirmed = Confirmed::new();
-    for answer in futures::future::join_all(asked).await {
-        let Ok(shards) = answer else { continue };
+    for response in futures::future::join_all(asked).await {
+        let Ok(shards) = response else { continue };
         for ((follower, number), checkpoint) in shards {
             if let Some(leader) = leaders.get(&follower) {
                 confirmed.entry(IndexUuid::clone(leader)).or_default().insert(number, checkpoint);

@@ -38,11 +38,11 @@ pub(super) async fn drain(
         let Ok(group) = state.followed_group(name) else { return (Vec::new(), Vec::new()) };
         let wants_moment = moment.is_none() && attempts < ATTEMPTS && only.is_empty() && !group.is_paused();
         let asked = async { if wants_moment { Some(leader_calls::take_moment(services, &state, group, ASK_LIMIT).await) } else { None } };
-        let (seen, answer) = tokio::join!(observe_members(services, context, &state, group, only), asked);
+        let (seen, response) = tokio::join!(observe_members(services, context, &state, group, only), asked);
         attempts += 1;
         let is_silent =
-            matches!(&answer, Some(Err(error)) if error.is_unreachable_or_timeout()) && !seen.iter().any(|seen| seen.leader_answered);
-        moment = moment.or_else(|| answer?.ok());
+            matches!(&response, Some(Err(error)) if error.is_unreachable_or_timeout()) && !seen.iter().any(|seen| seen.leader_answered);
+        moment = moment.or_else(|| response?.ok());
         let is_behind = seen.iter().any(|seen| is_draining(&state, seen));
         let lacks_metadata = moment.as_ref().map_or(wants_moment && !is_silent, |moment| !has_metadata(services, &state, group, moment));
         // The members are observed again afterwards, because there may be new ones.

@@ -147,9 +147,9 @@ async fn round_if_needed(
 /// Takes one moment, and returns whether the round was quiet. The common checkpoint advances even if the moment fails.
 async fn round(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group) -> Result<bool> {
     let (asked, asked_millis) = (clock::now(), clock::wall_millis());
-    let answer = leader_calls::take_moment(services, state, group, MOMENT_LIMIT).await;
+    let response = leader_calls::take_moment(services, state, group, MOMENT_LIMIT).await;
     let mut note = NoteMoment { group: group.name.clone(), epoch: group.epoch, after: group.moments.last_id, ..NoteMoment::default() };
-    if let Ok(moment) = &answer {
+    if let Ok(moment) = &response {
         note.moment = difference(state, group, moment);
         note.deleted = departed(state, group, moment);
     }
@@ -177,11 +177,11 @@ async fn round(services: &CcrServices, context: &Context, state: &ClusterState, 
     let moments = &now.group(&group.name)?.moments;
     watch(services, &group.name, |watched| {
         watched.waiting_for = reached.waiting_for;
-        watched.heard = answer.as_ref().ok().map(|moment| (current_until(moment, asked_millis), asked, moment.age)).or(watched.heard);
-        watched.current.extend(answer.as_ref().ok().map(|moment| (newest, (asked, moment.age))));
+        watched.heard = response.as_ref().ok().map(|moment| (current_until(moment, asked_millis), asked, moment.age)).or(watched.heard);
+        watched.current.extend(response.as_ref().ok().map(|moment| (newest, (asked, moment.age))));
         watched.current.retain(|id, _| Some(*id) >= moments.common && moments.get(*id).is_some());
     });
-    answer.map(|_| is_quiet)
+    response.map(|_| is_quiet)
 }
 
 /// Returns the last time at which a moment is known to have been current. One that is handed on in a chain keeps its timestamp while the

@@ -111,8 +111,8 @@ async fn plan(
         settings: rule.settings.clone(),
         ..StartRequest::default()
     };
-    let (answer, index) = api::ask_leader(services, context, &request, alias, leader_index).await?;
-    let leader = Leader { alias, answer: &answer, index: &index, roles: rule.roles.as_ref() };
+    let (response, index) = api::ask_leader(services, context, &request, alias, leader_index).await?;
+    let leader = Leader { alias, answer: &response, index: &index, roles: rule.roles.as_ref() };
     let why = match resync::obstacle(services, context, state, here, &leader).await? {
         None => {
             return Ok(

@@ -192,9 +192,9 @@ pub(super) async fn list(
             outcome => outcome,
         }
     };
-    let answer =
+    let response =
         clock::timeout(limit, attempts).await.unwrap_or_else(|| Err(Error::unreachable(format!("[{alias}] does not answer in time"))))?;
-    Ok((Peer { uuid: answer.cluster_uuid, name: answer.cluster_name }, answer.indices))
+    Ok((Peer { uuid: response.cluster_uuid, name: response.cluster_name }, response.indices))
 }
 
 /// Returns the current indices of the cluster `peer`.

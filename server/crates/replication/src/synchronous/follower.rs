@@ -66,8 +66,8 @@ pub(crate) async fn drop_note(cluster: &ClusterService, index: &str, epoch: u64)
 async fn ask(services: &Services, alias: &str, request: wire::ChangeSynchronousRequest, limit: Duration) -> Result<Option<NotedPart>> {
     let remote = services.remotes.get(&services.cluster.state(), alias)?;
     // The timeout also covers connecting, which hangs if the host is down.
-    let answer = clock::timeout(limit, remote.change_synchronous(request, limit)).await;
-    Ok(answer.ok_or_else(|| Error::Timeout { reason: format!("[{alias}] does not answer") })??.part.map(part_from_wire))
+    let response = clock::timeout(limit, remote.change_synchronous(request, limit)).await;
+    Ok(response.ok_or_else(|| Error::Timeout { reason: format!("[{alias}] does not answer") })??.part.map(part_from_wire))
 }
 
 fn about(entry: &ReplicationEntry, change: Option<Change>) -> wire::ChangeSynchronousRequest {

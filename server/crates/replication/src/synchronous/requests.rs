@@ -81,10 +81,10 @@ pub(super) async fn reports(services: &CcrServices, context: &Context, state: &C
     for (node, goals) in &by_node {
         asked.push(ask(services, context, node, GetReports(state.version, goals.clone()), STATS_TIMEOUT));
     }
-    let answers = futures::future::join_all(asked).await;
+    let responses = futures::future::join_all(asked).await;
     let mut found = Reports::new();
-    for (node, answer) in by_node.keys().zip(answers) {
-        let Ok(reports) = answer else { continue };
+    for (node, response) in by_node.keys().zip(responses) {
+        let Ok(reports) = response else { continue };
         for report in reports.into_iter().filter(|report| primary(&report.index, report.shard).as_ref() == Some(node)) {
             found.entry(report.index.clone()).or_default().push(report);
         }

@@ -35,11 +35,11 @@ async fn table(app: App, call: Call) -> Result<Answer> {
         return Ok(Table::help(COLUMNS));
     }
     let filter = if call.value("node").is_empty() { "data:true" } else { call.value("node") };
-    let answers = node_stats::execute(&app.services, &call.context, filter).await?;
+    let responses = node_stats::execute(&app.services, &call.context, filter).await?;
     let indices = node_stats::all_indices(&app.services, &call.context).await?;
     let copies: Vec<&ShardCopy> = indices.iter().flat_map(|index| &index.copies).collect();
     let mut rows = Vec::new();
-    for (node, outcome) in &answers {
+    for (node, outcome) in &responses {
         let here = copies.iter().filter(|copy| copy.node.as_ref() == Some(&node.id));
         let bytes = here.clone().filter_map(|copy| copy.stats.as_ref()).map(|stats| stats.store_bytes).sum();
         let mut row = vec![Cell::Number(i64::try_from(here.count()).unwrap_or(i64::MAX)), Cell::Bytes(bytes)];

@@ -27,10 +27,10 @@ static ASSETS: LazyLock<[Asset; 3]> = LazyLock::new(|| {
 });
 
 impl Asset {
-    fn new(source_name: &'static str, bytes: &[u8], answer: Answer) -> Self {
+    fn new(source_name: &'static str, bytes: &[u8], response: Answer) -> Self {
         let hash = digest(&[bytes]);
         let name = source_name.replace('.', &format!("-{hash}."));
-        Self { source_name, name, answer: cached(answer, &hash, "public, max-age=31536000, immutable") }
+        Self { source_name, name, answer: cached(response, &hash, "public, max-age=31536000, immutable") }
     }
 }
 
@@ -62,8 +62,8 @@ pub(super) fn digest(parts: &[&[u8]]) -> String {
 }
 
 /// The `ETag` is weak because the gzipped and the plain encoding share it.
-fn cached(answer: Answer, hash: &str, cache_control: &str) -> Answer {
-    answer
+fn cached(response: Answer, hash: &str, cache_control: &str) -> Answer {
+    response
         .with_header(ETAG, &format!("W/\"{hash}\""))
         .with_header(CACHE_CONTROL, cache_control)
         .with_header(VARY, "Accept-Encoding")

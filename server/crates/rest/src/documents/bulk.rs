@@ -54,8 +54,8 @@ async fn bulk(app: App, mut call: Call) -> Result<Answer> {
     let errors = written.items.iter().any(|item| item.outcome.is_err());
     let took = u64::try_from(written.took.as_millis()).unwrap_or(u64::MAX);
     let ingest_took = written.ingest_took.map(|took| u64::try_from(took.as_millis()).unwrap_or(u64::MAX));
-    let answer = Answer::ok(&BulkJson { took, ingest_took, errors, items })?;
-    Ok(with_checkpoints(answer, written.items.iter().filter_map(|item| item.outcome.as_ref().ok())))
+    let response = Answer::ok(&BulkJson { took, ingest_took, errors, items })?;
+    Ok(with_checkpoints(response, written.items.iter().filter_map(|item| item.outcome.as_ref().ok())))
 }
 
 /// Log shippers look for `"errors":false,"items":[` as text, so the order matters.

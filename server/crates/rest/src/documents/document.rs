@@ -93,8 +93,12 @@ pub(crate) async fn send(app: App, call: Call, action: DocumentAction) -> Result
         }
         outcome => outcome?,
     };
-    let answer = with_checkpoints(Answer::json(written.result.status(), &WrittenJson::of(&written)?)?, [&written]);
-    Ok(if written.result == WriteResult::Created { answer.with_header(LOCATION, &location(&written, routing.as_deref())) } else { answer })
+    let response = with_checkpoints(Answer::json(written.result.status(), &WrittenJson::of(&written)?)?, [&written]);
+    Ok(if written.result == WriteResult::Created {
+        response.with_header(LOCATION, &location(&written, routing.as_deref()))
+    } else {
+        response
+    })
 }
 
 /// The response header with a write's checkpoint token: one checkpoint per shard, for searches to wait for.

@@ -116,7 +116,7 @@ impl Call {
         let index = values.get("index").map_or("", String::as_str);
         let scope = match guard::check(GuardedRequest { at, context: &context, params: &params, index, accept: accept.as_deref() })? {
             Verdict::Pass(scope) => scope,
-            Verdict::Answered(answer) => return Ok(Err(Outcome(Ok(answer)))),
+            Verdict::Answered(response) => return Ok(Err(Outcome(Ok(response)))),
         };
         let takes = |name| at.params.iter().any(|names| names.contains(&name));
         let reads = takes("local") && !params.bool("local", false)?;

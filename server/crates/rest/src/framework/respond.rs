@@ -139,7 +139,7 @@ impl Answer {
     #[must_use]
     pub(crate) fn with_warnings(self, warnings: &[String]) -> Self {
         let header = |text| format!("299 OpenSearch-{}-unknown {text:?}", crate::VERSION);
-        warnings.iter().fold(self, |answer, text| answer.with_header(http::header::WARNING, &header(text)))
+        warnings.iter().fold(self, |response, text| response.with_header(http::header::WARNING, &header(text)))
     }
 
     /// Marks the response of a request that has changed nothing.
@@ -209,10 +209,10 @@ impl View {
         Ok(())
     }
 
-    /// Returns whether the client's `If-None-Match` matches the `ETag` of `answer`.
-    fn has_cached(&self, answer: &Answer) -> bool {
+    /// Returns whether the client's `If-None-Match` matches the `ETag` of `response`.
+    fn has_cached(&self, response: &Answer) -> bool {
         let Some(Ok(cached)) = self.if_none_match.as_ref().map(HeaderValue::to_str) else { return false };
-        let Some((_, tag)) = answer.headers.iter().find(|(name, _)| *name == ETAG) else { return false };
+        let Some((_, tag)) = response.headers.iter().find(|(name, _)| *name == ETAG) else { return false };
         let tag = tag.to_str().unwrap_or_default().trim_start_matches("W/");
         cached.split(',').map(|one| one.trim().trim_start_matches("W/")).any(|one| one == tag || one == "*")
     }

@@ -104,7 +104,7 @@ fn served(methods: &[Method], handler: Handler) -> MethodRouter<RouteState> {
         }
         let handled = handler(app, call);
         async move {
-            let answer = async move {
+            let response = async move {
                 room?;
                 if is_read(action) {
                     budget::serve_read(handled).await.map(Answer::repeatable)
@@ -114,7 +114,7 @@ fn served(methods: &[Method], handler: Handler) -> MethodRouter<RouteState> {
             };
             let _counted = counter.as_ref().map(|counter| counter.begin_search());
             tokio::select! {
-                answer = answer => Outcome(answer.map(|answer| answer.with_warnings(&warnings.take()))),
+                response = response => Outcome(response.map(|response| response.with_warnings(&warnings.take()))),
                 reason = task.cancelled() => Outcome(Err(Error::TaskCancelled { reason })),
             }
         }
@@ -163,12 +163,12 @@ async fn no_route(OriginalUri(uri): OriginalUri, method: Method) -> Outcome {
 }
 
 fn wrong_method(uri: &Uri, method: &Method, allowed: &[&str]) -> Answer {
-    let answer = match *method {
+    let response = match *method {
         Method::OPTIONS => Answer::text(""),
         _ => {
             let (uri, names) = (uri.path_and_query().map_or("/", |uri| uri.as_str()), allowed.join(", "));
             Answer::refusal(405, format!("Incorrect HTTP method for uri [{uri}] and method [{method}], allowed: [{names}]"), true)
         }
     };
-    answer.with_header(ALLOW, &allowed.join(","))
+    response.with_header(ALLOW, &allowed.join(","))
 }

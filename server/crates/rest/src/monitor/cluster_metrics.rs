@@ -69,12 +69,12 @@ pub(crate) async fn render(services: &Services, context: &Context) -> Result<Str
     for repository in state.snapshots.repositories.keys() {
         listings.push(clock::timeout(REPOSITORY_LIMIT, get::execute(services, context, repository, &[], true)));
     }
-    let (answers, indices, listings) = tokio::join!(
+    let (responses, indices, listings) = tokio::join!(
         node_stats::execute(services, context, ""),
         node_stats::all_indices(services, context),
         futures::future::join_all(listings)
     );
-    let (answers, indices, mut text) = (answers?, indices?, String::new());
+    let (responses, indices, mut text) = (responses?, indices?, String::new());
     cluster(&mut text, &state);
     let has_manager = [(String::new(), u8::from(services.cluster.manager_known()))];
     write_series(&mut text, "tandem_cluster_has_manager", "gauge", "Whether the scraped node knows a cluster manager.", has_manager);
@@ -85,7 +85,7 @@ pub(crate) async fn render(services: &Services, context: &Context) -> Result<Str
         _ => format!("{name}/{id}"),
     };
     let (mut up, mut samples) = (Vec::new(), Vec::new());
-    for (node, stats) in answers {
+    for (node, stats) in responses {
         let name = name_of(&node.name, node.id.as_str());
         up.push((labels(&[("node", &name)]), u8::from(stats.is_ok())));
         let copies = indices.iter().flat_map(|index| &index.copies).filter(|copy| copy.node.as_ref() == Some(&node.id)).count();

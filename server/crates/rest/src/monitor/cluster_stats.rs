@@ -43,19 +43,19 @@ pub(crate) fn routes() -> Vec<Route> {
 
 async fn cluster_stats(app: App, call: Call) -> Result<Answer> {
     let (metrics, index_metrics) = wanted(&call)?;
-    let answers = node_stats::execute(&app.services, &call.context, call.value("node")).await?;
+    let responses = node_stats::execute(&app.services, &call.context, call.value("node")).await?;
     let indices = node_stats::all_indices(&app.services, &call.context).await?;
     let health = health::execute(&app.services, &call.context, HealthRequest::default()).await?;
     let (cluster, state) = (nodes::main(&app.services.cluster), app.services.cluster.state());
     let mut body = json!({
-        "_nodes": header_json(&answers), "cluster_name": cluster.cluster_name, "cluster_uuid": cluster.cluster_uuid,
+        "_nodes": header_json(&responses), "cluster_name": cluster.cluster_name, "cluster_uuid": cluster.cluster_uuid,
         "timestamp": clock::wall_millis(), "status": health.status.as_str(),
     });
     if metrics.contains(&"indices") {
-        body["indices"] = only(indices_json(&call, &answers, &indices, &state), &index_metrics);
+        body["indices"] = only(indices_json(&call, &responses, &indices, &state), &index_metrics);
     }
     if metrics != ["indices"] {
-        body["nodes"] = only(nodes_json(&answers, &state), &metrics);
+        body["nodes"] = only(nodes_json(&responses, &state), &metrics);
     }
     Answer::ok(&body)
 }
@@ -89,8 +89,8 @@ fn min_max_avg(values: &[f64], whole: bool) -> Value {
     json!({"min": number(low), "max": number(high), "avg": values.iter().sum::<f64>() / values.len() as f64})
 }
 
-fn indices_json(call: &Call, answers: &[NodeStatsResult], indices: &[IndexStats], state: &ClusterState) -> Value {
-    let on_these = |copy: &&ShardCopy| copy.stats.is_some() && answers.iter().any(|(node, _)| copy.node.as_ref() == Some(&node.id));
+fn indices_json(call: &Call, responses: &[NodeStatsResult], indices: &[IndexStats], state: &ClusterState) -> Value {
+    let on_these = |copy: &&ShardCopy| copy.stats.is_some() && responses.iter().any(|(node, _)| copy.node.as_ref() == Some(&node.id));
     let held: Vec<Vec<&ShardCopy>> =
         indices.iter().map(|index| index.copies.iter().filter(on_these).collect::<Vec<_>>()).filter(|copies| !copies.is_empty()).collect();
     let mut body = Map::from_iter([("count".to_owned(), held.len().into()), ("shards".to_owned(), shards_json(&held))]);
@@ -123,14 +123,14 @@ fn shards_json(held: &[Vec<&ShardCopy>]) -> Value {
     })
 }
 
-fn nodes_json(answers: &[NodeStatsResult], state: &ClusterState) -> Value {
-    let known: Vec<&NodeStats> = answers.iter().filter_map(|(_, stats)| stats.as_ref().ok()).collect();
+fn nodes_json(responses: &[NodeStatsResult], state: &ClusterState) -> Value {
+    let known: Vec<&NodeStats> = responses.iter().filter_map(|(_, stats)| stats.as_ref().ok()).collect();
     let sum = |value: &dyn Fn(&NodeStats) -> u64| known.iter().map(|stats| value(stats)).sum::<u64>();
-    let with_role = |role: &str| answers.iter().filter(|(node, _)| node.roles.iter().any(|own| own == role)).count();
-    let mut count = Map::from_iter([("total".to_owned(), json!(answers.len()))]);
+    let with_role = |role: &str| responses.iter().filter(|(node, _)| node.roles.iter().any(|own| own == role)).count();
+    let mut count = Map::from_iter([("total".to_owned(), json!(responses.len()))]);
     count.extend(ROLES.into_iter().map(|role| (role.to_owned(), json!(with_role(role)))));
     count.insert("master".into(), with_role("cluster_manager").into());
-    count.insert("coordinating_only".into(), answers.iter().filter(|(node, _)| node.roles.is_empty()).count().into());
+    count.insert("coordinating_only".into(), responses.iter().filter(|(node, _)| node.roles.is_empty()).count().into());
     let processors = sum(&|stats| u64::from(stats.processors));
     let files: Vec<u64> = known.iter().map(|stats| stats.machine.open_files).collect();
     let (files_all, nodes) = (files.iter().sum::<u64>(), known.len());
@@ -170,7 +170,7 @@ fn nodes_json(answers: &[NodeStatsResult], state: &ClusterState) -> Value {
         },
         "plugins": super::nodes::plugins_json(),
         "network_types": {"transport_types": {"netty4": nodes}, "http_types": {"netty4": nodes}},
-        "discovery_types": {if answers.len() == 1 { "single-node" } else { "zen" }: nodes},
+        "discovery_types": {if responses.len() == 1 { "single-node" } else { "zen" }: nodes},
         "packaging_types": [{"type": "tar", "count": nodes}],
         "ingest": {"number_of_pipelines": state.ingest_pipelines.len(), "processor_stats": processors_json(&known)},
     })

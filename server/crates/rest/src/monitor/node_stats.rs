@@ -1,6 +1,6 @@
 //! `_nodes/stats`: statistics per node.
 
-use super::nodes::{answers_json, attributes_json};
+use super::nodes::{attributes_json, responses_json};
 use super::stats::{self, StatsSelection};
 use super::thread_pools;
 use crate::framework::params::split_list;
@@ -132,13 +132,13 @@ fn path_of(call: &Call) -> String {
 
 async fn node_stats(app: App, call: Call) -> Result<Answer> {
     let wanted = wanted(&call)?;
-    let answers = node_stats::execute(&app.services, &call.context, call.value("node")).await?;
+    let responses = node_stats::execute(&app.services, &call.context, call.value("node")).await?;
     let mut indices = node_stats::all_indices(&app.services, &call.context).await?;
     if wanted.level == Level::Shards {
         stores::describe(&app.services, &call.context, &mut indices).await;
     }
     let sees = |index: &str| access::sees(&app.services.access, &call.context, index);
-    Answer::ok(&answers_json(&app, &answers, |node, stats| stats_json(node, stats, &indices, &wanted, &sees)))
+    Answer::ok(&responses_json(&app, &responses, |node, stats| stats_json(node, stats, &indices, &wanted, &sees)))
 }
 
 fn stats_json(node: &NodeDescription, stats: &NodeStats, indices: &[IndexStats], wanted: &Wanted, sees: Sees<'_>) -> Value {

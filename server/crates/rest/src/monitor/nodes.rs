@@ -127,23 +127,27 @@ async fn info(app: App, call: Call) -> Result<Answer> {
     };
     let wanted = |metric: &str| metrics.is_empty() || metrics.split(',').any(|part| part == metric || part == "_all");
     let flat = call.params.bool("flat_settings", false)?;
-    let answers = node_stats::execute(&app.services, &call.context, filter).await?;
+    let responses = node_stats::execute(&app.services, &call.context, filter).await?;
     let content_bytes_max = app.content_bytes_max;
-    Answer::ok(&answers_json(&app, &answers, |node, stats| info_json(node, stats, content_bytes_max, flat, &wanted)))
+    Answer::ok(&responses_json(&app, &responses, |node, stats| info_json(node, stats, content_bytes_max, flat, &wanted)))
 }
 
 /// Renders the responses of nodes, with the `_nodes` header.
-pub(crate) fn answers_json(app: &App, answers: &[NodeStatsResult], mut shown: impl FnMut(&NodeDescription, &NodeStats) -> Value) -> Value {
+pub(crate) fn responses_json(
+    app: &App,
+    responses: &[NodeStatsResult],
+    mut shown: impl FnMut(&NodeDescription, &NodeStats) -> Value,
+) -> Value {
     let described: Map<String, Value> =
-        answers.iter().filter_map(|(node, stats)| stats.as_ref().ok().map(|stats| (node.id.to_string(), shown(node, stats)))).collect();
-    json!({"_nodes": header_json(answers), "cluster_name": nodes::main(&app.services.cluster).cluster_name, "nodes": described})
+        responses.iter().filter_map(|(node, stats)| stats.as_ref().ok().map(|stats| (node.id.to_string(), shown(node, stats)))).collect();
+    json!({"_nodes": header_json(responses), "cluster_name": nodes::main(&app.services.cluster).cluster_name, "nodes": described})
 }
 
 /// Renders the `_nodes` header: the counts of nodes, and any failures.
-pub(crate) fn header_json(answers: &[NodeStatsResult]) -> Value {
+pub(crate) fn header_json(responses: &[NodeStatsResult]) -> Value {
     let failure = |(node, stats): &NodeStatsResult| Some(errors::failed_node(&node.id, stats.as_ref().err()?));
-    let failures: Vec<Value> = answers.iter().filter_map(failure).collect();
-    let mut header = json!({"total": answers.len(), "successful": answers.len() - failures.len(), "failed": failures.len()});
+    let failures: Vec<Value> = responses.iter().filter_map(failure).collect();
+    let mut header = json!({"total": responses.len(), "successful": responses.len() - failures.len(), "failed": failures.len()});
     if !failures.is_empty() {
         header["failures"] = failures.into();
     }
@@ -341,8 +345,8 @@ mod tests {
 
     #[test]
     fn an_unresponsive_node_is_listed_as_a_failure() {
-        let answers = [(node(), Ok(NodeStats::default())), (node(), Err(Error::unreachable("gone")))];
-        let header = header_json(&answers);
+        let responses = [(node(), Ok(NodeStats::default())), (node(), Err(Error::unreachable("gone")))];
+        let header = header_json(&responses);
         assert_eq!((&header["total"], &header["successful"], &header["failed"]), (&json!(2), &json!(1), &json!(1)));
         assert_eq!(header["failures"][0]["caused_by"]["reason"], "gone");
     }

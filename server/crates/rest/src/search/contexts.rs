@@ -45,12 +45,12 @@ async fn next_page(app: App, call: Call) -> Result<Answer> {
     let id = id.ok_or_else(|| Error::invalid_request("scrollId is missing"))?;
     let format = ResponseFormat { phase_took: false, ..ResponseFormat::of(&app, &call.params)? };
     let page = async { Answer::ok(&Rendered::of(&scroll::execute(&app.services, &call.context, id.clone(), keep_alive).await?, format)) };
-    let answer = budget::guard(Box::pin(page)).await;
-    if answer.as_ref().is_err_and(|error| error.status() == 429) {
+    let response = budget::guard(Box::pin(page)).await;
+    if response.as_ref().is_err_and(|error| error.status() == 429) {
         // The shards may have moved past the lost page, and a client that tries again would not notice.
         scroll::clear(&app.services, &call.context, vec![id]).await.ok();
     }
-    answer
+    response
 }
 
 async fn clear_scrolls(app: App, call: Call) -> Result<Answer> {

@@ -3,7 +3,7 @@
 use crate::framework::params::{did_you_mean, split_list};
 use crate::framework::respond::Answer;
 use crate::framework::routes::Route;
-use crate::monitor::nodes::answers_json;
+use crate::monitor::nodes::responses_json;
 use crate::{App, Call};
 use http::Method;
 use serde_json::{Map, Value, json};
@@ -71,10 +71,10 @@ async fn stats(app: App, call: Call) -> Result<Answer> {
         return Err(Error::illegal_argument(format!("request contains unrecognized stat: [{name}]{}", did_you_mean(name, known()))));
     }
     let is_wanted = |name: &str| wanted.is_empty() || wanted.iter().any(|wanted| wanted == name);
-    let answers = node_stats::execute(&app.services, &call.context, call.value("node_id")).await?;
+    let responses = node_stats::execute(&app.services, &call.context, call.value("node_id")).await?;
     let sees = |index: &str| access::sees(&app.services.access, &call.context, index);
     let mut body =
-        answers_json(&app, &answers, |_, stats| node_json(stats, &sees).into_iter().filter(|(name, _)| is_wanted(name)).collect());
+        responses_json(&app, &responses, |_, stats| node_json(stats, &sees).into_iter().filter(|(name, _)| is_wanted(name)).collect());
     of_cluster.iter().filter(|(name, _)| is_wanted(name)).for_each(|(name, value)| body[*name] = value.clone());
     Answer::ok(&body)
 }

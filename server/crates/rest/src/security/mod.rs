@@ -55,7 +55,7 @@ fn enter(app: &App, call: &Call, endpoint: &str, method: &str) -> Result<Option<
 /// Renders the outcome of a request, and audits a 403.
 fn render(app: &App, call: &Call, outcome: Result<Answer, Refusal>) -> Result<Answer> {
     match outcome {
-        Ok(answer) => Ok(answer),
+        Ok(response) => Ok(response),
         Err(Refusal::Status(status, text)) => {
             if status == 403 {
                 audit_refusal(&app.services.cluster, &call.context);

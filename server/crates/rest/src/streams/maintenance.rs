@@ -95,9 +95,9 @@ async fn upgrade_status(app: App, call: Call) -> Result<Answer> {
 /// There are never dangling indices: a node removes the data of deleted indices, and refuses to start with indices that lack cluster
 /// metadata.
 async fn list_dangling(app: App, call: Call) -> Result<Answer> {
-    let answers = node_stats::execute(&app.services, &call.context, "").await?;
+    let responses = node_stats::execute(&app.services, &call.context, "").await?;
     Answer::ok(
-        &json!({"_nodes": header_json(&answers), "cluster_name": nodes::main(&app.services.cluster).cluster_name, "dangling_indices": []}),
+        &json!({"_nodes": header_json(&responses), "cluster_name": nodes::main(&app.services.cluster).cluster_name, "dangling_indices": []}),
     )
 }
 

@@ -91,15 +91,15 @@ fn completions(group: &str, stats: &NodeStats) -> u64 {
 }
 
 async fn statistics(app: App, call: Call) -> Result<Answer> {
-    let mut answers = node_stats::execute(&app.services, &call.context, call.value("nodes")).await?;
+    let mut responses = node_stats::execute(&app.services, &call.context, call.value("nodes")).await?;
     // As in OpenSearch, an unknown group is a failure of every node.
     let groups = group_ids(&app, &call).unwrap_or_else(|error| {
-        answers.iter_mut().for_each(|(_, stats)| *stats = Err(error.clone()));
+        responses.iter_mut().for_each(|(_, stats)| *stats = Err(error.clone()));
         Vec::new()
     });
-    let mut body = json!({"_nodes": header_json(&answers), "cluster_name": nodes::main(&app.services.cluster).cluster_name});
+    let mut body = json!({"_nodes": header_json(&responses), "cluster_name": nodes::main(&app.services.cluster).cluster_name});
     let resource = json!({"current_usage": 0.0, "cancellations": 0, "rejections": 0});
-    for (node, stats) in &answers {
+    for (node, stats) in &responses {
         let Ok(stats) = stats else { continue };
         let shown = |group: &String| {
             let totals = json!({

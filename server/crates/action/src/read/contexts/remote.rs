@@ -79,7 +79,7 @@ pub(super) async fn open(context: &Context, cluster: &RemoteCluster, request: Op
     let user = user_of(context, named.as_deref());
     // A cluster that does not respond must leave time to search the others.
     let mut outcomes: Outcomes = match send(cluster, &RemoteRequest::Open(request), user, context.remaining() / 2).await {
-        Ok(answer) => decode(&answer)?,
+        Ok(response) => decode(&response)?,
         Err(error) if cluster.settings().skip_unavailable => {
             log::debug!(alias, %error, "a search skips a remote cluster");
             return Ok(None);
@@ -121,7 +121,10 @@ pub(in crate::read) async fn require_feature_level(
     (level, feature): (u32, &str),
 ) -> Result<()> {
     let cluster = services.remotes.get(&services.cluster.state(), alias)?;
-    match send(&cluster, &RemoteRequest::FeatureLevel, String::new(), context.remaining()).await.and_then(|answer| decode::<u32>(&answer)) {
+    match send(&cluster, &RemoteRequest::FeatureLevel, String::new(), context.remaining())
+        .await
+        .and_then(|response| decode::<u32>(&response))
+    {
         Ok(theirs) if theirs >= level => Ok(()),
         Err(error) if error.is_retryable() => Err(error),
         _ => Err(Error::illegal_argument(format!("{feature} cannot be used until all nodes of the remote cluster [{alias}] are upgraded"))),

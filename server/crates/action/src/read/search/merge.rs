@@ -155,8 +155,8 @@ impl Merge<'_> {
     fn aggregate(&self, results: &mut [QueryResult], response: &mut SearchResponse) -> Result<()> {
         let Some(aggregations) = self.source.aggregations.as_ref().filter(|_| !results.is_empty()) else { return Ok(()) };
         let partials = aggregations.merge(results.iter_mut().filter_map(|result| result.aggregations.take()))?;
-        let (answers, held) = aggregations.reduce(partials, self.services.aggregation_limits(), &self.source.resolved.scripts)?;
-        (response.aggregations, response.held) = (Some(answers), held);
+        let (responses, held) = aggregations.reduce(partials, self.services.aggregation_limits(), &self.source.resolved.scripts)?;
+        (response.aggregations, response.held) = (Some(responses), held);
         Ok(())
     }
 

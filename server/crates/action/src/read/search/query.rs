@@ -161,8 +161,8 @@ impl Search<'_> {
     pub(super) async fn statistics(&self, readers: &[Reader], source: &SearchSource) -> Statistics {
         let step = Step::Dfs { source: Arc::new(source.clone()), now_millis: self.now_millis };
         let mut sum = Statistics::default();
-        for answer in join_all(readers.iter().map(|reader| reader.run(self.services, self.context, step.clone()))).await {
-            if let Ok(ContextResponse::Statistics(statistics)) = answer {
+        for response in join_all(readers.iter().map(|reader| reader.run(self.services, self.context, step.clone()))).await {
+            if let Ok(ContextResponse::Statistics(statistics)) = response {
                 sum.add(statistics);
             }
         }

@@ -99,13 +99,13 @@ pub(super) async fn connect(services: &Services, context: &Context, alias: &str)
 }
 
 async fn send(context: &Context, remote: &RemoteCluster, bulk: &ShardBulk, mut request: message::ForwardRequest) -> Result<Vec<Outcome>> {
-    let mut answer = call(context, remote, request.clone()).await?;
-    if answer.write.is_none() {
-        request.promotions = answer.promotions;
-        answer = call(context, remote, request).await?;
+    let mut response = call(context, remote, request.clone()).await?;
+    if response.write.is_none() {
+        request.promotions = response.promotions;
+        response = call(context, remote, request).await?;
     }
     let promoted = || Error::UnavailableShards { reason: format!("the leader of [{}] is changing", bulk.index.name) };
-    route::outcomes_of(context, bulk, answer.write.ok_or_else(promoted)?)
+    route::outcomes_of(context, bulk, response.write.ok_or_else(promoted)?)
 }
 
 /// Makes one call. A failure of the connection becomes a 504, since the request may have arrived.

@@ -169,16 +169,16 @@ impl Planner<'_> {
             ..StartRequest::default()
         };
         let policy = wanted.listed.policy.clone();
-        let answer = wire::DescribeIndexResponse { cluster_uuid: self.group.peer.uuid.clone(), policy, ..Default::default() };
+        let response = wire::DescribeIndexResponse { cluster_uuid: self.group.peer.uuid.clone(), policy, ..Default::default() };
         let mut retired = None;
         if let Here::Other(index) = wanted.here {
-            let described = Leader { alias: &rule.leader_alias, answer: &answer, index: leader, roles: rule.roles.as_ref() };
+            let described = Leader { alias: &rule.leader_alias, answer: &response, index: leader, roles: rule.roles.as_ref() };
             match self.obstacle(index, &described).await? {
                 None => return Ok((TakeStep::Resync(Box::new(resync::command(self.state, index, &request, &described)?)), None)),
                 Some(reason) => retired = Some((index.uuid.clone(), reason)),
             }
         }
-        let mut start = api::new_follower(self.state, &request, rule.leader_alias.clone(), leader.name.clone(), answer, leader);
+        let mut start = api::new_follower(self.state, &request, rule.leader_alias.clone(), leader.name.clone(), response, leader);
         start.index.aliases.clear();
         // It was built with its real name, which stays its `index.provided_name`.
         if let Here::Predecessor(held) = &wanted.here {
@@ -207,9 +207,9 @@ impl Planner<'_> {
         // In a ring of clusters, copies of copies would be made forever.
         let request =
             wire::DescribeIndexRequest { index: leader.name.clone(), role: roles::leader_role(rule.roles.as_ref()), ..Default::default() };
-        let answer = self.services.remotes.get(self.state, &rule.leader_alias)?.describe_index(request, CHAIN_LIMIT).await?;
+        let response = self.services.remotes.get(self.state, &rule.leader_alias)?.describe_index(request, CHAIN_LIMIT).await?;
         let here = format!("{}/", self.state.cluster_uuid);
-        match answer.follows.iter().any(|followed| followed.starts_with(&here)) {
+        match response.follows.iter().any(|followed| followed.starts_with(&here)) {
             true => Err(Error::illegal_argument(format!("Cannot Replicate a Replicated Index {}", leader.name))),
             false => Ok(()),
         }

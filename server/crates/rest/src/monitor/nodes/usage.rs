@@ -1,6 +1,6 @@
 //! `_nodes/usage`: how often each action was called on a node.
 
-use super::answers_json;
+use super::responses_json;
 use crate::framework::respond::Answer;
 use crate::{App, Call};
 use serde_json::json;
@@ -39,9 +39,9 @@ const HANDLERS: &[(&str, &str)] = &[
 ];
 
 pub(super) async fn usage(app: App, call: Call) -> Result<Answer> {
-    let answers = node_stats::execute(&app.services, &call.context, call.value("first")).await?;
+    let responses = node_stats::execute(&app.services, &call.context, call.value("first")).await?;
     let wanted = |metric: &str| call.value("metric").split(',').any(|named| ["", "_all", metric].contains(&named));
-    Answer::ok(&answers_json(&app, &answers, |_, stats| {
+    Answer::ok(&responses_json(&app, &responses, |_, stats| {
         let since = stats.timestamp - i64::try_from(stats.uptime_millis).unwrap_or(0);
         let mut body = json!({"timestamp": stats.timestamp, "since": since});
         if wanted("rest_actions") {
