@@ -10,7 +10,7 @@ use super::{App, Call};
 use crate::framework::call::CLUSTER_MANAGER;
 use crate::framework::errors;
 use crate::framework::params::Params;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::indices::settings::shown;
 use http::Method;
@@ -83,7 +83,7 @@ pub(crate) fn routes() -> Vec<Route> {
 /// OpenSearch's default timeout for health. Other requests have twice that.
 const HEALTH_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(30);
 
-async fn health(app: App, call: Call) -> Result<Answer> {
+async fn health(app: App, call: Call) -> Result<Response> {
     check_events(call.params.text("wait_for_events"))?;
     let level = level(&call.params)?;
     let indices = call.indices(LENIENT)?;
@@ -112,7 +112,7 @@ async fn health(app: App, call: Call) -> Result<Answer> {
     }
     let mut body = health_json(&found, level);
     super::certificates::add_health(&app, &call, &mut body).await;
-    Answer::json(if found.timed_out { 408 } else { 200 }, &body)
+    Response::json(if found.timed_out { 408 } else { 200 }, &body)
 }
 
 /// OpenSearch's default timeout for a change of the voting configuration.
@@ -253,29 +253,29 @@ fn index_json(index: &IndexHealth, level: Level) -> Value {
     body
 }
 
-async fn get_settings(app: App, call: Call) -> Result<Answer> {
+async fn get_settings(app: App, call: Call) -> Result<Response> {
     let settings = cluster_settings::get(&app.services, &call.context).await?;
     let flat = call.params.bool("flat_settings", false)?;
     let mut body = json!({"persistent": shown(&settings.persistent, flat), "transient": shown(&settings.transient, flat)});
     if call.params.bool("include_defaults", false)? {
         body["defaults"] = shown(&settings.defaults, flat);
     }
-    Answer::ok(&body)
+    Response::ok(&body)
 }
 
-async fn put_settings(app: App, call: Call) -> Result<Answer> {
+async fn put_settings(app: App, call: Call) -> Result<Response> {
     let body = call.required_json()?;
     let changed = cluster_settings::update(&app.services, &call.context, body).await?;
     call.context.warnings.extend(loggers::warnings(&changed.persistent).chain(loggers::warnings(&changed.transient)));
     let flat = call.params.bool("flat_settings", false)?;
-    Answer::ok(&json!({
+    Response::ok(&json!({
         "acknowledged": true,
         "persistent": shown(&changed.persistent, flat),
         "transient": shown(&changed.transient, flat),
     }))
 }
 
-async fn pending_tasks(app: App, call: Call) -> Result<Answer> {
+async fn pending_tasks(app: App, call: Call) -> Result<Response> {
     let shown = |change: &PendingChange| {
         let waited = tandem_common::units::format_time(std::time::Duration::from_millis(change.in_queue_millis));
         json!({
@@ -284,22 +284,22 @@ async fn pending_tasks(app: App, call: Call) -> Result<Answer> {
         })
     };
     let changes = pending_tasks::execute(&app.services, &call.context).await?;
-    Answer::ok(&json!({"tasks": changes.iter().map(shown).collect::<Vec<_>>()}))
+    Response::ok(&json!({"tasks": changes.iter().map(shown).collect::<Vec<_>>()}))
 }
 
-async fn exclude_voters(app: App, call: Call) -> Result<Answer> {
+async fn exclude_voters(app: App, call: Call) -> Result<Response> {
     let context = with_wait(&call, EXCLUSION_TIMEOUT);
     voting::add(&app.services.cluster, &context, &call.params.list("node_ids"), &call.params.list("node_names")).await?;
-    Ok(Answer::text(""))
+    Ok(Response::text(""))
 }
 
-async fn clear_excluded_voters(app: App, call: Call) -> Result<Answer> {
+async fn clear_excluded_voters(app: App, call: Call) -> Result<Response> {
     let wait = call.params.bool("wait_for_removal", true)?;
     voting::clear(&app.services.cluster, &with_wait(&call, EXCLUSION_TIMEOUT), wait).await?;
-    Ok(Answer::text(""))
+    Ok(Response::text(""))
 }
 
-async fn remote(app: App, call: Call) -> Result<Answer> {
+async fn remote(app: App, call: Call) -> Result<Response> {
     let clusters = remote_info::execute(&app.services, &call.context).await?;
     let shown = |cluster: &remote_info::RemoteInfo| (cluster.alias.clone(), remote_json(cluster));
     let mut all: Map<_, _> = clusters.iter().map(shown).collect();
@@ -311,7 +311,7 @@ async fn remote(app: App, call: Call) -> Result<Answer> {
         };
         all.insert(connection.alias, body);
     }
-    Answer::ok(&all)
+    Response::ok(&all)
 }
 
 fn remote_json(cluster: &remote_info::RemoteInfo) -> Value {

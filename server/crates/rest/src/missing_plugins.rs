@@ -1,6 +1,6 @@
 //! The answer to the routes of the plugins that Tandem does not have.
 
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use serde_json::json;
 use tandem_common::Result;
 
@@ -19,12 +19,12 @@ const MISSING: [(&str, &str, &str); 9] = [
 
 /// Returns the answer if `path` belongs to such a plugin. `no_handler` is OpenSearch's text. Its error is a string, which Grafana cannot
 /// decode; this one is an object with the `details` that the SQL plugin's errors have.
-pub(crate) fn answer(path: &str, no_handler: &str) -> Option<Result<Answer>> {
+pub(crate) fn answer(path: &str, no_handler: &str) -> Option<Result<Response>> {
     let first = path.strip_prefix("/_plugins/").or_else(|| path.strip_prefix("/_opendistro/"))?.split('/').next()?;
     let (_, plugin, feature) = MISSING.iter().find(|(segment, ..)| *segment == first)?;
     let details = format!("Tandem does not have {feature}, for which OpenSearch has the plugin [{plugin}]");
     let (kind, reason) = ("missing_plugin_exception", format!("{no_handler}: {details}"));
     let error =
         json!({"root_cause": [{"type": kind, "reason": reason}], "type": kind, "reason": reason, "details": details, "plugin": plugin});
-    Some(Answer::json(400, &json!({"error": error, "status": 400})))
+    Some(Response::json(400, &json!({"error": error, "status": 400})))
 }

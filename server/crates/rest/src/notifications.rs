@@ -1,7 +1,7 @@
 //! `_plugins/_notifications`: channels, and their test messages.
 
 use super::{App, Call};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
 use serde_json::{Map, Value, json};
@@ -62,23 +62,23 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn create(app: App, call: Call) -> Result<Answer> {
-    Answer::ok(&json!({"config_id": channels::create(&app.services, &call.context, &call.required_json()?).await?}))
+async fn create(app: App, call: Call) -> Result<Response> {
+    Response::ok(&json!({"config_id": channels::create(&app.services, &call.context, &call.required_json()?).await?}))
 }
 
-async fn update(app: App, call: Call) -> Result<Answer> {
+async fn update(app: App, call: Call) -> Result<Response> {
     channels::update(&app.services, &call.context, call.value("config_id"), &call.required_json()?).await?;
-    Answer::ok(&json!({"config_id": call.value("config_id")}))
+    Response::ok(&json!({"config_id": call.value("config_id")}))
 }
 
-async fn delete(app: App, call: Call) -> Result<Answer> {
+async fn delete(app: App, call: Call) -> Result<Response> {
     let ids = ids_of(&call);
     if ids.is_empty() {
         return Err(Error::illegal_argument("either config_id or config_id_list is required"));
     }
     let deleted: Map<String, Value> = ids.iter().map(|id| (id.clone(), json!("OK"))).collect();
     channels::delete(&app.services, &call.context, ids).await?;
-    Answer::ok(&json!({"delete_response_list": deleted}))
+    Response::ok(&json!({"delete_response_list": deleted}))
 }
 
 fn ids_of(call: &Call) -> Vec<String> {
@@ -89,7 +89,7 @@ fn ids_of(call: &Call) -> Vec<String> {
     ids
 }
 
-async fn list(app: App, call: Call) -> Result<Answer> {
+async fn list(app: App, call: Call) -> Result<Response> {
     let mut found: Vec<(String, Arc<Channel>)> = match ids_of(&call) {
         ids if ids.is_empty() => app.services.cluster.state().notification_channels.clone().into_iter().collect(),
         ids => ids.into_iter().map(|id| channels::get(&app.services.cluster, &id).map(|channel| (id, channel))).collect::<Result<_>>()?,
@@ -119,7 +119,7 @@ async fn list(app: App, call: Call) -> Result<Answer> {
         let Channel { config, created_millis, updated_millis } = &**channel;
         json!({"config_id": id, "last_updated_time_ms": updated_millis, "created_time_ms": created_millis, "config": config})
     });
-    Answer::ok(
+    Response::ok(
         &json!({"start_index": from, "total_hits": found.len(), "total_hit_relation": "eq", "config_list": shown.collect::<Vec<_>>()}),
     )
 }
@@ -165,7 +165,7 @@ fn passes(channel: &Channel, filter: &str, wanted: &str) -> bool {
 }
 
 /// Shows no URL, so it is for users who may only choose a channel.
-async fn list_channels(app: App, _call: Call) -> Result<Answer> {
+async fn list_channels(app: App, _call: Call) -> Result<Response> {
     let state = app.services.cluster.state();
     let shown = state.notification_channels.iter().map(|(id, channel)| {
         let mut shown = json!({"config_id": id});
@@ -173,18 +173,18 @@ async fn list_channels(app: App, _call: Call) -> Result<Answer> {
         shown
     });
     let shown: Vec<Value> = shown.collect();
-    Answer::ok(&json!({"start_index": 0, "total_hits": shown.len(), "total_hit_relation": "eq", "channel_list": shown}))
+    Response::ok(&json!({"start_index": 0, "total_hits": shown.len(), "total_hit_relation": "eq", "channel_list": shown}))
 }
 
-async fn features(_app: App, _call: Call) -> Result<Answer> {
-    Answer::ok(&json!({"allowed_config_type_list": channels::types(), "plugin_features": {"tooltip_support": "false"}}))
+async fn features(_app: App, _call: Call) -> Result<Response> {
+    Response::ok(&json!({"allowed_config_type_list": channels::types(), "plugin_features": {"tooltip_support": "false"}}))
 }
 
-async fn test(app: App, call: Call) -> Result<Answer> {
+async fn test(app: App, call: Call) -> Result<Response> {
     let id = call.value("config_id");
     let channel = channels::get(&app.services.cluster, id)?;
     let (status, text) = channels::test(&app.services, id).await?;
-    Answer::ok(&json!({
+    Response::ok(&json!({
         "event_source": {"title": channels::test_title(id), "reference_id": id, "severity": "info", "tags": []},
         "status_list": [{
             "config_id": id,

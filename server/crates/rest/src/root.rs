@@ -1,7 +1,7 @@
 //! `GET /`, and the liveness and readiness probes.
 
 use super::{App, Call};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
 use serde_json::json;
@@ -29,9 +29,9 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn root(app: App, _call: Call) -> Result<Answer> {
+async fn root(app: App, _call: Call) -> Result<Response> {
     let cluster = nodes::main(&app.services.cluster);
-    let response = Answer::ok(&json!({
+    let response = Response::ok(&json!({
         "name": cluster.node_name,
         "cluster_name": cluster.cluster_name,
         "cluster_uuid": cluster.cluster_uuid,
@@ -52,13 +52,13 @@ async fn root(app: App, _call: Call) -> Result<Answer> {
 }
 
 /// A node is live if it responds at all.
-async fn live(_app: App, _call: Call) -> Result<Answer> {
-    Answer::ok(&json!({"status": "ok"}))
+async fn live(_app: App, _call: Call) -> Result<Response> {
+    Response::ok(&json!({"status": "ok"}))
 }
 
 /// A node is ready once it has joined the cluster and knows the cluster manager. Before that it cannot serve requests. It is
 /// not ready again from when it is told to stop.
-async fn ready(app: App, _call: Call) -> Result<Answer> {
+async fn ready(app: App, _call: Call) -> Result<Response> {
     let cluster = &app.services.cluster;
     let (status, word) = if app.services.drain.probe() {
         (503, "stopping")
@@ -67,5 +67,5 @@ async fn ready(app: App, _call: Call) -> Result<Answer> {
     } else {
         (503, "no cluster manager")
     };
-    Answer::json(status, &json!({"status": word}))
+    Response::json(status, &json!({"status": word}))
 }

@@ -2,7 +2,7 @@
 
 use super::{App, Call, Cell, Column, TABLE, Table, text, wants_help};
 use crate::framework::params::split_list;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::indices::aliases::WITH_HIDDEN;
 use http::Method;
@@ -25,7 +25,7 @@ pub(super) fn routes() -> Vec<Route> {
     ["/_cat/aliases", "/_cat/aliases/{name}"].into_iter().map(|path| Route::new(&[Method::GET], path, action, params, table)).collect()
 }
 
-async fn table(app: App, call: Call) -> Result<Answer> {
+async fn table(app: App, call: Call) -> Result<Response> {
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }

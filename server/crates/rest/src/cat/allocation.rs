@@ -1,7 +1,7 @@
 //! `_cat/allocation`: the shard count and disk usage of each node.
 
 use super::{App, Call, Cell, Column, TABLE, Table, number, text, wants_help};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
 use tandem_action::monitor::node_stats::{self, Disk};
@@ -30,7 +30,7 @@ pub(super) fn routes() -> Vec<Route> {
         .collect()
 }
 
-async fn table(app: App, call: Call) -> Result<Answer> {
+async fn table(app: App, call: Call) -> Result<Response> {
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }

@@ -1,7 +1,7 @@
 //! `_cat/cluster_manager`, also under its old name: the elected cluster manager.
 
 use super::{App, Call, Cell, Column, TABLE, Table, text, wants_help};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
 use tandem_action::monitor::nodes::{self, host_of};
@@ -16,7 +16,7 @@ pub(super) fn routes() -> Vec<Route> {
     ["/_cat/cluster_manager", "/_cat/master"].into_iter().map(|path| Route::new(&[Method::GET], path, action, &[TABLE], table)).collect()
 }
 
-async fn table(app: App, call: Call) -> Result<Answer> {
+async fn table(app: App, call: Call) -> Result<Response> {
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }

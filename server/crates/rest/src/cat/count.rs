@@ -2,7 +2,7 @@
 
 use super::{App, Call, Cell, Column, EPOCH, TABLE, TIMESTAMP, Table, now_cells, number, wants_help};
 use crate::framework::call::INDICES;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
 use serde_json::json;
@@ -21,7 +21,7 @@ pub(super) fn routes() -> Vec<Route> {
     ["/_cat/count", "/_cat/count/{index}"].into_iter().map(|path| Route::new(&[Method::GET], path, action, params, table)).collect()
 }
 
-async fn table(app: App, call: Call) -> Result<Answer> {
+async fn table(app: App, call: Call) -> Result<Response> {
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }

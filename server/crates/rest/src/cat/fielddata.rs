@@ -2,7 +2,7 @@
 
 use super::{App, Call, Cell, Column, TABLE, Table, number, text, wants_help};
 use crate::framework::params::split_list;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
 use tandem_action::monitor::{node_stats, nodes, stats};
@@ -24,7 +24,7 @@ pub(super) fn routes() -> Vec<Route> {
     ["/_cat/fielddata", "/_cat/fielddata/{fields}"].map(route).into()
 }
 
-async fn table(app: App, call: Call) -> Result<Answer> {
+async fn table(app: App, call: Call) -> Result<Response> {
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }

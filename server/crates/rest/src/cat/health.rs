@@ -2,7 +2,7 @@
 
 use super::{App, Call, Cell, Column, EPOCH, TABLE, TIMESTAMP, Table, now_cells, number, text, wants_help};
 use crate::cluster::active_percent;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
 use std::time::Duration;
@@ -32,7 +32,7 @@ pub(super) fn routes() -> Vec<Route> {
     vec![Route::new(&[Method::GET], "/_cat/health", Action("cluster:monitor/health"), &[TABLE], table)]
 }
 
-async fn table(app: App, call: Call) -> Result<Answer> {
+async fn table(app: App, call: Call) -> Result<Response> {
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }

@@ -1,7 +1,7 @@
 //! The settings `cat.*.response.limit.*`, which refuse a table that would be too long.
 
 use super::App;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use serde_json::json;
 use tandem_action::monitor::listing::{self, Unit};
 use tandem_common::settings::catalogue::{CAT_INDICES_LIMIT, CAT_SEGMENTS_LIMIT, CAT_SHARDS_LIMIT};
@@ -17,7 +17,7 @@ pub(super) const OF_SHARDS: Limit = Limit(CAT_SHARDS_LIMIT, Unit::Shard, "Too ma
 
 impl Limit {
     /// Returns the refusal if the indices exceed the limit.
-    pub(super) fn refusal(&self, app: &App, indices: &IndexNames) -> Result<Option<Answer>> {
+    pub(super) fn refusal(&self, app: &App, indices: &IndexNames) -> Result<Option<Response>> {
         let Limit(setting, unit, reason) = self;
         let limit = usize::try_from(setting.get(&app.services.cluster_settings())).unwrap_or(0);
         if limit == 0 || listing::count(&app.services, indices, *unit)? <= limit {
@@ -29,6 +29,6 @@ impl Limit {
         for (name, value) in cause.as_object().into_iter().flatten() {
             error[name] = value.clone();
         }
-        Answer::json(429, &json!({"error": error, "status": 429})).map(Some)
+        Response::json(429, &json!({"error": error, "status": 429})).map(Some)
     }
 }

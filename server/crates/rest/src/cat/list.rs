@@ -2,7 +2,7 @@
 
 use super::{App, Call, TABLE, Table, indices, shards, wants_help};
 use crate::framework::call::{INDICES, OPEN_AND_CLOSED};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -32,11 +32,11 @@ pub(super) fn routes() -> Vec<Route> {
     routes
 }
 
-async fn overview(_app: App, _call: Call) -> Result<Answer> {
+async fn overview(_app: App, _call: Call) -> Result<Response> {
     Ok(super::overview_of(":\u{2011}|", "/_list/"))
 }
 
-async fn of_indices(app: App, call: Call) -> Result<Answer> {
+async fn of_indices(app: App, call: Call) -> Result<Response> {
     if wants_help(&call)? {
         return Ok(Table::help(&indices::COLUMNS));
     }
@@ -46,7 +46,7 @@ async fn of_indices(app: App, call: Call) -> Result<Answer> {
     table.page(&call, "indices", page.next.as_ref().map(|next| token(next, Unit::Index)))
 }
 
-async fn of_shards(app: App, call: Call) -> Result<Answer> {
+async fn of_shards(app: App, call: Call) -> Result<Response> {
     if wants_help(&call)? {
         return Ok(Table::help(&shards::COLUMNS));
     }

@@ -30,7 +30,7 @@ mod templates;
 mod thread_pool;
 
 use super::{App, Call};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
 pub(crate) use nodes::abbreviated;
@@ -71,15 +71,15 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 /// Lists the `_cat` endpoints.
-async fn overview(_app: App, _call: Call) -> Result<Answer> {
+async fn overview(_app: App, _call: Call) -> Result<Response> {
     Ok(overview_of("=^.^=", "/_cat/"))
 }
 
 /// Lists the endpoints below `prefix`. The first line is `face`, an emoticon as in OpenSearch.
-fn overview_of(face: &str, prefix: &str) -> Answer {
+fn overview_of(face: &str, prefix: &str) -> Response {
     let mut paths: Vec<&str> = crate::routes().iter().map(|route| route.path).filter(|path| path.starts_with(prefix)).collect();
     paths.sort_unstable();
-    Answer::text(format!("{face}\n{}\n", paths.join("\n")))
+    Response::text(format!("{face}\n{}\n", paths.join("\n")))
 }
 
 /// Returns the host of each node.

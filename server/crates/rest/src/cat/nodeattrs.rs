@@ -1,7 +1,7 @@
 //! `_cat/nodeattrs`: the custom attributes of nodes.
 
 use super::{App, Call, Cell, Column, TABLE, Table, number, on_demand, text, wants_help};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
 use tandem_action::monitor::node_stats;
@@ -24,7 +24,7 @@ pub(super) fn routes() -> Vec<Route> {
     vec![Route::new(&[Method::GET], "/_cat/nodeattrs", Action("cluster:monitor/nodes/info"), &[TABLE, &["full_id"]], table)]
 }
 
-async fn table(app: App, call: Call) -> Result<Answer> {
+async fn table(app: App, call: Call) -> Result<Response> {
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }

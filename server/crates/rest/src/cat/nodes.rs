@@ -2,7 +2,7 @@
 
 use super::statistics::{self, Statistic};
 use super::{App, Call, Cell, Column, TABLE, Table, id_cell, number, on_demand, text, wants_help};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::root::VERSION;
 use http::Method;
@@ -71,7 +71,7 @@ pub(super) fn routes() -> Vec<Route> {
     vec![Route::new(&[Method::GET], "/_cat/nodes", Action("cluster:monitor/nodes/info"), params, table)]
 }
 
-async fn table(app: App, call: Call) -> Result<Answer> {
+async fn table(app: App, call: Call) -> Result<Response> {
     if wants_help(&call)? {
         return Ok(Table::help(&COLUMNS));
     }

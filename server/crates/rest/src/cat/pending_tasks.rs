@@ -1,7 +1,7 @@
 //! `_cat/pending_tasks`: changes of the cluster state that wait at the cluster manager.
 
 use super::{App, Call, Cell, Column, TABLE, Table, number, text, wants_help};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
 use std::time::Duration;
@@ -21,7 +21,7 @@ pub(super) fn routes() -> Vec<Route> {
     vec![Route::new(&[Method::GET], "/_cat/pending_tasks", Action("cluster:monitor/task"), &[TABLE], table)]
 }
 
-async fn table(app: App, call: Call) -> Result<Answer> {
+async fn table(app: App, call: Call) -> Result<Response> {
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }

@@ -1,7 +1,7 @@
 //! `_cat/plugins`: the built-in features that are plugins in OpenSearch.
 
 use super::{App, Call, Cell, Column, TABLE, Table, on_demand, text, wants_help};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::monitor::nodes::plugins;
 use crate::root::VERSION;
@@ -22,7 +22,7 @@ pub(super) fn routes() -> Vec<Route> {
     vec![Route::new(&[Method::GET], "/_cat/plugins", Action("cluster:monitor/nodes/info"), &[TABLE], table)]
 }
 
-async fn table(app: App, call: Call) -> Result<Answer> {
+async fn table(app: App, call: Call) -> Result<Response> {
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }

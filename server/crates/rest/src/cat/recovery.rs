@@ -2,7 +2,7 @@
 
 use super::{App, Call, Cell, Column, TABLE, Table, on_demand, text, wants_help};
 use crate::framework::call::INDICES;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::monitor::recovery::{percent_text, stage, took, translog_total};
 use http::Method;
@@ -51,7 +51,7 @@ pub(super) fn routes() -> Vec<Route> {
     ["/_cat/recovery", "/_cat/recovery/{index}"].into_iter().map(|path| Route::new(&[Method::GET], path, action, params, table)).collect()
 }
 
-async fn table(app: App, call: Call) -> Result<Answer> {
+async fn table(app: App, call: Call) -> Result<Response> {
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }

@@ -2,7 +2,7 @@
 
 use super::{App, Call, Column, TABLE, Table, text, wants_help};
 use crate::framework::call::INDICES;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
 use tandem_action::monitor::listing::{self, Unit};
@@ -49,7 +49,7 @@ pub(super) fn routes() -> Vec<Route> {
         .collect()
 }
 
-async fn table(app: App, call: Call) -> Result<Answer> {
+async fn table(app: App, call: Call) -> Result<Response> {
     let columns = if call.params.bool("detailed", false)? { COLUMNS } else { &COLUMNS[..BRIEF] };
     if wants_help(&call)? {
         return Ok(Table::help(columns));

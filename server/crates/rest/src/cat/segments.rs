@@ -2,7 +2,7 @@
 
 use super::{App, Call, Cell, Column, TABLE, Table, hosts, limits, number, on_demand, text, wants_help};
 use crate::framework::call::INDICES;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::monitor::segments::name_of;
 use crate::root::LUCENE_VERSION;
@@ -46,7 +46,7 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn table(app: App, call: Call) -> Result<Answer> {
+async fn table(app: App, call: Call) -> Result<Response> {
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }
@@ -58,7 +58,7 @@ async fn table(app: App, call: Call) -> Result<Answer> {
     render(&app, &call, &found).await
 }
 
-async fn pit_table(app: App, call: Call, in_path: Option<&str>) -> Result<Answer> {
+async fn pit_table(app: App, call: Call, in_path: Option<&str>) -> Result<Response> {
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }
@@ -66,7 +66,7 @@ async fn pit_table(app: App, call: Call, in_path: Option<&str>) -> Result<Answer
     render(&app, &call, &found).await
 }
 
-async fn render(app: &App, call: &Call, found: &[ShardSegments]) -> Result<Answer> {
+async fn render(app: &App, call: &Call, found: &[ShardSegments]) -> Result<Response> {
     let hosts = hosts(app, call).await?;
     let rows = found.iter().flat_map(|shard| shard.segments.iter().map(|segment| row(shard, segment, &hosts))).collect();
     Table::new(COLUMNS, rows).answer(call, &[])

@@ -3,7 +3,7 @@
 use super::statistics::{self, Statistic};
 use super::{App, Call, Cell, Column, TABLE, Table, hosts, limits, number, on_demand, text, wants_help};
 use crate::framework::call::INDICES;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
 use std::collections::HashMap;
@@ -62,7 +62,7 @@ pub(super) fn routes() -> Vec<Route> {
     ["/_cat/shards", "/_cat/shards/{index}"].into_iter().map(|path| Route::new(&[Method::GET], path, action, params, table)).collect()
 }
 
-async fn table(app: App, call: Call) -> Result<Answer> {
+async fn table(app: App, call: Call) -> Result<Response> {
     if wants_help(&call)? {
         return Ok(Table::help(&COLUMNS));
     }

@@ -2,7 +2,7 @@
 
 use super::super::Call;
 use crate::framework::format::Format;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use serde_json::{Map, Value, json};
 use std::cmp::Ordering;
 use std::time::Duration;
@@ -81,7 +81,7 @@ impl Table {
     }
 
     /// The help page of a table: name, aliases, description.
-    pub(crate) fn help(columns: &[Column]) -> Answer {
+    pub(crate) fn help(columns: &[Column]) -> Response {
         let lines: Vec<[String; 3]> =
             columns.iter().map(|column| [column.name.to_owned(), column.aliases.join(","), column.doc.to_owned()]).collect();
         let width = |part: usize| lines.iter().map(|line| line[part].chars().count()).max().unwrap_or(0);
@@ -90,17 +90,17 @@ impl Table {
         for [name, aliases, doc] in &lines {
             text.push_str(&format!("{name:a$} | {aliases:b$} | {doc:c$}\n", a = widths[0], b = widths[1], c = widths[2]));
         }
-        Answer::text(text)
+        Response::text(text)
     }
 
     /// Renders this table as the response to a request.
     ///
     /// # Errors
     /// A sort key is unknown, or a boolean parameter is invalid.
-    pub(crate) fn answer(self, call: &Call, hidden: &[&str]) -> Result<Answer> {
+    pub(crate) fn answer(self, call: &Call, hidden: &[&str]) -> Result<Response> {
         match self.render(call, hidden)? {
-            Rendered::Rows(rows) => Answer::ok(&rows),
-            Rendered::Text(text) => Ok(Answer::text(text)),
+            Rendered::Rows(rows) => Response::ok(&rows),
+            Rendered::Text(text) => Ok(Response::text(text)),
         }
     }
 
@@ -108,10 +108,10 @@ impl Table {
     ///
     /// # Errors
     /// As [`Self::answer`].
-    pub(super) fn page(self, call: &Call, entities: &str, next_token: Option<String>) -> Result<Answer> {
+    pub(super) fn page(self, call: &Call, entities: &str, next_token: Option<String>) -> Result<Response> {
         match self.render(call, &[])? {
-            Rendered::Rows(rows) => Answer::ok(&json!({"next_token": next_token, entities: rows})),
-            Rendered::Text(text) => Ok(Answer::text(format!("{text}next_token {}\n", next_token.as_deref().unwrap_or("null")))),
+            Rendered::Rows(rows) => Response::ok(&json!({"next_token": next_token, entities: rows})),
+            Rendered::Text(text) => Ok(Response::text(format!("{text}next_token {}\n", next_token.as_deref().unwrap_or("null")))),
         }
     }
 

@@ -1,7 +1,7 @@
 //! `_cat/tasks`: the running tasks.
 
 use super::{App, Call, Cell, Column, TABLE, Table, clock_text, id_cell, on_demand, text, wants_help};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::monitor::tasks;
 use crate::root::VERSION;
@@ -38,7 +38,7 @@ pub(super) fn routes() -> Vec<Route> {
     vec![Route::new(&[Method::GET], "/_cat/tasks", Action("cluster:monitor/tasks/lists"), params, table)]
 }
 
-async fn table(app: App, call: Call) -> Result<Answer> {
+async fn table(app: App, call: Call) -> Result<Response> {
     let shown = if call.params.bool("detailed", false)? { COLUMNS.len() } else { BRIEF };
     let columns = &COLUMNS[..shown];
     if wants_help(&call)? {

@@ -1,7 +1,7 @@
 //! `_cat/templates`: the index templates.
 
 use super::{App, Call, Cell, Column, TABLE, Table, text, wants_help};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
 use tandem_action::admin::templates::{self, named};
@@ -24,7 +24,7 @@ pub(super) fn routes() -> Vec<Route> {
         .collect()
 }
 
-async fn table(app: App, call: Call) -> Result<Answer> {
+async fn table(app: App, call: Call) -> Result<Response> {
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }

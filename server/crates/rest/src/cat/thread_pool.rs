@@ -2,7 +2,7 @@
 
 use super::{App, Call, Cell, Column, TABLE, Table, number, on_demand, text, wants_help};
 use crate::framework::params::split_list;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::monitor::nodes::ephemeral_id;
 use crate::monitor::thread_pools::{POOLS, Pool, Use};
@@ -45,7 +45,7 @@ pub(super) fn routes() -> Vec<Route> {
         .collect()
 }
 
-async fn table(app: App, call: Call) -> Result<Answer> {
+async fn table(app: App, call: Call) -> Result<Response> {
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }

@@ -4,7 +4,7 @@ mod remotes;
 
 use super::security::refuse_unless_admin;
 use super::{App, Call};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::monitor::prometheus::{labels, write_series};
 use http::Method;
@@ -34,7 +34,7 @@ pub(crate) fn routes() -> Vec<Route> {
     [own, remotes::routes()].concat()
 }
 
-async fn list(app: App, call: Call) -> Result<Answer> {
+async fn list(app: App, call: Call) -> Result<Response> {
     if let Some(refusal) = refuse_unless_admin(&app, &call, "SSL", "GET", "ssl/certs/info")? {
         return Ok(refusal);
     }
@@ -55,10 +55,10 @@ async fn list(app: App, call: Call) -> Result<Answer> {
         answered.insert(node.id.to_string(), json!({"name": node.name, "certificates": by_port}));
     }
     let counts = json!({"total": ids.len(), "successful": answered.len(), "failed": ids.len() - answered.len()});
-    Answer::ok(&json!({"_nodes": counts, "cluster_name": app.services.cluster.state().cluster_name, "nodes": answered}))
+    Response::ok(&json!({"_nodes": counts, "cluster_name": app.services.cluster.state().cluster_name, "nodes": answered}))
 }
 
-async fn own_list(app: App, call: Call) -> Result<Answer> {
+async fn own_list(app: App, call: Call) -> Result<Response> {
     if let Some(refusal) = refuse_unless_admin(&app, &call, "SSL", "GET", "ssl/certs/info")? {
         return Ok(refusal);
     }
@@ -68,19 +68,19 @@ async fn own_list(app: App, call: Call) -> Result<Answer> {
         json!({"issuer_dn": one.issuer_dn, "subject_dn": one.subject_dn, "san": names_of(one), "not_before": from, "not_after": until})
     };
     let [http, transport] = PORTS.map(|port| of(&own, port).iter().map(short).collect::<Vec<_>>());
-    Answer::ok(&json!({"http_certificates_list": http, "transport_certificates_list": transport}))
+    Response::ok(&json!({"http_certificates_list": http, "transport_certificates_list": transport}))
 }
 
-async fn reload(app: App, call: Call) -> Result<Answer> {
+async fn reload(app: App, call: Call) -> Result<Response> {
     if let Some(refusal) = refuse_unless_admin(&app, &call, "SSL", "PUT", "ssl/certs/reload")? {
         return Ok(refusal);
     }
     let Some(port) = port_named(&call.value("port").to_lowercase()) else {
         let paths = "/_plugins/_security/api/ssl/http/reload or /_plugins/_security/api/ssl/transport/reload";
-        return Answer::json(403, &json!({"status": "FORBIDDEN", "message": format!("invalid uri path, please use {paths}")}));
+        return Response::json(403, &json!({"status": "FORBIDDEN", "message": format!("invalid uri path, please use {paths}")}));
     };
     certificates::reload(&app.services, port).await?;
-    Answer::ok(&json!({"message": format!("updated {} certs", port.as_str())}))
+    Response::ok(&json!({"message": format!("updated {} certs", port.as_str())}))
 }
 
 fn port_named(name: &str) -> Option<Port> {

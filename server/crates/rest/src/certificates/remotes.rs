@@ -1,6 +1,6 @@
 //! Pairing with other clusters, and the clusters that are trusted.
 
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::security::refuse_unless_admin;
 use crate::{App, Call};
@@ -29,7 +29,7 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 /// Requires the `nodesdn` permission: a user who may manage node certificates may also manage those of remote clusters.
-fn refusal(app: &App, call: &Call, method: &'static str) -> Result<Option<Answer>> {
+fn refusal(app: &App, call: &Call, method: &'static str) -> Result<Option<Response>> {
     refuse_unless_admin(app, call, "NODESDN", method, "nodesdn")
 }
 
@@ -37,15 +37,15 @@ fn body<T: DeserializeOwned>(value: Value) -> Result<T> {
     serde_json::from_value(value).map_err(|error| Error::illegal_argument(format!("the body is not valid: {error}")))
 }
 
-fn status_message(status: u16, word: &str, message: &str) -> Result<Answer> {
-    Answer::json(status, &json!({"status": word, "message": message}))
+fn status_message(status: u16, word: &str, message: &str) -> Result<Response> {
+    Response::json(status, &json!({"status": word, "message": message}))
 }
 
-fn not_found(id: &str) -> Result<Answer> {
+fn not_found(id: &str) -> Result<Response> {
     status_message(404, "NOT_FOUND", &format!("remote cluster '{id}' not found."))
 }
 
-async fn get(app: App, call: Call) -> Result<Answer> {
+async fn get(app: App, call: Call) -> Result<Response> {
     if let Some(refusal) = refusal(&app, &call, "GET")? {
         return Ok(refusal);
     }
@@ -66,10 +66,10 @@ async fn get(app: App, call: Call) -> Result<Answer> {
         });
         shown.insert(uuid.clone(), entry);
     }
-    Answer::ok(&shown)
+    Response::ok(&shown)
 }
 
-async fn put(app: App, call: Call) -> Result<Answer> {
+async fn put(app: App, call: Call) -> Result<Response> {
     if let Some(refusal) = refusal(&app, &call, "PUT")? {
         return Ok(refusal);
     }
@@ -80,7 +80,7 @@ async fn put(app: App, call: Call) -> Result<Answer> {
     }
 }
 
-async fn delete(app: App, call: Call) -> Result<Answer> {
+async fn delete(app: App, call: Call) -> Result<Response> {
     if let Some(refusal) = refusal(&app, &call, "DELETE")? {
         return Ok(refusal);
     }
@@ -98,17 +98,17 @@ struct Invite {
     roles: Option<BTreeSet<String>>,
 }
 
-async fn invite(app: App, call: Call) -> Result<Answer> {
+async fn invite(app: App, call: Call) -> Result<Response> {
     if let Some(refusal) = refusal(&app, &call, "PUT")? {
         return Ok(refusal);
     }
     let request: Invite = body(call.json()?.unwrap_or_else(|| json!({})))?;
     let lifetime = request.valid_for.map(|text| units::parse_time(&text, "valid_for")).transpose()?.flatten();
     let (code, expires) = pairing::invite(&app.services, &call.context, lifetime, request.roles).await?;
-    Answer::ok(&json!({"code": code, "expires_at": units::iso_time(expires)}))
+    Response::ok(&json!({"code": code, "expires_at": units::iso_time(expires)}))
 }
 
-async fn add(app: App, call: Call) -> Result<Answer> {
+async fn add(app: App, call: Call) -> Result<Response> {
     let request: AddRemote = body(call.required_json()?)?;
     if request.code.is_some() {
         if app.services.cluster.state().security.is_none() {
@@ -119,5 +119,5 @@ async fn add(app: App, call: Call) -> Result<Answer> {
         }
     }
     let added = remotes::add(&app.services, &call.context, request).await?;
-    Answer::ok(&json!({"acknowledged": true, "cluster_name": added.cluster_name, "cluster_uuid": added.cluster_uuid}))
+    Response::ok(&json!({"acknowledged": true, "cluster_name": added.cluster_name, "cluster_uuid": added.cluster_uuid}))
 }

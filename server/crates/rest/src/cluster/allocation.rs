@@ -3,7 +3,7 @@
 use super::cluster_state::view_json;
 use super::reroute_body;
 use crate::framework::call::CLUSTER_MANAGER;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -33,14 +33,14 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn explain(app: App, call: Call) -> Result<Answer> {
+async fn explain(app: App, call: Call) -> Result<Response> {
     let request = ExplainRequest {
         meant: if call.body.is_empty() { None } else { reroute_body::meant(&call.body)? },
         include_yes_decisions: call.params.bool("include_yes_decisions", false)?,
         include_disk_info: call.params.bool("include_disk_info", false)?,
     };
     let found = allocation_explain::execute(&app.services, &call.context, request).await?;
-    Answer::ok(&explanation_json(&found.explanation, found.disks.as_deref()))
+    Response::ok(&explanation_json(&found.explanation, found.disks.as_deref()))
 }
 
 fn explanation_json(found: &Explanation, disks: Option<&[(NodeDescription, Disk)]>) -> Value {
@@ -150,7 +150,7 @@ fn cluster_info_json(disks: &[(NodeDescription, Disk)]) -> Value {
     json!({"nodes": nodes, "shard_sizes": {}, "shard_paths": {}, "reserved_sizes": []})
 }
 
-async fn reroute(app: App, call: Call) -> Result<Answer> {
+async fn reroute(app: App, call: Call) -> Result<Response> {
     let explain = call.params.bool("explain", false)?;
     let request = RerouteRequest {
         commands: if call.body.is_empty() { Vec::new() } else { reroute_body::commands(&call.body)? },
@@ -178,7 +178,7 @@ async fn reroute(app: App, call: Call) -> Result<Answer> {
         };
         body["explanations"] = done.explanations.iter().map(one).collect();
     }
-    Answer::ok(&body)
+    Response::ok(&body)
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use crate::framework::call::{CLUSTER_MANAGER, INDICES};
 use crate::framework::params::split_list;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::indices::settings::shown;
 use crate::monitor::nodes::ephemeral_id;
@@ -35,7 +35,7 @@ pub(crate) fn routes() -> Vec<Route> {
         .collect()
 }
 
-async fn state(app: App, call: Call) -> Result<Answer> {
+async fn state(app: App, call: Call) -> Result<Response> {
     let metrics = split_list(call.value("metric"));
     let all = metrics.is_empty() || metrics.iter().any(|metric| metric == "_all");
     let wanted = |metric: &str| all || metrics.iter().any(|named| named == metric);
@@ -47,9 +47,9 @@ async fn state(app: App, call: Call) -> Result<Answer> {
         context.deadline = tandem_common::env::clock::now() + wait.unwrap_or(VERSION_WAIT).min(crate::framework::call::TIMEOUT_MAX);
     }
     let Some(view) = cluster_state::execute(&app.services, &context, call.indices(EVERY)?, min_version).await? else {
-        return Answer::ok(&json!({"cluster_name": app.services.cluster.state().cluster_name, "wait_for_timed_out": true}));
+        return Response::ok(&json!({"cluster_name": app.services.cluster.state().cluster_name, "wait_for_timed_out": true}));
     };
-    Answer::ok(&view_json(&view, &wanted, flat))
+    Response::ok(&view_json(&view, &wanted, flat))
 }
 
 /// Renders the requested metrics of the cluster state.

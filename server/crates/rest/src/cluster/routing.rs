@@ -2,7 +2,7 @@
 
 use super::cluster_state::{copy_json, node_json};
 use crate::framework::call::INDICES;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -25,7 +25,7 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn search_shards(app: App, call: Call) -> Result<Answer> {
+async fn search_shards(app: App, call: Call) -> Result<Response> {
     let lenient = IndicesOptions { ignore_unavailable: true, ..IndicesOptions::default() };
     let found = search_shards::execute(
         &app.services,
@@ -36,7 +36,7 @@ async fn search_shards(app: App, call: Call) -> Result<Answer> {
         SearchSource::parse_text(&call.body)?.slice,
     )
     .await?;
-    Answer::ok(&search_shards_json(&found))
+    Response::ok(&search_shards_json(&found))
 }
 
 fn search_shards_json(found: &SearchShardsResponse) -> Value {
@@ -83,7 +83,7 @@ fn written_out(filter: &Value) -> Value {
     filter.clone()
 }
 
-async fn resolve(app: App, call: Call) -> Result<Answer> {
+async fn resolve(app: App, call: Call) -> Result<Response> {
     let found = resolve_index::execute(&app.services, &call.context, call.indices(IndicesOptions::default())?).await?;
     let index_json = |index: &ResolvedIndex| {
         let mut body = json!({"name": index.name});
@@ -101,7 +101,7 @@ async fn resolve(app: App, call: Call) -> Result<Answer> {
     let streams: Vec<Value> = streams
         .map(|(name, stream)| json!({"name": name, "backing_indices": stream.indices, "timestamp_field": stream.timestamp_field}))
         .collect();
-    Answer::ok(&json!({
+    Response::ok(&json!({
         "indices": found.indices.iter().map(index_json).collect::<Vec<_>>(), "aliases": aliases, "data_streams": streams,
     }))
 }

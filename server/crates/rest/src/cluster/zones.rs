@@ -1,7 +1,7 @@
 //! Weighted routing and zone decommissioning. Neither can be set, so gets return nothing and deletes have no effect.
 
 use crate::framework::call::CLUSTER_MANAGER;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -27,12 +27,12 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn nothing(_app: App, _call: Call) -> Result<Answer> {
-    Answer::ok(&json!({}))
+async fn nothing(_app: App, _call: Call) -> Result<Response> {
+    Response::ok(&json!({}))
 }
 
-async fn removed(_app: App, _call: Call) -> Result<Answer> {
-    Answer::acknowledged(true)
+async fn removed(_app: App, _call: Call) -> Result<Response> {
+    Response::acknowledged(true)
 }
 
 fn check_attribute(app: &App, call: &Call) -> Result<()> {
@@ -43,27 +43,27 @@ fn check_attribute(app: &App, call: &Call) -> Result<()> {
     Err(Error::invalid_request(format!("invalid awareness attribute {attribute} requested for weighted routing")))
 }
 
-async fn weights(app: App, call: Call) -> Result<Answer> {
+async fn weights(app: App, call: Call) -> Result<Response> {
     check_attribute(&app, &call)?;
-    Answer::ok(&json!({}))
+    Response::ok(&json!({}))
 }
 
 /// Weights that were never set have the version -1.
-async fn remove_weights(_app: App, call: Call) -> Result<Answer> {
+async fn remove_weights(_app: App, call: Call) -> Result<Response> {
     match call.json_map()?.and_then(|body| body["_version"].as_i64()).filter(|version| *version != -1) {
         Some(version) => {
             let reason = format!("requested version is {version} but cluster weighted routing metadata is at a different version -1");
             Err(Error::named("unsupported_weighted_routing_state_exception", 409, reason))
         }
-        None => Answer::acknowledged(true),
+        None => Response::acknowledged(true),
     }
 }
 
-async fn refuse_weights(app: App, call: Call) -> Result<Answer> {
+async fn refuse_weights(app: App, call: Call) -> Result<Response> {
     check_attribute(&app, &call)?;
     Err(Error::illegal_argument("weighted routing is not supported: searches go to the copies that answer fastest"))
 }
 
-async fn refuse_decommission(_app: App, _call: Call) -> Result<Answer> {
+async fn refuse_decommission(_app: App, _call: Call) -> Result<Response> {
     Err(Error::illegal_argument("decommissioning is not supported: empty a zone with [cluster.routing.allocation.exclude.*]"))
 }

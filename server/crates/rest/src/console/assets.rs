@@ -1,6 +1,6 @@
 //! The console's files, embedded from `server/web`. Their names carry a hash of their content, so browsers may cache them for ever.
 
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use http::header::{CACHE_CONTROL, ETAG, VARY, X_CONTENT_TYPE_OPTIONS};
 use ring::digest::{Context, SHA256};
 use std::sync::LazyLock;
@@ -15,19 +15,19 @@ struct Asset {
     source_name: &'static str,
     /// The name that it is served under.
     name: String,
-    answer: Answer,
+    answer: Response,
 }
 
 static ASSETS: LazyLock<[Asset; 3]> = LazyLock::new(|| {
     [
-        Asset::new("console.js", SCRIPT, Answer::gzipped(SCRIPT, "text/javascript; charset=UTF-8")),
-        Asset::new("console.css", STYLE, Answer::gzipped(STYLE, "text/css; charset=UTF-8")),
-        Asset::new("icon.svg", ICON.as_bytes(), Answer::typed(ICON, "image/svg+xml")),
+        Asset::new("console.js", SCRIPT, Response::gzipped(SCRIPT, "text/javascript; charset=UTF-8")),
+        Asset::new("console.css", STYLE, Response::gzipped(STYLE, "text/css; charset=UTF-8")),
+        Asset::new("icon.svg", ICON.as_bytes(), Response::typed(ICON, "image/svg+xml")),
     ]
 });
 
 impl Asset {
-    fn new(source_name: &'static str, bytes: &[u8], response: Answer) -> Self {
+    fn new(source_name: &'static str, bytes: &[u8], response: Response) -> Self {
         let hash = digest(&[bytes]);
         let name = source_name.replace('.', &format!("-{hash}."));
         Self { source_name, name, answer: cached(response, &hash, "public, max-age=31536000, immutable") }
@@ -35,14 +35,14 @@ impl Asset {
 }
 
 /// Returns the page. `policy` is part of its `ETag`, so that browsers do not keep using an old policy.
-pub(super) fn page(policy: &str) -> Answer {
+pub(super) fn page(policy: &str) -> Response {
     let html = ASSETS.iter().fold(HTML.to_owned(), |html, asset| html.replace(asset.source_name, &asset.name));
     let hash = digest(&[html.as_bytes(), policy.as_bytes()]);
-    cached(Answer::typed(html, "text/html; charset=UTF-8"), &hash, "no-cache")
+    cached(Response::typed(html, "text/html; charset=UTF-8"), &hash, "no-cache")
 }
 
 /// Returns the file that is served as `name`.
-pub(super) fn file(name: &str) -> Option<Answer> {
+pub(super) fn file(name: &str) -> Option<Response> {
     ASSETS.iter().find(|asset| asset.name == name).map(|asset| asset.answer.clone())
 }
 
@@ -62,7 +62,7 @@ pub(super) fn digest(parts: &[&[u8]]) -> String {
 }
 
 /// The `ETag` is weak because the gzipped and the plain encoding share it.
-fn cached(response: Answer, hash: &str, cache_control: &str) -> Answer {
+fn cached(response: Response, hash: &str, cache_control: &str) -> Response {
     response
         .with_header(ETAG, &format!("W/\"{hash}\""))
         .with_header(CACHE_CONTROL, cache_control)

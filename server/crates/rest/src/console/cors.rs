@@ -3,7 +3,7 @@
 //! A console never gets `Access-Control-Allow-Credentials`. It has only the credentials that its user has typed in for this cluster.
 
 use crate::framework::hosts::Hosts;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use http::Method;
 use http::header::{
     ACCESS_CONTROL_ALLOW_CREDENTIALS, ACCESS_CONTROL_ALLOW_HEADERS, ACCESS_CONTROL_ALLOW_METHODS, ACCESS_CONTROL_ALLOW_ORIGIN,
@@ -43,7 +43,7 @@ struct Grant {
 #[derive(Default)]
 pub(crate) struct Verdict {
     /// The response to a preflight request, or a rejection. If set, the request is not dispatched.
-    pub(crate) answer: Option<Answer>,
+    pub(crate) answer: Option<Response>,
     headers: Vec<(HeaderName, HeaderValue)>,
     hides_challenge: bool,
 }
@@ -93,7 +93,7 @@ impl Cors {
             verdict.add(ACCESS_CONTROL_ALLOW_CREDENTIALS, "true");
         }
         if is_preflight {
-            verdict.answer = Some(Answer::text(""));
+            verdict.answer = Some(Response::text(""));
             verdict.add(ACCESS_CONTROL_MAX_AGE, &grant.max_age_seconds.to_string());
             // An origin that is in both settings may do what either allows.
             for grant in configured.map(|(_, grant)| grant).into_iter().chain(is_console.then_some(&self.console)) {
@@ -166,9 +166,9 @@ fn is_embedded_elsewhere(head: &Parts) -> bool {
     matches!(header(head, "sec-fetch-site"), "cross-site" | "same-site") && header(head, "sec-fetch-dest") != "document"
 }
 
-fn refusal() -> Answer {
+fn refusal() -> Response {
     let reason = "requests from this origin are not allowed; see [http.cors.allow-origin] and [console.clusters]";
-    Answer::failure(403, "security_exception", reason)
+    Response::failure(403, "security_exception", reason)
 }
 
 fn is_form_post(head: &Parts) -> bool {

@@ -2,7 +2,7 @@
 //!
 //! It reads no index and stores nothing. The page keeps the state between its requests, and sends the bulk requests itself.
 
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::{App, Call};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -26,18 +26,18 @@ struct Step {
     conversion: Option<Conversion>,
 }
 
-pub(super) async fn step(_app: App, call: Call) -> Result<Answer> {
+pub(super) async fn step(_app: App, call: Call) -> Result<Response> {
     let step: Step = serde_json::from_value(call.required_json()?).map_err(|error| Error::parse(error.to_string()))?;
     let chunk = STANDARD.decode(&step.chunk).map_err(|error| Error::parse(format!("[chunk] is not base64: {error}")))?;
     match (step.survey, step.surveys, step.conversion) {
         (Some(mut survey), None, None) => {
             survey.read(&chunk, step.is_last, &step.options)?;
-            Answer::ok(&json!({"survey": survey}))
+            Response::ok(&json!({"survey": survey}))
         }
-        (None, Some(surveys), None) => Answer::ok(&Plan::new(&surveys, &step.options, &step.mappings)?),
+        (None, Some(surveys), None) => Response::ok(&Plan::new(&surveys, &step.options, &step.mappings)?),
         (None, None, Some(mut conversion)) => {
             let batch = conversion.read(&chunk, step.is_last, &step.options)?;
-            Answer::ok(&json!({"conversion": conversion, "items": batch.items, "refusals": batch.refusals}))
+            Response::ok(&json!({"conversion": conversion, "items": batch.items, "refusals": batch.refusals}))
         }
         _ => Err(Error::illegal_argument("exactly one of [survey], [surveys] and [conversion] is required")),
     }

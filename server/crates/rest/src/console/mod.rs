@@ -11,7 +11,7 @@ pub(crate) mod saved_objects;
 pub(crate) use cors::Cors;
 
 use super::{App, Call};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
 use http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, REFERRER_POLICY};
@@ -57,20 +57,20 @@ fn demo_origin(services: &Services) -> Option<String> {
     origin_of(&CONSOLE_DEMO_URL.get(&services.settings))
 }
 
-async fn page(app: App, _call: Call) -> Result<Answer> {
+async fn page(app: App, _call: Call) -> Result<Response> {
     let origins = listed_origins(&app.services).into_iter().chain(demo_origin(&app.services));
     let policy = origins.fold(POLICY.to_owned(), |policy, origin| format!("{policy} {origin}"));
     Ok(assets::page(&policy).with_header(CONTENT_SECURITY_POLICY, &policy).with_header(REFERRER_POLICY, "same-origin"))
 }
 
-async fn file(_app: App, call: Call) -> Result<Answer> {
+async fn file(_app: App, call: Call) -> Result<Response> {
     let name = call.value("file");
     assets::file(name).ok_or_else(|| Error::ResourceNotFound { reason: format!("the console has no file [{name}]") })
 }
 
 /// Returns the configuration that the page needs before sign-in. `cluster` groups the URLs by cluster, so that a password is sent only to
 /// the cluster that it is meant for. The URLs are not secret: they are in the page's content security policy anyway.
-async fn config(app: App, _call: Call) -> Result<Answer> {
+async fn config(app: App, _call: Call) -> Result<Response> {
     let services = &app.services;
     let state = services.cluster.state();
     let cluster = (!state.cluster_uuid.is_empty()).then(|| assets::digest(&[state.cluster_uuid.as_bytes()]));
@@ -80,13 +80,13 @@ async fn config(app: App, _call: Call) -> Result<Answer> {
         "clusters": listed_origins(services),
         "demo_url": demo_origin(services),
     });
-    Ok(Answer::ok(&body)?.with_header(CACHE_CONTROL, "no-store"))
+    Ok(Response::ok(&body)?.with_header(CACHE_CONTROL, "no-store"))
 }
 
 /// The definitions of the node and cluster settings that take effect. `_cluster/settings` has their values.
-async fn settings(_app: App, _call: Call) -> Result<Answer> {
+async fn settings(_app: App, _call: Call) -> Result<Response> {
     let obeyed = catalogue::all().filter(|setting| !setting.scope.is_index() && setting.effect == Effect::Obeyed);
-    Answer::ok(&json!({"settings": obeyed.map(definition_json).collect::<Vec<_>>()}))
+    Response::ok(&json!({"settings": obeyed.map(definition_json).collect::<Vec<_>>()}))
 }
 
 fn definition_json(setting: &Definition) -> Value {

@@ -1,6 +1,6 @@
 //! `/_saved_objects`: the requests and searches that a user of the console has saved.
 
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -22,16 +22,16 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn list(app: App, call: Call) -> Result<Answer> {
+async fn list(app: App, call: Call) -> Result<Response> {
     let objects = saved_objects::list(&app.services, &call.context, call.value("kind")).await?;
-    Answer::ok(&json!({"objects": objects}))
+    Response::ok(&json!({"objects": objects}))
 }
 
-async fn get(app: App, call: Call) -> Result<Answer> {
-    Answer::ok(&saved_objects::get(&app.services, &call.context, call.value("kind"), call.value("name")).await?)
+async fn get(app: App, call: Call) -> Result<Response> {
+    Response::ok(&saved_objects::get(&app.services, &call.context, call.value("kind"), call.value("name")).await?)
 }
 
-async fn put(app: App, call: Call) -> Result<Answer> {
+async fn put(app: App, call: Call) -> Result<Response> {
     if call.body.len() > OBJECT_BYTES_MAX {
         return Err(Error::illegal_argument(format!("a saved object may have at most {OBJECT_BYTES_MAX} bytes")));
     }
@@ -39,10 +39,10 @@ async fn put(app: App, call: Call) -> Result<Answer> {
     let (name, content) = (call.value("name"), call.required_json()?);
     let is_new = saved_objects::put(&app.services, &call.context, call.value("kind"), name, content, if_exists).await?;
     let (status, result) = if is_new { (201, "created") } else { (200, "updated") };
-    Answer::json(status, &json!({"name": name, "result": result}))
+    Response::json(status, &json!({"name": name, "result": result}))
 }
 
-async fn delete(app: App, call: Call) -> Result<Answer> {
+async fn delete(app: App, call: Call) -> Result<Response> {
     saved_objects::delete(&app.services, &call.context, call.value("kind"), call.value("name")).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }

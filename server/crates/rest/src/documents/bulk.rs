@@ -3,7 +3,7 @@
 use super::document::{WrittenJson, with_checkpoints};
 use crate::framework::call::SOURCE;
 use crate::framework::errors;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use bytes::Bytes;
@@ -35,7 +35,7 @@ pub(crate) fn routes() -> Vec<Route> {
 /// The estimated memory overhead of one item: its request, its response and intermediate state.
 const ITEM_BYTES: u64 = 512;
 
-async fn bulk(app: App, mut call: Call) -> Result<Answer> {
+async fn bulk(app: App, mut call: Call) -> Result<Response> {
     let body = call.required_body()?;
     // An item has two lines, or one for a delete. Tiny items need far more memory than their size in the body.
     call.permit.grow(memchr::memchr_iter(b'\n', &body).count() as u64 / 2 * ITEM_BYTES)?;
@@ -54,7 +54,7 @@ async fn bulk(app: App, mut call: Call) -> Result<Answer> {
     let errors = written.items.iter().any(|item| item.outcome.is_err());
     let took = u64::try_from(written.took.as_millis()).unwrap_or(u64::MAX);
     let ingest_took = written.ingest_took.map(|took| u64::try_from(took.as_millis()).unwrap_or(u64::MAX));
-    let response = Answer::ok(&BulkJson { took, ingest_took, errors, items })?;
+    let response = Response::ok(&BulkJson { took, ingest_took, errors, items })?;
     Ok(with_checkpoints(response, written.items.iter().filter_map(|item| item.outcome.as_ref().ok())))
 }
 

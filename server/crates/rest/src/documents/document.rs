@@ -1,6 +1,6 @@
 //! Writing one document: `_doc`, `_create`, and deletes.
 
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -42,7 +42,7 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn write(app: App, call: Call) -> Result<Answer> {
+async fn write(app: App, call: Call) -> Result<Response> {
     let creates = match call.params.get("op_type").map(str::to_ascii_lowercase).as_deref() {
         None | Some("index") => false,
         Some("create") => true,
@@ -54,26 +54,26 @@ async fn write(app: App, call: Call) -> Result<Answer> {
     index(app, call, creates).await
 }
 
-async fn create(app: App, call: Call) -> Result<Answer> {
+async fn create(app: App, call: Call) -> Result<Response> {
     if let Some(found) = call.params.get("op_type").filter(|kind| !kind.eq_ignore_ascii_case("create")) {
         return Err(Error::illegal_argument(format!("opType must be 'create', found: [{found}]")));
     }
     index(app, call, true).await
 }
 
-async fn index(app: App, call: Call, creates: bool) -> Result<Answer> {
+async fn index(app: App, call: Call, creates: bool) -> Result<Response> {
     let source = call.required_body()?;
     // Without an id, `op_type` defaults to `create`.
     let creates = creates || (!call.values.contains_key("id") && call.params.get("op_type").is_none());
     send(app, call, if creates { DocumentAction::Create { source } } else { DocumentAction::Index { source } }).await
 }
 
-async fn delete(app: App, call: Call) -> Result<Answer> {
+async fn delete(app: App, call: Call) -> Result<Response> {
     send(app, call, DocumentAction::Delete).await
 }
 
 /// Executes one write and renders the response.
-pub(crate) async fn send(app: App, call: Call, action: DocumentAction) -> Result<Answer> {
+pub(crate) async fn send(app: App, call: Call, action: DocumentAction) -> Result<Response> {
     let write = DocumentWrite {
         index: call.value("index").to_owned(),
         id: call.values.get("id").cloned(),
@@ -86,14 +86,14 @@ pub(crate) async fn send(app: App, call: Call, action: DocumentAction) -> Result
     let routing = write.routing.clone();
     let request = SingleWriteRequest { write, refresh: call.refresh()?, wait_for_active_shards: call.active_shards()? };
     let written = match single::execute(&app.services, &call.context, request).await {
-        // Return the error as an `Answer`, because only that carries headers. A conflict that was decided without a synchronous follower
+        // Return the error as a `Response`, because only that carries headers. A conflict that was decided without a synchronous follower
         // needs its warning header.
         Err(error) if error.status() < 500 && !call.context.warnings.is_empty() => {
-            return Answer::json(error.status(), &crate::framework::errors::body(&error, call.params.bool("error_trace", false)?));
+            return Response::json(error.status(), &crate::framework::errors::body(&error, call.params.bool("error_trace", false)?));
         }
         outcome => outcome?,
     };
-    let response = with_checkpoints(Answer::json(written.result.status(), &WrittenJson::of(&written)?)?, [&written]);
+    let response = with_checkpoints(Response::json(written.result.status(), &WrittenJson::of(&written)?)?, [&written]);
     Ok(if written.result == WriteResult::Created {
         response.with_header(LOCATION, &location(&written, routing.as_deref()))
     } else {
@@ -105,7 +105,7 @@ pub(crate) async fn send(app: App, call: Call, action: DocumentAction) -> Result
 const CHECKPOINT: HeaderName = HeaderName::from_static("x-tandem-checkpoint");
 
 /// Adds the checkpoint token to a response: the highest sequence number written to each history.
-pub(crate) fn with_checkpoints<'a>(answer: Answer, written: impl IntoIterator<Item = &'a WriteResponse>) -> Answer {
+pub(crate) fn with_checkpoints<'a>(answer: Response, written: impl IntoIterator<Item = &'a WriteResponse>) -> Response {
     let mut last: BTreeMap<&HistoryId, SeqNo> = BTreeMap::new();
     for response in written {
         if let Some(history) = &response.history {

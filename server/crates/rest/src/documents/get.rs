@@ -3,7 +3,7 @@
 use crate::framework::call::SOURCE;
 use crate::framework::errors;
 use crate::framework::fields::{self, Field};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use bytes::Bytes;
@@ -100,13 +100,13 @@ pub(crate) fn request(call: &Call, id: &str) -> Result<GetRequest> {
     })
 }
 
-async fn document(app: App, call: Call) -> Result<Answer> {
+async fn document(app: App, call: Call) -> Result<Response> {
     let request = request(&call, call.value("id"))?;
     let got = get::execute(&app.services, &call.context, request).await?;
-    Answer::json(if got.found.is_some() { 200 } else { 404 }, &Shown::of(&got)?)
+    Response::json(if got.found.is_some() { 200 } else { 404 }, &Shown::of(&got)?)
 }
 
-async fn source(app: App, call: Call) -> Result<Answer> {
+async fn source(app: App, call: Call) -> Result<Response> {
     if call.params.get("_source") == Some("false") {
         return Err(Error::invalid_request("fetching source can not be disabled"));
     }
@@ -114,13 +114,13 @@ async fn source(app: App, call: Call) -> Result<Answer> {
     let request = request(&call, &id)?;
     let got = get::execute(&app.services, &call.context, request).await?;
     match got.found.as_ref().map(|found| found.source.as_ref()) {
-        Some(Some(source)) => Answer::ok(&raw(source)?),
+        Some(Some(source)) => Response::ok(&raw(source)?),
         Some(None) => Err(Error::ResourceNotFound { reason: format!("Source not found [{index}]/[{id}]") }),
         None => Err(Error::ResourceNotFound { reason: format!("Document not found [{index}]/[{id}]") }),
     }
 }
 
-async fn multi_get(app: App, call: Call) -> Result<Answer> {
+async fn multi_get(app: App, call: Call) -> Result<Response> {
     let body = call.json()?.ok_or_else(|| Error::parse("request body or source parameter is required"))?;
     if !body.is_object() {
         let reason = format!("unexpected token [{}], expected [START_OBJECT]", token_name(&body));
@@ -131,7 +131,7 @@ async fn multi_get(app: App, call: Call) -> Result<Answer> {
     let asked: Vec<(String, String)> = requests.iter().map(|request| (request.index.clone(), request.id.clone())).collect();
     let got = mget::execute(&app.services, &call.context, requests).await?;
     let shown: Vec<Box<RawValue>> = got.iter().zip(&asked).map(|(one, (index, id))| shown(one, index, id)).collect::<Result<_>>()?;
-    Answer::ok(&Documents { docs: shown })
+    Response::ok(&Documents { docs: shown })
 }
 
 /// The response to `_mget`.

@@ -1,7 +1,7 @@
 //! `_termvectors` and `_mtermvectors`.
 
 use crate::framework::errors;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -29,16 +29,16 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn single(app: App, call: Call) -> Result<Answer> {
+async fn single(app: App, call: Call) -> Result<Response> {
     let mut request = of_path(&call);
     read_body(&mut request, &call.json()?.unwrap_or_else(|| json!({})))?;
     read_parameters(&mut request, &call)?;
     check(missing(&request))?;
     let id = request.get.id.clone();
-    Answer::ok(&render(&id, term_vectors::execute(&app.services, &call.context, request).await?))
+    Response::ok(&render(&id, term_vectors::execute(&app.services, &call.context, request).await?))
 }
 
-async fn multiple(app: App, call: Call) -> Result<Answer> {
+async fn multiple(app: App, call: Call) -> Result<Response> {
     let requests = read_many(&call)?;
     let mut reasons = Vec::new();
     for (at, lacks) in requests.iter().map(missing).enumerate().filter(|(_, lacks)| !lacks.is_empty()) {
@@ -52,7 +52,7 @@ async fn multiple(app: App, call: Call) -> Result<Answer> {
         Ok(response) => render(&id, response),
         Err(error) => json!({"_index": index, "_id": id, "error": errors::body(&error, false)["error"]}),
     });
-    Answer::ok(&json!({"docs": docs.collect::<Value>()}))
+    Response::ok(&json!({"docs": docs.collect::<Value>()}))
 }
 
 fn render(id: &str, response: TermVectorsResponse) -> Value {

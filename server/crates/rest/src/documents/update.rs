@@ -2,7 +2,7 @@
 
 use super::document;
 use crate::framework::call::SOURCE;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use bytes::Bytes;
@@ -30,7 +30,7 @@ fn as_upsert(body: &Bytes) -> Result<Bytes> {
     }
 }
 
-async fn update(app: App, call: Call) -> Result<Answer> {
+async fn update(app: App, call: Call) -> Result<Response> {
     if call.params.get("version").or(call.params.get("version_type")).is_some() {
         return Err(Error::invalid_request(INTERNAL_VERSIONING));
     }

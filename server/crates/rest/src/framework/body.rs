@@ -3,7 +3,7 @@
 use super::format::Format;
 use super::pace::Pace;
 use super::params::Params;
-use super::respond::Answer;
+use super::respond::Response;
 use bytes::Bytes;
 use flate2::read::{DeflateDecoder, MultiGzDecoder, ZlibDecoder};
 use http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, HeaderMap};
@@ -34,7 +34,7 @@ pub(crate) enum Read {
     /// The decompressed bytes; empty when there is no body.
     Body(Bytes),
     /// The error response.
-    Refused(Answer),
+    Refused(Response),
 }
 
 /// A body shared by the handler, which reads it, and the dispatcher, which drains the rest.
@@ -80,7 +80,7 @@ pub(crate) async fn read(headers: &HeaderMap, raw: Bytes, params: &Params, bytes
     }
     let kind = headers.get(CONTENT_TYPE).map_or("", |kind| kind.to_str().unwrap_or_default());
     let Some(format) = Format::of_type(kind) else {
-        return Ok(Read::Refused(Answer::refusal(406, format!("Content-Type header [{kind}] is not supported"), true)));
+        return Ok(Read::Refused(Response::refusal(406, format!("Content-Type header [{kind}] is not supported"), true)));
     };
     let plain = match headers.get(CONTENT_ENCODING).map(|coding| coding.to_str().unwrap_or_default()) {
         None | Some("identity" | "") => raw,

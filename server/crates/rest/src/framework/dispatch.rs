@@ -3,7 +3,7 @@
 use super::body::{self, Shared};
 use super::hosts::Hosts;
 use super::params::{Params, decode};
-use super::respond::{Answer, Outcome, View, response};
+use super::respond::{Outcome, Response, View, response};
 use super::routes::router;
 use crate::App;
 use crate::console::Cors;
@@ -14,7 +14,7 @@ use bytes::Bytes;
 use futures::FutureExt as _;
 use http::header::{CONNECTION, CONTENT_ENCODING, HeaderMap, HeaderValue};
 use http::request::Parts;
-use http::{Method, Request, Response, Uri, Version};
+use http::{Method, Request, Uri, Version};
 use http_body::Body;
 use http_body_util::Full;
 use std::panic::AssertUnwindSafe;
@@ -76,7 +76,7 @@ impl Dispatcher {
     }
 
     /// Handles one request within a budget of its own. Errors and panics become error responses.
-    pub async fn handle<B>(&self, request: Request<B>) -> Response<Full<Bytes>>
+    pub async fn handle<B>(&self, request: Request<B>) -> http::Response<Full<Bytes>>
     where
         B: Body<Data = Bytes> + Unpin + Send + 'static,
         B::Error: Into<axum::BoxError>,
@@ -84,7 +84,7 @@ impl Dispatcher {
         self.services.budget().count(std::pin::pin!(self.respond(request))).await
     }
 
-    async fn respond<B>(&self, request: Request<B>) -> Response<Full<Bytes>>
+    async fn respond<B>(&self, request: Request<B>) -> http::Response<Full<Bytes>>
     where
         B: Body<Data = Bytes> + Unpin + Send + 'static,
         B::Error: Into<axum::BoxError>,
@@ -113,7 +113,7 @@ impl Dispatcher {
         response
     }
 
-    async fn answer<B>(&self, mut head: Parts, body: Shared<B>, view: &mut View, is_stranger: &mut bool) -> Result<Answer>
+    async fn answer<B>(&self, mut head: Parts, body: Shared<B>, view: &mut View, is_stranger: &mut bool) -> Result<Response>
     where
         B: Body<Data = Bytes> + Unpin + Send + 'static,
         B::Error: Into<axum::BoxError>,
@@ -124,7 +124,7 @@ impl Dispatcher {
         let mut params = Params::parse(head.uri.query().unwrap_or_default())?;
         view.read(&params)?;
         let Ok(routed) = routed(&head.uri) else {
-            return Ok(Answer::refusal(400, "invalid uri has been requested".into(), false));
+            return Ok(Response::refusal(400, "invalid uri has been requested".into(), false));
         };
         let (mut user, mut connection) = (None, None);
         if let Some(services) = &self.secured {
@@ -139,7 +139,7 @@ impl Dispatcher {
                 }
                 Ok(None) if is_small(&body) && !head.headers.contains_key(CONTENT_ENCODING) => {}
                 Ok(None) => {
-                    return Ok(Answer::refusal(413, "a request without credentials may have only a small, plain body".into(), true));
+                    return Ok(Response::refusal(413, "a request without credentials may have only a small, plain body".into(), true));
                 }
                 Err(refusal) => return Ok(refusal),
             }
@@ -165,7 +165,7 @@ impl Dispatcher {
         match outcome {
             Ok(Some(Outcome(outcome))) => {
                 if let Some(change) = &mut change {
-                    change.has_failed = (400..500).contains(&outcome.as_ref().map_or_else(Error::status, Answer::status));
+                    change.has_failed = (400..500).contains(&outcome.as_ref().map_or_else(Error::status, Response::status));
                 }
                 outcome
             }
@@ -173,14 +173,14 @@ impl Dispatcher {
         }
     }
 
-    fn refuse_long(&self, uri: &Uri, headers: &HeaderMap) -> Option<Answer> {
+    fn refuse_long(&self, uri: &Uri, headers: &HeaderMap) -> Option<Response> {
         if uri.path_and_query().is_some_and(|uri| uri.as_str().len() > URI_BYTES_MAX) {
             let reason = format!("An HTTP line is larger than {URI_BYTES_MAX} bytes.");
-            return Some(Answer::failure(400, "too_long_http_line_exception", &reason));
+            return Some(Response::failure(400, "too_long_http_line_exception", &reason));
         }
         let head_bytes: usize = headers.iter().map(|(name, value)| name.as_str().len() + value.len()).sum();
         let reason = || format!("HTTP header is larger than {} bytes.", self.head_bytes_max);
-        (head_bytes > self.head_bytes_max).then(|| Answer::failure(400, "too_long_http_header_exception", &reason()))
+        (head_bytes > self.head_bytes_max).then(|| Response::failure(400, "too_long_http_header_exception", &reason()))
     }
 }
 
@@ -245,9 +245,9 @@ mod tests {
     use tandem_config::Config;
     use tandem_node::{Addresses, Node};
 
-    async fn panic_on_request(_app: App, call: Call) -> Result<Answer> {
+    async fn panic_on_request(_app: App, call: Call) -> Result<Response> {
         assert_ne!(call.value("what"), "panic", "asked for");
-        Ok(Answer::text(call.value("what")))
+        Ok(Response::text(call.value("what")))
     }
 
     #[tokio::test]

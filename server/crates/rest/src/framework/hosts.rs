@@ -3,7 +3,7 @@
 //! A node on loopback asks for no credentials. A web page can have its own name resolve to `127.0.0.1` (DNS rebinding), and the browser
 //! then lets it read the node's answers. Such a request differs from others only by its `Host`.
 
-use super::respond::Answer;
+use super::respond::Response;
 use http::header::HOST;
 use http::request::Parts;
 use std::net::{IpAddr, SocketAddr};
@@ -49,7 +49,7 @@ impl Hosts {
     }
 
     /// Returns the response to a request for a name that is not allowed.
-    pub(crate) fn refusal(&self, head: &Parts) -> Option<Answer> {
+    pub(crate) fn refusal(&self, head: &Parts) -> Option<Response> {
         let allowed = self.allowed.as_ref()?;
         // Browsers always name a host.
         let name = name_of(&authority(head)?);
@@ -57,7 +57,7 @@ impl Hosts {
             return None;
         }
         let reason = format!("this node does not answer under the host name [{name}]; add it to [{HTTP_ALLOWED_HOSTS}]");
-        Some(Answer::failure(403, "security_exception", &reason))
+        Some(Response::failure(403, "security_exception", &reason))
     }
 }
 

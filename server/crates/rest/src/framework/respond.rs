@@ -13,7 +13,7 @@ use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use http::header::{ACCEPT, ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ETAG, IF_NONE_MATCH};
 use http::header::{HeaderMap, HeaderName, HeaderValue};
-use http::{Method, Response, StatusCode};
+use http::{Method, StatusCode};
 use http_body_util::Full;
 use serde::Serialize;
 use serde_json::json;
@@ -43,7 +43,7 @@ const GZIP_ON_POOL_FROM_BYTES: usize = 64 << 10;
 
 /// The response that a handler returns, before formatting and compression.
 #[derive(Clone, Debug)]
-pub(crate) struct Answer {
+pub(crate) struct Response {
     status: u16,
     content: Content,
     headers: Vec<(HeaderName, HeaderValue)>,
@@ -64,7 +64,7 @@ enum Content {
     Gzipped(&'static [u8], &'static str),
 }
 
-impl Answer {
+impl Response {
     fn new(status: u16, content: Content) -> Self {
         Self { status, content, headers: Vec::new(), pretty_by_default: false, is_repeatable: false }
     }
@@ -159,7 +159,7 @@ impl Answer {
 /// A handler's result, passed back through the router unrendered. The dispatcher renders it, because only the dispatcher has the client's
 /// response options.
 #[derive(Clone, Debug)]
-pub(crate) struct Outcome(pub(crate) Result<Answer>);
+pub(crate) struct Outcome(pub(crate) Result<Response>);
 
 impl IntoResponse for Outcome {
     fn into_response(self) -> axum::response::Response {
@@ -210,7 +210,7 @@ impl View {
     }
 
     /// Returns whether the client's `If-None-Match` matches the `ETag` of `response`.
-    fn has_cached(&self, response: &Answer) -> bool {
+    fn has_cached(&self, response: &Response) -> bool {
         let Some(Ok(cached)) = self.if_none_match.as_ref().map(HeaderValue::to_str) else { return false };
         let Some((_, tag)) = response.headers.iter().find(|(name, _)| *name == ETAG) else { return false };
         let tag = tag.to_str().unwrap_or_default().trim_start_matches("W/");
@@ -219,7 +219,7 @@ impl View {
 }
 
 /// Writes the response.
-pub(crate) async fn response(outcome: Result<Answer>, view: &View) -> Response<Full<Bytes>> {
+pub(crate) async fn response(outcome: Result<Response>, view: &View) -> http::Response<Full<Bytes>> {
     match written(outcome, view).await {
         Ok(response) => response,
         Err(error) => written(Err(error), view).await.unwrap_or_default(),
@@ -227,19 +227,19 @@ pub(crate) async fn response(outcome: Result<Answer>, view: &View) -> Response<F
 }
 
 /// Fails only if the node has no memory for a repeatable response.
-async fn written(outcome: Result<Answer>, view: &View) -> Result<Response<Full<Bytes>>> {
+async fn written(outcome: Result<Response>, view: &View) -> Result<http::Response<Full<Bytes>>> {
     let failed = outcome.is_err();
     let answer = outcome.unwrap_or_else(|error| {
         if error.status() >= 500 {
             log::warn!(error_type = error.type_name(), %error, "request failed");
         }
         let body = render::compact(&errors::body(&error, view.error_trace));
-        let answer = Answer::new(error.status(), Content::Json(body));
+        let answer = Response::new(error.status(), Content::Json(body));
         // `Retry-After` makes bulk clients back off.
         if matches!(error.status(), 429 | 503) { answer.with_header(http::header::RETRY_AFTER, "1") } else { answer }
     });
     if view.has_cached(&answer) {
-        let mut response = Response::new(Full::default());
+        let mut response = http::Response::new(Full::default());
         *response.status_mut() = StatusCode::NOT_MODIFIED;
         response.headers_mut().extend(answer.headers);
         return Ok(response);
@@ -256,7 +256,7 @@ async fn written(outcome: Result<Answer>, view: &View) -> Result<Response<Full<B
             Ok(None) | Err(_) => (bytes, Format::Json.content_type()),
         },
     };
-    let mut response = Response::new(Full::default());
+    let mut response = http::Response::new(Full::default());
     *response.status_mut() = StatusCode::from_u16(answer.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     let headers = response.headers_mut();
     headers.insert("x-opensearch-version", HeaderValue::from_static(crate::root::VERSION_HEADER));

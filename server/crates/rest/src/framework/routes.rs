@@ -1,6 +1,6 @@
 //! Builds the axum router from the list of routes.
 
-use super::respond::{Answer, Outcome};
+use super::respond::{Outcome, Response};
 use crate::{App, Call, missing_plugins};
 use axum::Router;
 use axum::extract::{FromRef, OriginalUri, State};
@@ -78,7 +78,7 @@ impl Route {
     ) -> Self
     where
         F: Fn(App, Call) -> Fut + Send + Sync + 'static,
-        Fut: Future<Output = Result<Answer>> + Send + 'static,
+        Fut: Future<Output = Result<Response>> + Send + 'static,
     {
         let served = served(methods, Arc::new(move |app, call| Box::pin(handler(app, call))));
         Self { methods, path, action, params, served }
@@ -86,7 +86,7 @@ impl Route {
 }
 
 /// A type-erased handler, so that axum's generic code is compiled once instead of once per handler.
-type Handler = Arc<dyn Fn(App, Call) -> Pin<Box<dyn Future<Output = Result<Answer>> + Send>> + Send + Sync>;
+type Handler = Arc<dyn Fn(App, Call) -> Pin<Box<dyn Future<Output = Result<Response>> + Send>> + Send + Sync>;
 
 fn served(methods: &[Method], handler: Handler) -> MethodRouter<RouteState> {
     let handler = move |State(app): State<App>, call: Call| {
@@ -107,7 +107,7 @@ fn served(methods: &[Method], handler: Handler) -> MethodRouter<RouteState> {
             let response = async move {
                 room?;
                 if is_read(action) {
-                    budget::serve_read(handled).await.map(Answer::repeatable)
+                    budget::serve_read(handled).await.map(Response::repeatable)
                 } else {
                     budget::serve_change(handled).await
                 }
@@ -156,18 +156,18 @@ fn methods(app: &App, routes: Vec<Route>) -> MethodRouter {
 
 async fn no_route(OriginalUri(uri): OriginalUri, method: Method) -> Outcome {
     if method == Method::OPTIONS {
-        return Outcome(Ok(Answer::text("")));
+        return Outcome(Ok(Response::text("")));
     }
     let text = format!("no handler found for uri [{}] and method [{method}]", uri.path());
-    Outcome(missing_plugins::answer(uri.path(), &text).unwrap_or_else(|| Ok(Answer::refusal(400, text, false))))
+    Outcome(missing_plugins::answer(uri.path(), &text).unwrap_or_else(|| Ok(Response::refusal(400, text, false))))
 }
 
-fn wrong_method(uri: &Uri, method: &Method, allowed: &[&str]) -> Answer {
+fn wrong_method(uri: &Uri, method: &Method, allowed: &[&str]) -> Response {
     let response = match *method {
-        Method::OPTIONS => Answer::text(""),
+        Method::OPTIONS => Response::text(""),
         _ => {
             let (uri, names) = (uri.path_and_query().map_or("/", |uri| uri.as_str()), allowed.join(", "));
-            Answer::refusal(405, format!("Incorrect HTTP method for uri [{uri}] and method [{method}], allowed: [{names}]"), true)
+            Response::refusal(405, format!("Incorrect HTTP method for uri [{uri}] and method [{method}], allowed: [{names}]"), true)
         }
     };
     response.with_header(ALLOW, &allowed.join(","))

@@ -8,7 +8,7 @@ mod needs;
 use super::replication::metrics;
 use crate::framework::call::index_parts;
 use crate::framework::params::Params;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::RouteState;
 use needs::{Needs, Reach};
 use serde_json::json;
@@ -37,7 +37,7 @@ pub(crate) enum Verdict {
     /// The request continues to its handler.
     Pass(Option<Scope>),
     /// The request was only a permission check, and this is its response.
-    Answered(Answer),
+    Answered(Response),
 }
 
 /// Restricts the `{index}` of a request to the user's permissions. It is applied once the handler has chosen how wildcards expand.
@@ -122,5 +122,5 @@ fn options(params: &Params, takes_wildcards: bool) -> Result<IndicesOptions> {
 }
 
 fn answer(missing: &[&str]) -> Result<Verdict> {
-    Answer::ok(&json!({"accessAllowed": missing.is_empty(), "missingPrivileges": missing})).map(Verdict::Answered)
+    Response::ok(&json!({"accessAllowed": missing.is_empty(), "missingPrivileges": missing})).map(Verdict::Answered)
 }

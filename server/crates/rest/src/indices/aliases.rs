@@ -2,7 +2,7 @@
 
 use crate::framework::call::{CLUSTER_MANAGER, INDICES, OPEN_AND_CLOSED};
 use crate::framework::params::split_list;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -38,7 +38,7 @@ pub(crate) fn routes() -> Vec<Route> {
     routes
 }
 
-async fn get(app: App, call: Call) -> Result<Answer> {
+async fn get(app: App, call: Call) -> Result<Response> {
     let found = aliases::get(&app.services, call.indices(WITH_HIDDEN)?, &split_list(call.value("name"))).await?;
     let mut body = Map::new();
     let status = if found.missing.is_empty() { 200 } else { 404 };
@@ -51,10 +51,10 @@ async fn get(app: App, call: Call) -> Result<Answer> {
         let aliases: Map<String, Value> = aliases.into_iter().map(|(name, alias)| (name, alias.to_json())).collect();
         body.insert(index, Value::Object(Map::from_iter([("aliases".to_owned(), Value::Object(aliases))])));
     }
-    Answer::json(status, &body)
+    Response::json(status, &body)
 }
 
-async fn put(app: App, call: Call) -> Result<Answer> {
+async fn put(app: App, call: Call) -> Result<Response> {
     let mut indices = split_list(call.value("index"));
     let mut alias = call.value("name").to_owned();
     let mut body = Map::new();
@@ -77,19 +77,19 @@ async fn put(app: App, call: Call) -> Result<Answer> {
         return Err(Error::illegal_argument("[alias] can't be empty string"));
     }
     let action = AliasAction::Add { indices, aliases: vec![alias], body: Value::Object(body) };
-    Answer::acknowledged(aliases::update(&app.services, &call.context, &[action]).await?.acknowledged)
+    Response::acknowledged(aliases::update(&app.services, &call.context, &[action]).await?.acknowledged)
 }
 
-async fn delete(app: App, call: Call) -> Result<Answer> {
+async fn delete(app: App, call: Call) -> Result<Response> {
     let (indices, aliases) = (split_list(call.value("index")), split_list(call.value("name")));
     let action = AliasAction::Remove { indices, aliases, must_exist: Some(true) };
-    Answer::acknowledged(aliases::update(&app.services, &call.context, &[action]).await?.acknowledged)
+    Response::acknowledged(aliases::update(&app.services, &call.context, &[action]).await?.acknowledged)
 }
 
-async fn update(app: App, call: Call) -> Result<Answer> {
+async fn update(app: App, call: Call) -> Result<Response> {
     let body = call.required_json()?;
     let actions = actions(&body)?;
-    Answer::acknowledged(aliases::update(&app.services, &call.context, &actions).await?.acknowledged)
+    Response::acknowledged(aliases::update(&app.services, &call.context, &actions).await?.acknowledged)
 }
 
 /// These requests accept a number as a routing and a string as a flag. In the body of an index or a template, OpenSearch ignores such

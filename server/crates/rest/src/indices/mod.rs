@@ -8,7 +8,7 @@ use super::{App, Call, replication};
 use crate::documents::document::CopiesJson;
 use crate::framework::call::{CLUSTER_MANAGER, INDICES, OPEN_AND_CLOSED, OPEN_AND_CLOSED_TO_CHANGE};
 use crate::framework::params::split_list;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
 use serde_json::{Map, Value, json};
@@ -73,7 +73,7 @@ pub(crate) fn routes() -> Vec<Route> {
     routes
 }
 
-async fn create_index(app: App, call: Call) -> Result<Answer> {
+async fn create_index(app: App, call: Call) -> Result<Response> {
     // The index remembers its date math, so that a rollover can name the next one.
     let written = call.values.get("provided_index").cloned();
     let request = CreateIndexRequest {
@@ -81,7 +81,7 @@ async fn create_index(app: App, call: Call) -> Result<Answer> {
         body: call.json_map()?.unwrap_or(Value::Null),
         wait_for_active_shards: call.active_shards()?,
     };
-    Answer::ok(&created_json(&create_index::execute(&app.services, &call.context, request).await?))
+    Response::ok(&created_json(&create_index::execute(&app.services, &call.context, request).await?))
 }
 
 /// The response to a request that has created an index.
@@ -89,7 +89,7 @@ pub(crate) fn created_json(created: &CreateIndexResponse) -> Value {
     json!({"acknowledged": created.acknowledged, "shards_acknowledged": created.shards_acknowledged, "index": created.index})
 }
 
-async fn open_indices(app: App, call: Call) -> Result<Answer> {
+async fn open_indices(app: App, call: Call) -> Result<Response> {
     let indices = some_indices(&call, IndicesOptions { expand_open: false, expand_closed: true, ..IndicesOptions::default() })?;
     let wanted = call.active_shards()?;
     if !call.params.bool("wait_for_completion", true)? {
@@ -100,14 +100,14 @@ async fn open_indices(app: App, call: Call) -> Result<Answer> {
         });
     }
     let opened = open_close::open(&app.services, &call.context, indices, wanted.as_deref()).await?;
-    Answer::ok(&json!({"acknowledged": true, "shards_acknowledged": opened.shards_acknowledged}))
+    Response::ok(&json!({"acknowledged": true, "shards_acknowledged": opened.shards_acknowledged}))
 }
 
-async fn close_indices(app: App, call: Call) -> Result<Answer> {
+async fn close_indices(app: App, call: Call) -> Result<Response> {
     let indices = some_indices(&call, IndicesOptions::default())?;
     let closed = open_close::close(&app.services.cluster, &call.context, indices).await?;
     let shown: Map<String, Value> = closed.changed.into_iter().map(|name| (name, json!({"closed": true}))).collect();
-    Answer::ok(&json!({"acknowledged": true, "shards_acknowledged": closed.shards_acknowledged, "indices": shown}))
+    Response::ok(&json!({"acknowledged": true, "shards_acknowledged": closed.shards_acknowledged, "indices": shown}))
 }
 
 /// Returns the indices of a request. At least one name is required.
@@ -118,13 +118,13 @@ fn some_indices(call: &Call, defaults: IndicesOptions) -> Result<IndexNames> {
     refuse_underscore(call.indices(defaults)?)
 }
 
-async fn exists(app: App, call: Call) -> Result<Answer> {
+async fn exists(app: App, call: Call) -> Result<Response> {
     let indices = refuse_underscore(call.indices(IndicesOptions::default())?)?;
     let exists = get_index::exists(&app.services.cluster, &call.context, indices).await?;
-    Answer::json(if exists { 200 } else { 404 }, &json!({}))
+    Response::json(if exists { 200 } else { 404 }, &json!({}))
 }
 
-async fn get(app: App, call: Call) -> Result<Answer> {
+async fn get(app: App, call: Call) -> Result<Response> {
     if replication::metrics::is_metrics_call(&app, &call) {
         return replication::metrics::metrics(app, call).await;
     }
@@ -140,55 +140,55 @@ async fn get(app: App, call: Call) -> Result<Answer> {
         parts.extend(index.data_stream.as_deref().map(|stream| ("data_stream".to_owned(), Value::from(stream))));
         Value::Object(parts)
     };
-    Answer::ok(&found.iter().map(|index| (index.index.clone(), shown(index))).collect::<Map<_, _>>())
+    Response::ok(&found.iter().map(|index| (index.index.clone(), shown(index))).collect::<Map<_, _>>())
 }
 
-async fn delete(app: App, call: Call) -> Result<Answer> {
+async fn delete(app: App, call: Call) -> Result<Response> {
     // In other APIs an omitted name means all indices. Here it must not delete anything.
     if split_list(call.value("index")).is_empty() {
         return Err(Error::invalid_request("index / indices is missing"));
     }
     let indices = refuse_underscore(call.indices(OPEN_AND_CLOSED)?)?;
-    Answer::acknowledged(delete_index::execute(&app.services, &call.context, indices).await?.acknowledged)
+    Response::acknowledged(delete_index::execute(&app.services, &call.context, indices).await?.acknowledged)
 }
 
-async fn mapping(app: App, call: Call) -> Result<Answer> {
+async fn mapping(app: App, call: Call) -> Result<Response> {
     let found = get_index::execute(&app.services, &call.context, call.indices(IndicesOptions::default())?).await?;
     let shown = |index: &IndexDescription| (index.index.clone(), json!({"mappings": index.mappings}));
-    Answer::ok(&found.iter().map(shown).collect::<Map<_, _>>())
+    Response::ok(&found.iter().map(shown).collect::<Map<_, _>>())
 }
 
-async fn field_mapping(app: App, call: Call) -> Result<Answer> {
+async fn field_mapping(app: App, call: Call) -> Result<Response> {
     let indices = call.indices(IndicesOptions::default())?;
     let fields = split_list(call.value("fields"));
     let with_defaults = call.params.bool("include_defaults", false)?;
     let found = get_index::field_mappings(&app.services.cluster, &call.context, indices, &fields, with_defaults).await?;
     let status = if found.is_empty() { 404 } else { 200 };
     let shown: Map<_, _> = found.into_iter().map(|(index, fields)| (index, json!({"mappings": fields}))).collect();
-    Answer::json(status, &Value::Object(shown))
+    Response::json(status, &Value::Object(shown))
 }
 
-async fn change_mapping(app: App, call: Call) -> Result<Answer> {
+async fn change_mapping(app: App, call: Call) -> Result<Response> {
     let body = call.json_map()?.ok_or_else(|| Error::parse("request body is required"))?;
     let mut indices = call.indices(OPEN_AND_CLOSED_TO_CHANGE)?;
     if call.params.bool("write_index_only", false)? {
         indices = put_mapping::write_indices(&app.services.cluster, indices)?;
     }
-    Answer::acknowledged(put_mapping::execute(&app.services, &call.context, indices, body).await?.acknowledged)
+    Response::acknowledged(put_mapping::execute(&app.services, &call.context, indices, body).await?.acknowledged)
 }
 
-async fn refresh_indices(app: App, call: Call) -> Result<Answer> {
+async fn refresh_indices(app: App, call: Call) -> Result<Response> {
     run_broadcast(app, call, BroadcastAction::Refresh).await
 }
 
-async fn flush_indices(app: App, call: Call) -> Result<Answer> {
+async fn flush_indices(app: App, call: Call) -> Result<Response> {
     if call.params.bool("force", false)? && !call.params.bool("wait_if_ongoing", true)? {
         return Err(Error::invalid_request("wait_if_ongoing must be true for a force flush"));
     }
     run_broadcast(app, call, BroadcastAction::Flush).await
 }
 
-async fn force_merge(app: App, call: Call) -> Result<Answer> {
+async fn force_merge(app: App, call: Call) -> Result<Response> {
     // A merge to fewer segments expunges deletes as well.
     let only_deletes = call.params.bool("only_expunge_deletes", false)?;
     let only_primaries = call.params.bool("primary_only", false)?;
@@ -218,18 +218,18 @@ pub(crate) fn detached<F: Future<Output = Result<Value>> + Send + 'static>(
     call: &Call,
     description: String,
     work: impl FnOnce(Services, Context) -> F,
-) -> Result<Answer> {
+) -> Result<Response> {
     let mut context = Context::with_timeout(call.context.subject.clone(), call.context.action, call.context.timeout);
     context.opaque_id = call.context.opaque_id.clone();
     let work = work(Services::clone(&app.services), context.clone());
     let id = app.services.task_manager.detach(&app.services.tasks, &context, description, work);
-    Answer::ok(&json!({"task": format!("{}:{id}", app.services.cluster.local_node().id)}))
+    Response::ok(&json!({"task": format!("{}:{id}", app.services.cluster.local_node().id)}))
 }
 
-async fn run_broadcast(app: App, call: Call, order: BroadcastAction) -> Result<Answer> {
+async fn run_broadcast(app: App, call: Call, order: BroadcastAction) -> Result<Response> {
     let indices = call.indices(IndicesOptions::default())?;
     let shards = broadcast::execute(&app.services, &call.context, indices, order).await?;
-    Answer::broadcast(&shards)
+    Response::broadcast(&shards)
 }
 
 /// A path of one segment that starts with `_` is a mistyped endpoint, never an index.

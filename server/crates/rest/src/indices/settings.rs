@@ -2,7 +2,7 @@
 
 use crate::framework::call::{CLUSTER_MANAGER, INDICES, OPEN_AND_CLOSED_TO_CHANGE};
 use crate::framework::params::split_list;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -45,7 +45,7 @@ pub(crate) fn shown(settings: &Settings, flat: bool) -> Value {
     if flat { settings.to_flat_json() } else { settings.to_nested_json() }
 }
 
-async fn get(app: App, call: Call) -> Result<Answer> {
+async fn get(app: App, call: Call) -> Result<Response> {
     let found = get_index::execute(&app.services, &call.context, call.indices(IndicesOptions::default())?).await?;
     let names = split_list(call.value("name"));
     let flat = call.params.bool("flat_settings", false)?;
@@ -57,7 +57,7 @@ async fn get(app: App, call: Call) -> Result<Answer> {
         let is_kept = names.is_empty() || !settings.is_empty() || defaults.as_ref().is_some_and(|defaults| !defaults.is_empty());
         is_kept.then(|| (index.index.clone(), Value::Object(parts(&settings, defaults, flat))))
     });
-    Answer::ok(&kept.collect::<Map<_, _>>())
+    Response::ok(&kept.collect::<Map<_, _>>())
 }
 
 fn named(settings: &Settings, names: &[String]) -> Settings {
@@ -65,13 +65,13 @@ fn named(settings: &Settings, names: &[String]) -> Settings {
     settings.iter().filter(|(key, _)| wanted(key)).map(|(key, value)| (key.to_owned(), value.clone())).collect()
 }
 
-async fn update(app: App, call: Call) -> Result<Answer> {
+async fn update(app: App, call: Call) -> Result<Response> {
     let body = call.required_json()?;
     let indices = call.indices(OPEN_AND_CLOSED_TO_CHANGE)?;
     let preserve = call.params.bool("preserve_existing", false)?;
     let accept_data_loss = call.params.bool("accept_data_loss", false)?;
     let update = put_settings::check(&app.services, &call.context, &indices, &body, preserve)?;
-    Answer::acknowledged(synchronous::settings::update(&app.services, &call.context, update, accept_data_loss).await?.acknowledged)
+    Response::acknowledged(synchronous::settings::update(&app.services, &call.context, update, accept_data_loss).await?.acknowledged)
 }
 
 #[cfg(test)]

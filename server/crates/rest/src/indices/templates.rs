@@ -3,7 +3,7 @@
 use super::settings::shown;
 use crate::framework::call::CLUSTER_MANAGER;
 use crate::framework::params::split_list;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -60,35 +60,35 @@ pub(crate) fn routes() -> Vec<Route> {
     routes
 }
 
-async fn put_composable(app: App, call: Call) -> Result<Answer> {
+async fn put_composable(app: App, call: Call) -> Result<Response> {
     let (body, create) = (call.required_body()?, call.params.bool("create", false)?);
     let put = templates::put_composable(&app.services, &call.context, call.value("name"), &body, create).await?;
-    Answer::acknowledged(put.acknowledged)
+    Response::acknowledged(put.acknowledged)
 }
 
-async fn put_component(app: App, call: Call) -> Result<Answer> {
+async fn put_component(app: App, call: Call) -> Result<Response> {
     let (body, create) = (call.required_body()?, call.params.bool("create", false)?);
     let put = templates::put_component(&app.services, &call.context, call.value("name"), &body, create).await?;
-    Answer::acknowledged(put.acknowledged)
+    Response::acknowledged(put.acknowledged)
 }
 
-async fn put_legacy(app: App, call: Call) -> Result<Answer> {
+async fn put_legacy(app: App, call: Call) -> Result<Response> {
     let create = call.params.bool("create", false)?;
     let order = call.params.int("order")?.unwrap_or(0);
     let body = call.json_map()?.ok_or_else(|| Error::parse("request body is required"))?;
     let template = template_body::legacy(&body, order)?;
     let put = templates::put_legacy(&app.services, &call.context, call.value("name"), template, create).await?;
-    Answer::acknowledged(put.acknowledged)
+    Response::acknowledged(put.acknowledged)
 }
 
-async fn get_composable(app: App, call: Call) -> Result<Answer> {
+async fn get_composable(app: App, call: Call) -> Result<Response> {
     let known = templates::get(&app.services.cluster);
     let found = named(&known.composable, call.value("name"));
     let shown = found.iter().map(|(name, template)| json!({"name": name, "index_template": composable_json(template)}));
     list("index_templates", "index template", &call, shown.collect())
 }
 
-async fn get_component(app: App, call: Call) -> Result<Answer> {
+async fn get_component(app: App, call: Call) -> Result<Response> {
     let known = templates::get(&app.services.cluster);
     let found = named(&known.components, call.value("name"));
     let shown = found.iter().map(|(name, template)| json!({"name": name, "component_template": component_json(template)}));
@@ -96,51 +96,51 @@ async fn get_component(app: App, call: Call) -> Result<Answer> {
 }
 
 /// Renders a list of templates. An unknown name is an error, and a pattern without matches gives not found.
-fn list(key: &str, kind: &str, call: &Call, found: Vec<Value>) -> Result<Answer> {
+fn list(key: &str, kind: &str, call: &Call, found: Vec<Value>) -> Result<Response> {
     let name = call.value("name");
     if found.is_empty() && !name.is_empty() && !name.contains('*') {
         return Err(Error::ResourceNotFound { reason: format!("{kind} matching [{name}] not found") });
     }
     let status = if found.is_empty() && !name.is_empty() { 404 } else { 200 };
-    Answer::json(status, &Map::from_iter([(key.to_owned(), Value::Array(found))]))
+    Response::json(status, &Map::from_iter([(key.to_owned(), Value::Array(found))]))
 }
 
-async fn get_legacy(app: App, call: Call) -> Result<Answer> {
+async fn get_legacy(app: App, call: Call) -> Result<Response> {
     let (known, flat) = (templates::get(&app.services.cluster), call.params.bool("flat_settings", false)?);
     let names = split_list(call.value("name"));
     let mut found = Map::new();
     for wanted in if names.is_empty() { vec![String::new()] } else { names.clone() } {
         found.extend(named(&known.legacy, &wanted).into_iter().map(|(name, template)| (name.clone(), legacy_json(template, flat))));
     }
-    Answer::json(if found.is_empty() && !names.is_empty() { 404 } else { 200 }, &found)
+    Response::json(if found.is_empty() && !names.is_empty() { 404 } else { 200 }, &found)
 }
 
-async fn delete_composable(app: App, call: Call) -> Result<Answer> {
+async fn delete_composable(app: App, call: Call) -> Result<Response> {
     delete(app, call, TemplateKind::Composable).await
 }
 
-async fn delete_component(app: App, call: Call) -> Result<Answer> {
+async fn delete_component(app: App, call: Call) -> Result<Response> {
     delete(app, call, TemplateKind::Component).await
 }
 
-async fn delete_legacy(app: App, call: Call) -> Result<Answer> {
+async fn delete_legacy(app: App, call: Call) -> Result<Response> {
     delete(app, call, TemplateKind::Legacy).await
 }
 
-async fn delete(app: App, call: Call, kind: TemplateKind) -> Result<Answer> {
-    Answer::acknowledged(templates::delete(&app.services, &call.context, kind, call.value("name")).await?.acknowledged)
+async fn delete(app: App, call: Call, kind: TemplateKind) -> Result<Response> {
+    Response::acknowledged(templates::delete(&app.services, &call.context, kind, call.value("name")).await?.acknowledged)
 }
 
-async fn simulate(app: App, call: Call) -> Result<Answer> {
+async fn simulate(app: App, call: Call) -> Result<Response> {
     let body = Some(&call.body[..]).filter(|body| !body.is_empty());
     let found = templates::simulate(&app.services, call.value("name"), body, call.params.bool("create", false)?)?;
-    Answer::ok(&simulated_json(&found))
+    Response::ok(&simulated_json(&found))
 }
 
-async fn simulate_index(app: App, call: Call) -> Result<Answer> {
+async fn simulate_index(app: App, call: Call) -> Result<Response> {
     let body = Some(&call.body[..]).filter(|body| !body.is_empty());
     let found = templates::simulate_index(&app.services, call.value("name"), body, call.params.bool("create", false)?)?;
-    Answer::ok(&found.map_or_else(|| json!({}), |found| simulated_json(&found)))
+    Response::ok(&found.map_or_else(|| json!({}), |found| simulated_json(&found)))
 }
 
 fn simulated_json(found: &Simulated) -> Value {

@@ -4,7 +4,7 @@ use super::{App, Call};
 use crate::framework::call::CLUSTER_MANAGER;
 use crate::framework::errors;
 use crate::framework::params::split_list;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
 use serde_json::{Map, Value, json};
@@ -28,20 +28,20 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn get(app: App, call: Call) -> Result<Answer> {
+async fn get(app: App, call: Call) -> Result<Response> {
     let found = ingest::get(&app.services.cluster.state(), &split_list(call.value("id")));
-    Answer::json(if found.is_empty() { 404 } else { 200 }, &found)
+    Response::json(if found.is_empty() { 404 } else { 200 }, &found)
 }
 
-async fn put(app: App, call: Call) -> Result<Answer> {
-    Answer::acknowledged(ingest::put(&app.services, &call.context, call.value("id").to_owned(), body(&call)?).await?.acknowledged)
+async fn put(app: App, call: Call) -> Result<Response> {
+    Response::acknowledged(ingest::put(&app.services, &call.context, call.value("id").to_owned(), body(&call)?).await?.acknowledged)
 }
 
-async fn delete(app: App, call: Call) -> Result<Answer> {
-    Answer::acknowledged(ingest::delete(&app.services, &call.context, call.value("id").to_owned()).await?.acknowledged)
+async fn delete(app: App, call: Call) -> Result<Response> {
+    Response::acknowledged(ingest::delete(&app.services, &call.context, call.value("id").to_owned()).await?.acknowledged)
 }
 
-async fn simulate(app: App, call: Call) -> Result<Answer> {
+async fn simulate(app: App, call: Call) -> Result<Response> {
     let outcomes =
         ingest::simulate(&app.services, call.values.get("id").cloned(), body(&call)?, call.params.bool("verbose", false)?).await?;
     let docs = outcomes.into_iter().map(|outcome| match outcome {
@@ -50,13 +50,13 @@ async fn simulate(app: App, call: Call) -> Result<Answer> {
         Simulated::Failed(error) => object("error", failure(&error)),
         Simulated::Traced(results) => object("processor_results", results.into_iter().map(result_json).collect()),
     });
-    Answer::ok(&object("docs", docs.collect()))
+    Response::ok(&object("docs", docs.collect()))
 }
 
 /// The patterns are always sorted, so `s` is only checked.
-async fn grok(_app: App, call: Call) -> Result<Answer> {
+async fn grok(_app: App, call: Call) -> Result<Response> {
     call.params.bool("s", false)?;
-    Answer::ok(&json!({"patterns": grok_patterns()}))
+    Response::ok(&json!({"patterns": grok_patterns()}))
 }
 
 fn body(call: &Call) -> Result<Value> {

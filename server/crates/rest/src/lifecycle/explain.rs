@@ -3,7 +3,7 @@
 use super::listing::{self, Listing, SortField};
 use super::managed::{INDEX, LENIENT, body_with, check_keys, text, with_index};
 use super::paths;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -27,7 +27,7 @@ pub(super) fn routes() -> Vec<Route> {
     paths.map(|path| Route::new(METHODS, path, action, &[INDEX, listing::PARAMS, &["show_policy", "validate_action"]], explain)).collect()
 }
 
-async fn explain(app: App, call: Call) -> Result<Answer> {
+async fn explain(app: App, call: Call) -> Result<Response> {
     let call = with_index(call);
     let (listing, filter) = (Listing::of(&call)?, Filter::of(&call)?);
     let (lists_all, shows_policy) = (call.value("index").is_empty(), call.params.bool("show_policy", false)?);
@@ -48,7 +48,7 @@ async fn explain(app: App, call: Call) -> Result<Answer> {
         body.insert(entry.index.name.clone(), rendered);
     }
     body.insert("total_managed_indices".into(), total.into());
-    Answer::ok(&body)
+    Response::ok(&body)
 }
 
 /// The `filter` of the body.

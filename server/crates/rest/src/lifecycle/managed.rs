@@ -2,7 +2,7 @@
 
 use super::paths;
 use crate::framework::call::OPEN_AND_CLOSED;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -74,24 +74,24 @@ fn policy_id(body: &Value) -> Result<String> {
     text(body, "policy_id")?.ok_or_else(|| Error::illegal_argument("Missing policy_id"))
 }
 
-fn render(outcome: &Updated) -> Result<Answer> {
+fn render(outcome: &Updated) -> Result<Response> {
     let failed = outcome.failed.iter().map(|(index, reason)| json!({"index_name": index.name, "index_uuid": index.uuid, "reason": reason}));
     let failed: Vec<Value> = failed.collect();
-    Answer::ok(&json!({"updated_indices": outcome.updated.len(), "failures": !failed.is_empty(), "failed_indices": failed}))
+    Response::ok(&json!({"updated_indices": outcome.updated.len(), "failures": !failed.is_empty(), "failed_indices": failed}))
 }
 
-async fn add(app: App, call: Call) -> Result<Answer> {
+async fn add(app: App, call: Call) -> Result<Response> {
     let call = with_index(call);
     let names = indices(&call, LENIENT, "Missing indices")?;
     render(&managed::add(&app.services, &call.context, &names, &policy_id(&body_with(&call, "AddPolicy", &["policy_id"])?)?).await?)
 }
 
-async fn remove(app: App, call: Call) -> Result<Answer> {
+async fn remove(app: App, call: Call) -> Result<Response> {
     let call = with_index(call);
     render(&managed::remove(&app.services, &call.context, &indices(&call, OPEN_AND_CLOSED, "Missing indices")?).await?)
 }
 
-async fn change(app: App, call: Call) -> Result<Answer> {
+async fn change(app: App, call: Call) -> Result<Response> {
     let call = with_index(call);
     let names = indices(&call, OPEN_AND_CLOSED, "Missing index")?;
     let body = body_with(&call, "ChangePolicy", &["policy_id", "state", "include", "is_safe"])?;
@@ -106,7 +106,7 @@ async fn change(app: App, call: Call) -> Result<Answer> {
     render(&managed::change(&app.services, &call.context, &names, request).await?)
 }
 
-async fn retry(app: App, call: Call) -> Result<Answer> {
+async fn retry(app: App, call: Call) -> Result<Response> {
     let call = with_index(call);
     let names = indices(&call, OPEN_AND_CLOSED, "Missing indices")?;
     let state = text(&body_with(&call, "Retry", &["state"])?, "state")?;

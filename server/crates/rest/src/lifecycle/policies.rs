@@ -2,7 +2,7 @@
 
 use super::listing::{self, Listing, SortField};
 use super::paths;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -52,7 +52,7 @@ fn render(policy: &StoredPolicy, body: &Value) -> Value {
     json!({"_id": policy.id, "_version": policy.version, "_seq_no": policy.seq_no, "_primary_term": 1, "policy": body})
 }
 
-async fn put(app: App, call: Call) -> Result<Answer> {
+async fn put(app: App, call: Call) -> Result<Response> {
     let id = id_of(&call).ok_or_else(|| Error::illegal_argument("Missing policy ID"))?;
     call.refresh()?;
     let number = |name| Ok::<_, Error>(call.params.long(name)?.and_then(|number| u64::try_from(number).ok()));
@@ -61,20 +61,18 @@ async fn put(app: App, call: Call) -> Result<Answer> {
     let stored = policies::put(&app.services, &call.context, id, &call.required_json()?["policy"], expected).await?;
     let body = render(&stored, &json!({"policy": stored.definition}));
     match expected {
-        Expected::Absent => {
-            Ok(Answer::json(201, &body)?
-                .with_header(LOCATION, &format!("/_plugins/_ism/policies/{}", utf8_percent_encode(id, PATH_SEGMENT))))
-        }
-        Expected::Numbers(..) | Expected::Anything => Answer::ok(&body),
+        Expected::Absent => Ok(Response::json(201, &body)?
+            .with_header(LOCATION, &format!("/_plugins/_ism/policies/{}", utf8_percent_encode(id, PATH_SEGMENT)))),
+        Expected::Numbers(..) | Expected::Anything => Response::ok(&body),
     }
 }
 
-async fn get(app: App, call: Call) -> Result<Answer> {
+async fn get(app: App, call: Call) -> Result<Response> {
     let stored = policies::get(&app.services, id_of(&call).unwrap_or_default())?;
-    Answer::ok(&render(&stored, &stored.definition))
+    Response::ok(&render(&stored, &stored.definition))
 }
 
-async fn list(app: App, call: Call) -> Result<Answer> {
+async fn list(app: App, call: Call) -> Result<Response> {
     if id_of(&call).is_some() {
         access::require_cluster(&app.services.access, &call.context, &[GET.0])?;
         return get(app, call).await;
@@ -84,14 +82,16 @@ async fn list(app: App, call: Call) -> Result<Answer> {
     let total = found.len();
     let entry =
         |policy: Arc<StoredPolicy>| json!({"_id": policy.id, "_seq_no": policy.seq_no, "_primary_term": 1, "policy": policy.definition});
-    Answer::ok(&json!({"policies": listing.page(found, SORT_FIELDS)?.into_iter().map(entry).collect::<Vec<_>>(), "total_policies": total}))
+    Response::ok(
+        &json!({"policies": listing.page(found, SORT_FIELDS)?.into_iter().map(entry).collect::<Vec<_>>(), "total_policies": total}),
+    )
 }
 
 /// OpenSearch keeps policies in an index, so clients expect the same response as for deleting a document.
-async fn delete(app: App, call: Call) -> Result<Answer> {
+async fn delete(app: App, call: Call) -> Result<Response> {
     call.refresh()?;
     let deleted = policies::delete(&app.services, &call.context, call.value("id")).await?;
-    Answer::ok(&json!({
+    Response::ok(&json!({
         "_index": ".opendistro-ism-config",
         "_id": deleted.id,
         "_version": deleted.version + 1,

@@ -4,7 +4,7 @@ use super::node_stats::memory_json;
 use super::nodes::header_json;
 use super::{index_features, stats};
 use crate::framework::params::split_list;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::root::VERSION;
 use crate::{App, Call};
@@ -41,7 +41,7 @@ pub(crate) fn routes() -> Vec<Route> {
     .collect()
 }
 
-async fn cluster_stats(app: App, call: Call) -> Result<Answer> {
+async fn cluster_stats(app: App, call: Call) -> Result<Response> {
     let (metrics, index_metrics) = wanted(&call)?;
     let responses = node_stats::execute(&app.services, &call.context, call.value("node")).await?;
     let indices = node_stats::all_indices(&app.services, &call.context).await?;
@@ -57,7 +57,7 @@ async fn cluster_stats(app: App, call: Call) -> Result<Answer> {
     if metrics != ["indices"] {
         body["nodes"] = only(nodes_json(&responses, &state), &metrics);
     }
-    Answer::ok(&body)
+    Response::ok(&body)
 }
 
 /// The metrics and the index metrics that a request asks for.

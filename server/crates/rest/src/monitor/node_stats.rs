@@ -4,7 +4,7 @@ use super::nodes::{attributes_json, responses_json};
 use super::stats::{self, StatsSelection};
 use super::thread_pools;
 use crate::framework::params::split_list;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -130,7 +130,7 @@ fn path_of(call: &Call) -> String {
     path
 }
 
-async fn node_stats(app: App, call: Call) -> Result<Answer> {
+async fn node_stats(app: App, call: Call) -> Result<Response> {
     let wanted = wanted(&call)?;
     let responses = node_stats::execute(&app.services, &call.context, call.value("node")).await?;
     let mut indices = node_stats::all_indices(&app.services, &call.context).await?;
@@ -138,7 +138,7 @@ async fn node_stats(app: App, call: Call) -> Result<Answer> {
         stores::describe(&app.services, &call.context, &mut indices).await;
     }
     let sees = |index: &str| access::sees(&app.services.access, &call.context, index);
-    Answer::ok(&responses_json(&app, &responses, |node, stats| stats_json(node, stats, &indices, &wanted, &sees)))
+    Response::ok(&responses_json(&app, &responses, |node, stats| stats_json(node, stats, &indices, &wanted, &sees)))
 }
 
 fn stats_json(node: &NodeDescription, stats: &NodeStats, indices: &[IndexStats], wanted: &Wanted, sees: Sees<'_>) -> Value {

@@ -7,7 +7,7 @@ use super::thread_pools;
 use crate::App;
 use crate::framework::call::Call;
 use crate::framework::errors;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::indices::settings::shown;
 use crate::root::VERSION;
@@ -117,7 +117,7 @@ pub(crate) fn routes() -> Vec<Route> {
     routes
 }
 
-async fn info(app: App, call: Call) -> Result<Answer> {
+async fn info(app: App, call: Call) -> Result<Response> {
     // A single segment is either a metric (`/_nodes/http`) or a node filter (`/_nodes/n1`).
     let (first, second) = (call.value("first"), call.value("second"));
     let is_metric = |text: &str| text.split(',').all(|part| METRICS.contains(&part) || part == "_all");
@@ -129,7 +129,7 @@ async fn info(app: App, call: Call) -> Result<Answer> {
     let flat = call.params.bool("flat_settings", false)?;
     let responses = node_stats::execute(&app.services, &call.context, filter).await?;
     let content_bytes_max = app.content_bytes_max;
-    Answer::ok(&responses_json(&app, &responses, |node, stats| info_json(node, stats, content_bytes_max, flat, &wanted)))
+    Response::ok(&responses_json(&app, &responses, |node, stats| info_json(node, stats, content_bytes_max, flat, &wanted)))
 }
 
 /// Renders the responses of nodes, with the `_nodes` header.
@@ -282,7 +282,7 @@ pub(crate) fn plugins_json() -> Value {
 }
 
 /// Only CPU time is measured, so any other `type` lists no threads.
-async fn hot_threads(app: App, call: Call) -> Result<Answer> {
+async fn hot_threads(app: App, call: Call) -> Result<Response> {
     let interval = call.params.time("interval")?.unwrap_or(Duration::from_millis(500));
     let threads = call.params.int("threads")?.unwrap_or(3);
     let ignore_idle = call.params.bool("ignore_idle_threads", true)?;
@@ -308,7 +308,7 @@ async fn hot_threads(app: App, call: Call) -> Result<Answer> {
         }
         text.push('\n');
     }
-    Ok(Answer::text(text))
+    Ok(Response::text(text))
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use crate::cluster::cluster_state::node_json;
 use crate::framework::call::INDICES;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::root::VERSION;
 use crate::{App, Call};
@@ -29,7 +29,7 @@ pub(crate) fn routes() -> Vec<Route> {
     routes
 }
 
-async fn recoveries(app: App, call: Call) -> Result<Answer> {
+async fn recoveries(app: App, call: Call) -> Result<Response> {
     let options = IndicesOptions { expand_closed: true, ..IndicesOptions::default() };
     let (detailed, active_only) = (call.params.bool("detailed", false)?, call.params.bool("active_only", false)?);
     let human = call.params.bool("human", false)?;
@@ -41,7 +41,7 @@ async fn recoveries(app: App, call: Call) -> Result<Answer> {
             shown.insert(index, json!({"shards": shards}));
         }
     }
-    Answer::ok(&shown)
+    Response::ok(&shown)
 }
 
 /// Formats a percentage as `_recovery` and `_cat/recovery` do. A total of zero gives 0.0%.
@@ -127,7 +127,7 @@ fn recovery_json(recovery: &ShardRecovery, detailed: bool, human: bool) -> Value
     body
 }
 
-async fn stores(app: App, call: Call) -> Result<Answer> {
+async fn stores(app: App, call: Call) -> Result<Response> {
     let mut wanted = Vec::new();
     for name in call.params.list("status") {
         match name.as_str() {
@@ -151,7 +151,7 @@ async fn stores(app: App, call: Call) -> Result<Answer> {
             .collect();
         indices.insert(index, json!({"shards": shards}));
     }
-    Answer::ok(&json!({"indices": indices}))
+    Response::ok(&json!({"indices": indices}))
 }
 
 fn store_json(store: &ShardStore) -> Value {

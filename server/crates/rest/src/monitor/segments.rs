@@ -2,7 +2,7 @@
 
 use crate::documents::document::CopiesJson;
 use crate::framework::call::INDICES;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::root::LUCENE_VERSION;
 use crate::{App, Call};
@@ -35,7 +35,7 @@ pub(crate) fn name_of(segment: &SegmentStats) -> String {
     format!("_{name}")
 }
 
-async fn index_segments(app: App, call: Call) -> Result<Answer> {
+async fn index_segments(app: App, call: Call) -> Result<Response> {
     let indices = call.indices(IndicesOptions::default())?;
     let (header, found) = segments::execute(&app.services, &call.context, indices).await?;
     let mut indices: Map<String, Value> = Map::new();
@@ -46,7 +46,7 @@ async fn index_segments(app: App, call: Call) -> Result<Answer> {
             copies.as_array_mut().into_iter().for_each(|copies| copies.push(shard_json(shard)));
         }
     }
-    Answer::ok(&json!({"_shards": CopiesJson(&header), "indices": indices}))
+    Response::ok(&json!({"_shards": CopiesJson(&header), "indices": indices}))
 }
 
 fn shard_json(shard: &ShardSegments) -> Value {

@@ -3,7 +3,7 @@
 use crate::documents::document::CopiesJson;
 use crate::framework::call::INDICES;
 use crate::framework::params::{did_you_mean, split_list};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -121,7 +121,7 @@ fn path_of(call: &Call) -> String {
     format!("{prefix}/_stats/{}", call.value("metric"))
 }
 
-async fn index_stats(app: App, call: Call) -> Result<Answer> {
+async fn index_stats(app: App, call: Call) -> Result<Response> {
     let asked = asked(&call)?;
     let level = call.params.text("level").unwrap_or("indices").to_owned();
     if !["cluster", "indices", "shards"].contains(&level.as_str()) {
@@ -142,7 +142,7 @@ async fn index_stats(app: App, call: Call) -> Result<Answer> {
         let shown = |index: &IndexStats| (index.index.clone(), index_json(index, &asked, level == "shards"));
         body["indices"] = Value::Object(indices.iter().map(shown).collect());
     }
-    Answer::ok(&body)
+    Response::ok(&body)
 }
 
 fn totals<'a>(copies: impl Iterator<Item = &'a ShardCopy> + Clone, asked: &StatsSelection) -> Value {

@@ -2,7 +2,7 @@
 
 use super::nodes::attributes_json;
 use crate::framework::errors;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -42,7 +42,7 @@ pub(crate) fn request(call: &Call) -> Result<TasksRequest> {
     Ok(TasksRequest { nodes, actions: call.params.list("actions"), parent, wait: wait(call)? })
 }
 
-async fn list(app: App, call: Call) -> Result<Answer> {
+async fn list(app: App, call: Call) -> Result<Response> {
     let detailed = call.params.bool("detailed", false)?;
     let group_by = call.params.text("group_by").unwrap_or("nodes");
     if !["nodes", "parents", "none"].contains(&group_by) {
@@ -56,10 +56,10 @@ async fn list(app: App, call: Call) -> Result<Answer> {
         "parents" => drop(body.insert("tasks".into(), all(&found, detailed).collect::<Map<_, _>>().into())),
         _ => drop(body.insert("tasks".into(), all(&found, detailed).map(|(_, task)| task).collect())),
     }
-    Answer::ok(&Value::Object(body))
+    Response::ok(&Value::Object(body))
 }
 
-async fn get(app: App, call: Call) -> Result<Answer> {
+async fn get(app: App, call: Call) -> Result<Response> {
     let id = TaskId::parse(call.value("task_id"))?;
     let node = id.node.to_string();
     let found = tasks::get(&app.services, &call.context, &id, wait(&call)?).await?;
@@ -76,10 +76,10 @@ async fn get(app: App, call: Call) -> Result<Answer> {
             Err(error) => drop(body.insert("error".into(), errors::item(error))),
         }
     }
-    Answer::ok(&Value::Object(body))
+    Response::ok(&Value::Object(body))
 }
 
-async fn cancel(app: App, call: Call) -> Result<Answer> {
+async fn cancel(app: App, call: Call) -> Result<Response> {
     // In the path, or as a parameter.
     let asked = match call.value("task_id") {
         "" => call.params.text("task_id").unwrap_or_default(),
@@ -91,7 +91,7 @@ async fn cancel(app: App, call: Call) -> Result<Answer> {
     };
     let mut body = failures(&found);
     body.insert("nodes".into(), by_node(&found, false));
-    Answer::ok(&Value::Object(body))
+    Response::ok(&Value::Object(body))
 }
 
 /// Renders the tasks of one node in detail, or its failure.

@@ -7,7 +7,7 @@ mod schema;
 
 use super::{App, Call, root, security};
 use crate::framework::params::COMMON;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::{Method, StatusCode};
 use schema::{entries, reference};
@@ -29,9 +29,9 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![Route::new(&[Method::GET], "/_openapi.json", Action("console:openapi"), &[], describe)]
 }
 
-async fn describe(app: App, _call: Call) -> Result<Answer> {
+async fn describe(app: App, _call: Call) -> Result<Response> {
     let mode = if app.services.authenticator.is_enabled() { Security::On } else { Security::Off };
-    blocking::run(move || Answer::ok(&document(mode)?)).await
+    blocking::run(move || Response::ok(&document(mode)?)).await
 }
 
 fn read(yaml: &str) -> Result<Value> {

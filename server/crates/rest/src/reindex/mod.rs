@@ -7,7 +7,7 @@ use super::search::parse_search;
 use super::{App, Call};
 use crate::framework::call::{INDICES, SOURCE};
 use crate::framework::params::Params;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::monitor::tasks;
 use http::Method;
@@ -83,7 +83,7 @@ pub(crate) fn routes() -> Vec<Route> {
     routes
 }
 
-async fn copy(app: App, call: Call) -> Result<Answer> {
+async fn copy(app: App, call: Call) -> Result<Response> {
     if call.params.get("pipeline").is_some() {
         let reason = "_reindex doesn't support [pipeline] as a query parameter. Specify it in the [dest] object instead.";
         return Err(Error::illegal_argument(reason));
@@ -95,7 +95,7 @@ async fn copy(app: App, call: Call) -> Result<Answer> {
     run(app, call, Box::new(request)).await
 }
 
-async fn update_by_query(app: App, mut call: Call) -> Result<Answer> {
+async fn update_by_query(app: App, mut call: Call) -> Result<Response> {
     let mut fields = fields(&call)?;
     let script = fields.shift_remove("script").map(|script| body::script(&script)).transpose()?;
     let operation = Operation::Update(call.params.owned("pipeline"));
@@ -103,7 +103,7 @@ async fn update_by_query(app: App, mut call: Call) -> Result<Answer> {
     run(app, call, request).await
 }
 
-async fn delete_by_query(app: App, mut call: Call) -> Result<Answer> {
+async fn delete_by_query(app: App, mut call: Call) -> Result<Response> {
     let fields = fields(&call)?;
     let request = Box::new(by_query(&mut call, fields, Operation::Delete)?);
     run(app, call, request).await
@@ -153,7 +153,7 @@ fn by_query(call: &mut Call, mut fields: Map<String, Value>, operation: Operatio
 }
 
 /// Applies the parameters that all three APIs share, and runs the request.
-async fn run(app: App, call: Call, mut request: Box<ByScrollRequest>) -> Result<Answer> {
+async fn run(app: App, call: Call, mut request: Box<ByScrollRequest>) -> Result<Response> {
     let params = &call.params;
     request.refresh = params.bool("refresh", false)?;
     request.wait_for_active_shards = call.active_shards()?;
@@ -167,7 +167,7 @@ async fn run(app: App, call: Call, mut request: Box<ByScrollRequest>) -> Result<
     }
     if !params.bool("wait_for_completion", true)? {
         let id = reindex::detach(&app.services, &call.context, *request, response::stored)?;
-        return Answer::ok(&json!({"task": format!("{}:{id}", app.services.cluster.local_node().id)}));
+        return Response::ok(&json!({"task": format!("{}:{id}", app.services.cluster.local_node().id)}));
     }
     let omitted: &[&str] = match request.operation {
         Operation::Reindex(_) => &[],
@@ -176,15 +176,15 @@ async fn run(app: App, call: Call, mut request: Box<ByScrollRequest>) -> Result<
     };
     let is_human = params.bool("human", false)?;
     let done = reindex::execute(&app.services, &call.context, *request).await?;
-    Answer::json(response::status(&done), &response::json(&done, omitted, is_human))
+    Response::json(response::status(&done), &response::json(&done, omitted, is_human))
 }
 
-async fn rethrottle(app: App, call: Call) -> Result<Answer> {
+async fn rethrottle(app: App, call: Call) -> Result<Response> {
     let task = TaskId::parse(call.value("task_id"))?;
     let asked =
         call.params.get("requests_per_second").ok_or_else(|| Error::illegal_argument("requests_per_second is a required parameter"));
     let rate = rate(asked?)?;
-    Answer::ok(&tasks::detailed_json(reindex::rethrottle(&app.services, &call.context, &task, rate).await))
+    Response::ok(&tasks::detailed_json(reindex::rethrottle(&app.services, &call.context, &task, rate).await))
 }
 
 /// Parses `requests_per_second`; `None` for no limit.

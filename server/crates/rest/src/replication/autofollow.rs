@@ -2,7 +2,7 @@
 
 use super::lifecycle::{required_fields_for, unread, use_roles};
 use crate::framework::fields::Field;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -27,44 +27,44 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn put(app: App, call: Call) -> Result<Answer> {
+async fn put(app: App, call: Call) -> Result<Response> {
     let request = match read(&call) {
         Ok(request) => request,
         Err(error) => return unread(error),
     };
     rules::put(&app.services, &call.context, request).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
-async fn delete(app: App, call: Call) -> Result<Answer> {
+async fn delete(app: App, call: Call) -> Result<Response> {
     let request = match read(&call) {
         Ok(request) => request,
         Err(error) => return unread(error),
     };
     rules::delete(&app.services, &call.context, request).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
-async fn pause(app: App, call: Call) -> Result<Answer> {
+async fn pause(app: App, call: Call) -> Result<Response> {
     set_paused(app, call, true).await
 }
 
-async fn resume(app: App, call: Call) -> Result<Answer> {
+async fn resume(app: App, call: Call) -> Result<Response> {
     set_paused(app, call, false).await
 }
 
-async fn set_paused(app: App, call: Call, paused: bool) -> Result<Answer> {
+async fn set_paused(app: App, call: Call, paused: bool) -> Result<Response> {
     let request = match read(&call) {
         Ok(request) => request,
         Err(error) => return unread(error),
     };
     rules::pause(&app.services.cluster, &call.context, request, paused).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
-async fn list(app: App, _call: Call) -> Result<Answer> {
+async fn list(app: App, _call: Call) -> Result<Response> {
     let rules: Vec<Value> = rules::list(&app.services).iter().map(rule_json).collect();
-    Answer::ok(&json!({"rules": rules}))
+    Response::ok(&json!({"rules": rules}))
 }
 
 fn read(call: &Call) -> Result<RuleRequest> {

@@ -2,7 +2,7 @@
 
 use super::autofollow::excludes;
 use super::lifecycle::{required_fields_for, status_json, unread, use_roles};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -71,13 +71,13 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn begin(app: App, call: Call, verb: Verb) -> Result<Answer> {
+async fn begin(app: App, call: Call, verb: Verb) -> Result<Response> {
     let request = match read(&call) {
         Ok(request) => request,
         Err(error) => return unread(error),
     };
     let task = bulk::begin(&app.services, &call.context, verb, request).await?;
-    Answer::ok(&json!({"acknowledged": true, "task_id": format!("{}:{}", task.node, task.id)}))
+    Response::ok(&json!({"acknowledged": true, "task_id": format!("{}:{}", task.node, task.id)}))
 }
 
 fn read(call: &Call) -> Result<BulkRequest> {
@@ -95,27 +95,27 @@ fn read(call: &Call) -> Result<BulkRequest> {
     Ok(request)
 }
 
-async fn status(app: App, call: Call) -> Result<Answer> {
+async fn status(app: App, call: Call) -> Result<Response> {
     let Some(pattern) = call.params.get("pattern") else {
-        return Ok(Answer::plain(400, "pattern parameter is required"));
+        return Ok(Response::plain(400, "pattern parameter is required"));
     };
     let found = bulk::status_of(&app.services, &call.context, pattern).await?;
     let indices: Map<String, Value> = found.iter().map(|(name, status)| (name.clone(), status_json(status, false))).collect();
-    Answer::ok(&json!({"indices": indices}))
+    Response::ok(&json!({"indices": indices}))
 }
 
-async fn task_status(app: App, call: Call) -> Result<Answer> {
+async fn task_status(app: App, call: Call) -> Result<Response> {
     let status = bulk::task_status(&app.services, &call.context, call.value("task_id")).await?;
-    Answer::ok(&task_json(&status))
+    Response::ok(&task_json(&status))
 }
 
-async fn task_cancel(app: App, call: Call) -> Result<Answer> {
+async fn task_cancel(app: App, call: Call) -> Result<Response> {
     let id = call.value("task_id");
     if TaskId::parse(id).is_err() {
-        return Ok(Answer::plain(400, "Invalid task_id format"));
+        return Ok(Response::plain(400, "Invalid task_id format"));
     }
     bulk::cancel(&app.services, &call.context, id).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
 fn task_json(status: &BulkStatus) -> Value {

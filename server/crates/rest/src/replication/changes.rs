@@ -1,7 +1,7 @@
 //! `_changes`: the feed of an index's operations, and its consumers.
 
 use crate::framework::fields;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -79,7 +79,7 @@ pub(super) fn start_of(name: &str) -> Result<Start> {
     Start::named(name).ok_or_else(|| Error::illegal_argument(format!("[from] must be [now] or [snapshot], not [{name}]")))
 }
 
-async fn read(app: App, call: Call) -> Result<Answer> {
+async fn read(app: App, call: Call) -> Result<Response> {
     let size = call.params.long("size")?.map_or(Ok(SIZE), usize::try_from).ok().filter(|size| (1..=SIZE_MAX).contains(size));
     let wait = call.params.time("wait")?.unwrap_or_default();
     if wait > WAIT_MAX {
@@ -93,16 +93,16 @@ async fn read(app: App, call: Call) -> Result<Answer> {
         wait,
     };
     let found = changes::read(&app.services, &call.context, request).await?;
-    Answer::ok(&Rendered { changes: found.changes.iter().map(render).collect::<Result<_>>()?, next: &found.next, pending: found.pending })
+    Response::ok(&Rendered { changes: found.changes.iter().map(render).collect::<Result<_>>()?, next: &found.next, pending: found.pending })
 }
 
-async fn put(app: App, call: Call) -> Result<Answer> {
+async fn put(app: App, call: Call) -> Result<Response> {
     let start = only_field(&call, "from")?.as_deref().map_or(Ok(Start::Now), start_of)?;
     let next = changes::put_consumer(&app.services, &call.context, call.value("index"), call.value("consumer"), start).await?;
-    Answer::ok(&json!({"acknowledged": true, "next": next}))
+    Response::ok(&json!({"acknowledged": true, "next": next}))
 }
 
-async fn delete(app: App, call: Call) -> Result<Answer> {
+async fn delete(app: App, call: Call) -> Result<Response> {
     changes::delete_consumer(&app.services, &call.context, call.value("index"), call.value("consumer")).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }

@@ -2,7 +2,7 @@
 
 use super::lifecycle::{required_fields_for, unread};
 use crate::framework::errors;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -37,13 +37,13 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn promote(app: App, call: Call) -> Result<Answer> {
+async fn promote(app: App, call: Call) -> Result<Response> {
     let request = match read(&call) {
         Ok(request) => request,
         Err(error) => return unread(error),
     };
     let promoted = promote::promote(&app.services, &call.context, request).await?;
-    Answer::ok(&promoted_json(&promoted))
+    Response::ok(&promoted_json(&promoted))
 }
 
 fn read(call: &Call) -> Result<PromoteRequest> {
@@ -105,10 +105,10 @@ fn one_json(one: &Promoted) -> Value {
     body
 }
 
-async fn verify(app: App, call: Call) -> Result<Answer> {
+async fn verify(app: App, call: Call) -> Result<Response> {
     let index = call.value("index");
     let shards = verify::verify(&app.services, &call.context, index, depth(&call)?).await?;
-    Answer::ok(&verified_json(index, &shards))
+    Response::ok(&verified_json(index, &shards))
 }
 
 pub(super) fn depth(call: &Call) -> Result<Depth> {

@@ -3,7 +3,7 @@
 
 use super::lifecycle::{required_fields_for, unread};
 use crate::framework::call::INDICES;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -30,14 +30,14 @@ pub(super) fn routes() -> Vec<Route> {
     routes
 }
 
-async fn list(app: App, call: Call) -> Result<Answer> {
+async fn list(app: App, call: Call) -> Result<Response> {
     let options = IndicesOptions { expand_hidden: true, ..IndicesOptions::default() };
     let found = followers::list(&app.services, &call.context, &call.indices(options)?).await?;
     let shown = found.iter().map(|(index, followers)| (index.clone(), followers.iter().map(follower_json).collect()));
-    Answer::ok(&json!({"indices": shown.collect::<Map<_, Value>>()}))
+    Response::ok(&json!({"indices": shown.collect::<Map<_, Value>>()}))
 }
 
-async fn forget(app: App, call: Call) -> Result<Answer> {
+async fn forget(app: App, call: Call) -> Result<Response> {
     let fields = match required_fields_for(&call, PARSER, "request body or source parameter is required") {
         Ok(fields) => fields,
         Err(error) => return unread(error),
@@ -54,7 +54,7 @@ async fn forget(app: App, call: Call) -> Result<Answer> {
         return Err(Error::invalid_request("follower_cluster and follower_index are required"));
     };
     let forgotten = followers::forget(&app.services, &call.context, call.value("index"), &cluster, &index).await?;
-    Answer::ok(&json!({"acknowledged": true, "leases": forgotten}))
+    Response::ok(&json!({"acknowledged": true, "leases": forgotten}))
 }
 
 fn follower_json(follower: &Follower) -> Value {

@@ -1,6 +1,6 @@
 //! The API of automatic failover: `_leader` for load balancers, `_failover` of a group, and the votes of a witness.
 
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -30,35 +30,35 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn leader(app: App, call: Call) -> Result<Answer> {
+async fn leader(app: App, call: Call) -> Result<Response> {
     let name = call.value("name");
     let leader = lead::leader(&app.services, &call.context, name, call.params.text("index"));
     let mut body = json!({"group": name, "leads": leader.refusal.is_none(), "leader": leader.name, "epoch": leader.epoch});
-    let Some(reason) = leader.refusal else { return Answer::ok(&body) };
+    let Some(reason) = leader.refusal else { return Response::ok(&body) };
     body["reason"] = reason.into();
-    Answer::json(if leader.name.is_some() { 503 } else { 404 }, &body)
+    Response::json(if leader.name.is_some() { 503 } else { 404 }, &body)
 }
 
-async fn get(app: App, call: Call) -> Result<Answer> {
+async fn get(app: App, call: Call) -> Result<Response> {
     let name = call.value("name");
     app.services.cluster.state().group(name)?;
     let status = lead::status(&app.services, &call.context, name).await;
-    Answer::ok(&status.as_ref().map_or_else(|| json!({"mode": Mode::Off.as_str()}), render_lead))
+    Response::ok(&status.as_ref().map_or_else(|| json!({"mode": Mode::Off.as_str()}), render_lead))
 }
 
-async fn put(app: App, call: Call) -> Result<Answer> {
+async fn put(app: App, call: Call) -> Result<Response> {
     let failover = parse_failover(&call.required_json()?)?.ok_or_else(not_an_object)?;
     lead::reconfigure(&app.services, &call.context, call.value("name"), failover).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
-async fn delete(app: App, call: Call) -> Result<Answer> {
+async fn delete(app: App, call: Call) -> Result<Response> {
     let accept_two_leaders = call.params.bool("accept_two_leaders", false)?;
     lead::switch_off(&app.services, &call.context, call.value("name"), accept_two_leaders).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
-async fn votes(app: App, _call: Call) -> Result<Answer> {
+async fn votes(app: App, _call: Call) -> Result<Response> {
     let state = app.services.cluster.state();
     let records = state.leads.votes.values().map(|vote| &vote.record).filter(|record| record.terms.mode != Mode::Off);
     let one = |record: &Record| {
@@ -67,7 +67,7 @@ async fn votes(app: App, _call: Call) -> Result<Answer> {
         body["voters"] = record.voters().map(|voter| voter_json(record, voter)).collect();
         body
     };
-    Answer::ok(&json!({"votes": records.map(|record| one(record)).collect::<Vec<_>>()}))
+    Response::ok(&json!({"votes": records.map(|record| one(record)).collect::<Vec<_>>()}))
 }
 
 /// Parses the `failover` of a group. `null` means none.

@@ -2,7 +2,7 @@
 
 use crate::framework::errors;
 use crate::framework::fields::{self, Field};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -86,16 +86,16 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn start(app: App, call: Call) -> Result<Answer> {
+async fn start(app: App, call: Call) -> Result<Response> {
     let request = match start_request(&call) {
         Ok(request) => request,
         Err(error) => return unread(error),
     };
     api::start(&app.services, &call.context, request).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
-async fn stop(app: App, call: Call) -> Result<Answer> {
+async fn stop(app: App, call: Call) -> Result<Response> {
     const PARSER: &str = "StopReplicationRequestParser";
     match required_fields(&call, PARSER) {
         Ok(fields) => fields.first().map_or(Ok(()), |field| Err(field.unknown()))?,
@@ -106,10 +106,10 @@ async fn stop(app: App, call: Call) -> Result<Answer> {
         return Err(Error::Replication { reason: "Error deleting replication metadata".into() });
     }
     api::stop(&app.services, &call.context, index).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
-async fn pause(app: App, call: Call) -> Result<Answer> {
+async fn pause(app: App, call: Call) -> Result<Response> {
     const PARSER: &str = "PauseReplicationRequestParser";
     let mut reason = None;
     // Only `_pause` allows a missing body.
@@ -125,10 +125,10 @@ async fn pause(app: App, call: Call) -> Result<Answer> {
         }
     }
     api::pause(&app.services.cluster, &call.context, call.value("index"), reason).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
-async fn resume(app: App, call: Call) -> Result<Answer> {
+async fn resume(app: App, call: Call) -> Result<Response> {
     const PARSER: &str = "ResumeReplicationRequestParser";
     let mut force = false;
     let given = match required_fields(&call, PARSER) {
@@ -142,10 +142,10 @@ async fn resume(app: App, call: Call) -> Result<Answer> {
         }
     }
     api::resume(&app.services, &call.context, call.value("index"), force).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
-async fn update(app: App, call: Call) -> Result<Answer> {
+async fn update(app: App, call: Call) -> Result<Response> {
     if call.body.is_empty() {
         return Err(Error::parse("request body is required"));
     }
@@ -161,30 +161,30 @@ async fn update(app: App, call: Call) -> Result<Answer> {
         _ => return Err(Error::XContentParse { reason: "settings must be an object".into(), cause: None }),
     };
     api::update(&app.services.cluster, &call.context, call.value("index"), Settings::from_json(inner)?).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
-async fn status(app: App, call: Call) -> Result<Answer> {
+async fn status(app: App, call: Call) -> Result<Response> {
     let index = call.value("index");
     if index.is_empty() {
         return Err(Error::invalid_request("Index name must be specified to obtain replication status"));
     }
     let verbose = call.params.bool("verbose", false)?;
     let status = api::status(&app.services, &call.context, index).await?;
-    Answer::ok(&status_json(&status, verbose))
+    Response::ok(&status_json(&status, verbose))
 }
 
-async fn status_of_all(app: App, call: Call) -> Result<Answer> {
+async fn status_of_all(app: App, call: Call) -> Result<Response> {
     let verbose = call.params.bool("verbose", false)?;
     let found = of_all_followers(&app.services, &call.context).await?;
     let indices: Map<String, Value> = found.into_iter().map(|(name, status)| (name, status_json(&status, verbose))).collect();
-    Answer::ok(&json!({"indices": indices}))
+    Response::ok(&json!({"indices": indices}))
 }
 
 /// Maps a truncated JSON body to the error type that the replication plugin uses. Passes other errors through.
-pub(super) fn unread(error: Error) -> Result<Answer> {
+pub(super) fn unread(error: Error) -> Result<Response> {
     match error {
-        Error::JsonEof { reason } => Ok(Answer::failure(400, "unexpected_end_of_input_exception", &reason)),
+        Error::JsonEof { reason } => Ok(Response::failure(400, "unexpected_end_of_input_exception", &reason)),
         other => Err(other),
     }
 }

@@ -1,7 +1,7 @@
 //! Replication metrics for Prometheus, at `/_prometheus/metrics` (the path of OpenSearch exporters) and `/metrics` (the Prometheus
 //! default). If an index is named `metrics`, clients other than scrapers get that index at `/metrics`.
 
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::monitor::prometheus::{labels, write_series};
 use crate::{App, Call};
@@ -56,7 +56,7 @@ pub(crate) fn is_metrics_path(app: &App, context: &Context, index: &str, accept:
 }
 
 /// Renders all metrics.
-pub(crate) async fn metrics(app: App, call: Call) -> Result<Answer> {
+pub(crate) async fn metrics(app: App, call: Call) -> Result<Response> {
     let (services, context) = (&app.services, &call.context);
     access::require_cluster(&services.access, context, &[ACTION.0])?;
     let (leaders, followers, rules, kept, remotes, ready, general) = tokio::join!(
@@ -81,7 +81,7 @@ pub(crate) async fn metrics(app: App, call: Call) -> Result<Answer> {
     text.leads(services);
     text.readiness(&ready);
     text.0.push_str(&crate::certificates::metrics(&app, &call).await);
-    Ok(Answer::text(text.0))
+    Ok(Response::text(text.0))
 }
 
 /// The replication metrics, as they are rendered.

@@ -4,7 +4,7 @@ use super::lifecycle::CHANGE;
 use super::push::keeps_versions;
 use crate::framework::fields::{self, Field};
 use crate::framework::params::Params;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call, search};
 use http::Method;
@@ -110,16 +110,16 @@ fn status_json(alias: &str, Status { migration, indices, time_left }: &Status) -
     body
 }
 
-async fn list(app: App, call: Call) -> Result<Answer> {
+async fn list(app: App, call: Call) -> Result<Response> {
     let mut migrations = Vec::new();
     for alias in app.services.cluster.state().migrations.keys() {
         migrations.extend(migrate::status(&app.services, &call.context, alias).await.ok().map(|status| status_json(alias, &status)));
     }
-    Answer::ok(&json!({"connections": bridge::aliases(&app.services.settings), "migrations": migrations}))
+    Response::ok(&json!({"connections": bridge::aliases(&app.services.settings), "migrations": migrations}))
 }
 
 /// Answers the status, after the wait that the request asks for.
-async fn answer(app: &App, call: &Call, waits: bool) -> Result<Answer> {
+async fn answer(app: &App, call: &Call, waits: bool) -> Result<Response> {
     let alias = call.value("alias");
     if waits {
         migrate::wait_until_settled(
@@ -129,33 +129,33 @@ async fn answer(app: &App, call: &Call, waits: bool) -> Result<Answer> {
         )
         .await;
     }
-    Answer::ok(&status_json(alias, &migrate::status(&app.services, &call.context, alias).await?))
+    Response::ok(&status_json(alias, &migrate::status(&app.services, &call.context, alias).await?))
 }
 
 fn waits(call: &Call) -> Result<bool> {
     call.params.bool("wait_for_completion", false)
 }
 
-async fn get(app: App, call: Call) -> Result<Answer> {
+async fn get(app: App, call: Call) -> Result<Response> {
     answer(&app, &call, waits(&call)?).await
 }
 
-async fn forget(app: App, call: Call) -> Result<Answer> {
+async fn forget(app: App, call: Call) -> Result<Response> {
     migrate::forget(&app.services, &call.context, call.value("alias")).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
-async fn plan(app: App, call: Call) -> Result<Answer> {
+async fn plan(app: App, call: Call) -> Result<Response> {
     let selection = selection(&call)?;
-    Answer::ok(&plan_json(&migrate::plan(&app.services, &call.context, call.value("alias"), &selection, policies::check).await?))
+    Response::ok(&plan_json(&migrate::plan(&app.services, &call.context, call.value("alias"), &selection, policies::check).await?))
 }
 
-async fn start(app: App, call: Call) -> Result<Answer> {
+async fn start(app: App, call: Call) -> Result<Response> {
     let selection = selection(&call)?;
-    Answer::ok(&plan_json(&migrate::start(&app.services, &working(&call), call.value("alias"), &selection, policies::check).await?))
+    Response::ok(&plan_json(&migrate::start(&app.services, &working(&call), call.value("alias"), &selection, policies::check).await?))
 }
 
-async fn cutover(app: App, call: Call) -> Result<Answer> {
+async fn cutover(app: App, call: Call) -> Result<Response> {
     let (waits, mut request) = (waits(&call)?, CutoverRequest { drain_timeout: DRAIN_TIMEOUT, pushes: true, keeps_versions: false });
     for field in fields_of(&call)? {
         match field.name.as_str() {
@@ -169,7 +169,7 @@ async fn cutover(app: App, call: Call) -> Result<Answer> {
     answer(&app, &call, waits).await
 }
 
-async fn rollback(app: App, call: Call) -> Result<Answer> {
+async fn rollback(app: App, call: Call) -> Result<Response> {
     let (waits, mut limit) = (waits(&call)?, DRAIN_TIMEOUT);
     for field in fields_of(&call)? {
         limit = if field.name == "drain_timeout" { drain_timeout(&field)? } else { return Err(field.unknown()) };
@@ -178,7 +178,7 @@ async fn rollback(app: App, call: Call) -> Result<Answer> {
     answer(&app, &call, waits).await
 }
 
-async fn finish(app: App, call: Call) -> Result<Answer> {
+async fn finish(app: App, call: Call) -> Result<Response> {
     let waits = waits(&call)?;
     fields_of(&call)?.first().map_or(Ok(()), |field| Err(field.unknown()))?;
     migrate::finish(&app.services, &working(&call), call.value("alias")).await?;
@@ -200,7 +200,7 @@ fn searches(call: &Call) -> Result<Vec<Search>> {
     searches.ok_or_else(|| Error::invalid_request("searches must be a list of objects with [index] and [body]"))
 }
 
-async fn compare_searches(app: App, call: Call) -> Result<Answer> {
+async fn compare_searches(app: App, call: Call) -> Result<Response> {
     let (searches, alias, context) = (searches(&call)?, call.value("alias").to_owned(), call.context.clone());
     let app = &app;
     let here = |Search { index, body }| {
@@ -212,5 +212,5 @@ async fn compare_searches(app: App, call: Call) -> Result<Answer> {
     };
     let compared = Box::pin(compare::compare(&app.services, &context, &alias, &searches, here)).await?;
     let different = compared.iter().filter(|one| one.difference.is_some()).count();
-    Answer::ok(&json!({"same": compared.len() - different, "different": different, "searches": compared}))
+    Response::ok(&json!({"same": compared.len() - different, "different": different, "searches": compared}))
 }

@@ -5,7 +5,7 @@ use super::failover::promoted_json;
 use super::lifecycle::{unread, use_roles};
 use crate::framework::errors;
 use crate::framework::fields::{self, Field};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -50,19 +50,19 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn switchover(app: App, call: Call) -> Result<Answer> {
+async fn switchover(app: App, call: Call) -> Result<Response> {
     begin(&app, &call, Kind::Switchover).await
 }
 
-async fn failback(app: App, call: Call) -> Result<Answer> {
+async fn failback(app: App, call: Call) -> Result<Response> {
     begin(&app, &call, Kind::Failback).await
 }
 
-async fn rejoin(app: App, call: Call) -> Result<Answer> {
+async fn rejoin(app: App, call: Call) -> Result<Response> {
     begin(&app, &call, Kind::Rejoin).await
 }
 
-async fn begin(app: &App, call: &Call, kind: Kind) -> Result<Answer> {
+async fn begin(app: &App, call: &Call, kind: Kind) -> Result<Response> {
     let request = match read(call, kind) {
         Ok(request) => request,
         Err(error) => return unread(error),
@@ -73,7 +73,7 @@ async fn begin(app: &App, call: &Call, kind: Kind) -> Result<Answer> {
     if waits && !operation.id.is_empty() {
         operation = operations::get(&app.services, &waiting(call)?, &operation.id, true).await?;
     }
-    Answer::ok(&render(app, &operation))
+    Response::ok(&render(app, &operation))
 }
 
 fn within(call: &Call, limit: Duration) -> Context {
@@ -84,22 +84,22 @@ fn waiting(call: &Call) -> Result<Context> {
     Ok(within(call, call.params.time("timeout")?.map_or(WAIT, |_| call.context.timeout)))
 }
 
-async fn list(app: App, call: Call) -> Result<Answer> {
+async fn list(app: App, call: Call) -> Result<Response> {
     let all: Vec<Value> = operations::list(&app.services, &call.context).iter().map(|operation| render(&app, operation)).collect();
-    Answer::ok(&json!({"operations": all}))
+    Response::ok(&json!({"operations": all}))
 }
 
-async fn get(app: App, call: Call) -> Result<Answer> {
+async fn get(app: App, call: Call) -> Result<Response> {
     let waits = call.params.bool("wait_for_completion", false)?;
-    Answer::ok(&render(&app, &*operations::get(&app.services, &waiting(&call)?, call.value("id"), waits).await?))
+    Response::ok(&render(&app, &*operations::get(&app.services, &waiting(&call)?, call.value("id"), waits).await?))
 }
 
-async fn cancel(app: App, call: Call) -> Result<Answer> {
+async fn cancel(app: App, call: Call) -> Result<Response> {
     let force = call.params.bool("force", false)?;
-    Answer::ok(&render(&app, &*operations::cancel(&app.services, &call.context, call.value("id"), force).await?))
+    Response::ok(&render(&app, &*operations::cancel(&app.services, &call.context, call.value("id"), force).await?))
 }
 
-async fn allow(app: App, call: Call) -> Result<Answer> {
+async fn allow(app: App, call: Call) -> Result<Response> {
     let (mut cluster_uuid, mut patterns) = (String::new(), Vec::new());
     for field in fields::of_object(&call.required_body()?, PARSER)? {
         match field.name.as_str() {
@@ -109,7 +109,7 @@ async fn allow(app: App, call: Call) -> Result<Answer> {
         }
     }
     operations::allow(&app.services, &call.context, cluster_uuid, patterns).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
 fn read(call: &Call, kind: Kind) -> Result<OperationRequest> {

@@ -3,7 +3,7 @@
 use super::changes::start_of;
 use super::lifecycle::{CHANGE, required_fields_for};
 use crate::framework::fields::Field;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -52,13 +52,13 @@ fn read(call: &Call) -> Result<PushRequest> {
     if request.alias.is_empty() { Err(Error::invalid_request("target_alias is missing")) } else { Ok(request) }
 }
 
-async fn put(app: App, call: Call) -> Result<Answer> {
+async fn put(app: App, call: Call) -> Result<Response> {
     let request = read(&call)?;
     push::put(&app.services, &call.context, call.value("index"), &request).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
-async fn status(app: App, call: Call) -> Result<Answer> {
+async fn status(app: App, call: Call) -> Result<Response> {
     let (push, shards) = push::status(&app.services, &call.context, call.value("index")).await?;
     let status = match &push.paused {
         Some(_) => "PAUSED",
@@ -79,20 +79,20 @@ async fn status(app: App, call: Call) -> Result<Answer> {
     if let Some(reason) = push.paused.as_ref().or_else(|| shards.iter().find_map(|shard| shard.failure.as_ref())) {
         body["reason"] = reason.as_str().into();
     }
-    Answer::ok(&body)
+    Response::ok(&body)
 }
 
-async fn stop(app: App, call: Call) -> Result<Answer> {
+async fn stop(app: App, call: Call) -> Result<Response> {
     push::stop(&app.services, &call.context, call.value("index")).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
-async fn pause(app: App, call: Call) -> Result<Answer> {
+async fn pause(app: App, call: Call) -> Result<Response> {
     push::pause(&app.services, &call.context, call.value("index")).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
-async fn resume(app: App, call: Call) -> Result<Answer> {
+async fn resume(app: App, call: Call) -> Result<Response> {
     push::resume(&app.services, &call.context, call.value("index")).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }

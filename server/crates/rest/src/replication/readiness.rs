@@ -1,6 +1,6 @@
 //! `_readiness`: what would be missing if the leader were lost now.
 
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -19,7 +19,7 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn of_cluster(app: App, call: Call) -> Result<Answer> {
+async fn of_cluster(app: App, call: Call) -> Result<Response> {
     let leaders = readiness::of_cluster(&app.services, &call.context, call.params.time("max_lag")?.unwrap_or(LAG_MAX)).await;
     let leader = |leader: &LeaderReadiness| {
         let mut body = findings_json(&leader.findings);
@@ -28,16 +28,16 @@ async fn of_cluster(app: App, call: Call) -> Result<Answer> {
         body["groups"] = leader.groups.iter().map(|group| group_json(&app, &call, group)).collect();
         body
     };
-    Answer::ok(&json!({
+    Response::ok(&json!({
         "ready": !leaders.is_empty() && leaders.iter().all(LeaderReadiness::is_ready),
         "leaders": leaders.iter().map(leader).collect::<Vec<_>>(),
         "retired": retired(&app, &call, None),
     }))
 }
 
-async fn of_group(app: App, call: Call) -> Result<Answer> {
+async fn of_group(app: App, call: Call) -> Result<Response> {
     let lag_max = call.params.time("max_lag")?.unwrap_or(LAG_MAX);
-    Answer::ok(&group_json(&app, &call, &readiness::of_group(&app.services, &call.context, call.value("name"), lag_max).await?))
+    Response::ok(&group_json(&app, &call, &readiness::of_group(&app.services, &call.context, call.value("name"), lag_max).await?))
 }
 
 fn findings_json(findings: &Findings) -> Value {

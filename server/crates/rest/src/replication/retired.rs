@@ -1,7 +1,7 @@
 //! The API of retired indices: `/_plugins/_replication/_retired`.
 
 use super::lifecycle::CHANGE;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -20,23 +20,23 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn list(app: App, call: Call) -> Result<Answer> {
-    Answer::ok(&json!({"retired": render(&retired::list(&app.services, &call.context, None).await)}))
+async fn list(app: App, call: Call) -> Result<Response> {
+    Response::ok(&json!({"retired": render(&retired::list(&app.services, &call.context, None).await)}))
 }
 
-async fn restore(app: App, call: Call) -> Result<Answer> {
+async fn restore(app: App, call: Call) -> Result<Response> {
     let name = match call.json()?.unwrap_or_else(|| json!({})).as_object().map(|body| (body.get("index"), body.len())) {
         Some((None, 0)) => None,
         Some((Some(Value::String(name)), 1)) => Some(name.clone()),
         _ => return Err(Error::illegal_argument("the body may only have [index], the name to restore the index under")),
     };
     let name = retired::restore(&app.services, &call.context, &IndexUuid(call.value("id").to_owned()), name).await?;
-    Answer::ok(&json!({"acknowledged": true, "index": name}))
+    Response::ok(&json!({"acknowledged": true, "index": name}))
 }
 
-async fn purge(app: App, call: Call) -> Result<Answer> {
+async fn purge(app: App, call: Call) -> Result<Response> {
     retired::purge(&app.services, &call.context, &IndexUuid(call.value("id").to_owned())).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
 /// Renders a list of retired indices.

@@ -1,6 +1,6 @@
 //! Statistics of replication: `leader_stats`, `follower_stats`, `autofollow_stats`.
 
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -28,19 +28,19 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn leader(app: App, call: Call) -> Result<Answer> {
+async fn leader(app: App, call: Call) -> Result<Response> {
     let indices = stats::leader_stats(&app.services, &call.context).await;
-    Ok(Answer::ok(&leader_json(&indices))?.pretty_by_default())
+    Ok(Response::ok(&leader_json(&indices))?.pretty_by_default())
 }
 
-async fn follower(app: App, call: Call) -> Result<Answer> {
+async fn follower(app: App, call: Call) -> Result<Response> {
     let stats = stats::follower_stats(&app.services, &call.context).await;
-    Ok(Answer::ok(&follower_json(&stats))?.pretty_by_default())
+    Ok(Response::ok(&follower_json(&stats))?.pretty_by_default())
 }
 
-async fn autofollow(app: App, call: Call) -> Result<Answer> {
+async fn autofollow(app: App, call: Call) -> Result<Response> {
     let rules = stats::rule_stats(&app.services, &call.context).await;
-    Ok(Answer::ok(&rules_json(&rules))?.pretty_by_default())
+    Ok(Response::ok(&rules_json(&rules))?.pretty_by_default())
 }
 
 fn sum<F: AddAssign + Copy + Default>(indices: &BTreeMap<String, F>) -> F {

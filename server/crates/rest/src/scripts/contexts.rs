@@ -1,6 +1,6 @@
 //! `_script_context` and `_script_language`: where scripts run, and in which languages.
 
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -18,11 +18,11 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn list_contexts(_app: App, _call: Call) -> Result<Answer> {
+async fn list_contexts(_app: App, _call: Call) -> Result<Response> {
     let mut all = BTreeMap::from([(TEMPLATE_CONTEXT, methods("java.lang.String", &[("params", "java.util.Map")]))]);
     all.extend(contexts::ALL.iter().map(|context| (context.name, methods(&context.return_type(), &context.variable_types()))));
     let all: Value = all.into_iter().map(|(name, methods)| json!({"name": name, "methods": methods})).collect();
-    Answer::ok(&json!({"contexts": all}))
+    Response::ok(&json!({"contexts": all}))
 }
 
 /// Describes a context as a Java interface: `execute`, and a getter for each variable.
@@ -33,9 +33,9 @@ fn methods(returns: &str, variables: &[(&str, &str)]) -> Value {
     methods.into_iter().map(|(name, returns)| json!({"name": name, "return_type": returns, "params": []})).collect()
 }
 
-async fn list_languages(_app: App, _call: Call) -> Result<Answer> {
+async fn list_languages(_app: App, _call: Call) -> Result<Response> {
     let painless: Vec<&str> = contexts::ALL.iter().map(|context| context.name).collect();
-    Answer::ok(&json!({
+    Response::ok(&json!({
         "types_allowed": ["inline", "stored"],
         "language_contexts": [
             {"language": "expression", "contexts": EXPRESSION_CONTEXTS},

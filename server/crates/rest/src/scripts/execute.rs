@@ -1,7 +1,7 @@
 //! `_scripts/painless/_execute`: runs a script to test it.
 
 use crate::framework::fields::{self, Field};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -20,10 +20,10 @@ pub(super) fn routes() -> Vec<Route> {
     vec![Route::new(&[Method::GET, Method::POST], "/_scripts/painless/_execute", action, &[], execute)]
 }
 
-async fn execute(app: App, call: Call) -> Result<Answer> {
+async fn execute(app: App, call: Call) -> Result<Response> {
     let (script, script_context) = parse(&call.required_body()?)?;
     let result = execute_script::execute(&app.services, &call.context, script, script_context).await?;
-    Answer::ok(&json!({"result": result}))
+    Response::ok(&json!({"result": result}))
 }
 
 fn parse(body: &[u8]) -> Result<(Script, ExecuteContext)> {

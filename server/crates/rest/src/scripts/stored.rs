@@ -2,7 +2,7 @@
 
 use crate::framework::call::CLUSTER_MANAGER;
 use crate::framework::fields::{self, Field};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -28,25 +28,25 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn put(app: App, call: Call) -> Result<Answer> {
+async fn put(app: App, call: Call) -> Result<Response> {
     let request = PutScriptRequest {
         id: call.value("id").to_owned(),
         script: parse(&call.required_body()?)?,
         context: call.values.get("context").cloned().or_else(|| call.params.owned("context")),
     };
-    Answer::acknowledged(scripts::put(&app.services, &call.context, request).await?.acknowledged)
+    Response::acknowledged(scripts::put(&app.services, &call.context, request).await?.acknowledged)
 }
 
-async fn get(app: App, call: Call) -> Result<Answer> {
+async fn get(app: App, call: Call) -> Result<Response> {
     let id = call.value("id");
     match app.services.cluster.state().scripts.get(id) {
-        Some(script) => Answer::ok(&json!({"_id": id, "found": true, "script": script})),
-        None => Answer::json(404, &json!({"_id": id, "found": false})),
+        Some(script) => Response::ok(&json!({"_id": id, "found": true, "script": script})),
+        None => Response::json(404, &json!({"_id": id, "found": false})),
     }
 }
 
-async fn delete(app: App, call: Call) -> Result<Answer> {
-    Answer::acknowledged(scripts::delete(&app.services, &call.context, call.value("id").to_owned()).await?.acknowledged)
+async fn delete(app: App, call: Call) -> Result<Response> {
+    Response::acknowledged(scripts::delete(&app.services, &call.context, call.value("id").to_owned()).await?.acknowledged)
 }
 
 fn parse(body: &[u8]) -> Result<StoredScript> {

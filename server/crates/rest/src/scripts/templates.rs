@@ -1,7 +1,7 @@
 //! Search templates: each is rendered to a search body, which is then handled like `_search` or `_msearch`.
 
 use crate::framework::fields::{self, Field};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::search::{self, MSEARCH, SEARCH};
 use crate::{App, Call};
@@ -30,24 +30,24 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn search_one(app: App, mut call: Call) -> Result<Answer> {
+async fn search_one(app: App, mut call: Call) -> Result<Response> {
     call.body = to_bytes(&TemplateRequest::parse(&call.body)?.into_search(&app, &Budget::default())?)?;
     call.permit.grow(call.body.len() as u64)?;
     search::search_with_status(app, call).await
 }
 
-async fn search_many(app: App, call: Call) -> Result<Answer> {
+async fn search_many(app: App, call: Call) -> Result<Response> {
     let budget = Budget::default();
     let prepare = |line: Value| TemplateRequest::parse(&to_bytes(&line)?)?.into_search(&app, &budget);
     search::msearch_with(app.clone(), call, Some(&prepare)).await
 }
 
-async fn render(app: App, call: Call) -> Result<Answer> {
+async fn render(app: App, call: Call) -> Result<Response> {
     let mut request = TemplateRequest::parse(&call.body)?;
     if let Some(id) = call.values.get("id") {
         (request.script.id, request.script.source) = (Some(id.clone()), None);
     }
-    Answer::ok(&json!({"template_output": request.render(&app, &Budget::default())?}))
+    Response::ok(&json!({"template_output": request.render(&app, &Budget::default())?}))
 }
 
 #[derive(Default)]

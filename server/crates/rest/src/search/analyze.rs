@@ -1,7 +1,7 @@
 //! `_analyze`, which returns the tokens that an analyzer produces for a text, and `_refresh_search_analyzers`.
 
 use crate::documents::document::CopiesJson;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -31,7 +31,7 @@ pub(crate) fn routes() -> Vec<Route> {
     analyzing.into_iter().chain(refreshing).collect()
 }
 
-async fn refresh(app: App, call: Call) -> Result<Answer> {
+async fn refresh(app: App, call: Call) -> Result<Response> {
     let indices = call.indices(IndicesOptions::default())?;
     if indices.names.is_empty() {
         return Err(Error::illegal_argument("Missing indices"));
@@ -39,17 +39,17 @@ async fn refresh(app: App, call: Call) -> Result<Answer> {
     let refreshed = refresh_search_analyzers::execute(&app.services, &call.context, indices).await?;
     let details: Vec<Value> =
         refreshed.indices.iter().map(|(index, names)| json!({"index": index, "refreshed_analyzers": names})).collect();
-    Answer::ok(&json!({"_shards": CopiesJson(&refreshed.shards), "successful_refresh_details": details}))
+    Response::ok(&json!({"_shards": CopiesJson(&refreshed.shards), "successful_refresh_details": details}))
 }
 
-async fn analyze(app: App, call: Call) -> Result<Answer> {
+async fn analyze(app: App, call: Call) -> Result<Response> {
     if call.body.is_empty() {
         return Err(Error::parse("request body or source parameter is required"));
     }
     let (mut request, attributes) = read(&parse_tree(&call.body)?)?;
     let index = if call.value("index").is_empty() { call.params.owned("index") } else { Some(call.value("index").to_owned()) };
     request.index = index;
-    Answer::ok(&match analyze::execute(&app.services, &call.context, request).await? {
+    Response::ok(&match analyze::execute(&app.services, &call.context, request).await? {
         AnalyzeOutcome::Tokens(tokens) => json!({"tokens": tokens.iter().map(token).map(Value::Object).collect::<Vec<_>>()}),
         AnalyzeOutcome::Detail(detail) => json!({"detail": shown(&detail, &attributes)}),
     })

@@ -4,7 +4,7 @@ use super::GET_OR_POST;
 use super::response::{Rendered, ResponseFormat, millis, shards_json};
 use crate::framework::call::INDICES;
 use crate::framework::params::split_list;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -33,7 +33,7 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn next_page(app: App, call: Call) -> Result<Answer> {
+async fn next_page(app: App, call: Call) -> Result<Response> {
     let (mut id, mut keep_alive) = (scroll_id_in_url(&call).map(str::to_owned), call.params.time("scroll")?);
     for (key, value) in body_fields(&call)? {
         match (key.as_str(), value) {
@@ -44,7 +44,7 @@ async fn next_page(app: App, call: Call) -> Result<Answer> {
     }
     let id = id.ok_or_else(|| Error::invalid_request("scrollId is missing"))?;
     let format = ResponseFormat { phase_took: false, ..ResponseFormat::of(&app, &call.params)? };
-    let page = async { Answer::ok(&Rendered::of(&scroll::execute(&app.services, &call.context, id.clone(), keep_alive).await?, format)) };
+    let page = async { Response::ok(&Rendered::of(&scroll::execute(&app.services, &call.context, id.clone(), keep_alive).await?, format)) };
     let response = budget::guard(Box::pin(page)).await;
     if response.as_ref().is_err_and(|error| error.status() == 429) {
         // The shards may have moved past the lost page, and a client that tries again would not notice.
@@ -53,14 +53,17 @@ async fn next_page(app: App, call: Call) -> Result<Answer> {
     response
 }
 
-async fn clear_scrolls(app: App, call: Call) -> Result<Answer> {
+async fn clear_scrolls(app: App, call: Call) -> Result<Response> {
     let ids = if call.body.is_empty() { split_list(scroll_id_in_url(&call).unwrap_or_default()) } else { ids_in_body(&call, "scroll_id")? };
     let is_all = ids == ["_all"];
     let cleared = scroll::clear(&app.services, &call.context, ids).await?;
-    Answer::json(if cleared.freed > 0 || is_all { 200 } else { 404 }, &json!({"succeeded": cleared.succeeded, "num_freed": cleared.freed}))
+    Response::json(
+        if cleared.freed > 0 || is_all { 200 } else { 404 },
+        &json!({"succeeded": cleared.succeeded, "num_freed": cleared.freed}),
+    )
 }
 
-async fn create_pit(app: App, call: Call) -> Result<Answer> {
+async fn create_pit(app: App, call: Call) -> Result<Response> {
     let request = CreatePitRequest {
         indices: call.indices(IndicesOptions::default())?,
         keep_alive: call.params.time("keep_alive")?.ok_or_else(|| Error::invalid_request("keep alive not specified"))?,
@@ -69,19 +72,19 @@ async fn create_pit(app: App, call: Call) -> Result<Answer> {
         allow_partial: call.params.bool("allow_partial_pit_creation", true)?,
     };
     let (pit, shards) = point_in_time::create(&app.services, &call.context, request).await?;
-    Answer::ok(&json!({"pit_id": pit.id, "_shards": shards_json(&shards), "creation_time": pit.creation_millis}))
+    Response::ok(&json!({"pit_id": pit.id, "_shards": shards_json(&shards), "creation_time": pit.creation_millis}))
 }
 
-async fn delete_pits(app: App, call: Call, in_path: Option<&str>) -> Result<Answer> {
+async fn delete_pits(app: App, call: Call, in_path: Option<&str>) -> Result<Response> {
     let deleted = point_in_time::delete(&app.services, &call.context, pit_ids(&call, in_path)?).await?;
     let pits: Value = deleted.iter().map(|(id, successful)| json!({"successful": successful, "pit_id": id})).collect();
-    Answer::ok(&json!({"pits": pits}))
+    Response::ok(&json!({"pits": pits}))
 }
 
-async fn list_pits(app: App, call: Call) -> Result<Answer> {
+async fn list_pits(app: App, call: Call) -> Result<Response> {
     let pits = point_in_time::list(&app.services, &call.context).await;
     let each = pits.iter().map(|pit| json!({"pit_id": pit.id, "creation_time": pit.creation_millis, "keep_alive": millis(pit.keep_alive)}));
-    Answer::ok(&json!({"pits": each.collect::<Value>()}))
+    Response::ok(&json!({"pits": each.collect::<Value>()}))
 }
 
 /// Returns the id in the path, or else those in the body.

@@ -3,7 +3,7 @@
 use super::request::{QUERY, add_query, add_terminate_after};
 use super::response::shards_json;
 use crate::framework::call::INDICES;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::{App, Call};
 use serde_json::Map;
 use tandem_action::read::count;
@@ -15,7 +15,7 @@ use tandem_state::resolve::IndicesOptions;
 
 pub(super) const COUNT: &[&[&str]] = &[INDICES, QUERY, &["min_score", "consistency"]];
 
-pub(super) async fn count(app: App, call: Call) -> Result<Answer> {
+pub(super) async fn count(app: App, call: Call) -> Result<Response> {
     let mut source = count_source(&call.body)?;
     let mut fields = Map::new();
     add_query(&mut fields, &call.params)?;
@@ -37,7 +37,7 @@ pub(super) async fn count(app: App, call: Call) -> Result<Answer> {
     let mut body = Map::from_iter(counted.terminated_early.map(|early| ("terminated_early".to_owned(), early.into())));
     body.insert("count".into(), counted.total.map_or(0, |total| total.value).into());
     body.insert("_shards".into(), shards_json(&counted.shards));
-    Answer::ok(&body)
+    Response::ok(&body)
 }
 
 /// The body of a count, which has a query and nothing else.

@@ -4,7 +4,7 @@ use super::{add_query, count_source};
 use crate::documents::get;
 use crate::framework::call::{INDICES, SOURCE};
 use crate::framework::errors;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -81,7 +81,7 @@ impl<'a> Embedded<'a> {
     }
 }
 
-async fn explain(app: App, call: Call) -> Result<Answer> {
+async fn explain(app: App, call: Call) -> Result<Response> {
     let mut document = get::request(&call, call.value("id"))?;
     document.routing = document.routing.or_else(|| call.params.owned("parent"));
     let response = explain::execute(&app.services, &call.context, ExplainRequest { document, source: query_source(&call)? }).await?;
@@ -92,17 +92,17 @@ async fn explain(app: App, call: Call) -> Result<Answer> {
         explanation: response.explanation.as_deref(),
         get: response.document.as_ref().and_then(|got| Some(Embedded::of(got, got.found.as_ref()?))).transpose()?,
     };
-    Answer::json(if shown.explanation.is_some() { 200 } else { 404 }, &shown)
+    Response::json(if shown.explanation.is_some() { 200 } else { 404 }, &shown)
 }
 
-async fn validate(app: App, call: Call) -> Result<Answer> {
+async fn validate(app: App, call: Call) -> Result<Response> {
     let (explains, all_shards) = (call.params.bool("explain", false)?, call.params.bool("all_shards", false)?);
     let is_detailed = call.params.bool("rewrite", false)? || explains || all_shards;
     let source = match query_source(&call) {
         Ok(source) if source.query.is_none() && !call.body.is_empty() => return Err(Error::invalid_request("query cannot be null")),
         Ok(source) => source,
-        Err(error) if explains => return Answer::ok(&json!({"valid": false, "error": detailed(&error)})),
-        Err(_) => return Answer::ok(&json!({"valid": false})),
+        Err(error) if explains => return Response::ok(&json!({"valid": false, "error": detailed(&error)})),
+        Err(_) => return Response::ok(&json!({"valid": false})),
     };
     let indices = call.indices(IndicesOptions { allow_no_indices: false, ..IndicesOptions::default() })?;
     let response = validate::execute(&app.services, &call.context, ValidateRequest { indices, source, all_shards }).await?;
@@ -127,7 +127,7 @@ async fn validate(app: App, call: Call) -> Result<Answer> {
         };
         body["explanations"] = validations.iter().map(shown).collect();
     }
-    Answer::ok(&body)
+    Response::ok(&body)
 }
 
 /// Prints an error with its causes as OpenSearch's exceptions print themselves: `ParsingException[a]; nested: …[b];`

@@ -2,7 +2,7 @@
 
 use crate::framework::call::INDICES;
 use crate::framework::fields;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -21,7 +21,7 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route("/_field_caps"), route("/{index}/_field_caps")]
 }
 
-async fn describe(app: App, call: Call) -> Result<Answer> {
+async fn describe(app: App, call: Call) -> Result<Response> {
     let request = FieldCapsRequest {
         indices: call.indices(IndicesOptions::default())?,
         fields: call.params.list("fields"),
@@ -30,7 +30,7 @@ async fn describe(app: App, call: Call) -> Result<Answer> {
     };
     let response = field_caps::execute(&app.services, &call.context, request).await?;
     let fields: Map<String, Value> = response.fields.into_iter().map(|(name, types)| (name, field_json(&types))).collect();
-    Answer::ok(&json!({"indices": response.indices, "fields": fields}))
+    Response::ok(&json!({"indices": response.indices, "fields": fields}))
 }
 
 fn index_filter(body: &[u8]) -> Result<Option<Value>> {

@@ -1,7 +1,7 @@
 //! `_plugins/_knn`: statistics, warming and clearing. There are no trained models.
 
 use crate::framework::params::{did_you_mean, split_list};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::monitor::nodes::responses_json;
 use crate::{App, Call};
@@ -48,20 +48,20 @@ pub(crate) fn routes() -> Vec<Route> {
     routes
 }
 
-async fn give(app: App, call: Call, order: VectorOrder) -> Result<Answer> {
+async fn give(app: App, call: Call, order: VectorOrder) -> Result<Response> {
     let shards = vectors::execute(&app.services, &call.context, call.indices(IndicesOptions::default())?, order).await?;
-    Answer::broadcast(&shards)
+    Response::broadcast(&shards)
 }
 
-async fn find_model(_app: App, _call: Call) -> Result<Answer> {
+async fn find_model(_app: App, _call: Call) -> Result<Response> {
     Err(Error::ResourceNotFound { reason: "there are no trained models".into() })
 }
 
-async fn train_model(_app: App, _call: Call) -> Result<Answer> {
+async fn train_model(_app: App, _call: Call) -> Result<Response> {
     Err(Error::illegal_argument("models cannot be trained; use the method [hnsw], which needs none"))
 }
 
-async fn stats(app: App, call: Call) -> Result<Answer> {
+async fn stats(app: App, call: Call) -> Result<Response> {
     let of_cluster = [("circuit_breaker_triggered", json!(false)), ("model_index_status", Value::Null)];
     let of_node = node_json(&NodeStats::default(), &|_| true);
     let known = || of_node.keys().map(String::as_str).chain(of_cluster.iter().map(|(name, _)| *name));
@@ -76,7 +76,7 @@ async fn stats(app: App, call: Call) -> Result<Answer> {
     let mut body =
         responses_json(&app, &responses, |_, stats| node_json(stats, &sees).into_iter().filter(|(name, _)| is_wanted(name)).collect());
     of_cluster.iter().filter(|(name, _)| is_wanted(name)).for_each(|(name, value)| body[*name] = value.clone());
-    Answer::ok(&body)
+    Response::ok(&body)
 }
 
 /// Vectors are memory-mapped, so there is no capacity to reach and nothing to evict. The share is that of the node's memory.

@@ -18,7 +18,7 @@ pub(crate) use msearch::{MSEARCH, msearch_with};
 pub(crate) use request::{SEARCH, add_query, parse as parse_search};
 
 use super::{App, Call};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
 use response::{Rendered, ResponseFormat};
@@ -47,12 +47,12 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 /// Handles `_search`.
-async fn search(app: App, call: Call) -> Result<Answer> {
+async fn search(app: App, call: Call) -> Result<Response> {
     respond(app, call, |rendered| rendered).await
 }
 
 /// Handles a rendered search template, whose response also has a `status`.
-pub(crate) async fn search_with_status(app: App, call: Call) -> Result<Answer> {
+pub(crate) async fn search_with_status(app: App, call: Call) -> Result<Response> {
     respond(app, call, |rendered| rendered.with_status()).await
 }
 
@@ -64,7 +64,7 @@ pub(crate) async fn search_json(app: &App, call: Call) -> Result<serde_json::Val
     json::parse(&json::to_bytes(&Rendered::of(&found, format))?)
 }
 
-async fn respond(app: App, call: Call, finish: fn(Rendered<'_>) -> Rendered<'_>) -> Result<Answer> {
+async fn respond(app: App, call: Call, finish: fn(Rendered<'_>) -> Rendered<'_>) -> Result<Response> {
     let request = request::parse(&call)?;
     let format = ResponseFormat::of(&app, &call.params)?;
     // A search's `timeout` is passed in its body, and shards that reach it return partial results. The call itself gets the default timeout
@@ -78,5 +78,5 @@ async fn respond(app: App, call: Call, finish: fn(Rendered<'_>) -> Rendered<'_>)
         format!("indices[{indices}], search_type[{dfs}QUERY_THEN_FETCH], source[{}]", request.source.to_json())
     });
     let found = search::execute(&app.services, &context, request).await?;
-    Answer::ok(&finish(Rendered::of(&found, format)))
+    Response::ok(&finish(Rendered::of(&found, format)))
 }

@@ -3,7 +3,7 @@
 use super::request;
 use super::response::{Rendered, ResponseFormat, millis};
 use crate::framework::call::INDICES;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::{errors, render};
 use crate::{App, Call};
 use bytes::Bytes;
@@ -50,7 +50,7 @@ struct Responses {
 }
 
 /// Handles `_msearch`. A malformed search fails the whole request, unless `prepare` has produced it.
-pub(crate) async fn msearch_with(app: App, mut call: Call, prepare: Option<Prepare<'_>>) -> Result<Answer> {
+pub(crate) async fn msearch_with(app: App, mut call: Call, prepare: Option<Prepare<'_>>) -> Result<Response> {
     let began = clock::now();
     let max_concurrent = request::at_least(&call.params, "max_concurrent_searches", 1, "maxConcurrentSearchRequests must be positive")?;
     let (mut requests, formats): (Vec<_>, Vec<_>) = parse(&app, &mut call, prepare)?.into_iter().unzip();
@@ -69,7 +69,7 @@ pub(crate) async fn msearch_with(app: App, mut call: Call, prepare: Option<Prepa
         call.permit.grow(rendered.len() as u64)?;
         responses.push(serde_json::from_slice(&rendered).map_err(|error| Error::internal(error.to_string()))?);
     }
-    Answer::ok(&Responses { took: millis(clock::now().saturating_duration_since(began)), responses })
+    Response::ok(&Responses { took: millis(clock::now().saturating_duration_since(began)), responses })
 }
 
 fn parse(app: &App, call: &mut Call, prepare: Option<Prepare<'_>>) -> Result<Vec<(Result<SearchRequest>, ResponseFormat)>> {

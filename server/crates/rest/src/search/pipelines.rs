@@ -2,7 +2,7 @@
 
 use crate::framework::call::CLUSTER_MANAGER;
 use crate::framework::params::split_list;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -20,16 +20,16 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn get(app: App, call: Call) -> Result<Answer> {
+async fn get(app: App, call: Call) -> Result<Response> {
     let found = search_pipelines::get(&app.services.cluster.state(), &split_list(call.value("id")));
-    Answer::json(if found.is_empty() { 404 } else { 200 }, &found)
+    Response::json(if found.is_empty() { 404 } else { 200 }, &found)
 }
 
-async fn put(app: App, call: Call) -> Result<Answer> {
+async fn put(app: App, call: Call) -> Result<Response> {
     let stored = search_pipelines::put(&app.services, &call.context, call.value("id").to_owned(), call.required_json()?).await?;
-    Answer::acknowledged(stored.acknowledged)
+    Response::acknowledged(stored.acknowledged)
 }
 
-async fn delete(app: App, call: Call) -> Result<Answer> {
-    Answer::acknowledged(search_pipelines::delete(&app.services, &call.context, call.value("id").to_owned()).await?.acknowledged)
+async fn delete(app: App, call: Call) -> Result<Response> {
+    Response::acknowledged(search_pipelines::delete(&app.services, &call.context, call.value("id").to_owned()).await?.acknowledged)
 }

@@ -3,7 +3,7 @@
 use super::{GET_OR_POST, request};
 use crate::framework::call::INDICES;
 use crate::framework::errors;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use bytes::Bytes;
@@ -19,7 +19,7 @@ pub(super) fn routes() -> Vec<Route> {
     vec![route("/_rank_eval"), route("/{index}/_rank_eval")]
 }
 
-async fn evaluate(app: App, call: Call) -> Result<Answer> {
+async fn evaluate(app: App, call: Call) -> Result<Response> {
     let body = call.required_body()?;
     let call = Call { body: Bytes::new(), ..call };
     let response = rank_eval::execute(&app.services, &call.context, RankEvalRequest { search: request::parse(&call)?, body }).await?;
@@ -30,7 +30,7 @@ async fn evaluate(app: App, call: Call) -> Result<Answer> {
             Err(error) => shown["failures"][id] = json!({"error": errors::body(&error, false)["error"]}),
         }
     }
-    Answer::ok(&shown)
+    Response::ok(&shown)
 }
 
 fn details_json(rated: &RatedHits) -> Value {

@@ -1,6 +1,6 @@
 //! The routes of the security API that require an authorized role. They share one handler, so that none can omit the check.
 
-use super::{Answer, App, Call, Route, body, both, enter, message, render, replied};
+use super::{App, Call, Response, Route, body, both, enter, message, render, replied};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use http::Method;
@@ -111,7 +111,7 @@ pub(super) fn routes() -> Vec<Route> {
     routes
 }
 
-async fn handle(app: App, call: Call, endpoint: Endpoint, method: &'static str) -> Result<Answer> {
+async fn handle(app: App, call: Call, endpoint: Endpoint, method: &'static str) -> Result<Response> {
     if let Some(refusal) = enter(&app, &call, endpoint.names().0, method)? {
         return Ok(refusal);
     }
@@ -119,9 +119,9 @@ async fn handle(app: App, call: Call, endpoint: Endpoint, method: &'static str) 
     render(&app, &call, outcome)
 }
 
-async fn serve(services: &Services, call: &Call, endpoint: Endpoint, method: &str) -> Result<Answer, Refusal> {
+async fn serve(services: &Services, call: &Call, endpoint: Endpoint, method: &str) -> Result<Response, Refusal> {
     let (context, name, named) = (&call.context, call.value("name"), call.values.get("name").cloned());
-    let shown = |body: Value| -> Result<Answer, Refusal> { Ok(Answer::ok(&body)?) };
+    let shown = |body: Value| -> Result<Response, Refusal> { Ok(Response::ok(&body)?) };
     match (endpoint, method) {
         (Endpoint::Entries(kind), "GET") => {
             let mut entries = resources::get(services, context, kind, named.as_deref())?;

@@ -1,7 +1,7 @@
 //! The routes about the caller and about security itself, which need no role.
 
 use super::sign_in::Connection;
-use super::{Answer, App, Call, Route, body, both, render, replied};
+use super::{App, Call, Response, Route, body, both, render, replied};
 use http::Method;
 use serde_json::{Value, json};
 use tandem_action::security::caller::{Caller, audit_refusal};
@@ -32,10 +32,10 @@ pub(super) fn routes() -> Vec<Route> {
     routes
 }
 
-async fn auth_info(app: App, call: Call) -> Result<Answer> {
+async fn auth_info(app: App, call: Call) -> Result<Response> {
     let (caller, connection) = (Caller::of(&app.services, &call.context)?, Connection::current());
     let Caller { user, roles } = &caller;
-    Answer::ok(&json!({
+    Response::ok(&json!({
         "user": described(user, &connection),
         "user_name": user.name,
         "user_requested_tenant": connection.tenant,
@@ -50,11 +50,11 @@ async fn auth_info(app: App, call: Call) -> Result<Answer> {
     }))
 }
 
-async fn get_account(app: App, call: Call) -> Result<Answer> {
+async fn get_account(app: App, call: Call) -> Result<Response> {
     let caller = Caller::of(&app.services, &call.context)?;
     let Caller { user, roles } = &caller;
     let flags = account::internal_flags(&app.services, user);
-    Answer::ok(&json!({
+    Response::ok(&json!({
         "user_name": user.name,
         "is_reserved": flags.as_ref().is_some_and(|flags| flags.reserved),
         "is_hidden": flags.as_ref().is_some_and(|flags| flags.hidden),
@@ -67,7 +67,7 @@ async fn get_account(app: App, call: Call) -> Result<Answer> {
     }))
 }
 
-async fn put_account(app: App, call: Call) -> Result<Answer> {
+async fn put_account(app: App, call: Call) -> Result<Response> {
     let outcome = match body(&call) {
         Ok(body) => account::change_password(&app.services, &call.context, body).await.and_then(replied),
         Err(refusal) => Err(refusal),
@@ -75,10 +75,10 @@ async fn put_account(app: App, call: Call) -> Result<Answer> {
     render(&app, &call, outcome)
 }
 
-async fn permissions(app: App, call: Call) -> Result<Answer> {
+async fn permissions(app: App, call: Call) -> Result<Response> {
     let (caller, settings) = (Caller::of(&app.services, &call.context)?, &app.services.settings);
     let has_access = caller.has_api_access(settings);
-    Answer::ok(&json!({
+    Response::ok(&json!({
         "user": described(&caller.user, &Connection::current()),
         "user_name": caller.user.name,
         "has_api_access": has_access,
@@ -86,12 +86,12 @@ async fn permissions(app: App, call: Call) -> Result<Answer> {
     }))
 }
 
-async fn dashboards_info(app: App, call: Call) -> Result<Answer> {
+async fn dashboards_info(app: App, call: Call) -> Result<Response> {
     let (caller, settings) = (Caller::of(&app.services, &call.context)?, &app.services.settings);
     let state = app.services.cluster.state();
     let tenancy = tenancy_of(&state);
     let rule = "Password should be at least 12 characters long, or 8 with three of lower case, upper case, digits and signs.";
-    Answer::ok(&json!({
+    Response::ok(&json!({
         "user_name": caller.user.name,
         "not_fail_on_forbidden_enabled": true,
         "opensearch_dashboards_mt_enabled": tenancy.is_on(),
@@ -110,30 +110,30 @@ async fn dashboards_info(app: App, call: Call) -> Result<Answer> {
     }))
 }
 
-async fn tenant_info(app: App, call: Call) -> Result<Answer> {
+async fn tenant_info(app: App, call: Call) -> Result<Response> {
     let caller = Caller::of(&app.services, &call.context)?;
     let is_dashboards = tenancy_of(&app.services.cluster.state()).server_user() == caller.user.name;
     if is_dashboards || caller.has_api_access(&app.services.settings) {
-        return Answer::ok(&tenancy::indices(&app.services.cluster));
+        return Response::ok(&tenancy::indices(&app.services.cluster));
     }
     audit_refusal(&app.services.cluster, &call.context);
-    Ok(Answer::plain(403, ""))
+    Ok(Response::plain(403, ""))
 }
 
-async fn health(app: App, call: Call) -> Result<Answer> {
+async fn health(app: App, call: Call) -> Result<Response> {
     let mode = if call.params.get("mode") == Some("lenient") { "lenient" } else { "strict" };
     let is_down = mode == "strict" && app.services.cluster.state().security.is_none();
     let (status, name, text) = if is_down { (503, "DOWN", Some("Not initialized")) } else { (200, "UP", None) };
     let minutes = tandem_common::settings::catalogue::SIGN_IN_CACHE_MINUTES;
     let settings = json!({minutes.key: minutes.get(&app.services.settings)});
-    Answer::json(status, &json!({"message": text, "mode": mode, "status": name, "settings": settings}))
+    Response::json(status, &json!({"message": text, "mode": mode, "status": name, "settings": settings}))
 }
 
-async fn who_am_i(app: App, _call: Call) -> Result<Answer> {
+async fn who_am_i(app: App, _call: Call) -> Result<Response> {
     let subject = Connection::current().certificate;
     let is_admin = subject.as_ref().is_some_and(|subject| app.services.authenticator.is_admin_dn(subject));
     // On the REST port, a node's certificate has no special status.
-    Answer::ok(&json!({"dn": subject, "is_admin": is_admin, "is_node_certificate_request": false}))
+    Response::ok(&json!({"dn": subject, "is_admin": is_admin, "is_node_certificate_request": false}))
 }
 
 fn described(user: &User, connection: &Connection) -> String {

@@ -10,7 +10,7 @@ mod sign_in;
 pub(crate) use sign_in::{Door, requested_tenant, sign_in};
 
 use super::{App, Call};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::StatusCode;
 use serde_json::{Value, json};
@@ -38,7 +38,7 @@ pub(crate) fn routes() -> Vec<Route> {
 ///
 /// # Errors
 /// The request is not authenticated.
-pub(crate) fn refuse_unless_admin(app: &App, call: &Call, endpoint: &str, method: &str, permission: &str) -> Result<Option<Answer>> {
+pub(crate) fn refuse_unless_admin(app: &App, call: &Call, endpoint: &str, method: &str, permission: &str) -> Result<Option<Response>> {
     if let Some(refusal) = enter(app, call, endpoint, method)? {
         return Ok(Some(refusal));
     }
@@ -47,13 +47,13 @@ pub(crate) fn refuse_unless_admin(app: &App, call: &Call, endpoint: &str, method
 }
 
 /// Returns a 403 response unless the caller may use this method of this endpoint.
-fn enter(app: &App, call: &Call, endpoint: &str, method: &str) -> Result<Option<Answer>> {
+fn enter(app: &App, call: &Call, endpoint: &str, method: &str) -> Result<Option<Response>> {
     let refusal = Caller::of(&app.services, &call.context)?.refusal(&app.services, &call.context, endpoint, method);
     refusal.map(|text| message(403, &text)).transpose()
 }
 
 /// Renders the outcome of a request, and audits a 403.
-fn render(app: &App, call: &Call, outcome: Result<Answer, Refusal>) -> Result<Answer> {
+fn render(app: &App, call: &Call, outcome: Result<Response, Refusal>) -> Result<Response> {
     match outcome {
         Ok(response) => Ok(response),
         Err(Refusal::Status(status, text)) => {
@@ -65,19 +65,19 @@ fn render(app: &App, call: &Call, outcome: Result<Answer, Refusal>) -> Result<An
         Err(Refusal::Body(reason, details)) => {
             let mut body = json!({"status": "error", "reason": reason});
             details.into_iter().for_each(|(key, value)| body[key] = value);
-            Answer::json(400, &body)
+            Response::json(400, &body)
         }
         Err(Refusal::Failed(error)) => Err(*error),
     }
 }
 
-fn replied(reply: Reply) -> Result<Answer, Refusal> {
+fn replied(reply: Reply) -> Result<Response, Refusal> {
     Ok(message(reply.status, &reply.message)?)
 }
 
-fn message(status: u16, text: &str) -> Result<Answer> {
+fn message(status: u16, text: &str) -> Result<Response> {
     let name = StatusCode::from_u16(status).ok().and_then(|status| status.canonical_reason()).unwrap_or_default();
-    Answer::json(status, &json!({"status": name.to_ascii_uppercase().replace(' ', "_"), "message": text}))
+    Response::json(status, &json!({"status": name.to_ascii_uppercase().replace(' ', "_"), "message": text}))
 }
 
 /// The parser's message is left out, because it quotes the body, which may hold a password.

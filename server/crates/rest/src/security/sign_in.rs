@@ -1,6 +1,6 @@
 //! Authenticates a REST request, before it is routed and before its body is read.
 
-use super::Answer;
+use super::Response;
 use crate::framework::params::Params;
 use http::header::{RETRY_AFTER, WWW_AUTHENTICATE};
 use http::request::Parts;
@@ -79,7 +79,7 @@ fn below_security(path: &str) -> Option<&str> {
 ///
 /// # Errors
 /// The response that rejects the request.
-pub(crate) async fn sign_in(services: &Services, door: &Door<'_>) -> Result<Option<SignedIn>, Answer> {
+pub(crate) async fn sign_in(services: &Services, door: &Door<'_>) -> Result<Option<SignedIn>, Response> {
     if door.path == "/_health/ready" && services.cluster.state().security.is_none() {
         return Err(refusal(&services.cluster, Rejection::NotInitialized));
     }
@@ -90,17 +90,17 @@ pub(crate) async fn sign_in(services: &Services, door: &Door<'_>) -> Result<Opti
     signed_in.map(Some).map_err(|rejection| refusal(&services.cluster, rejection))
 }
 
-fn refusal(cluster: &ClusterService, rejection: Rejection) -> Answer {
+fn refusal(cluster: &ClusterService, rejection: Rejection) -> Response {
     match rejection {
         Rejection::NotInitialized => {
             let why = if cluster.manager_known() { "" } else { " Cluster manager not present" };
-            Answer::plain(503, format!("OpenSearch Security not initialized.{why}")).with_header(RETRY_AFTER, "1")
+            Response::plain(503, format!("OpenSearch Security not initialized.{why}")).with_header(RETRY_AFTER, "1")
         }
-        Rejection::Basic => Answer::plain(401, "Unauthorized").with_header(WWW_AUTHENTICATE, "Basic realm=\"OpenSearch Security\""),
-        Rejection::Bearer => Answer::plain(401, "").with_header(WWW_AUTHENTICATE, "Bearer realm=\"OpenSearch Security\""),
-        Rejection::Failed => Answer::plain(401, "Authentication finally failed"),
-        Rejection::Busy => Answer::plain(429, "Too many passwords wait to be checked").with_header(RETRY_AFTER, "1"),
-        Rejection::Forbidden(reason) => Answer::failure(403, "security_exception", &reason),
+        Rejection::Basic => Response::plain(401, "Unauthorized").with_header(WWW_AUTHENTICATE, "Basic realm=\"OpenSearch Security\""),
+        Rejection::Bearer => Response::plain(401, "").with_header(WWW_AUTHENTICATE, "Bearer realm=\"OpenSearch Security\""),
+        Rejection::Failed => Response::plain(401, "Authentication finally failed"),
+        Rejection::Busy => Response::plain(429, "Too many passwords wait to be checked").with_header(RETRY_AFTER, "1"),
+        Rejection::Forbidden(reason) => Response::failure(403, "security_exception", &reason),
     }
 }
 

@@ -1,7 +1,7 @@
 //! `_cat/snapshots` and `_cat/repositories`: the snapshots of a repository, and the repositories.
 
 use crate::cat::{Cell, Column, TABLE, Table, clock_text, number, on_demand, text, wants_help};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -40,7 +40,7 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn repository_table(app: App, call: Call) -> Result<Answer> {
+async fn repository_table(app: App, call: Call) -> Result<Response> {
     if wants_help(&call)? {
         return Ok(Table::help(REPOSITORY_COLUMNS));
     }
@@ -49,7 +49,7 @@ async fn repository_table(app: App, call: Call) -> Result<Answer> {
     Table::new(REPOSITORY_COLUMNS, rows).answer(&call, &[])
 }
 
-async fn table(app: App, call: Call) -> Result<Answer> {
+async fn table(app: App, call: Call) -> Result<Response> {
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }

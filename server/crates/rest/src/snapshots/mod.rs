@@ -10,7 +10,7 @@ pub(crate) use render::{in_progress_json, repositories_json};
 use super::{App, Call};
 use crate::framework::call::CLUSTER_MANAGER;
 use crate::framework::params::split_list;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
 use serde_json::{Map, Value, json};
@@ -92,73 +92,73 @@ pub(crate) fn routes() -> Vec<Route> {
     routes
 }
 
-async fn get_repositories(app: App, call: Call) -> Result<Answer> {
+async fn get_repositories(app: App, call: Call) -> Result<Response> {
     let found = repositories::get(&app.services.cluster.state(), &split_list(call.value("repository")))?;
-    Answer::ok(&found.into_iter().map(|(name, metadata)| (name, render::repository(&metadata))).collect::<Map<String, Value>>())
+    Response::ok(&found.into_iter().map(|(name, metadata)| (name, render::repository(&metadata))).collect::<Map<String, Value>>())
 }
 
-async fn put_repository(app: App, call: Call) -> Result<Answer> {
+async fn put_repository(app: App, call: Call) -> Result<Response> {
     let given = call.required_json()?;
     let verifies = call.params.bool("verify", true)? && body::flag(&given, "verify", true)?;
     let verification = if verifies { Verification::AllNodes } else { Verification::None };
     let put = repositories::put(&app.services, &call.context, call.value("repository"), body::repository(&given)?, verification).await?;
-    Answer::acknowledged(put.acknowledged)
+    Response::acknowledged(put.acknowledged)
 }
 
-async fn delete_repositories(app: App, call: Call) -> Result<Answer> {
-    Answer::acknowledged(repositories::delete(&app.services, &call.context, &split_list(call.value("repository"))).await?.acknowledged)
+async fn delete_repositories(app: App, call: Call) -> Result<Response> {
+    Response::acknowledged(repositories::delete(&app.services, &call.context, &split_list(call.value("repository"))).await?.acknowledged)
 }
 
-async fn verify(app: App, call: Call) -> Result<Answer> {
+async fn verify(app: App, call: Call) -> Result<Response> {
     let nodes = repositories::verify(&app.services, &call.context, call.value("repository")).await?;
     let nodes: Map<String, Value> = nodes.into_iter().map(|node| (node.id.to_string(), json!({"name": node.name}))).collect();
-    Answer::ok(&json!({"nodes": nodes}))
+    Response::ok(&json!({"nodes": nodes}))
 }
 
-async fn cleanup(app: App, call: Call) -> Result<Answer> {
+async fn cleanup(app: App, call: Call) -> Result<Response> {
     let removed = repositories::cleanup(&app.services, &call.context, call.value("repository")).await?;
-    Answer::ok(&json!({"results": {"deleted_bytes": removed.bytes, "deleted_blobs": removed.files}}))
+    Response::ok(&json!({"results": {"deleted_bytes": removed.bytes, "deleted_blobs": removed.files}}))
 }
 
-async fn create_snapshot(app: App, call: Call) -> Result<Answer> {
+async fn create_snapshot(app: App, call: Call) -> Result<Response> {
     match create::execute(&app.services, &call.context, body::create(&call)?).await? {
-        Some(info) => Answer::ok(&json!({"snapshot": render::snapshot(&info)})),
-        None => Answer::ok(&json!({"accepted": true})),
+        Some(info) => Response::ok(&json!({"snapshot": render::snapshot(&info)})),
+        None => Response::ok(&json!({"accepted": true})),
     }
 }
 
-async fn get_snapshots(app: App, call: Call) -> Result<Answer> {
+async fn get_snapshots(app: App, call: Call) -> Result<Response> {
     let (names, lenient) = (split_list(call.value("snapshot")), call.params.bool("ignore_unavailable", false)?);
     let verbose = call.params.bool("verbose", true)?;
     let found = get::execute(&app.services, &call.context, call.value("repository"), &names, lenient).await?;
     let shown: Vec<Value> = found.iter().map(|info| if verbose { render::snapshot(info) } else { render::brief(info) }).collect();
-    Answer::ok(&json!({"snapshots": shown}))
+    Response::ok(&json!({"snapshots": shown}))
 }
 
-async fn delete_snapshots(app: App, call: Call) -> Result<Answer> {
+async fn delete_snapshots(app: App, call: Call) -> Result<Response> {
     delete::execute(&app.services, &call.context, call.value("repository"), &split_list(call.value("snapshot"))).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
-async fn clone_snapshot(app: App, call: Call) -> Result<Answer> {
+async fn clone_snapshot(app: App, call: Call) -> Result<Response> {
     let indices = body::indices(&call.required_json()?, create::DEFAULT_OPTIONS)?;
     let (source, target) = (call.value("snapshot"), call.value("target_snapshot"));
     create::clone(&app.services, &call.context, call.value("repository"), source, target, indices).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
-async fn restore_snapshot(app: App, call: Call) -> Result<Answer> {
+async fn restore_snapshot(app: App, call: Call) -> Result<Response> {
     let Some(info) = restore::execute(&app.services, &call.context, body::restore(&call)?).await? else {
-        return Answer::ok(&json!({"accepted": true}));
+        return Response::ok(&json!({"accepted": true}));
     };
     let shards = json!({"total": info.shards, "failed": info.failed_shards, "successful": info.shards.saturating_sub(info.failed_shards)});
-    Answer::ok(&json!({"snapshot": {"snapshot": call.value("snapshot"), "indices": info.indices, "shards": shards}}))
+    Response::ok(&json!({"snapshot": {"snapshot": call.value("snapshot"), "indices": info.indices, "shards": shards}}))
 }
 
-async fn verify_snapshot(app: App, call: Call) -> Result<Answer> {
+async fn verify_snapshot(app: App, call: Call) -> Result<Response> {
     let found = verify::execute(&app.services, &call.context, call.value("repository"), call.value("snapshot")).await?;
     let damage = |one: &Damage| json!({"index": one.index, "shard": one.shard, "object": one.key, "reason": one.reason});
-    Answer::ok(&json!({
+    Response::ok(&json!({
         "snapshot": call.value("snapshot"),
         "intact": found.damaged.is_empty(),
         "file_count": found.checked.files,
@@ -167,7 +167,7 @@ async fn verify_snapshot(app: App, call: Call) -> Result<Answer> {
     }))
 }
 
-async fn snapshot_status(app: App, call: Call) -> Result<Answer> {
+async fn snapshot_status(app: App, call: Call) -> Result<Response> {
     let named = |name: &str| Some(split_list(call.value(name))).filter(|names| *names != ["_all"]).unwrap_or_default();
     let request = StatusRequest {
         repository: Some(call.value("repository").to_owned()).filter(|name| !name.is_empty()),
@@ -176,5 +176,5 @@ async fn snapshot_status(app: App, call: Call) -> Result<Answer> {
         ignore_unavailable: call.params.bool("ignore_unavailable", false)?,
     };
     let found = status::execute(&app.services, &call.context, request).await?;
-    Answer::ok(&json!({"snapshots": found.iter().map(render::status).collect::<Vec<Value>>()}))
+    Response::ok(&json!({"snapshots": found.iter().map(render::status).collect::<Vec<Value>>()}))
 }

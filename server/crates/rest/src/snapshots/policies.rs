@@ -1,7 +1,7 @@
 //! `_plugins/_sm/policies`: snapshot management.
 
 use crate::framework::params::split_list;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::lifecycle::listing::{self, Listing, SortField};
 use crate::{App, Call};
@@ -56,11 +56,11 @@ fn render(name: &str, policy: &SnapshotPolicy) -> Value {
     json!({"_id": format!("{name}-sm-policy"), "_version": policy.version, "_seq_no": policy.seq_no, "_primary_term": 1, "sm_policy": shown})
 }
 
-async fn create(app: App, call: Call) -> Result<Answer> {
+async fn create(app: App, call: Call) -> Result<Response> {
     put(&app, &call, Expected::Absent, 201).await
 }
 
-async fn update(app: App, call: Call) -> Result<Answer> {
+async fn update(app: App, call: Call) -> Result<Response> {
     let number = |name| Ok::<_, Error>(call.params.long(name)?.and_then(|number| u64::try_from(number).ok()));
     let (seq_no, term) = number("if_seq_no")?.zip(number("if_primary_term")?).ok_or_else(|| {
         Error::invalid_request("Sequence number and primary term must be provided when updating a snapshot management policy")
@@ -68,30 +68,30 @@ async fn update(app: App, call: Call) -> Result<Answer> {
     put(&app, &call, Expected::Numbers(seq_no, term), 200).await
 }
 
-async fn put(app: &App, call: &Call, expected: Expected, status: u16) -> Result<Answer> {
+async fn put(app: &App, call: &Call, expected: Expected, status: u16) -> Result<Response> {
     call.refresh()?;
     let stored = policies::put(&app.services, &call.context, call.value("name"), &call.required_json()?, expected).await?;
-    Answer::json(status, &render(call.value("name"), &stored))
+    Response::json(status, &render(call.value("name"), &stored))
 }
 
-async fn get(app: App, call: Call) -> Result<Answer> {
-    Answer::ok(&render(call.value("name"), app.services.cluster.state().snapshots.policy(call.value("name"))?))
+async fn get(app: App, call: Call) -> Result<Response> {
+    Response::ok(&render(call.value("name"), app.services.cluster.state().snapshots.policy(call.value("name"))?))
 }
 
-async fn list(app: App, call: Call) -> Result<Answer> {
+async fn list(app: App, call: Call) -> Result<Response> {
     let listing = Listing::of(&call)?;
     let found: Vec<_> =
         app.services.cluster.state().snapshots.policies.clone().into_iter().filter(|(name, _)| listing.matches(name)).collect();
     let total = found.len();
     let shown: Vec<Value> = listing.page(found, SORT_FIELDS)?.iter().map(|(name, policy)| render(name, policy)).collect();
-    Answer::ok(&json!({"policies": shown, "total_policies": total}))
+    Response::ok(&json!({"policies": shown, "total_policies": total}))
 }
 
 /// OpenSearch keeps policies in an index, so clients expect the same response as for deleting a document.
-async fn delete(app: App, call: Call) -> Result<Answer> {
+async fn delete(app: App, call: Call) -> Result<Response> {
     call.refresh()?;
     let deleted = policies::delete(&app.services, &call.context, call.value("name")).await?;
-    Answer::ok(&json!({
+    Response::ok(&json!({
         "_index": ".opendistro-ism-config",
         "_id": format!("{}-sm-policy", call.value("name")),
         "_version": deleted.version + 1,
@@ -103,17 +103,17 @@ async fn delete(app: App, call: Call) -> Result<Answer> {
     }))
 }
 
-async fn start(app: App, call: Call) -> Result<Answer> {
+async fn start(app: App, call: Call) -> Result<Response> {
     policies::start(&app.services, &call.context, call.value("name")).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
-async fn stop(app: App, call: Call) -> Result<Answer> {
+async fn stop(app: App, call: Call) -> Result<Response> {
     policies::stop(&app.services, &call.context, call.value("name")).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
-async fn explain(app: App, call: Call) -> Result<Answer> {
+async fn explain(app: App, call: Call) -> Result<Response> {
     let (state, wanted, mut shown) = (app.services.cluster.state(), split_list(call.value("name")), Vec::new());
     for (name, policy) in state.snapshots.policies.iter().filter(|(name, _)| wanted.iter().any(|wanted| pattern::matches(wanted, name))) {
         let mut entry = json!({"name": name});
@@ -127,7 +127,7 @@ async fn explain(app: App, call: Call) -> Result<Answer> {
         entry["enabled"] = policy.enabled_millis.is_some().into();
         shown.push(entry);
     }
-    Answer::ok(&json!({"policies": shown}))
+    Response::ok(&json!({"policies": shown}))
 }
 
 fn progress(state: &ClusterState, name: &str, workflow: Workflow) -> Option<Value> {

@@ -3,7 +3,7 @@
 use crate::documents::document::CopiesJson;
 use crate::framework::call::CLUSTER_MANAGER;
 use crate::framework::params::split_list;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -27,15 +27,15 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn create(app: App, call: Call) -> Result<Answer> {
-    Answer::acknowledged(data_streams::create(&app.services, &call.context, call.value("name")).await?.acknowledged)
+async fn create(app: App, call: Call) -> Result<Response> {
+    Response::acknowledged(data_streams::create(&app.services, &call.context, call.value("name")).await?.acknowledged)
 }
 
-async fn delete(app: App, call: Call) -> Result<Answer> {
-    Answer::acknowledged(data_streams::delete(&app.services, &call.context, &split_list(call.value("name"))).await?.acknowledged)
+async fn delete(app: App, call: Call) -> Result<Response> {
+    Response::acknowledged(data_streams::delete(&app.services, &call.context, &split_list(call.value("name"))).await?.acknowledged)
 }
 
-async fn get(app: App, call: Call) -> Result<Answer> {
+async fn get(app: App, call: Call) -> Result<Response> {
     let state = app.services.cluster.state();
     let mut shown = Vec::new();
     for (name, stream) in data_streams::get(&app.services, &call.context, &state, &split_list(call.value("name")))? {
@@ -47,7 +47,7 @@ async fn get(app: App, call: Call) -> Result<Answer> {
         }
         shown.push(body);
     }
-    Answer::ok(&json!({"data_streams": shown}))
+    Response::ok(&json!({"data_streams": shown}))
 }
 
 /// A data stream as the cluster state API shows it.
@@ -57,7 +57,7 @@ pub(crate) fn stream_json(state: &ClusterState, name: &str, stream: &DataStream)
     json!({"name": name, "timestamp_field": {"name": stream.timestamp_field}, "indices": indices, "generation": stream.generation})
 }
 
-async fn statistics(app: App, call: Call) -> Result<Answer> {
+async fn statistics(app: App, call: Call) -> Result<Response> {
     let (shards, streams) = stats::execute(&app.services, &call.context, &split_list(call.value("name"))).await?;
     let human = call.params.bool("human", false)?;
     // These keys do not end in `_in_bytes`, so `human` does not add their readable form automatically.
@@ -80,5 +80,5 @@ async fn statistics(app: App, call: Call) -> Result<Answer> {
     body.insert("backing_indices".into(), streams.iter().map(|stream| stream.backing_indices).sum::<usize>().into());
     add_size(&mut body, "total_store_size", streams.iter().map(|stream| stream.store_bytes).sum());
     body.insert("data_streams".into(), shown.into());
-    Answer::ok(&body)
+    Response::ok(&body)
 }

@@ -2,7 +2,7 @@
 
 use crate::documents::document::CopiesJson;
 use crate::framework::call::{CLUSTER_MANAGER, INDICES};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::monitor::nodes::header_json;
 use crate::root::{LUCENE_VERSION, VERSION};
@@ -40,7 +40,7 @@ pub(super) fn routes() -> Vec<Route> {
     routes
 }
 
-async fn add_block(app: App, call: Call) -> Result<Answer> {
+async fn add_block(app: App, call: Call) -> Result<Response> {
     let indices = call.indices(IndicesOptions::default())?;
     if indices.names.is_empty() {
         return Err(Error::invalid_request("index is missing"));
@@ -51,11 +51,11 @@ async fn add_block(app: App, call: Call) -> Result<Answer> {
         Err(error) => json!({"name": name, "exception": {"type": error.type_name(), "reason": error.to_string()}}),
     };
     let (acknowledged, indices) = (blocked.iter().all(|(_, outcome)| outcome.is_ok()), blocked.iter().map(shown).collect::<Vec<_>>());
-    Answer::ok(&json!({"acknowledged": acknowledged, "shards_acknowledged": acknowledged && !indices.is_empty(), "indices": indices}))
+    Response::ok(&json!({"acknowledged": acknowledged, "shards_acknowledged": acknowledged && !indices.is_empty(), "indices": indices}))
 }
 
 /// No index has search replicas, so none can be scaled down to them, or is.
-async fn scale(app: App, call: Call) -> Result<Answer> {
+async fn scale(app: App, call: Call) -> Result<Response> {
     listing::count(&app.services, &call.indices(IndicesOptions::default())?, Unit::Index)?;
     let index = call.value("index");
     Err(match call.json_map()?.and_then(|body| body["search_only"].as_bool()) {
@@ -65,7 +65,7 @@ async fn scale(app: App, call: Call) -> Result<Answer> {
     })
 }
 
-async fn clear(app: App, call: Call) -> Result<Answer> {
+async fn clear(app: App, call: Call) -> Result<Response> {
     let (request, field_data) = (call.params.bool("request", false)?, call.params.bool("fielddata", false)?);
     let fields = call.params.list("fields");
     // There is no query cache and no file cache, but naming one still keeps the other caches from being cleared.
@@ -73,35 +73,34 @@ async fn clear(app: App, call: Call) -> Result<Answer> {
     let none_named = !(request || field_data || others);
     let caches = Caches { request: request || (none_named && fields.is_empty()), field_data: (field_data || none_named).then_some(fields) };
     let shards = clear_cache::execute(&app.services, &call.context, call.indices(IndicesOptions::default())?, caches).await?;
-    Answer::broadcast(&shards)
+    Response::broadcast(&shards)
 }
 
 /// Every release reads the segments of earlier ones as they are, so there is nothing to rewrite.
-async fn upgrade(app: App, call: Call) -> Result<Answer> {
+async fn upgrade(app: App, call: Call) -> Result<Response> {
     let (shards, indices) = stats::execute(&app.services, &call.context, call.indices(IndicesOptions::default())?, true, false).await?;
     let current = |index: IndexStats| (index.index, json!({"upgrade_version": VERSION, "oldest_lucene_segment_version": LUCENE_VERSION}));
-    Answer::ok(&json!({"_shards": CopiesJson(&shards), "upgraded_indices": indices.into_iter().map(current).collect::<Map<_, _>>()}))
+    Response::ok(&json!({"_shards": CopiesJson(&shards), "upgraded_indices": indices.into_iter().map(current).collect::<Map<_, _>>()}))
 }
 
-async fn upgrade_status(app: App, call: Call) -> Result<Answer> {
+async fn upgrade_status(app: App, call: Call) -> Result<Response> {
     let (_, indices) = stats::execute(&app.services, &call.context, call.indices(IndicesOptions::default())?, true, false).await?;
     let bytes = |index: &IndexStats| stats::sum_of(&index.copies).map_or(0, |sum| sum.store_bytes.saturating_sub(sum.history_bytes));
     let sizes = |bytes: u64| json!({"size_in_bytes": bytes, "size_to_upgrade_in_bytes": 0, "size_to_upgrade_ancient_in_bytes": 0});
     let mut body = sizes(indices.iter().map(bytes).sum());
     body["indices"] = Value::Object(indices.iter().map(|index| (index.index.clone(), sizes(bytes(index)))).collect());
-    Answer::ok(&body)
+    Response::ok(&body)
 }
 
 /// There are never dangling indices: a node removes the data of deleted indices, and refuses to start with indices that lack cluster
 /// metadata.
-async fn list_dangling(app: App, call: Call) -> Result<Answer> {
+async fn list_dangling(app: App, call: Call) -> Result<Response> {
     let responses = node_stats::execute(&app.services, &call.context, "").await?;
-    Answer::ok(
-        &json!({"_nodes": header_json(&responses), "cluster_name": nodes::main(&app.services.cluster).cluster_name, "dangling_indices": []}),
-    )
+    let cluster_name = nodes::main(&app.services.cluster).cluster_name;
+    Response::ok(&json!({"_nodes": header_json(&responses), "cluster_name": cluster_name, "dangling_indices": []}))
 }
 
-async fn find_dangling(_app: App, call: Call) -> Result<Answer> {
+async fn find_dangling(_app: App, call: Call) -> Result<Response> {
     call.params.bool("accept_data_loss", false)?;
     Err(Error::illegal_argument(format!("No dangling index found for UUID [{}]", call.value("index_uuid"))))
 }

@@ -1,7 +1,7 @@
 //! The APIs that create a new index from an existing one: `_rollover`, `_shrink`, `_split` and `_clone`.
 
 use crate::framework::call::{CLUSTER_MANAGER, TIMEOUT_MAX};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::indices::{created_json, detached};
 use crate::{App, Call};
@@ -35,7 +35,7 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn roll_over(app: App, call: Call) -> Result<Answer> {
+async fn roll_over(app: App, call: Call) -> Result<Response> {
     let request = RolloverRequest {
         target: call.value("index").to_owned(),
         new_index: call.values.get("new_index").cloned(),
@@ -46,14 +46,14 @@ async fn roll_over(app: App, call: Call) -> Result<Answer> {
     };
     let done = rollover::execute(&app.services, &call.context, request).await?;
     let conditions: Map<String, Value> = done.conditions.into_iter().map(|(condition, is_met)| (condition, is_met.into())).collect();
-    Answer::ok(&json!({
+    Response::ok(&json!({
         "acknowledged": done.rolled_over, "shards_acknowledged": done.shards_acknowledged,
         "old_index": done.old_index, "new_index": done.new_index,
         "rolled_over": done.rolled_over, "dry_run": done.dry_run, "conditions": conditions,
     }))
 }
 
-async fn resize_index(app: App, mut call: Call, kind: ResizeKind) -> Result<Answer> {
+async fn resize_index(app: App, mut call: Call, kind: ResizeKind) -> Result<Response> {
     if !call.params.bool("copy_settings", true)? {
         return Err(Error::illegal_argument("parameter [copy_settings] can not be explicitly set to [false]"));
     }
@@ -72,7 +72,7 @@ async fn resize_index(app: App, mut call: Call, kind: ResizeKind) -> Result<Answ
     let description = format!("{verb} from [{}] to [{}]", request.source, request.target);
     if call.params.bool("wait_for_completion", true)? {
         app.services.task_manager.describe(call.context.task, || description);
-        return Answer::ok(&created_json(&resize::execute(&app.services, &call.context, request).await?));
+        return Response::ok(&created_json(&resize::execute(&app.services, &call.context, request).await?));
     }
     request.validate()?;
     call.context.timeout = call.params.time("task_execution_timeout")?.unwrap_or(TASK_TIMEOUT).min(TIMEOUT_MAX);

@@ -4,7 +4,7 @@
 
 use crate::framework::call::CLUSTER_MANAGER;
 use crate::framework::params::split_list;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::monitor::nodes::header_json;
 use crate::{App, Call};
@@ -52,24 +52,24 @@ fn group_json(name: &str, group: &WorkloadGroup) -> Value {
     json!({"_id": id, "name": name, "resiliency_mode": resiliency_mode, "resource_limits": resource_limits, "updated_at": updated_at})
 }
 
-async fn create(app: App, call: Call) -> Result<Answer> {
+async fn create(app: App, call: Call) -> Result<Response> {
     let (name, group) = workload::create(&app.services, &call.context, &call.required_json()?).await?;
-    Answer::ok(&group_json(&name, &group))
+    Response::ok(&group_json(&name, &group))
 }
 
-async fn update(app: App, call: Call) -> Result<Answer> {
+async fn update(app: App, call: Call) -> Result<Response> {
     let group = workload::update(&app.services, &call.context, call.value("name"), &call.required_json()?).await?;
-    Answer::ok(&group_json(call.value("name"), &group))
+    Response::ok(&group_json(call.value("name"), &group))
 }
 
-async fn delete(app: App, call: Call) -> Result<Answer> {
+async fn delete(app: App, call: Call) -> Result<Response> {
     workload::delete(&app.services, &call.context, call.value("name")).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
-async fn get(app: App, call: Call) -> Result<Answer> {
+async fn get(app: App, call: Call) -> Result<Response> {
     let groups = workload::get(&app.services, call.value("name"))?;
-    Answer::ok(&json!({"workload_groups": groups.iter().map(|(name, group)| group_json(name, group)).collect::<Vec<_>>()}))
+    Response::ok(&json!({"workload_groups": groups.iter().map(|(name, group)| group_json(name, group)).collect::<Vec<_>>()}))
 }
 
 /// Returns the ids of the groups that a request asks for.
@@ -90,7 +90,7 @@ fn completions(group: &str, stats: &NodeStats) -> u64 {
     if group == DEFAULT_GROUP { stats.requests.searches } else { 0 }
 }
 
-async fn statistics(app: App, call: Call) -> Result<Answer> {
+async fn statistics(app: App, call: Call) -> Result<Response> {
     let mut responses = node_stats::execute(&app.services, &call.context, call.value("nodes")).await?;
     // As in OpenSearch, an unknown group is a failure of every node.
     let groups = group_ids(&app, &call).unwrap_or_else(|error| {
@@ -110,10 +110,10 @@ async fn statistics(app: App, call: Call) -> Result<Answer> {
         };
         body[node.id.as_str()] = json!({"workload_groups": groups.iter().map(shown).collect::<Map<_, _>>()});
     }
-    Answer::ok(&body)
+    Response::ok(&body)
 }
 
-async fn list(app: App, call: Call) -> Result<Answer> {
+async fn list(app: App, call: Call) -> Result<Response> {
     let size = call.params.int("size")?.map_or(Some(PAGE_DEFAULT), |size| usize::try_from(size).ok());
     let size = size.filter(|size| (1..=PAGE_MAX).contains(size));
     let size = size.ok_or_else(|| Error::parse(format!("Invalid value for 'size'. Allowed range: 1 to {PAGE_MAX}")))?;
@@ -140,7 +140,7 @@ async fn list(app: App, call: Call) -> Result<Answer> {
     let Some(first) = call.params.text("next_token").map_or(Some(0), position) else {
         let error = "Pagination state has changed (e.g., new workload groups added or removed). Please restart pagination from the \
                      beginning by omitting the 'next_token' parameter.";
-        return Answer::json(400, &json!({"error": error, "details": "Invalid pagination token format"}));
+        return Response::json(400, &json!({"error": error, "details": "Invalid pagination token format"}));
     };
     let next = first.saturating_add(size);
     let footer = if next < rows.len() { format!("next_token {next}{total}") } else { "No more pages available".to_owned() };
@@ -148,12 +148,12 @@ async fn list(app: App, call: Call) -> Result<Answer> {
     let mut lines: Vec<[String; 7]> = rows.into_iter().skip(first).take(size).chain([footer]).collect();
     if call.params.text("format").is_some_and(|format| format != "text") {
         let keyed = |cells: [String; 7]| COLUMNS.into_iter().zip(cells).collect::<Value>();
-        return Answer::ok(&lines.into_iter().map(keyed).collect::<Value>());
+        return Response::ok(&lines.into_iter().map(keyed).collect::<Value>());
     }
     if call.params.bool("v", false)? {
         lines.insert(0, COLUMNS.map(str::to_owned));
     }
-    Ok(Answer::text(table(&lines)))
+    Ok(Response::text(table(&lines)))
 }
 
 /// For a parameter with two allowed values, returns whether it has the second. The first is the default.

@@ -1,16 +1,16 @@
 //! `_nodes/reload_secure_settings`. A node has no keystore, so it responds as if it had an empty one without a password.
 
 use super::responses_json;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::{App, Call};
 use serde_json::json;
 use tandem_action::monitor::node_stats;
 use tandem_common::{Result, json};
 
-pub(super) async fn reload(app: App, call: Call) -> Result<Answer> {
+pub(super) async fn reload(app: App, call: Call) -> Result<Response> {
     let has_password = !call.body.is_empty() && has_password(&call.body)?;
     let responses = node_stats::execute(&app.services, &call.context, call.value("first")).await?;
-    Answer::ok(&responses_json(&app, &responses, |node, _| {
+    Response::ok(&responses_json(&app, &responses, |node, _| {
         let mut body = json!({"name": node.name});
         if has_password {
             body["reload_exception"] = json!({"type": "security_exception", "reason": "Provided keystore password was incorrect"});

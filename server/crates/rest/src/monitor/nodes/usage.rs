@@ -1,7 +1,7 @@
 //! `_nodes/usage`: how often each action was called on a node.
 
 use super::responses_json;
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::{App, Call};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -38,10 +38,10 @@ const HANDLERS: &[(&str, &str)] = &[
     ("cluster:admin/reindex/rethrottle", "rethrottle"),
 ];
 
-pub(super) async fn usage(app: App, call: Call) -> Result<Answer> {
+pub(super) async fn usage(app: App, call: Call) -> Result<Response> {
     let responses = node_stats::execute(&app.services, &call.context, call.value("first")).await?;
     let wanted = |metric: &str| call.value("metric").split(',').any(|named| ["", "_all", metric].contains(&named));
-    Answer::ok(&responses_json(&app, &responses, |_, stats| {
+    Response::ok(&responses_json(&app, &responses, |_, stats| {
         let since = stats.timestamp - i64::try_from(stats.uptime_millis).unwrap_or(0);
         let mut body = json!({"timestamp": stats.timestamp, "since": since});
         if wanted("rest_actions") {

@@ -5,7 +5,7 @@ mod render;
 
 use super::autofollow::ACTION as DEFINE;
 use super::lifecycle::{CHANGE, unread};
-use crate::framework::respond::Answer;
+use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
@@ -57,7 +57,7 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn put(app: App, call: Call) -> Result<Answer> {
+async fn put(app: App, call: Call) -> Result<Response> {
     let request = match read::group(&call) {
         Ok(request) => request,
         Err(error) => return unread(error),
@@ -66,32 +66,32 @@ async fn put(app: App, call: Call) -> Result<Answer> {
     acknowledged([("resynced", joined.resynced), ("retired", joined.retired), ("replaced", joined.replaced)])
 }
 
-async fn get(app: App, call: Call) -> Result<Answer> {
+async fn get(app: App, call: Call) -> Result<Response> {
     let (group, members) = groups::get(&app.services, &call.context, call.value("name"))?;
-    Answer::ok(&render::group(&group, &members))
+    Response::ok(&render::group(&group, &members))
 }
 
-async fn list(app: App, call: Call) -> Result<Answer> {
+async fn list(app: App, call: Call) -> Result<Response> {
     let all: Vec<Value> = groups::list(&app.services, &call.context).iter().map(|(group, members)| render::group(group, members)).collect();
-    Answer::ok(&json!({"groups": all}))
+    Response::ok(&json!({"groups": all}))
 }
 
-async fn delete(app: App, call: Call) -> Result<Answer> {
+async fn delete(app: App, call: Call) -> Result<Response> {
     let accept_data_loss = call.params.bool("accept_data_loss", false)?;
     groups::delete(&app.services, &call.context, call.value("name"), accept_data_loss).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
-async fn pause(app: App, call: Call) -> Result<Answer> {
+async fn pause(app: App, call: Call) -> Result<Response> {
     let reason = match read::reason(&call) {
         Ok(reason) => reason,
         Err(error) => return unread(error),
     };
     groups::pause(&app.services, &call.context, call.value("name"), reason).await?;
-    Answer::acknowledged(true)
+    Response::acknowledged(true)
 }
 
-async fn resume(app: App, call: Call) -> Result<Answer> {
+async fn resume(app: App, call: Call) -> Result<Response> {
     let force = match read::force_resume(&call) {
         Ok(force) => force,
         Err(error) => return unread(error),
@@ -99,38 +99,38 @@ async fn resume(app: App, call: Call) -> Result<Answer> {
     acknowledged([("still_paused", groups::resume(&app.services, &call.context, call.value("name"), force).await?)])
 }
 
-async fn promote(app: App, call: Call) -> Result<Answer> {
+async fn promote(app: App, call: Call) -> Result<Response> {
     let request = match read::promotion(&call) {
         Ok(request) => request,
         Err(error) => return unread(error),
     };
     let (name, dry_run) = (call.value("name"), request.dry_run);
     let body = render::promoted(name, &groups::promote(&app.services, &call.context, name, request).await?);
-    Answer::ok(&if dry_run { render::as_dry_run(body) } else { body })
+    Response::ok(&if dry_run { render::as_dry_run(body) } else { body })
 }
 
-async fn verify(app: App, call: Call) -> Result<Answer> {
+async fn verify(app: App, call: Call) -> Result<Response> {
     let name = call.value("name");
     let depth = super::failover::depth(&call)?;
-    Answer::ok(&render::verified(name, &groups::verify(&app.services, &call.context, name, depth).await?))
+    Response::ok(&render::verified(name, &groups::verify(&app.services, &call.context, name, depth).await?))
 }
 
-async fn status(app: App, call: Call) -> Result<Answer> {
+async fn status(app: App, call: Call) -> Result<Response> {
     let verbose = call.params.bool("verbose", false)?;
-    Answer::ok(&render::status(&groups::status(&app.services, &call.context, call.value("name")).await?, verbose))
+    Response::ok(&render::status(&groups::status(&app.services, &call.context, call.value("name")).await?, verbose))
 }
 
-async fn moments(app: App, call: Call) -> Result<Answer> {
+async fn moments(app: App, call: Call) -> Result<Response> {
     let verbose = call.params.bool("verbose", false)?;
     let (group, _) = groups::get(&app.services, &call.context, call.value("name"))?;
-    Answer::ok(&render::moments(&group, verbose))
+    Response::ok(&render::moments(&group, verbose))
 }
 
 /// Acknowledges a request, with each list of indices that is not empty.
-fn acknowledged(lists: impl IntoIterator<Item = (&'static str, Vec<String>)>) -> Result<Answer> {
+fn acknowledged(lists: impl IntoIterator<Item = (&'static str, Vec<String>)>) -> Result<Response> {
     let mut body = json!({"acknowledged": true});
     for (key, indices) in lists.into_iter().filter(|(_, indices)| !indices.is_empty()) {
         body[key] = indices.into();
     }
-    Answer::ok(&body)
+    Response::ok(&body)
 }
