@@ -204,7 +204,9 @@ impl Rounds {
     }
 
     fn note_poll(&mut self, poll: &Poll, primary: &Primary) -> Result<()> {
-        if poll.history != self.history && !planted::is(planted::Bug::HistoryNotChecked) {
+        let mut has_other_history = poll.history != self.history;
+        planted!(HistoryNotChecked, has_other_history = false);
+        if has_other_history {
             return Err(cannot_follow("the leader index was restored or has lost its history; force_resume copies it again"));
         }
         self.poll = Some(poll.clone());
