@@ -145,7 +145,7 @@ fn the_first_doc_value_is_the_same_however_it_is_read() {
     let read = |source: &str, numbers| answer(source, &contexts::FIELD, &mut Numbers(numbers));
     for source in ["doc.n.get(0)", "doc['n'][0]", "(int)((List)doc.n).get(0)", "def values = doc.n; values[0]"] {
         assert_eq!(read(source, &[7, 8]), "7", "{source}");
-        assert_eq!(read(source, &[]), read("doc.n.value", &[]), "{source}");
+        assert!(read(source, &[]).contains("A document doesn't have a value for a field"), "{source}");
     }
     assert_eq!(read("doc.n.get(1)", &[7, 8]), "8");
 }
