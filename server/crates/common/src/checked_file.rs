@@ -27,16 +27,20 @@ pub fn seal(body: &[u8]) -> Vec<u8> {
 /// # Errors
 /// [`Error::Corrupt`] when it is damaged.
 pub fn unseal(path: &Path, bytes: &[u8]) -> Result<Vec<u8>> {
-    let damaged = |detail: &str| Error::Corrupt { reason: format!("[{}] is damaged: {detail}", path.display()) };
     let line = MARK.len() + 9;
-    let at = bytes.len().checked_sub(line).ok_or_else(|| damaged("too short"))?;
+    let at = bytes.len().checked_sub(line).ok_or_else(|| damaged(path, "too short"))?;
     let (body, end) = bytes.split_at(at);
-    let expected = end.strip_prefix(MARK.as_bytes()).and_then(|rest| rest.strip_suffix(b"\n")).ok_or_else(|| damaged("no checksum"))?;
+    let expected = end.strip_prefix(MARK.as_bytes()).and_then(|rest| rest.strip_suffix(b"\n")).ok_or_else(|| damaged(path, "no checksum"))?;
     let expected = std::str::from_utf8(expected).ok().and_then(|text| u32::from_str_radix(text, 16).ok());
     if expected != Some(crc32fast::hash(body)) {
-        return Err(damaged("the checksum does not match"));
+        return Err(damaged(path, "the checksum does not match"));
     }
     Ok(body.to_vec())
+}
+
+/// Returns the error for a file that fails its check.
+pub fn damaged(path: &Path, detail: &str) -> Error {
+    Error::Corrupt { reason: format!("[{}] is damaged: {detail}", path.display()) }
 }
 
 /// Replaces the file durably.

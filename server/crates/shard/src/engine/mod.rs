@@ -138,7 +138,7 @@ impl Engine {
         let payload = CommitPayload::of_meta(&meta)?;
         let (directory, schema) = Self::extend(directory, mapping, analysis)?;
         let engine = Self::open_at(directory.clone(), shard, schema, analysis, &payload);
-        Ok((directory.damage().found().map_or(engine, Err)?, payload))
+        Ok((directory.damage().unless_found(engine)?, payload))
     }
 
     fn open_at(

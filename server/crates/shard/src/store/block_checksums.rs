@@ -4,7 +4,7 @@
 //! does not know it deletes it. Where it is missing or does not fit, the whole file is verified against its footer, and the cache is
 //! written anew. So a file is read whole after a copy, and after it was found damaged.
 
-use super::checksum::{Verification, damaged};
+use super::checksum::Verification;
 use super::damage::Damage;
 use std::io;
 use std::ops::Range;
@@ -139,7 +139,7 @@ impl BlockChecksums {
 
     fn compare(&self, block: usize, bytes: &[u8]) -> Result<()> {
         if crc32fast::hash(bytes) != self.checksums[block] {
-            return Err(damaged(&self.path, &format!("the checksum of the block at offset [{}] does not match", block * BLOCK_BYTES)));
+            return Err(checked_file::damaged(&self.path, &format!("the checksum of the block at offset [{}] does not match", block * BLOCK_BYTES)));
         }
         self.verified[block].store(true, Ordering::Relaxed);
         Ok(())

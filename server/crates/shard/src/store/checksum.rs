@@ -5,8 +5,9 @@
 use std::io;
 use std::ops::Range;
 use std::path::Path;
+use tandem_common::checked_file::damaged;
 use tandem_common::env::fs::File;
-use tandem_common::{Error, Result, planted};
+use tandem_common::{Result, planted};
 
 /// The last bytes of a footer: the length of its JSON and the magic number, four bytes each.
 const FOOTER_END: usize = 8;
@@ -63,11 +64,13 @@ pub(super) fn footer(crc: u32) -> Vec<u8> {
     [text.as_bytes(), &(text.len() as u32).to_le_bytes(), &FOOTER_MAGIC.to_le_bytes()].concat()
 }
 
-pub(super) fn damaged(path: &Path, detail: &str) -> Error {
-    Error::Corrupt { reason: format!("[{}] is damaged: {detail}", path.display()) }
+/// Verifies the content of the file at `path`.
+pub(super) fn verify(path: &Path, bytes: &[u8]) -> Result<()> {
+    let is_intact = split_footer(bytes).is_some_and(|(footer, data)| footer.crc == crc32fast::hash(data));
+    if is_intact { Ok(()) } else { Err(damaged(path, "the checksum does not match")) }
 }
 
-/// One pass over a file. Its errors are [`Error::Corrupt`] or [`Error::Io`], and name the file.
+/// One pass over a file. Its errors name the file.
 pub(super) struct Verification {
     file: File,
     expected: u32,
@@ -128,6 +131,7 @@ impl Verification {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use tandem_common::Error;
 
     fn file(body: &[u8]) -> Vec<u8> {
         [body, &footer(crc32fast::hash(body))].concat()

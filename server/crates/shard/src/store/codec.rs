@@ -5,6 +5,7 @@ use super::directory::NrtDirectory;
 use super::files::META;
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
+use std::sync::Arc;
 use tandem_common::env::fs::{self, File};
 use tandem_common::env::rng;
 use tandem_common::settings::catalogue::{CODEC, CODEC_COMPRESSION_LEVEL};
@@ -71,27 +72,30 @@ pub(super) fn store_with_lz4(directory: &NrtDirectory, name: &str, max_doc: u32)
         return Ok(None);
     }
     let path = directory.root().join(format!("lz4.{:016x}", rng::next_u64()));
-    let (file, written) = (File::create_new(&path)?, File::open_read(&path)?);
+    let file = Arc::new(File::create_new(&path)?);
     fs::remove_file_if_exists(&path)?;
-    let file = BufWriter::new(Box::new(WithFooter { file, hasher: crc32fast::Hasher::new() }) as _);
-    let (reader, mut writer) = (StoreReader::open(store, 1)?, StoreWriter::new(file, Compressor::Lz4, LZ4_BLOCK_BYTES, false)?);
+    let sink = BufWriter::new(Box::new(WithFooter { file: Arc::clone(&file), length: 0, hasher: crc32fast::Hasher::new() }) as _);
+    let (reader, mut writer) = (StoreReader::open(store, 1)?, StoreWriter::new(sink, Compressor::Lz4, LZ4_BLOCK_BYTES, false)?);
     for doc in 0..max_doc {
         writer.store_bytes(&reader.get_document_bytes(doc).map_err(failed)?)?;
     }
     writer.close()?;
-    Ok(Some(written))
+    Arc::into_inner(file).map(Some).ok_or_else(|| failed("the writer has not ended"))
 }
 
 /// A file that ends as tantivy's do.
 struct WithFooter {
-    file: File,
+    file: Arc<File>,
+    length: u64,
     hasher: crc32fast::Hasher,
 }
 
 impl Write for WithFooter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.hasher.update(bytes);
-        self.file.write_all(bytes).map(|()| bytes.len())
+        self.file.write_all_at(bytes, self.length)?;
+        self.length += bytes.len() as u64;
+        Ok(bytes.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {
@@ -101,6 +105,6 @@ impl Write for WithFooter {
 
 impl TerminatingWrite for WithFooter {
     fn terminate_ref(&mut self, _: AntiCallToken) -> io::Result<()> {
-        self.file.write_all(&checksum::footer(self.hasher.clone().finalize()))
+        self.write_all(&checksum::footer(self.hasher.clone().finalize()))
     }
 }

@@ -6,7 +6,7 @@
 use super::block_checksums;
 use std::path::Path;
 use std::sync::OnceLock;
-use tandem_common::Error;
+use tandem_common::{Error, Result};
 
 #[derive(Default)]
 pub(crate) struct Damage {
@@ -24,8 +24,9 @@ impl Damage {
         error
     }
 
-    pub(crate) fn found(&self) -> Option<Error> {
-        self.first.get().cloned()
+    /// Returns the result of a read, unless a read has met damage.
+    pub(crate) fn unless_found<T>(&self, result: Result<T>) -> Result<T> {
+        self.first.get().cloned().map_or(result, Err)
     }
 
     /// Has `listener` called with the damage, at once if some was found already.
@@ -35,8 +36,8 @@ impl Damage {
     }
 
     fn tell(&self) {
-        if let Some((listener, error)) = self.listener.get().zip(self.found()) {
-            listener(error);
+        if let Some((listener, error)) = self.listener.get().zip(self.first.get()) {
+            listener(error.clone());
         }
     }
 }

@@ -80,6 +80,6 @@ impl IndexShard {
     /// # Errors
     /// The damage, or the error of `result`.
     pub fn unless_damaged<T>(&self, result: Result<T>) -> Result<T> {
-        self.inner.directory.damage().found().map_or(result, Err)
+        self.inner.directory.damage().unless_found(result)
     }
 }

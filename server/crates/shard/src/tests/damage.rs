@@ -129,6 +129,17 @@ async fn damage_is_neither_copied_nor_merged() {
 }
 
 #[tokio::test]
+async fn a_small_file_that_is_damaged_after_the_opening_is_not_merged() {
+    let store = LargeStore::new().await;
+    let (file, shard) = (store.file(".fieldnorm"), store.open().await.unwrap());
+    shard.activate_primary(PrimaryTerm(2), &alone()).await.unwrap();
+    shard.one(index("later", "text")).await.unwrap();
+    flip(&file, 100);
+    assert!(shard.force_merge(1).await.is_err());
+    assert!(names(&shard.failure().unwrap(), &file));
+}
+
+#[tokio::test]
 async fn block_checksums_go_with_their_file_which_an_older_searcher_still_reads() {
     let store = LargeStore::new().await;
     let shard = store.open().await.unwrap();

@@ -9,31 +9,26 @@
 //!   carries an *epoch*, and a handle of an old epoch cannot write.
 //! - A file name (`<segment>.<stamp>.del`) can be reused after work is discarded. An unreferenced file of that name is replaced.
 
-use super::block_checksums::{self, BlockChecksums, BlockHasher, ChecksummedFile};
+mod for_tantivy;
+mod segment_entry;
+
+pub(crate) use segment_entry::{SegmentEntry, segments_of};
+
+use super::block_checksums::{self, BlockChecksums};
 use super::commit_point::CommitPoint;
 use super::damage::Damage;
-use super::norms;
+use super::files::META;
 use parking_lot::{Condvar, Mutex};
-use std::cell::Cell;
+use segment_entry::files_named;
 use std::collections::{BTreeSet, HashMap, HashSet};
-use std::io::{self, BufWriter, Write};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tandem_common::env::fs::{self, Contents, File, WeakContents};
-use tandem_common::{Error, Result, blocking, checked_file, log, planted};
-use tantivy::directory::error::{DeleteError, LockError, OpenReadError, OpenWriteError};
-use tantivy::directory::{
-    AntiCallToken, Directory, DirectoryLock, FileHandle, Lock, OwnedBytes, TerminatingWrite, WatchCallback, WatchHandle, WritePtr,
-};
+use tandem_common::{Error, Result, checked_file, log, planted};
 use tantivy::schema::Schema;
 use tokio::sync::watch;
-
-const META: &str = "meta.json";
-const MANAGED: &str = ".managed.json";
-
-/// The name prefix of tantivy's merge threads.
-const MERGE_THREADS: &str = "merge_thread";
 
 /// The folder of one index. Cheap to clone.
 #[derive(Clone)]
@@ -104,55 +99,6 @@ impl Drop for FilesLease {
             log::warn!(%error, "cannot remove the files of a released lease");
         }
     }
-}
-
-/// A segment entry in `meta.json`.
-#[derive(serde::Deserialize)]
-pub(crate) struct SegmentEntry {
-    segment_id: String,
-    pub(crate) max_doc: u32,
-    deletes: Option<DeletesEntry>,
-}
-
-#[derive(serde::Deserialize)]
-struct DeletesEntry {
-    opstamp: u64,
-}
-
-#[derive(serde::Deserialize)]
-struct MetaEntries {
-    segments: Vec<SegmentEntry>,
-}
-
-impl SegmentEntry {
-    /// Returns the name prefix of the segment's files.
-    pub(crate) fn stem(&self) -> String {
-        self.segment_id.replace('-', "")
-    }
-
-    fn names(&self, file: &str) -> bool {
-        match file.split_once('.') {
-            Some((stem, rest)) if stem == self.stem() => {
-                !rest.ends_with("del") || self.deletes.as_ref().is_some_and(|deletes| rest == format!("{}.del", deletes.opstamp))
-            }
-            _ => false,
-        }
-    }
-}
-
-pub(crate) fn segments_of(meta: &[u8]) -> Result<Vec<SegmentEntry>> {
-    serde_json::from_slice::<MetaEntries>(meta)
-        .map(|meta| meta.segments)
-        .map_err(|error| Error::Corrupt { reason: format!("[{META}] cannot be read: {error}") })
-}
-
-fn files_named(meta: &[u8], present: &[String]) -> Result<BTreeSet<String>> {
-    let segments: HashMap<String, SegmentEntry> = segments_of(meta)?.into_iter().map(|segment| (segment.stem(), segment)).collect();
-    let named = |file: &&String| {
-        let stem = file.split('.').next().unwrap_or_default();
-        segments.get(stem).is_some_and(|segment| segment.names(file))
-    };
-    Ok(present.iter().filter(named).cloned().collect())
 }
 
 impl NrtDirectory {
@@ -458,179 +404,5 @@ impl DurableCommit {
 impl std::fmt::Debug for NrtDirectory {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "NrtDirectory({})", self.inner.root.display())
-    }
-}
-
-/// A file being written. It is synced by the next flush that needs it, not here.
-struct NrtFile {
-    file: File,
-    name: PathBuf,
-    hasher: BlockHasher,
-    directory: NrtDirectory,
-}
-
-impl Write for NrtFile {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        planted!(LibraryPanics, self.file.path(), panic!("a planted panic"));
-        self.file.write_all(bytes).map_err(|error| self.directory.inner.note_space(error))?;
-        self.hasher.update(bytes);
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
-}
-
-impl TerminatingWrite for NrtFile {
-    fn terminate_ref(&mut self, _: AntiCallToken) -> io::Result<()> {
-        let mut state = self.directory.inner.state.lock();
-        state.unsynced.insert(self.name.clone());
-        if self.directory.check_epoch(&state).is_ok()
-            && let Some(checksums) = std::mem::take(&mut self.hasher).store(self.file.path())
-        {
-            state.checksums.insert(self.name.clone(), Arc::new(checksums));
-        }
-        Ok(())
-    }
-}
-
-/// A tantivy directory lock, released on drop.
-struct HeldLock {
-    inner: Arc<Inner>,
-    path: PathBuf,
-}
-
-impl Drop for HeldLock {
-    fn drop(&mut self) {
-        self.inner.locks.lock().remove(&self.path);
-        self.inner.unlocked.notify_all();
-    }
-}
-
-/// tantivy spawns its merge threads itself, and only their names identify them.
-fn is_merge_thread() -> bool {
-    std::thread::current().name().is_some_and(|name| name.starts_with(MERGE_THREADS))
-}
-
-/// Lowers the priority of the current thread if it is a merge thread, so that searches and writes go first. Every merge opens a file early,
-/// so `open_write` is the hook.
-fn lower_merge_thread_priority() {
-    thread_local! {
-        static ASKED: Cell<bool> = const { Cell::new(false) };
-    }
-    if !ASKED.replace(true) && is_merge_thread() {
-        blocking::lower_thread_priority();
-    }
-}
-
-impl Directory for NrtDirectory {
-    fn get_file_handle(&self, path: &Path) -> Result<Arc<dyn FileHandle>, OpenReadError> {
-        let contents = self.contents(path).map_err(|error| {
-            if error.kind() == io::ErrorKind::NotFound {
-                OpenReadError::FileDoesNotExist(path.to_owned())
-            } else {
-                OpenReadError::wrap_io_error(error, path.to_owned())
-            }
-        })?;
-        let bytes = if contents.is_empty() { OwnedBytes::empty() } else { OwnedBytes::new(contents) };
-        let checksums = self.inner.state.lock().checksums.get(path).cloned();
-        // A merge gives what it reads new checksums, so it does not rely on an earlier verification.
-        let checksums = checksums.map(|checksums| if is_merge_thread() { Arc::new(checksums.unverified()) } else { checksums });
-        let file: Arc<dyn FileHandle> = match checksums {
-            Some(checksums) => Arc::new(ChecksummedFile { bytes, checksums, damage: Arc::clone(&self.inner.damage) }),
-            None => Arc::new(bytes),
-        };
-        if path.extension().is_some_and(|extension| extension == "fieldnorm") {
-            let (meta, normed) = {
-                let state = self.inner.state.lock();
-                (state.meta.as_ref().map(|meta| meta.without_schema().to_vec()).unwrap_or_default(), state.normed.clone())
-            };
-            return norms::padded(path, file, &normed, &meta).map_err(|error| OpenReadError::wrap_io_error(error, path.to_owned()));
-        }
-        Ok(file)
-    }
-
-    fn delete(&self, path: &Path) -> Result<(), DeleteError> {
-        let mut state = self.inner.state.lock();
-        let failed = |error: io::Error| {
-            if error.kind() == io::ErrorKind::NotFound {
-                DeleteError::FileDoesNotExist(path.to_owned())
-            } else {
-                DeleteError::IoError { io_error: Arc::new(error), filepath: path.to_owned() }
-            }
-        };
-        self.check_epoch(&state).map_err(failed)?;
-        if path == Path::new(META) || state.is_kept(&path.to_string_lossy()) {
-            state.deferred.insert(path.to_owned());
-            return Ok(());
-        }
-        state.forget(self.root(), path);
-        fs::remove_file(&self.inner.root.join(path)).map_err(failed)
-    }
-
-    fn exists(&self, path: &Path) -> Result<bool, OpenReadError> {
-        if path == Path::new(META) {
-            return Ok(self.inner.state.lock().meta.is_some());
-        }
-        Ok(fs::exists(&self.inner.root.join(path)))
-    }
-
-    fn open_write(&self, path: &Path) -> Result<WritePtr, OpenWriteError> {
-        lower_merge_thread_priority();
-        let failed = |error: io::Error| OpenWriteError::wrap_io_error(error, path.to_owned());
-        let full = self.inner.root.join(path);
-        let mut state = self.inner.state.lock();
-        self.check_epoch(&state).map_err(failed)?;
-        if fs::exists(&full) {
-            if state.names(&path.to_string_lossy()).unwrap_or(true) {
-                return Err(OpenWriteError::FileAlreadyExists(path.to_owned()));
-            }
-            fs::remove_file_if_exists(&full).map_err(failed)?;
-        }
-        state.deferred.remove(path);
-        state.forget(self.root(), path);
-        let file = File::create_new(&full).map_err(|error| failed(self.inner.note_space(error)))?;
-        Ok(BufWriter::new(Box::new(NrtFile { file, name: path.to_owned(), hasher: BlockHasher::default(), directory: self.clone() })))
-    }
-
-    fn atomic_read(&self, path: &Path) -> Result<Vec<u8>, OpenReadError> {
-        let state = self.inner.state.lock();
-        let content = if path == Path::new(META) { state.meta.as_ref().map(CommitPoint::to_bytes) } else { state.managed.clone() };
-        content.ok_or_else(|| OpenReadError::FileDoesNotExist(path.to_owned()))
-    }
-
-    fn atomic_write(&self, path: &Path, data: &[u8]) -> io::Result<()> {
-        let mut state = self.inner.state.lock();
-        self.check_epoch(&state)?;
-        if path == Path::new(META) {
-            state.set_meta(data).map_err(io::Error::other)?;
-            self.inner.commits.send_replace(());
-        } else if path == Path::new(MANAGED) {
-            state.managed = Some(data.to_vec());
-        } else {
-            return Err(io::Error::other(format!("unexpected file [{}]", path.display())));
-        }
-        Ok(())
-    }
-
-    fn sync_directory(&self) -> io::Result<()> {
-        Ok(())
-    }
-
-    fn acquire_lock(&self, lock: &Lock) -> Result<DirectoryLock, LockError> {
-        let mut held = self.inner.locks.lock();
-        while held.contains(&lock.filepath) {
-            if !lock.is_blocking {
-                return Err(LockError::LockBusy);
-            }
-            self.inner.unlocked.wait(&mut held);
-        }
-        held.insert(lock.filepath.clone());
-        Ok(DirectoryLock::from(Box::new(HeldLock { inner: self.inner.clone(), path: lock.filepath.clone() })))
-    }
-
-    fn watch(&self, _: WatchCallback) -> tantivy::Result<WatchHandle> {
-        Ok(WatchHandle::empty())
     }
 }
