@@ -1,8 +1,8 @@
 //! Signing in with a client certificate, which the listener has verified: the domain type `clientcert`.
 
-use super::config::{Section, matches_any};
+use super::config::Section;
 use super::dn;
-use regex::Regex;
+use crate::authorization::pattern::Patterns;
 use tandem_common::security::User;
 
 /// How a subject becomes a user.
@@ -12,7 +12,7 @@ pub(super) struct CertificateUsers {
     /// The attribute that holds the backend roles.
     roles: Option<String>,
     /// Subjects that are not treated as users, such as that of Dashboards, which forwards the credentials of others.
-    skipped: Vec<Regex>,
+    skipped: Patterns,
 }
 
 impl CertificateUsers {
@@ -25,7 +25,7 @@ impl CertificateUsers {
     }
 
     pub(super) fn user(&self, subject: &str) -> Option<User> {
-        if subject.is_empty() || matches_any(&self.skipped, subject) {
+        if subject.is_empty() || self.skipped.matches(subject) {
             return None;
         }
         let name = self.name.as_ref().and_then(|kind| dn::values(subject, kind).into_iter().find(|name| !name.is_empty()));

@@ -8,7 +8,7 @@ use super::jwt::Issuer;
 use super::ldap::{Directory, RoleSource};
 use super::listeners::Listeners;
 use super::proxy::{Proxies, ProxyHeaders};
-use regex::Regex;
+use crate::authorization::pattern::{Pattern, Patterns};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -249,13 +249,9 @@ impl<'a> Section<'a> {
     }
 
     /// Compiles a list of patterns with `*` and `?`, or of the form `/regex/`.
-    pub(super) fn patterns(self, path: &str) -> Result<Vec<Regex>, String> {
-        let compile = |pattern: &String| {
-            let written = pattern.strip_prefix('/').and_then(|rest| rest.strip_suffix('/')).map(str::to_owned);
-            let regex = written.unwrap_or_else(|| regex::escape(pattern).replace(r"\*", ".*").replace(r"\?", "."));
-            Regex::new(&format!("^(?:{regex})$")).map_err(|_| format!("[{pattern}] in [{path}] is not a regular expression"))
-        };
-        self.list(path).iter().map(compile).collect()
+    pub(super) fn patterns(self, path: &str) -> Result<Patterns, String> {
+        let parse = |text: &String| Pattern::parse(text).map_err(|_| format!("[{text}] in [{path}] is not a regular expression"));
+        self.list(path).iter().map(parse).collect::<Result<_, _>>().map(Patterns)
     }
 
     pub(super) fn flag(self, path: &str, default: bool) -> bool {
@@ -273,10 +269,6 @@ impl<'a> Section<'a> {
     fn is_enabled(self) -> bool {
         self.flag("http_enabled", true) && self.flag("enabled", true)
     }
-}
-
-pub(super) fn matches_any(patterns: &[Regex], text: &str) -> bool {
-    patterns.iter().any(|pattern| pattern.is_match(text))
 }
 
 /// The certificate authorities that an identity provider is checked against.

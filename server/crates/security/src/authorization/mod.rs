@@ -12,7 +12,7 @@ mod builtin;
 mod compiled;
 mod current;
 mod grants;
-mod pattern;
+pub(crate) mod pattern;
 mod tenants;
 #[cfg(test)]
 pub(crate) mod tests;

@@ -1,4 +1,4 @@
-//! The patterns of roles and role mappings: exact, `*`, `?`, `/regex/` and `<date math>`.
+//! The patterns of roles, role mappings and sign-in domains: exact, `*`, `?`, `/regex/` and `<date math>`.
 
 use regex::{Regex, RegexBuilder};
 use tandem_common::env::clock;
@@ -11,7 +11,7 @@ const REGEX_BYTES_MAX: usize = 1 << 20;
 
 /// One pattern. It is case-sensitive, and must match the whole text.
 #[derive(Clone, Debug)]
-pub(super) enum Pattern {
+pub(crate) enum Pattern {
     Exact(String),
     /// A text followed by one `*`.
     Prefix(String),
@@ -33,7 +33,7 @@ pub(super) fn is_dated(text: &str) -> bool {
 
 impl Pattern {
     /// Parses a pattern of names, actions or addresses.
-    pub(super) fn parse(text: &str) -> Result<Self> {
+    pub(crate) fn parse(text: &str) -> Result<Self> {
         if let Some(expression) = regex_of(text) {
             let build = |text: &str| RegexBuilder::new(text).size_limit(REGEX_BYTES_MAX).build();
             // It must be valid by itself, or a stray parenthesis would undo the anchors.
@@ -92,7 +92,7 @@ impl Pattern {
 
 /// A set of patterns that matches if any of them does.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Patterns(pub(super) Vec<Pattern>);
+pub(crate) struct Patterns(pub(crate) Vec<Pattern>);
 
 impl Patterns {
     /// Parses the patterns. An invalid pattern matches nothing.
@@ -100,7 +100,7 @@ impl Patterns {
         Self(texts.into_iter().filter_map(|text| Pattern::parse(text).ok()).collect())
     }
 
-    pub(super) fn matches(&self, text: &str) -> bool {
+    pub(crate) fn matches(&self, text: &str) -> bool {
         self.0.iter().any(|pattern| pattern.matches(text))
     }
 

@@ -2,13 +2,13 @@
 
 use super::session::{FOUND_MAX, Session};
 use super::{DN_ATTRIBUTE, Directory, Query, TYPED_NAME_ATTRIBUTE, values};
-use crate::authentication::config::{Section, matches_any};
+use crate::authentication::config::Section;
 use crate::authentication::{ENTRIES_MAX, dn};
 use futures::future::try_join_all;
 use ldap3::SearchEntry;
 use lru::LruCache;
 use parking_lot::Mutex;
-use regex::Regex;
+use crate::authorization::pattern::Patterns;
 use std::collections::{BTreeSet, HashMap};
 use std::path::Path;
 use std::time::Duration;
@@ -34,9 +34,9 @@ pub(in crate::authentication) struct RoleSource {
     search_attribute: Option<String>,
     /// How many levels of groups are followed beyond the first.
     depth: u64,
-    skipped_users: Vec<Regex>,
-    not_nested: Vec<Regex>,
-    excluded_roles: Vec<Regex>,
+    skipped_users: Patterns,
+    not_nested: Patterns,
+    excluded_roles: Patterns,
     /// The cached roles and their expiry time.
     cache: Mutex<LruCache<Key, (BTreeSet<String>, Instant)>>,
 }
@@ -62,7 +62,7 @@ impl RoleSource {
     /// Returns the user's backend roles. Returns none while the directory is down, so internal users can still sign in.
     pub(in crate::authentication) async fn roles(&self, user: &User, cache_time: Duration) -> BTreeSet<String> {
         let key = (user.name.clone(), user.attributes.get(DN_ATTRIBUTE).cloned());
-        if matches_any(&self.skipped_users, &key.0) || key.1.as_ref().is_some_and(|dn| matches_any(&self.skipped_users, dn)) {
+        if self.skipped_users.matches(&key.0) || key.1.as_ref().is_some_and(|dn| self.skipped_users.matches(dn)) {
             return BTreeSet::new();
         }
         let cached = self.cache.lock().get(&key).filter(|(_, until)| clock::now() < *until).map(|(roles, _)| roles.clone());
@@ -108,12 +108,12 @@ impl RoleSource {
                 return Err(Error::illegal_argument(format!("the user is in more than {FOUND_MAX} groups")));
             }
             roles.extend(level.iter().filter_map(|group| self.role_name(group)));
-            level.retain(|group| depth < self.depth && !matches_any(&self.not_nested, &group.dn));
+            level.retain(|group| depth < self.depth && !self.not_nested.matches(&group.dn));
             let lookups: Vec<_> = level.iter().map(|group| self.groups_of(&session, group, &group.dn)).collect();
             let above = try_join_all(lookups).await?;
             level = above.into_iter().flatten().collect();
         }
-        roles.retain(|role| !matches_any(&self.excluded_roles, role));
+        roles.retain(|role| !self.excluded_roles.matches(role));
         Ok(roles)
     }
 
