@@ -46,10 +46,9 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         output.print(&json!(names), &page);
         return Ok(ExitCode::SUCCESS);
     };
-    let unknown = |error: Error| match error.type_name() {
-        // Only an unknown route gives an error without a type.
-        "exception" if error.status() == 400 => Error::illegal_argument(format!("{error}; `tandem cat` lists the tables")),
-        _ => error,
+    let unknown = |error: Error| match error.is_untyped() && error.status() == 400 {
+        true => Error::illegal_argument(format!("{error}; `tandem cat` lists the tables")),
+        false => error,
     };
     let mut path = format!("/_cat/{}", segment(table));
     let rows = if arguments.list_columns {

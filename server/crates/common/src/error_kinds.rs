@@ -16,6 +16,12 @@ pub enum ErrorKind {
     MissingConnection,
     /// The user of the command line has not confirmed a plan.
     NotConfirmed,
+    /// No retry will make a REST leader followable. It pauses the index.
+    CannotFollow,
+    /// A position in the changes of an index cannot be continued.
+    ChangesGone,
+    /// The target of a push cannot take it. It pauses the push.
+    PushRefused,
 }
 
 impl ErrorKind {
@@ -32,6 +38,9 @@ impl ErrorKind {
             Self::SwitchoverGivenUp => ("switchover_given_up_exception", 409),
             Self::MissingConnection => ("missing_connection_exception", 400),
             Self::NotConfirmed => ("not_confirmed_exception", 400),
+            Self::CannotFollow => ("cannot_follow_exception", 400),
+            Self::ChangesGone => ("changes_gone_exception", 410),
+            Self::PushRefused => ("push_refused_exception", 400),
         }
     }
 }
@@ -60,6 +69,21 @@ impl Error {
     /// Whether the operation is not supported, as by a cluster of an earlier release.
     pub fn is_unsupported(&self) -> bool {
         self.type_name() == "unsupported_operation_exception"
+    }
+
+    /// Whether the error is little more than a status, such as one that another server has answered with.
+    pub fn is_status(&self) -> bool {
+        self.type_name() == "status_exception"
+    }
+
+    /// Whether OpenSearch has no type for the error, as for an unknown route.
+    pub fn is_untyped(&self) -> bool {
+        self.type_name() == "exception"
+    }
+
+    /// Whether an index does not exist.
+    pub fn is_missing_index(&self) -> bool {
+        self.type_name() == "index_not_found_exception"
     }
 
     /// Whether a snapshot does not exist.

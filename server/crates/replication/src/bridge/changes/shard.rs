@@ -7,12 +7,10 @@ use super::{Change, LEASE_PREFIX, Start};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use tandem_common::env::clock;
-use tandem_common::{Error, Result, SeqNo, planted};
+use tandem_common::{Error, ErrorKind, Result, SeqNo, planted};
 use tandem_shard::{IndexShard, Lineage, LoggedKind};
 use tandem_state::push::FeedPosition;
 
-/// The error type of a position that cannot be continued.
-pub(crate) const GONE: &str = "changes_gone_exception";
 /// The `source` of a lease. During a snapshot, [`SNAPSHOT_SOURCE`] and the place in it.
 const SOURCE: &str = "changes";
 const SNAPSHOT_SOURCE: &str = "changes, snapshot from ";
@@ -39,7 +37,7 @@ pub struct Page {
 }
 
 pub(super) fn gone(reason: String) -> Error {
-    Error::named(GONE, 410, reason)
+    ErrorKind::ChangesGone.because(reason)
 }
 
 /// Returns the position before the operation `next`. Pure.

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::time::Duration;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, ErrorKind, Result};
 
 /// Sequence numbers of the leader.
 pub(super) type Range = RangeInclusive<i64>;
@@ -113,14 +113,12 @@ pub(super) fn add(buckets: &mut Buckets, interval: i64, number: i64) {
     tally.sum += i128::from(number);
 }
 
-const CANNOT_FOLLOW: &str = "cannot_follow_exception";
-
 /// The error for a leader that no retry will make followable. It pauses the index.
 pub(super) fn cannot_follow(reason: impl Into<String>) -> Error {
-    Error::named(CANNOT_FOLLOW, 400, reason)
+    ErrorKind::CannotFollow.because(reason)
 }
 
 /// Whether an error pauses the index. Any other only makes the lag grow.
 pub(super) fn is_fatal(error: &Error) -> bool {
-    matches!(error, Error::IndexNotFound { .. }) || error.type_name() == CANNOT_FOLLOW
+    matches!(error, Error::IndexNotFound { .. }) || error.is(ErrorKind::CannotFollow)
 }

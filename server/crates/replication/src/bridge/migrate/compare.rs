@@ -74,7 +74,7 @@ pub async fn compare<F: Future<Output = Result<Value>>>(
         for (search, outcome) in searches.iter().zip(&mut outcomes) {
             if attempt == 1 || outcome.difference.is_some() {
                 let old = match connection.json(Method::POST, &format!("/{}/_search", encode(&search.index)), Some(&search.body)).await {
-                    Err(error) if !matches!(error.type_name(), "status_exception" | "index_not_found_exception") => return Err(error),
+                    Err(error) if !error.is_status() && !error.is_missing_index() => return Err(error),
                     old => old,
                 };
                 *outcome = judge(&search.body, old, search_here(search.clone()).await);

@@ -7,12 +7,10 @@ use tandem_common::settings::catalogue::{
     AUTO_EXPAND_REPLICAS, BLOCKS_WRITE, GC_DELETES, INDEX_ALLOCATION_ENABLE, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS,
     NUMBER_OF_SHARDS, WAIT_FOR_ACTIVE_SHARDS,
 };
-use tandem_common::{Error, Result, log};
+use tandem_common::{Error, ErrorKind, Result, log};
 use tandem_state::IndexMetadata;
 use tandem_state::push::Push;
 
-/// The error type of what pauses a push.
-pub(super) const REFUSED: &str = "push_refused_exception";
 /// The id of the ingest pipeline that refuses the old writers. The push passes it by.
 pub(in crate::bridge) const FENCE: &str = "tandem-fence";
 /// How long the target remembers a delete. A request that is delayed for longer would bring the document back.
@@ -30,7 +28,7 @@ const STALLING: [&str; 4] = [
 ];
 
 pub(super) fn refused(reason: String) -> Error {
-    Error::named(REFUSED, 400, reason)
+    ErrorKind::PushRefused.because(reason)
 }
 
 /// An index of another cluster.

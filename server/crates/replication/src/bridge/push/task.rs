@@ -1,16 +1,16 @@
 //! The task that pushes one primary, and the loop that keeps one running for each.
 
 use super::bulk::Batch;
-use super::target::{self, REFUSED, refused};
+use super::target::{self, refused};
 use super::{LEASE, change, mapping};
 use crate::CcrServices;
 use crate::bridge::Connection;
-use crate::bridge::changes::shard::{self, GONE, Limits};
+use crate::bridge::changes::shard::{self, Limits};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::backoff::Backoff;
 use tandem_common::env::clock;
-use tandem_common::{Action, Context, Error, Reconciler, Result, SeqNo, log, planted};
+use tandem_common::{Action, Context, Error, ErrorKind, Reconciler, Result, SeqNo, log, planted};
 use tandem_indices::ShardKey;
 use tandem_shard::IndexShard;
 use tandem_state::push::{FeedPosition, Push};
@@ -145,9 +145,6 @@ impl Task {
 /// Whether trying again cannot help. Credentials and rights may be mended on the other side, and a missing connection by a restart of
 /// this node, so those failures are retried.
 fn is_lasting(error: &Error) -> bool {
-    match error.type_name() {
-        REFUSED | GONE | "index_not_found_exception" => true,
-        "status_exception" => matches!(error.status(), 400 | 404 | 405 | 413),
-        _ => false,
-    }
+    let is_refused = error.is_status() && matches!(error.status(), 400 | 404 | 405 | 413);
+    is_refused || error.is_missing_index() || error.is(ErrorKind::PushRefused) || error.is(ErrorKind::ChangesGone)
 }
