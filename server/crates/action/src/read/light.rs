@@ -40,7 +40,7 @@ pub(super) fn is_bounded(source: &SearchSource) -> bool {
     source.aggregations.iter().for_each(|aggregations| aggregations.visit_queries(&mut check));
     is_bounded
         && source.sort.iter().all(|sort| sort.field != "_script")
-        && source.suggest.iter().all(|suggest| suggest.type_name() == "completion")
+        && source.suggest.iter().all(|suggest| suggest.is_completion())
         && !source.aggregations.as_ref().is_some_and(Aggregations::has_scripts)
 }
 

@@ -41,7 +41,7 @@ pub(super) fn targets_for(
     for index in resolve::indices(&state, names, purpose)? {
         resolve::refuse_blocked(&index.name, state.read_blocks(&index))?;
         let source = match alias_filter(&state, names, &index) {
-            Some(filter) => Arc::new(filtered(source, &filter)?),
+            Some(filter) => Arc::new(filtered(source, &Query::parse(&filter)?)?),
             None => Arc::clone(&shared),
         };
         let chosen: BTreeSet<u32> = match alias_routing(names, &index, routing).as_deref() {
@@ -117,14 +117,12 @@ fn alias_routing(names: &IndexNames, index: &IndexMetadata, given: Option<&str>)
 }
 
 /// Restricts a search by an alias filter.
-pub(super) fn filtered(source: &SearchSource, filter: &Value) -> Result<SearchSource> {
+pub(super) fn filtered(source: &SearchSource, filter: &Query) -> Result<SearchSource> {
     // A suggest-only search returns no hits, and adding a query would make it return some. As in OpenSearch, suggestions are not filtered.
     if source.is_only_suggest() {
         return Ok(source.clone());
     }
-    let query = source.query.as_ref().map_or_else(|| json!({"match_all": {}}), Query::to_json);
-    let both = json!({"bool": {"must": [query], "filter": [filter]}});
-    Ok(SearchSource { query: Some(Query::parse(&both)?), alias_filter: Some(Query::parse(filter)?), ..source.clone() })
+    Ok(SearchSource { query: Some(Query::filtered(source.query.as_ref(), filter)?), alias_filter: Some(filter.clone()), ..source.clone() })
 }
 
 /// Returns the settings of an index that another node has named.

@@ -324,7 +324,7 @@ impl Query {
     ///
     /// # Errors
     /// The combined query cannot be parsed, for example because it nests too deeply.
-    pub(crate) fn filtered(query: Option<&Query>, filter: &Query) -> Result<Query> {
+    pub fn filtered(query: Option<&Query>, filter: &Query) -> Result<Query> {
         let query = query.map_or_else(|| serde_json::json!({"match_all": {}}), Query::to_json);
         Query::parse(&serde_json::json!({"bool": {"must": [query], "filter": [filter.to_json()]}}))
     }

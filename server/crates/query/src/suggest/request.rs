@@ -115,6 +115,11 @@ impl SuggestRequest {
         (self.name.clone(), text.into_iter().chain([(self.type_name(), self.json.clone())]).collect())
     }
 
+    /// Whether it asks the completion suggester.
+    pub fn is_completion(&self) -> bool {
+        matches!(self.suggester, Suggester::Completion(_))
+    }
+
     /// Returns the name of the suggester, which `typed_keys` puts before the name of the entry.
     pub fn type_name(&self) -> &'static str {
         match self.suggester {

@@ -131,7 +131,7 @@ fn filtered(reader: &ReaderContext, mut source: Arc<SearchSource>) -> Result<Arc
     if let Some(alias) = &reader.alias
         && let Some(filter) = &alias.alias_filter
     {
-        let mut filtered = shards::filtered(&source, &filter.to_json())?;
+        let mut filtered = shards::filtered(&source, filter)?;
         let resolved = Arc::make_mut(&mut filtered.resolved);
         resolved.documents.splice(..0, alias.resolved.documents.iter().cloned());
         resolved.scripts.extend(alias.resolved.scripts.clone());
