@@ -166,7 +166,7 @@ impl Services {
 
     /// Returns the memory statistics of aggregations.
     pub fn aggregations_memory(&self) -> MemoryUse {
-        let (used, refused) = self.memory.shared.aggregations.figures();
+        let (used, refused) = self.memory.shared.aggregations.stats();
         MemoryUse { used, taken: 0, limit: self.aggregations_limit(), refused }
     }
 

@@ -10,7 +10,7 @@ use tandem_common::env::memory;
 /// How many filters a segment remembers.
 const REMEMBERED: usize = 128;
 /// A filter is cached after this many uses. One search uses it at most twice.
-const QUESTIONS: u32 = 4;
+const LOOKUPS: u32 = 4;
 /// All filter caches together use at most `1 / MEMORY_PART` of the memory.
 const MEMORY_PART: u64 = 10;
 
@@ -65,7 +65,7 @@ pub enum CacheLookup {
 struct Remembered {
     hash: u64,
     key: Box<str>,
-    questions: u32,
+    lookups: u32,
     matches: Option<Arc<CachedMatches>>,
 }
 
@@ -84,12 +84,12 @@ impl FilterCache {
         let mut all = self.0.lock();
         let mut found = match all.iter().rposition(|one| one.hash == hash && *one.key == *key) {
             Some(at) => all.remove(at),
-            None => Remembered { hash, key: key.into(), questions: 0, matches: None },
+            None => Remembered { hash, key: key.into(), lookups: 0, matches: None },
         };
-        found.questions = found.questions.saturating_add(1);
+        found.lookups = found.lookups.saturating_add(1);
         let asked = match &found.matches {
             Some(matches) => CacheLookup::Cached(Arc::clone(matches)),
-            None if found.questions >= QUESTIONS => CacheLookup::Often,
+            None if found.lookups >= LOOKUPS => CacheLookup::Often,
             None => CacheLookup::Seldom,
         };
         if all.len() >= REMEMBERED {
@@ -120,7 +120,7 @@ mod tests {
     #[test]
     fn a_recurring_filter_is_cached_until_other_filters_evict_it() {
         let kept = FilterCache::default();
-        assert!((1..QUESTIONS).all(|_| matches!(kept.ask("a"), CacheLookup::Seldom)));
+        assert!((1..LOOKUPS).all(|_| matches!(kept.ask("a"), CacheLookup::Seldom)));
         assert!(matches!(kept.ask("a"), CacheLookup::Often));
         let matches = CachedMatches::new(vec![[3; 8]]).unwrap();
         assert_eq!(matches.count, 16);

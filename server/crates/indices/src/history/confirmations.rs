@@ -83,7 +83,7 @@ struct Waits {
     missed: BTreeMap<String, Instant>,
     /// By the key of a part: the oldest and the newest unconfirmed operation that a write has waited for, and since when.
     unconfirmed: BTreeMap<String, [(SeqNo, Instant); 2]>,
-    figures: WaitStats,
+    stats: WaitStats,
 }
 
 /// Statistics of writes that wait for followers. The items of one request for one shard count as one write.
@@ -239,13 +239,13 @@ impl ShardFollowers {
 
     /// Counts a waiting write until the guard is dropped.
     pub fn waiting(&self) -> Waiting<'_> {
-        self.waits.lock().figures.waiting += 1;
+        self.waits.lock().stats.waiting += 1;
         Waiting { followers: self, began: clock::now() }
     }
 
     /// Returns the statistics of waits.
-    pub fn figures(&self) -> WaitStats {
-        self.waits.lock().figures
+    pub fn stats(&self) -> WaitStats {
+        self.waits.lock().stats
     }
 }
 
@@ -283,10 +283,10 @@ pub struct Waiting<'a> {
 
 impl Drop for Waiting<'_> {
     fn drop(&mut self) {
-        let figures = &mut self.followers.waits.lock().figures;
-        figures.waiting -= 1;
-        figures.count += 1;
-        figures.time += elapsed(self.began);
+        let stats = &mut self.followers.waits.lock().stats;
+        stats.waiting -= 1;
+        stats.count += 1;
+        stats.time += elapsed(self.began);
     }
 }
 

@@ -89,7 +89,7 @@ impl Gate {
         Ok(permit)
     }
 
-    fn figures(&self) -> Readers {
+    fn stats(&self) -> Readers {
         let active = self.bounds.readers.saturating_sub(self.readers.available_permits()) as u64;
         Readers {
             active,
@@ -149,7 +149,7 @@ impl LeaderReads {
 
     /// Returns the concurrency and queue statistics.
     pub fn readers(&self, state: &ClusterState) -> Readers {
-        self.gate.get().map_or_else(|| Readers::idle(Bounds::of(state)), Gate::figures)
+        self.gate.get().map_or_else(|| Readers::idle(Bounds::of(state)), Gate::stats)
     }
 
     /// Records one response, which may be empty.
@@ -184,11 +184,11 @@ mod tests {
         assert!(clock::timeout(Duration::from_millis(5), &mut second).await.is_none());
         assert!(matches!(gate.enter().await, Err(Error::Rejected { .. })));
         let busy = Readers { size: 1, active: 1, waiting_max: 1, waiting: 1, completed: 0, refused: 1 };
-        assert_eq!(gate.figures(), busy);
+        assert_eq!(gate.stats(), busy);
         drop(first);
         drop(second.await.unwrap());
         assert!(gate.enter().await.is_ok());
-        assert_eq!(gate.figures(), Readers { active: 0, waiting: 0, completed: 3, ..busy });
+        assert_eq!(gate.stats(), Readers { active: 0, waiting: 0, completed: 3, ..busy });
     }
 
     #[test]

@@ -207,7 +207,7 @@ impl Stream<'_> {
             let patience = match is_ready {
                 _ if is_prompted || part != told || has_metadata_changed(&state, &position) => Duration::ZERO,
                 true if window.is_empty() => Duration::ZERO,
-                true if part.is_some() || self.followers.figures().waiting > 0 => PACE_AWAITED,
+                true if part.is_some() || self.followers.stats().waiting > 0 => PACE_AWAITED,
                 true => PACE,
                 false => idle_max,
             };

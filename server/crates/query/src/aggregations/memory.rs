@@ -14,7 +14,7 @@ pub struct AggregationMemory {
 
 impl AggregationMemory {
     /// Returns the bytes in use and the number of times the circuit breaker has tripped.
-    pub fn figures(&self) -> (u64, u64) {
+    pub fn stats(&self) -> (u64, u64) {
         (self.used.load(Ordering::Relaxed), self.refused.load(Ordering::Relaxed))
     }
 }

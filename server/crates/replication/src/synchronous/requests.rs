@@ -152,6 +152,6 @@ async fn report(services: &CcrServices, state: &ClusterState, uuid: &IndexUuid, 
         max_seq_no,
         links: links.into_iter().map(link).collect(),
         stalls,
-        waits: followers.figures(),
+        waits: followers.stats(),
     })
 }
