@@ -30,7 +30,8 @@ pub fn unseal(path: &Path, bytes: &[u8]) -> Result<Vec<u8>> {
     let line = MARK.len() + 9;
     let at = bytes.len().checked_sub(line).ok_or_else(|| damaged(path, "too short"))?;
     let (body, end) = bytes.split_at(at);
-    let expected = end.strip_prefix(MARK.as_bytes()).and_then(|rest| rest.strip_suffix(b"\n")).ok_or_else(|| damaged(path, "no checksum"))?;
+    let expected =
+        end.strip_prefix(MARK.as_bytes()).and_then(|rest| rest.strip_suffix(b"\n")).ok_or_else(|| damaged(path, "no checksum"))?;
     let expected = std::str::from_utf8(expected).ok().and_then(|text| u32::from_str_radix(text, 16).ok());
     if expected != Some(crc32fast::hash(body)) {
         return Err(damaged(path, "the checksum does not match"));

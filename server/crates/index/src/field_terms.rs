@@ -42,7 +42,7 @@ struct Term {
 struct Waiting {
     hash: u32,
     length: u16,
-    place: Occurrence,
+    occurrence: Occurrence,
 }
 
 /// A slot of the term hash table, which uses linear probing.
@@ -92,7 +92,7 @@ impl FieldTerms {
         let mut hasher = self.hasher.build_hasher();
         hasher.write(text);
         let hash = (hasher.finish() >> 32) as u32;
-        self.waiting.push(Waiting { hash, length: text.len() as u16, place: Occurrence { doc, position } });
+        self.waiting.push(Waiting { hash, length: text.len() as u16, occurrence: Occurrence { doc, position } });
         self.waiting_texts.extend_from_slice(text);
         if self.waiting.len() == TOGETHER {
             self.settle();
@@ -122,10 +122,10 @@ impl FieldTerms {
         self.fetch(numbers);
         let (mut waiting, mut texts) = (std::mem::take(&mut self.waiting), std::mem::take(&mut self.waiting_texts));
         let mut rest = texts.as_slice();
-        for Waiting { hash, length, place } in waiting.drain(..) {
+        for Waiting { hash, length, occurrence } in waiting.drain(..) {
             let (text, behind) = rest.split_at(usize::from(length));
             rest = behind;
-            self.put(hash, text, place);
+            self.put(hash, text, occurrence);
         }
         texts.clear();
         (self.waiting, self.waiting_texts) = (waiting, texts);
@@ -147,7 +147,7 @@ impl FieldTerms {
         hash as usize & (self.slots.len() - 1)
     }
 
-    fn put(&mut self, hash: u32, text: &[u8], place: Occurrence) {
+    fn put(&mut self, hash: u32, text: &[u8], occurrence: Occurrence) {
         let mut at = self.slot_of(hash);
         loop {
             let slot = self.slots[at];
@@ -158,11 +158,11 @@ impl FieldTerms {
                 && let term = &mut self.terms[slot.number as usize]
                 && text_of(&self.texts, term) == text
             {
-                let counts = term.last_doc != place.doc || self.record.has_freq();
-                term.last_doc = place.doc;
+                let counts = term.last_doc != occurrence.doc || self.record.has_freq();
+                term.last_doc = occurrence.doc;
                 term.further += u32::from(counts);
                 if counts {
-                    self.put_further(slot.number, place);
+                    self.put_further(slot.number, occurrence);
                 }
                 return;
             }
@@ -170,18 +170,18 @@ impl FieldTerms {
         }
         self.slots[at] = Slot { hash, number: self.terms.len() as u32 };
         let (start, length) = (self.texts.len() as u32, text.len() as u16);
-        self.terms.push(Term { start, length, first: place, last_doc: place.doc, further: 0 });
+        self.terms.push(Term { start, length, first: occurrence, last_doc: occurrence.doc, further: 0 });
         self.texts.extend_from_slice(text);
     }
 
-    fn put_further(&mut self, number: u32, place: Occurrence) {
+    fn put_further(&mut self, number: u32, occurrence: Occurrence) {
         let capacity = match self.further.last_mut() {
-            Some(piece) if piece.len() < piece.capacity() => return piece.push((number, place)),
+            Some(piece) if piece.len() < piece.capacity() => return piece.push((number, occurrence)),
             Some(piece) => (piece.capacity() * 2).min(PIECE_MAX),
             None => 4,
         };
         let mut piece = Vec::with_capacity(capacity);
-        piece.push((number, place));
+        piece.push((number, occurrence));
         self.further.push(piece);
     }
 
@@ -228,17 +228,17 @@ impl FieldTerms {
             }
             let term = &self.terms[*number as usize];
             let end = ends.get(*number as usize).copied().unwrap_or(0) as usize;
-            let places = &further[end - term.further as usize..end];
+            let occurrences = &further[end - term.further as usize..end];
             // The serializer needs the document frequency only for scoring.
-            let documents = if self.record.has_freq() { documents_of(term.first, places) } else { 0 };
+            let documents = if self.record.has_freq() { documents_of(term.first, occurrences) } else { 0 };
             to.new_term(text_of(&self.texts, term), documents, self.record.has_freq())?;
             if self.record.has_positions() {
-                write_places(to, term.first, places, &mut deltas);
+                write_occurrences(to, term.first, occurrences, &mut deltas);
             } else if self.record.has_freq() {
-                write_frequencies(to, term.first, places);
+                write_frequencies(to, term.first, occurrences);
             } else {
                 to.write_doc(term.first.doc, 0, &[]);
-                places.iter().for_each(|place| to.write_doc(place.doc, 0, &[]));
+                occurrences.iter().for_each(|occurrence| to.write_doc(occurrence.doc, 0, &[]));
             }
             to.close_term()?;
         }
@@ -279,9 +279,9 @@ impl FieldTerms {
         });
         let mut ends: Vec<u32> = begins.collect();
         let mut sorted = vec![Occurrence::default(); further.iter().map(Vec::len).sum()];
-        for (number, place) in further.into_iter().flatten() {
+        for (number, occurrence) in further.into_iter().flatten() {
             let end = &mut ends[number as usize];
-            sorted[*end as usize] = place;
+            sorted[*end as usize] = occurrence;
             *end += 1;
         }
         (sorted, ends)
@@ -295,36 +295,36 @@ fn text_of<'a>(texts: &'a [u8], term: &Term) -> &'a [u8] {
 /// Returns the document frequency of a term.
 fn documents_of(first: Occurrence, further: &[Occurrence]) -> u32 {
     let before = std::iter::once(&first).chain(further);
-    1 + before.zip(further).map(|(before, place)| u32::from(place.doc != before.doc)).sum::<u32>()
+    1 + before.zip(further).map(|(before, occurrence)| u32::from(occurrence.doc != before.doc)).sum::<u32>()
 }
 
 /// Writes the postings of a term whose occurrences have frequencies.
 fn write_frequencies(to: &mut FieldSerializer<'_>, first: Occurrence, further: &[Occurrence]) {
     let (mut doc, mut frequency) = (first.doc, first.position);
-    for place in further {
-        if place.doc != doc {
+    for occurrence in further {
+        if occurrence.doc != doc {
             to.write_doc(doc, frequency, &[]);
-            (doc, frequency) = (place.doc, 0);
+            (doc, frequency) = (occurrence.doc, 0);
         }
-        frequency = frequency.saturating_add(place.position);
+        frequency = frequency.saturating_add(occurrence.position);
     }
     to.write_doc(doc, frequency, &[]);
 }
 
 /// Writes the postings of a term, with positions.
-fn write_places(to: &mut FieldSerializer<'_>, first: Occurrence, further: &[Occurrence], deltas: &mut Vec<u32>) {
+fn write_occurrences(to: &mut FieldSerializer<'_>, first: Occurrence, further: &[Occurrence], deltas: &mut Vec<u32>) {
     deltas.clear();
     deltas.push(first.position);
     let mut last = first;
-    for place in further {
-        if place.doc != last.doc {
+    for occurrence in further {
+        if occurrence.doc != last.doc {
             to.write_doc(last.doc, deltas.len() as u32, deltas);
             deltas.clear();
             last.position = 0;
         }
         // Positions may decrease in a token graph.
-        deltas.push(place.position.wrapping_sub(last.position));
-        last = *place;
+        deltas.push(occurrence.position.wrapping_sub(last.position));
+        last = *occurrence;
     }
     to.write_doc(last.doc, deltas.len() as u32, deltas);
 }

@@ -60,8 +60,8 @@ impl IndexDocument {
     }
 
     pub(crate) fn insert(&mut self, field: Field, value: IndexValue) {
-        let place = self.0.values.partition_point(|(other, _)| *other <= field);
-        self.0.values.insert(place, (field, value));
+        let position = self.0.values.partition_point(|(other, _)| *other <= field);
+        self.0.values.insert(position, (field, value));
     }
 
     pub(crate) fn with_overlaps(mut self, overlaps: Overlaps) -> Self {

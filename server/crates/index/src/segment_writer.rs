@@ -191,11 +191,11 @@ impl SegmentWriter {
     }
 
     fn searched(&mut self, field: Field) -> tantivy::Result<Option<&mut SearchedField>> {
-        let place = &mut self.fields[field.field_id() as usize];
-        if place.is_none() {
-            *place = SearchedField::begin(&self.segment, &self.schema, field)?.map(Box::new);
+        let position = &mut self.fields[field.field_id() as usize];
+        if position.is_none() {
+            *position = SearchedField::begin(&self.segment, &self.schema, field)?.map(Box::new);
         }
-        Ok(place.as_deref_mut())
+        Ok(position.as_deref_mut())
     }
 
     /// Records that the current document has a text in `field` of which the analyzer has left no token.

@@ -34,8 +34,8 @@ impl Limits {
 
     /// Returns the sequence number at which a copy must be truncated, unless it has already left its history there.
     pub(crate) fn pending_cut(&self, shard: &IndexShard) -> Option<SeqNo> {
-        let promotion = self.cut.as_ref().filter(|cut| cut.history != shard.history().history).map(|cut| cut.place);
-        promotion.or_else(|| self.pending_fork(shard).map(|fork| fork.place))
+        let promotion = self.cut.as_ref().filter(|cut| cut.history != shard.history().history).map(|cut| cut.seq_no);
+        promotion.or_else(|| self.pending_fork(shard).map(|fork| fork.seq_no))
     }
 
     /// Returns the ceiling of an open copy, which releases nothing that is about to be truncated.

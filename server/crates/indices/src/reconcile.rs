@@ -445,9 +445,9 @@ impl Job {
     /// After a promotion to an earlier moment, saves the operations above that moment to a file and truncates them. Only then do the
     /// streams to the replicas start. Returns `false` if the step has to be retried.
     async fn cut_back(&self, shard: &IndexShard, desired: &Desired, primary_term: PrimaryTerm) -> Result<bool> {
-        let Some(place) = desired.limits.pending_cut(shard) else { return Ok(true) };
+        let Some(seq_no) = desired.limits.pending_cut(shard) else { return Ok(true) };
         let file = self.indices.cut_file(&desired.index, desired.shard, &desired.limits);
-        match shard.cut_back(place, file).await {
+        match shard.cut_back(seq_no, file).await {
             // The translog is unchanged, so retry. Failing the copy would not fix the disk.
             Err(error) if shard.failure().is_none() && !shard.is_closed() => {
                 log::warn!(shard = %self.name(), %error, "a shard does not open for writes before its later operations are saved");
@@ -473,7 +473,7 @@ impl Job {
         }
         self.indices.changed(&self.key);
         let file = self.indices.cut_file(&desired.index, desired.shard, &desired.limits);
-        match shard.follow_fork(&delay::lineage_of(fork), fork.place, file).await {
+        match shard.follow_fork(&delay::lineage_of(fork), fork.seq_no, file).await {
             // This copy has applied more than the primary that planned the step. Its shard task will ask for a delta resync.
             Err(Error::HistoryMismatch { .. }) => Ok(true),
             Err(error) if shard.failure().is_none() && !shard.is_closed() => {

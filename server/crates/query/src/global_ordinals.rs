@@ -123,8 +123,8 @@ fn cache_key(column: &str) -> String {
 impl<'s> Dictionaries<'s> {
     fn open(shard: &'s ShardSearcher, column: &'s str) -> Result<Self> {
         let mut segments = Vec::new();
-        for place in SegmentContext::all(shard) {
-            segments.extend(place.view.texts(place.segment, column)?.map(|texts| (place.segment.segment_id(), texts)));
+        for leaf in SegmentContext::all(shard) {
+            segments.extend(leaf.view.texts(leaf.segment, column)?.map(|texts| (leaf.segment.segment_id(), texts)));
         }
         Ok(Dictionaries { shard, column, segments, cached: shard.across_segments.find(&cache_key(column)) })
     }

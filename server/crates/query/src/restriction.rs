@@ -94,7 +94,7 @@ impl Restriction {
         let context = QueryContext::of(&whole, settings, now_millis, &search);
         let query = search.query.as_ref().unwrap_or(&Query::match_all()).build_on_shard(&context)?;
         let filter = Filter::of(&whole, &*without_nested(&context, query))?.cacheable();
-        let live = SegmentContext::all(&whole).map(|place| live_documents(&filter, place, &hidden_paths)).collect::<Result<_>>()?;
+        let live = SegmentContext::all(&whole).map(|leaf| live_documents(&filter, leaf, &hidden_paths)).collect::<Result<_>>()?;
         context.failure.check()?;
         let Restrictions { dls, fls, masked_fields, salt } = &*self.rules;
         Ok(Shown {
@@ -111,19 +111,19 @@ fn mentions_now(text: &str) -> bool {
 }
 
 /// Returns a bit for each root document that matches, and for its nested documents outside `hidden_paths`.
-fn live_documents(filter: &Filter, place: SegmentContext<'_>, hidden_paths: &[String]) -> Result<Vec<u64>> {
-    let documents = place.segment.max_doc() as usize;
-    let (mut matches, mut words) = (filter.open(place, Order::Ascending)?, Vec::with_capacity(documents.div_ceil(64)));
+fn live_documents(filter: &Filter, leaf: SegmentContext<'_>, hidden_paths: &[String]) -> Result<Vec<u64>> {
+    let documents = leaf.segment.max_doc() as usize;
+    let (mut matches, mut words) = (filter.open(leaf, Order::Ascending)?, Vec::with_capacity(documents.div_ceil(64)));
     for block in 0..documents.div_ceil(BLOCK) {
         words.extend(matches.block(block)?);
     }
     words.truncate(documents.div_ceil(64));
-    if place.shard.schema.nested().is_none() {
+    if leaf.shard.schema.nested().is_none() {
         return Ok(words);
     }
     let bit = |doc: DocId| (doc as usize / 64, 1_u64 << (doc % 64));
-    let roots = level(place.shard, place.segment, None)?;
-    let hidden = hidden_paths.iter().map(|path| level(place.shard, place.segment, Some(path))).collect::<Result<Vec<_>>>()?;
+    let roots = level(leaf.shard, leaf.segment, None)?;
+    let hidden = hidden_paths.iter().map(|path| level(leaf.shard, leaf.segment, Some(path))).collect::<Result<Vec<_>>>()?;
     // Nested documents precede their root.
     let (mut first, mut root) = (0, roots.next(0));
     while root != TERMINATED {

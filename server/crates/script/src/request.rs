@@ -70,7 +70,7 @@ impl Script {
         match (key, value.to_value()?) {
             ("source" | "inline" | "id" | "stored", _) if self.source.is_some() || self.id.is_some() => {
                 let cause = Error::illegal_argument("must only use one of [source, id] when specifying a script");
-                return Err(json::failed_at("script", key, value.place, cause));
+                return Err(json::failed_at("script", key, value.location, cause));
             }
             ("source" | "inline", Value::String(source)) => self.source = Some(source),
             ("source" | "inline", template @ Value::Object(_)) => {

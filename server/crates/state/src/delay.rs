@@ -39,7 +39,7 @@ pub struct Journal {
     pub is_superseded: bool,
 }
 
-/// A fork of a leader shard. A copy of the follower that is still in the history `left` is truncated at `place`, and adopts the new one.
+/// A fork of a leader shard. A copy of the follower that is still in the history `left` is truncated at `seq_no`, and adopts the new one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LeaderFork {
     /// The shard.
@@ -47,7 +47,8 @@ pub struct LeaderFork {
     /// The history that the follower was in.
     pub left: HistoryId,
     /// The last sequence number that means the same in both histories.
-    pub place: SeqNo,
+    #[serde(rename = "place")]
+    pub seq_no: SeqNo,
     /// The leader's history.
     pub history: HistoryId,
     /// The forks that led to it, oldest first: each parent history, and the last operation shared with it.
@@ -58,7 +59,8 @@ pub struct LeaderFork {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cut {
     /// The last operation that it keeps.
-    pub place: SeqNo,
+    #[serde(rename = "place")]
+    pub seq_no: SeqNo,
     /// The history that it continues under.
     pub history: HistoryId,
 }

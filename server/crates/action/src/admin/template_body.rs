@@ -175,7 +175,7 @@ fn within<T>(parser: Parser, name: &str, node: &Node<'_>, read: Result<T>) -> Re
         error @ (Error::XContentParse { .. } | Error::NumberFormat { .. }) => {
             let location = match &error {
                 Error::XContentParse { .. } => unknown_field_location(node),
-                _ => node.place,
+                _ => node.location,
             };
             let cause = if let Error::NumberFormat { .. } = error { Error::illegal_argument(error.to_string()) } else { error };
             json::failed_exactly_at(parser, name, location, cause)
@@ -187,7 +187,7 @@ fn within<T>(parser: Parser, name: &str, node: &Node<'_>, read: Result<T>) -> Re
 /// Returns the location that OpenSearch reports for an unknown field in `node`: that of the field's value.
 fn unknown_field_location(node: &Node<'_>) -> Location {
     let known = ["settings", "mappings", "aliases"];
-    node.fields().filter_map(Result::ok).find(|(name, _)| !known.contains(name)).map_or(node.place, |(_, value)| value.place)
+    node.fields().filter_map(Result::ok).find(|(name, _)| !known.contains(name)).map_or(node.location, |(_, value)| value.location)
 }
 
 fn texts(node: &Node<'_>) -> Result<Vec<String>> {

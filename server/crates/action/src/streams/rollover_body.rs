@@ -86,10 +86,10 @@ fn check_conditions(conditions: &Node<'_>) -> Result<()> {
     for (name, node) in object_fields("conditions", conditions)? {
         let cause = match Condition::parse(name, &node.to_value()?) {
             Some(Ok(_)) => continue,
-            Some(Err(error)) => failed_exactly_at("conditions", name, node.place, error),
+            Some(Err(error)) => failed_exactly_at("conditions", name, node.location, error),
             None => unknown_field("conditions", name, node, &[]),
         };
-        return Err(failed_exactly_at("rollover", "conditions", node.place, cause));
+        return Err(failed_exactly_at("rollover", "conditions", node.location, cause));
     }
     Ok(())
 }
@@ -99,13 +99,13 @@ type Field<'a> = (&'a str, &'a Node<'a>);
 
 pub(crate) fn object_fields<'a>(parser: &str, node: &'a Node<'a>) -> Result<Vec<Field<'a>>> {
     if !node.is_object() {
-        return Err(located(parser, node.place, &format!("Expected START_OBJECT but was: {}", node.token_name()), None));
+        return Err(located(parser, node.location, &format!("Expected START_OBJECT but was: {}", node.token_name()), None));
     }
     node.fields().collect()
 }
 
 pub(crate) fn wrong_type(parser: &str, (name, node): Field<'_>) -> Error {
-    located(parser, node.place, &format!("{name} doesn't support values of type: {}", node.token_name()), None)
+    located(parser, node.location, &format!("{name} doesn't support values of type: {}", node.token_name()), None)
 }
 
 #[cfg(test)]

@@ -77,24 +77,24 @@ enum Open<'a> {
 
 struct OpenArray<'a> {
     start: usize,
-    place: Location,
+    location: Location,
     items: Vec<Node<'a>>,
 }
 
 struct OpenObject<'a> {
     start: usize,
-    place: Location,
+    location: Location,
     fields: Vec<(Cow<'a, str>, Node<'a>)>,
     /// The key of the value being read.
     key: Cow<'a, str>,
-    key_place: Location,
+    key_location: Location,
     /// The keys seen so far; filled only beyond `LINEAR_KEYS_MAX` keys.
     seen: HashSet<String>,
 }
 
 impl<'a> Node<'a> {
-    fn broken(error: Error, place: Location) -> Self {
-        Node { value: NodeValue::Broken(Box::new(error)), start: 0, end: 0, place, close: place, key_place: place }
+    fn broken(error: Error, location: Location) -> Self {
+        Node { value: NodeValue::Broken(Box::new(error)), start: 0, end: 0, location, close: location, key_location: location }
     }
 }
 
@@ -107,17 +107,17 @@ impl<'a> Open<'a> {
     }
 
     fn done(self, close: Location) -> Node<'a> {
-        let (value, start, place) = match self {
-            Open::Array(array) => (NodeValue::Array(array.items), array.start, array.place),
-            Open::Object(object) => (NodeValue::Object(object.fields), object.start, object.place),
+        let (value, start, location) = match self {
+            Open::Array(array) => (NodeValue::Array(array.items), array.start, array.location),
+            Open::Object(object) => (NodeValue::Object(object.fields), object.start, object.location),
         };
-        Node { value, start, end: start + 1, place, close, key_place: place }
+        Node { value, start, end: start + 1, location, close, key_location: location }
     }
 }
 
 impl<'a> OpenObject<'a> {
     fn add(&mut self, node: Node<'a>) {
-        self.fields.push((std::mem::take(&mut self.key), Node { key_place: self.key_place, ..node }));
+        self.fields.push((std::mem::take(&mut self.key), Node { key_location: self.key_location, ..node }));
     }
 
     fn key_was_seen(&mut self) -> bool {
@@ -149,7 +149,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns the line and column of the next byte.
-    fn place(&self) -> Location {
+    fn location(&self) -> Location {
         (self.line, u32::try_from(self.at - self.line_start + 1).unwrap_or(u32::MAX))
     }
 
@@ -164,7 +164,7 @@ impl<'a> Reader<'a> {
         let root = format!("[Source: REDACTED (`StreamReadFeature.INCLUDE_SOURCE_IN_LOCATION` disabled); line: {line}]");
         let other = if byte == b'}' { ']' } else { '}' };
         let what = format!("Unexpected close marker '{}': expected '{other}' (for root starting at {root})", byte as char);
-        Some(Node::broken(self.failure(&what, self.at), self.place()))
+        Some(Node::broken(self.failure(&what, self.at), self.location()))
     }
 
     /// Parses one value. After a syntax error, returns the partial tree, ending in a `Broken` node.
@@ -174,11 +174,11 @@ impl<'a> Reader<'a> {
             Ok(node) => node,
             Err(error) => {
                 self.broken = Some(error.clone());
-                let place = self.place();
-                let mut node = Node::broken(error, place);
+                let location = self.location();
+                let mut node = Node::broken(error, location);
                 while let Some(mut outer) = open.pop() {
                     outer.add(node);
-                    node = outer.done(place);
+                    node = outer.done(location);
                 }
                 node
             }
@@ -227,12 +227,12 @@ impl<'a> Reader<'a> {
     /// holds the partial result.
     fn value(&mut self, open: &mut Vec<Open<'a>>) -> Result<Node<'a>> {
         'value: loop {
-            let (start, place) = (self.at, self.place());
+            let (start, location) = (self.at, self.location());
             let mut node = match self.bytes.get(self.at) {
                 Some(b'{') => {
                     self.enter(open.len())?;
                     let key = Cow::Borrowed("");
-                    let mut object = OpenObject { start, place, fields: Vec::new(), key, key_place: place, seen: HashSet::new() };
+                    let mut object = OpenObject { start, location, fields: Vec::new(), key, key_location: location, seen: HashSet::new() };
                     match self.closes(b'}') {
                         Some(close) => Open::Object(object).done(close),
                         None => {
@@ -245,7 +245,7 @@ impl<'a> Reader<'a> {
                 }
                 Some(b'[') => {
                     self.enter(open.len())?;
-                    let array = Open::Array(OpenArray { start, place, items: Vec::new() });
+                    let array = Open::Array(OpenArray { start, location, items: Vec::new() });
                     match self.closes(b']') {
                         Some(close) => array.done(close),
                         None => {
@@ -264,7 +264,7 @@ impl<'a> Reader<'a> {
                 let Some(outer) = open.last_mut() else { return Ok(node) };
                 outer.add(node);
                 self.skip_blanks();
-                let close = self.place();
+                let close = self.location();
                 match (outer, self.bytes.get(self.at)) {
                     (Open::Array(_), Some(b',')) => {
                         budget::tick();
@@ -295,7 +295,7 @@ impl<'a> Reader<'a> {
     /// If the next token is the closing `byte`, consumes it and returns its location.
     fn closes(&mut self, byte: u8) -> Option<Location> {
         self.skip_blanks();
-        let close = self.place();
+        let close = self.location();
         (self.bytes.get(self.at) == Some(&byte)).then(|| {
             self.at += 1;
             close
@@ -309,7 +309,7 @@ impl<'a> Reader<'a> {
     }
 
     fn scalar(&mut self) -> Result<Node<'a>> {
-        let (start, place) = (self.at, self.place());
+        let (start, location) = (self.at, self.location());
         let value = match self.bytes.get(self.at) {
             Some(b'"') => NodeValue::Text(self.string()?),
             Some(b'-' | b'0'..=b'9') => NodeValue::Number(self.number()?),
@@ -321,13 +321,13 @@ impl<'a> Reader<'a> {
             }
             _ => return self.unexpected("expected a valid value (JSON String, Number, Array, Object or token 'null', 'true' or 'false')"),
         };
-        Ok(Node { value, start, end: self.at, place, close: place, key_place: place })
+        Ok(Node { value, start, end: self.at, location, close: location, key_location: location })
     }
 
     /// Parses the next key and its colon.
     fn key(&mut self, object: &mut OpenObject<'a>) -> Result<()> {
         self.skip_blanks();
-        object.key_place = self.place();
+        object.key_location = self.location();
         match self.bytes.get(self.at) {
             Some(b'"') => {}
             None if object.fields.is_empty() => return self.unclosed("Object", object.start),

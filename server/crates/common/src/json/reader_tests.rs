@@ -36,15 +36,16 @@ fn invalid_json_is_parsed_up_to_the_syntax_error() {
     }
     assert!(parse_partial(b"{\"a\":1,").0.fields().nth(1).unwrap().is_err());
     assert!(parse_partial(b"{} x").1.unwrap().unbroken().is_err());
-    assert_eq!(parse_partial(b"{} []").1.unwrap().place, (1, 4));
+    assert_eq!(parse_partial(b"{} []").1.unwrap().location, (1, 4));
 }
 
 #[test]
 fn values_and_keys_have_locations() {
     let root = parse(b" {\"a\": 5,\n  \"b\" : [1,\n2 ]}").unwrap();
-    let places: Vec<_> = root.fields().map(|field| field.unwrap().1).map(|node| (node.key_place, node.place, node.close)).collect();
-    assert_eq!(places, [((1, 3), (1, 8), (1, 8)), ((2, 3), (2, 9), (3, 3))]);
-    assert_eq!((root.place, root.close), ((1, 2), (3, 4)));
+    let positions: Vec<_> =
+        root.fields().map(|field| field.unwrap().1).map(|node| (node.key_location, node.location, node.close)).collect();
+    assert_eq!(positions, [((1, 3), (1, 8), (1, 8)), ((2, 3), (2, 9), (3, 3))]);
+    assert_eq!((root.location, root.close), ((1, 2), (3, 4)));
 }
 
 #[test]

@@ -25,11 +25,11 @@ pub struct Node<'a> {
     /// The exclusive end byte offset. For objects and arrays, the offset after the opening bracket.
     pub end: usize,
     /// The line and column of the first byte.
-    pub place: Location,
+    pub location: Location,
     /// The location of the closing bracket. For scalars, the same as `place`.
     pub close: Location,
     /// The location of the key, if this is the value of a field.
-    pub key_place: Location,
+    pub key_location: Location,
 }
 
 /// The kinds of JSON value.
@@ -150,7 +150,7 @@ impl Node<'_> {
     /// Returns the location after the value. For objects and arrays, the location after the opening bracket.
     pub fn after(&self) -> Location {
         let length = u32::try_from(self.end.saturating_sub(self.start)).unwrap_or(u32::MAX);
-        (self.place.0, self.place.1.saturating_add(length))
+        (self.location.0, self.location.1.saturating_add(length))
     }
 
     /// Converts to a serde `Value`, dropping the locations.

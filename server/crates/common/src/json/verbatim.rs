@@ -9,7 +9,7 @@ use serde_json::value::RawValue;
 impl<'a> From<NodeValue<'a>> for Node<'a> {
     /// Creates a node that has no location in a text.
     fn from(value: NodeValue<'a>) -> Self {
-        Node { value, start: 0, end: 0, place: (1, 1), close: (1, 1), key_place: (1, 1) }
+        Node { value, start: 0, end: 0, location: (1, 1), close: (1, 1), key_location: (1, 1) }
     }
 }
 

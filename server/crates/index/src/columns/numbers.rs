@@ -173,9 +173,9 @@ impl NumberColumn {
             values.get_row_ids_for_value_range(low..=high, 0..self.documents, &mut rows);
         }
         for row in rows {
-            let (block, place) = (row as usize / BLOCK, row as usize % BLOCK);
-            if let Some(word) = blocks.get_mut(block).and_then(|block| block.get_mut(place / 64)) {
-                *word |= 1 << (place % 64);
+            let (block, position) = (row as usize / BLOCK, row as usize % BLOCK);
+            if let Some(word) = blocks.get_mut(block).and_then(|block| block.get_mut(position / 64)) {
+                *word |= 1 << (position % 64);
             }
         }
         Some(blocks)

@@ -276,15 +276,15 @@ impl Packed {
 
     /// Appends the values of some rows of one block.
     pub(super) fn gather(&self, block: usize, rows: &[u32], into: &mut Vec<u64>) {
-        let places = rows.iter().map(|row| *row as usize % BLOCK);
+        let positions = rows.iter().map(|row| *row as usize % BLOCK);
         if self.has_steps() && rows.len() > SINGLE_MAX {
             let mut steps = [0; BLOCK];
             self.read_steps(block, &mut steps);
-            into.extend(places.map(|at| self.number(u64::from(steps[at]))));
+            into.extend(positions.map(|at| self.number(u64::from(steps[at]))));
         } else {
             let head = self.head(block);
             let data = self.data.get(head.start..).unwrap_or_default();
-            into.extend(places.map(|at| self.number(head.value(data, at))));
+            into.extend(positions.map(|at| self.number(head.value(data, at))));
         }
     }
 

@@ -148,6 +148,6 @@ fn words_with_frequencies(analysis: &AnalyzerRegistry, analyzer: &str, text: &st
 pub fn count_words(tokenizers: &TokenizerManager, options: &LeafOptions, text: &str) -> i64 {
     let words = words_of(tokenizers, &options.analyzer, text);
     // Tokens that the analyzer removes still take up positions.
-    let places = words.last().map_or(0, |word| word.position + 1);
-    i64::try_from(if options.counts_places { places } else { words.len() }).unwrap_or(i64::MAX)
+    let positions = words.last().map_or(0, |word| word.position + 1);
+    i64::try_from(if options.counts_places { positions } else { words.len() }).unwrap_or(i64::MAX)
 }

@@ -147,8 +147,8 @@ async fn attempt(cluster: &ClusterService, replica: &Replica<'_>, own: &mut Opti
     };
     if let Some(left) = own {
         // Truncate the operations after the fork. Otherwise they would count as acknowledged, and be applied.
-        if let Some(place) = Limits::of(&state, replica.index, replica.shard).pending_cut(&left.shard) {
-            left.shard.cut_back(place, replica.cut_file.clone()).await?;
+        if let Some(seq_no) = Limits::of(&state, replica.index, replica.shard).pending_cut(&left.shard) {
+            left.shard.cut_back(seq_no, replica.cut_file.clone()).await?;
         }
         let history = left.shard.history();
         let request = wire::PlanRecoveryRequest {

@@ -45,7 +45,7 @@ impl Reader<'_> {
             _ => {
                 let found = value.kind_name();
                 let reason = format!("Failed to parse object: expecting token of type [VALUE_NUMBER] but found [{found}]");
-                Error::Parsing { reason, position: Some(value.place), cause: None }
+                Error::Parsing { reason, position: Some(value.location), cause: None }
             }
         };
         self.refuse(|| self.does_not_fit(DOCUMENT_COUNT, DOCUMENT_COUNT, value, cause))

@@ -90,7 +90,7 @@ pub(crate) fn read_completion(node: &Node<'_>, field: Option<&str>) -> Result<Ve
             // Inside an array, OpenSearch's parser has no field name to report.
             let (field, token) = (field.unwrap_or("null"), node.kind_name());
             let reason = format!("failed to parse [{field}]: expected text or object, but got {token}");
-            Err(Error::Parsing { reason, position: Some(node.place), cause: None })
+            Err(Error::Parsing { reason, position: Some(node.location), cause: None })
         }
     }
 }

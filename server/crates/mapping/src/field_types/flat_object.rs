@@ -32,7 +32,7 @@ struct Pending<'n, 'a> {
 pub(crate) fn read_flat_object(node: &Node<'_>, field: &str) -> Result<Vec<String>, ValueError> {
     if !node.is_object() {
         let reason = format!("[{field}] unexpected token [{}] in flat_object field value", node.kind_name());
-        return Err(ValueError::grave(Error::Parsing { reason, position: Some(node.place), cause: None }));
+        return Err(ValueError::grave(Error::Parsing { reason, position: Some(node.location), cause: None }));
     }
     let mut entries = Vec::new();
     // An explicit stack is used, because objects may nest too deep for recursion.

@@ -7,7 +7,7 @@ use tandem_common::json::Node;
 pub(crate) fn pack_query(node: &Node<'_>) -> Result<Box<[u64]>> {
     if !node.is_object() {
         let reason = "[_na] query malformed, must start with start_object".to_owned();
-        return Err(Error::Parsing { reason, position: Some(node.place), cause: None });
+        return Err(Error::Parsing { reason, position: Some(node.location), cause: None });
     }
     let mut text = node.to_value()?.to_string().into_bytes();
     text.resize(text.len().next_multiple_of(8), b' ');

@@ -50,10 +50,10 @@ pub(crate) fn aggregate(
         } else if looks_at_matches {
             let filter = Filter::of(context.shard, query)?.cacheable();
             let segments = open_all(context, &filter, Order::Ascending).collect::<Result<Vec<_>>>()?;
-            let matches = segments.iter().map(|(place, matches)| u64::from(matches.most().min(place.segment.max_doc()))).sum();
+            let matches = segments.iter().map(|(leaf, matches)| u64::from(matches.most().min(leaf.segment.max_doc()))).sum();
             // The results of aggregations without sub-aggregations are mostly cached for a segment that matches as a whole.
             let are_cached = aggregations.tree.entries.iter().all(|entry| entry.subs.is_empty())
-                && segments.iter().any(|(place, matches)| matches.least() == place.segment.max_doc());
+                && segments.iter().any(|(leaf, matches)| matches.least() == leaf.segment.max_doc());
             let slices = Slice::count_for(matches);
             if slices > 1 && !are_cached && !source.profile && filter.is_known() && aggregating.is_sliceable() {
                 sliced = Some(in_slices((context, source, aggregations), &filter, (slices, matches), &memory, deadline)?);
@@ -104,7 +104,7 @@ fn in_slices(
 type Opened<'s> = (SegmentContext<'s>, filter::Matches<'s>);
 
 fn open_all<'s>(context: &QueryContext<'s>, filter: &Filter, order: Order) -> impl Iterator<Item = Result<Opened<'s>>> {
-    SegmentContext::all(context.shard).map(move |place| Ok((place, filter.open(place, order)?)))
+    SegmentContext::all(context.shard).map(move |leaf| Ok((leaf, filter.open(leaf, order)?)))
 }
 
 /// Feeds a filter's matches in a slice to the aggregations: to the `global` ones if `all` is set, otherwise to the rest.
@@ -116,12 +116,12 @@ fn filtered<'s>(
 ) -> Result<()> {
     let mut pending = Pending { aggregating, all, run: 0..0, list: Vec::with_capacity(BLOCK) };
     for segment in segments.take_while(|_| !deadline.ends()) {
-        let (place, mut matches) = segment?;
-        pending.aggregating.open(place, all)?;
-        let documents = place.segment.max_doc();
+        let (leaf, mut matches) = segment?;
+        pending.aggregating.open(leaf, all)?;
+        let documents = leaf.segment.max_doc();
         let docs_of = |blocks: Range<usize>| (blocks.start * BLOCK) as DocId..documents.min((blocks.end * BLOCK) as DocId);
         let mut block = 0;
-        for stripe in slice.stripes(place) {
+        for stripe in slice.stripes(leaf) {
             if matches.least() == documents {
                 pending.add_run(docs_of(stripe))?;
                 continue;
@@ -187,12 +187,12 @@ fn scored(
 ) -> Result<()> {
     let weight = query.weight(EnableScoring::enabled_from_searcher(&context.shard.searcher)).map_err(index_error)?;
     let (mut good, mut scores) = (Vec::new(), Vec::new());
-    for place in SegmentContext::all(context.shard) {
+    for leaf in SegmentContext::all(context.shard) {
         if deadline.ends() {
             break;
         }
-        aggregating.open(place, false)?;
-        each_block(&*weight, place.segment, true, &mut |matches| {
+        aggregating.open(leaf, false)?;
+        each_block(&*weight, leaf.segment, true, &mut |matches| {
             match (min_score, &matches.docs) {
                 (Some(least), Docs::List(docs)) => {
                     good.clear();

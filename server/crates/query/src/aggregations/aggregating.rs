@@ -34,8 +34,8 @@ impl<'s> Aggregating<'s> {
         let tree = &*aggregations.tree;
         tree.check_fixed_buckets(memory.buckets_max())?;
         // The column exists whenever the schema has the field, so check that it has values.
-        let has_counts = |place: SegmentContext<'_>| {
-            place.view.numbers(place.segment, DOC_COUNT).map(|column| column.is_some_and(|column| column.rows() > 0))
+        let has_counts = |leaf: SegmentContext<'_>| {
+            leaf.view.numbers(leaf.segment, DOC_COUNT).map(|column| column.is_some_and(|column| column.rows() > 0))
         };
         let has_weights = SegmentContext::all(query.shard).map(has_counts).collect::<Result<Vec<_>>>()?.contains(&true);
         let building = CollectorContext {
@@ -72,13 +72,13 @@ impl<'s> Aggregating<'s> {
     }
 
     /// Advances collectors to the next segment: the `global` ones if `all` is set, otherwise the rest.
-    pub(super) fn open(&mut self, place: SegmentContext<'_>, all: bool) -> Result<()> {
+    pub(super) fn open(&mut self, leaf: SegmentContext<'_>, all: bool) -> Result<()> {
         if self.has_weights {
-            self.doc_counts = place.view.numbers(place.segment, DOC_COUNT)?;
+            self.doc_counts = leaf.view.numbers(leaf.segment, DOC_COUNT)?;
         }
         self.is_within_batch = true;
         let mut asked = self.collectors.iter_mut().filter(|(_, is_global)| *is_global == all);
-        asked.try_for_each(|(collector, _)| collector.open(place))?;
+        asked.try_for_each(|(collector, _)| collector.open(leaf))?;
         self.is_within_batch = false;
         Ok(())
     }

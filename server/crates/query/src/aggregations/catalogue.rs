@@ -150,7 +150,11 @@ fn read_pipeline(name: &str, kind: &str, params: Params<'_>) -> Result<Box<dyn P
 
 fn unknown(kind: &str, node: &Node<'_>) -> Error {
     let hint = nearest(NAMES, kind).map(|near| format!(" did you mean [{near}]?")).unwrap_or_default();
-    let (line, column) = node.place;
+    let (line, column) = node.location;
     let cause = Error::NamedObjectNotFound { reason: format!("[{line}:{column}] unknown field [{kind}]") };
-    Error::Parsing { reason: format!("Unknown aggregation type [{kind}]{hint}"), position: Some(node.place), cause: Some(Box::new(cause)) }
+    Error::Parsing {
+        reason: format!("Unknown aggregation type [{kind}]{hint}"),
+        position: Some(node.location),
+        cause: Some(Box::new(cause)),
+    }
 }

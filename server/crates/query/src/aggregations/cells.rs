@@ -62,18 +62,18 @@ impl Cells {
     }
 
     /// Returns the cell of a point, encoded as the number that OpenSearch uses to break ties.
-    pub(super) fn of(self, place: GeoPoint) -> u64 {
+    pub(super) fn of(self, point: GeoPoint) -> u64 {
         match self {
             Cells::Geohash(letters) => {
-                let steps = place.encode();
+                let steps = point.encode();
                 // The bits of longitude and latitude are interleaved, longitude first.
                 let all = spread(steps & 0xffff_ffff) << 1 | spread(steps >> 32);
                 all >> (64 - 5 * letters)
             }
             Cells::Tiles(zoom) => {
                 let tiles = f64::from(1_u32 << zoom);
-                let sine = place.latitude.to_radians().sin();
-                let x = (place.longitude + 180.0) / 360.0 * tiles;
+                let sine = point.latitude.to_radians().sin();
+                let x = (point.longitude + 180.0) / 360.0 * tiles;
                 let y = (0.5 - ((1.0 + sine) / (1.0 - sine)).ln() / (4.0 * PI)) * tiles;
                 // Web Mercator does not reach the poles, and longitude 180 would be one tile too far.
                 let tile = |value: f64| value.floor().clamp(0.0, tiles - 1.0) as u64;
@@ -171,10 +171,10 @@ mod tests {
             (90.0, 180.0, "zzzzz", "8/255/0"),
             (0.0, 0.0, "s0000", "8/128/128"),
         ] {
-            let place = GeoPoint::decode(GeoPoint { latitude, longitude }.encode());
+            let point = GeoPoint::decode(GeoPoint { latitude, longitude }.encode());
             let (by_hash, by_tile) = (Cells::Geohash(5), Cells::Tiles(8));
-            assert_eq!((by_hash.name(by_hash.of(place)), by_tile.name(by_tile.of(place))), (geohash.to_owned(), tile.to_owned()));
-            assert_eq!(Cells::tile(tile).unwrap(), by_tile.of(place));
+            assert_eq!((by_hash.name(by_hash.of(point)), by_tile.name(by_tile.of(point))), (geohash.to_owned(), tile.to_owned()));
+            assert_eq!(Cells::tile(tile).unwrap(), by_tile.of(point));
         }
         assert!(Cells::tile("3/8/0").is_err() && Cells::tile("3/1").is_err() && Cells::tile("a/b/c").is_err());
     }

@@ -87,7 +87,7 @@ pub(crate) trait Collector {
     ///
     /// # Errors
     /// The index cannot be read.
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()>;
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()>;
 
     /// Collects a batch of documents from the current segment.
     ///
@@ -161,14 +161,14 @@ pub(super) fn each_stretch<C, K: PartialEq>(
 }
 
 /// As [`each_list`], for all documents of a segment except those that are hidden from the user.
-pub(super) fn each_list_of(place: SegmentContext<'_>, take: &mut dyn FnMut(&[DocId]) -> Result<()>) -> Result<()> {
+pub(super) fn each_list_of(leaf: SegmentContext<'_>, take: &mut dyn FnMut(&[DocId]) -> Result<()>) -> Result<()> {
     let mut visible = Vec::new();
-    each_list(0..place.segment.max_doc(), &mut |docs| {
-        if !place.shard.hides_documents() {
+    each_list(0..leaf.segment.max_doc(), &mut |docs| {
+        if !leaf.shard.hides_documents() {
             return take(docs);
         }
         visible.clear();
-        visible.extend(docs.iter().copied().filter(|doc| !place.segment.is_deleted(*doc)));
+        visible.extend(docs.iter().copied().filter(|doc| !leaf.segment.is_deleted(*doc)));
         if visible.is_empty() { Ok(()) } else { take(&visible) }
     })
 }
@@ -263,21 +263,21 @@ impl Chosen {
     }
 
     /// Returns the documents at the indexes `places` of `batch`, with their owning buckets.
-    pub(super) fn select(&mut self, batch: &Batch<'_>, places: &[u32]) -> Batch<'_> {
-        fn pick<T: Copy>(from: &[T], places: &[u32], into: &mut Vec<T>) {
+    pub(super) fn select(&mut self, batch: &Batch<'_>, positions: &[u32]) -> Batch<'_> {
+        fn pick<T: Copy>(from: &[T], positions: &[u32], into: &mut Vec<T>) {
             if !from.is_empty() {
-                into.extend(places.iter().map(|at| from[*at as usize]));
+                into.extend(positions.iter().map(|at| from[*at as usize]));
             }
         }
-        budget::spend(places.len() / 16);
+        budget::spend(positions.len() / 16);
         self.clear();
-        pick(batch.docs, places, &mut self.docs);
-        pick(batch.scores, places, &mut self.scores);
-        pick(batch.weights, places, &mut self.weights);
+        pick(batch.docs, positions, &mut self.docs);
+        pick(batch.scores, positions, &mut self.scores);
+        pick(batch.weights, positions, &mut self.weights);
         match batch.owning {
             Owning::One(bucket) => Batch { owning: Owning::One(bucket), ..self.batch() },
             Owning::Each(buckets) => {
-                pick(buckets, places, &mut self.owning);
+                pick(buckets, positions, &mut self.owning);
                 self.batch()
             }
         }

@@ -37,13 +37,13 @@ pub(super) struct Field {
 }
 
 impl Field {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
         match &mut self.part {
             Part::Absent => Ok(()),
-            Part::Values(keys) => keys.open(place),
-            Part::Histogram(values, _) => values.open(place),
-            Part::Dates(values, _) => values.open(place),
-            Part::Tiles(points, _) => points.open(place),
+            Part::Values(keys) => keys.open(leaf),
+            Part::Histogram(values, _) => values.open(leaf),
+            Part::Dates(values, _) => values.open(leaf),
+            Part::Tiles(points, _) => points.open(leaf),
         }
     }
 
@@ -67,7 +67,7 @@ impl Field {
             }
             Part::Tiles(points, cells) => {
                 points.read(batch.docs);
-                (out.at, out.values) = points.each().map(|(at, place)| (at as u32, cells.of(place))).unzip();
+                (out.at, out.values) = points.each().map(|(at, point)| (at as u32, cells.of(point))).unzip();
                 out.sort_each();
                 with_repeats = false;
             }
@@ -120,9 +120,9 @@ impl Combinations {
         Combinations { levels, codes: Read::default(), read: Read::default() }
     }
 
-    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+    pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
         for Level { field, table, .. } in &mut self.levels {
-            field.open(place)?;
+            field.open(leaf)?;
             if let Part::Values(keys) = &field.part {
                 keys.lowest().into_iter().for_each(|lowest| table.begin_at(lowest));
             }

@@ -89,10 +89,10 @@ impl DateIntervals {
     ///
     /// # Errors
     /// The index cannot be read.
-    pub(super) fn of_segment(&self, values: &mut Longs, place: SegmentContext<'_>, docs: &Range<DocId>) -> Result<Option<Arc<DocCounts>>> {
+    pub(super) fn of_segment(&self, values: &mut Longs, leaf: SegmentContext<'_>, docs: &Range<DocId>) -> Result<Option<Arc<DocCounts>>> {
         let are_few =
             values.bounds().and_then(|(low, high)| high.checked_sub(low)).is_some_and(|span| span >> self.shift < CELLS_MAX as i64);
-        let Some(column) = whole_column(values.field(), place, docs).filter(|_| are_few) else { return Ok(None) };
+        let Some(column) = whole_column(values.field(), leaf, docs).filter(|_| are_few) else { return Ok(None) };
         let key = format!("documents of {column} by {:?}", self.rounding);
         let count = || {
             let (mut intervals, mut numbers, mut counts) = (Self::new(&self.rounding), Read::default(), Vec::new());
@@ -106,7 +106,7 @@ impl DateIntervals {
             })?;
             Ok(intervals.starts.into_iter().zip(counts).collect())
         };
-        place.view.derived.get(&key, |counts: &DocCounts| size_of_val(counts.as_slice()), count).map(Some)
+        leaf.view.derived.get(&key, |counts: &DocCounts| size_of_val(counts.as_slice()), count).map(Some)
     }
 
     /// Returns the start of the interval with this number.

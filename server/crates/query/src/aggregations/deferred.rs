@@ -37,8 +37,8 @@ impl<'s> Deferred<'s> {
         Deferred { shard: building.query.shard, segments: Vec::new(), bytes: 0, memory: Arc::clone(&building.memory) }
     }
 
-    pub(super) fn open(&mut self, place: SegmentContext<'_>) {
-        self.segments.push((place.ord, Vec::new()));
+    pub(super) fn open(&mut self, leaf: SegmentContext<'_>) {
+        self.segments.push((leaf.ord, Vec::new()));
     }
 
     pub(super) fn is_full(&self) -> bool {

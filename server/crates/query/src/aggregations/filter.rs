@@ -29,17 +29,17 @@ impl<'s> Filter<'s> {
         self.filter.is_known()
     }
 
-    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+    pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
         budget::spend(64);
-        self.matches = Some(self.filter.open(SegmentContext::at(self.shard, place.ord), Order::Sliced)?);
+        self.matches = Some(self.filter.open(SegmentContext::at(self.shard, leaf.ord), Order::Sliced)?);
         self.blocks.clear();
-        self.blocks.resize((place.segment.max_doc() as usize).div_ceil(BLOCK), None);
+        self.blocks.resize((leaf.segment.max_doc() as usize).div_ceil(BLOCK), None);
         Ok(())
     }
 
     /// Opens a segment and loads all its blocks.
-    pub(super) fn open_all(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.open(place)?;
+    pub(super) fn open_all(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.open(leaf)?;
         (0..self.blocks.len()).try_for_each(|block| self.load_block(block))
     }
 
@@ -67,17 +67,17 @@ impl<'s> Filter<'s> {
     }
 
     /// Sets `places` to the indexes of a batch's matching documents.
-    pub(super) fn select(&mut self, batch: &Batch<'_>, places: &mut Vec<u32>) -> Result<()> {
+    pub(super) fn select(&mut self, batch: &Batch<'_>, positions: &mut Vec<u32>) -> Result<()> {
         budget::spend(1 + batch.docs.len() / 16);
         self.load(batch)?;
-        places.resize(batch.docs.len(), 0);
+        positions.resize(batch.docs.len(), 0);
         let mut count = 0;
         // Each index is written, and overwritten if its document does not match: a branch would be mispredicted.
         for (at, doc) in batch.docs.iter().enumerate() {
-            places[count] = at as u32;
+            positions[count] = at as u32;
             count = count.wrapping_add(usize::from(self.has(*doc)));
         }
-        places.truncate(count);
+        positions.truncate(count);
         Ok(())
     }
 

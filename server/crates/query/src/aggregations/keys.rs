@@ -107,12 +107,12 @@ impl Keys {
         Ok(Keys { source, read: Read::default(), format, printer })
     }
 
-    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+    pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
         match &mut self.source {
-            Source::Long(values) | Source::Unsigned(values) => values.open(place),
-            Source::Double(values) => values.open(place),
-            Source::Text(texts) => texts.open(place),
-            Source::Ip(ips) => ips.open(place),
+            Source::Long(values) | Source::Unsigned(values) => values.open(leaf),
+            Source::Double(values) => values.open(leaf),
+            Source::Text(texts) => texts.open(leaf),
+            Source::Ip(ips) => ips.open(leaf),
         }
     }
 
@@ -251,10 +251,10 @@ impl Keys {
     ///
     /// # Errors
     /// The index cannot be read.
-    pub(super) fn hash_all(&mut self, place: SegmentContext<'_>, take: &mut dyn FnMut(u64)) -> Result<()> {
+    pub(super) fn hash_all(&mut self, leaf: SegmentContext<'_>, take: &mut dyn FnMut(u64)) -> Result<()> {
         match &self.source {
             Source::Text(texts) => {
-                let column = texts.field.column.as_ref().map(|name| place.view.texts(place.segment, name)).transpose()?;
+                let column = texts.field.column.as_ref().map(|name| leaf.view.texts(leaf.segment, name)).transpose()?;
                 let Some(column) = column.flatten() else { return Ok(()) };
                 let mut terms = column.dictionary().stream()?;
                 while terms.advance() {
@@ -275,7 +275,7 @@ impl Keys {
                 }
             }
             Source::Long(_) | Source::Unsigned(_) | Source::Double(_) => {
-                each_list(0..place.segment.max_doc(), &mut |docs| {
+                each_list(0..leaf.segment.max_doc(), &mut |docs| {
                     self.read_all(&Batch::of(docs))?;
                     self.read.values.iter().for_each(|code| take(self.hash(*code)));
                     Ok(())
@@ -317,10 +317,10 @@ impl Ips {
         Ok(Ips { field, missing, column: None, known: HashMap::default(), names: Names::new(memory) })
     }
 
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
         self.known.clear();
         self.column = match &self.field.column {
-            Some(name) => place.view.numbers(place.segment, name)?,
+            Some(name) => leaf.view.numbers(leaf.segment, name)?,
             None => None,
         };
         Ok(())

@@ -16,9 +16,9 @@ fn shard<'d>(documents: impl Iterator<Item = (usize, &'d Value)>) -> ShardSearch
         "at": {"type": "geo_point"}, "b": {"type": "boolean"}, "o": {"type": "nested", "properties": {"k": {"type": "keyword"}}}
     }});
     open(Mapping::parse(&mapping, &MappingRules::default()).unwrap(), |schema, writer| {
-        for (place, (number, document)) in documents.enumerate() {
+        for (position, (number, document)) in documents.enumerate() {
             index_document(schema, writer, number, document);
-            if place % 5 == 4 {
+            if position % 5 == 4 {
                 writer.commit().unwrap();
             }
         }

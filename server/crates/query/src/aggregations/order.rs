@@ -150,7 +150,7 @@ fn read_one(node: &Node<'_>) -> Result<(By, bool)> {
         let descending = match direction.to_lowercase().as_str() {
             "asc" => false,
             "desc" => true,
-            _ => return Err(parsing_at(value.place, format!("Unknown order direction [{direction}]"))),
+            _ => return Err(parsing_at(value.location, format!("Unknown order direction [{direction}]"))),
         };
         let by = match key {
             "_count" => By::Count,

@@ -37,21 +37,21 @@ impl Presence {
         Presence { field, memory: Arc::clone(memory), column: Values::None, ords: Read::default() }
     }
 
-    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.column = Scripted::open(&self.field, place)?.map_or(Values::None, Values::Scripted);
+    pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.column = Scripted::open(&self.field, leaf)?.map_or(Values::None, Values::Scripted);
         if self.field.constant.is_some() {
             self.column = Values::Constant;
             return Ok(());
         }
         if let Some(field) = self.field.words {
-            self.column = Values::Words(Words::read(place.segment, field, &self.memory)?);
+            self.column = Values::Words(Words::read(leaf.segment, field, &self.memory)?);
             return Ok(());
         }
         let Some(name) = &self.field.column else { return Ok(()) };
-        let Some(column) = place.view.numbers(place.segment, name)? else { return Ok(()) };
+        let Some(column) = leaf.view.numbers(leaf.segment, name)? else { return Ok(()) };
         self.column = match self.field.kind {
             ValuesKind::Text => {
-                let texts = place.view.texts(place.segment, name)?;
+                let texts = leaf.view.texts(leaf.segment, name)?;
                 let entries = self.field.flat_path.as_ref().map(|path| Entries::find(texts.as_ref(), path)).transpose()?;
                 Values::Distinct(column, entries)
             }

@@ -33,8 +33,8 @@ struct TimedCollector<'s> {
 }
 
 impl Collector for TimedCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.open.time(1, || self.inner.open(place))
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.open.time(1, || self.inner.open(leaf))
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {

@@ -48,18 +48,18 @@ impl Read<u64> {
             // Usually the whole batch is in one block, which a loop without an early exit finds out much faster.
             let is_one_block = from == 0 && rest.iter().fold(true, |all, doc| all & is_beside(doc));
             let part = if is_one_block { rest } else { &rest[..rest.iter().take_while(|doc| is_beside(doc)).count()] };
-            let places = from as u32..(from + part.len()) as u32;
+            let positions = from as u32..(from + part.len()) as u32;
             from += part.len();
             match cardinality {
-                Cardinality::Full => self.read_full(column, part, places),
+                Cardinality::Full => self.read_full(column, part, positions),
                 _ if part.len() < SINGLE_MAX => {
-                    for (at, doc) in places.zip(part) {
+                    for (at, doc) in positions.zip(part) {
                         self.values.extend(column.values(*doc));
                         self.at.resize(self.values.len(), at);
                     }
                 }
-                Cardinality::Optional => self.read_optional(column, part, places),
-                Cardinality::Multivalued => self.read_multivalued(column, part, places),
+                Cardinality::Optional => self.read_optional(column, part, positions),
+                Cardinality::Multivalued => self.read_multivalued(column, part, positions),
             }
         }
         if cardinality == Cardinality::Multivalued {
@@ -68,8 +68,8 @@ impl Read<u64> {
     }
 
     /// Like the next two, appends the values of `docs`, which are in one block and have the indexes `places` in their batch.
-    fn read_full(&mut self, column: &NumberColumn, docs: &[DocId], places: Range<u32>) {
-        self.at.extend(places);
+    fn read_full(&mut self, column: &NumberColumn, docs: &[DocId], positions: Range<u32>) {
+        self.at.extend(positions);
         if is_run(docs) {
             let before = self.values.len();
             self.values.resize(before + docs.len(), 0);
@@ -79,24 +79,24 @@ impl Read<u64> {
         }
     }
 
-    fn read_optional(&mut self, column: &NumberColumn, docs: &[DocId], places: Range<u32>) {
+    fn read_optional(&mut self, column: &NumberColumn, docs: &[DocId], positions: Range<u32>) {
         let mut numbers = [0; BLOCK];
         let present = column.read_documents(docs[0] as usize / BLOCK, &mut numbers);
         let mut length = self.at.len();
         self.at.resize(length + docs.len(), 0);
         self.values.resize(length + docs.len(), 0);
         // Each document is written, and overwritten if it has no value: a branch would be mispredicted.
-        for (at, place) in places.zip(docs.iter().map(|doc| *doc as usize % BLOCK)) {
-            (self.at[length], self.values[length]) = (at, numbers[place]);
-            length += (present[place / 64] >> (place % 64) & 1) as usize;
+        for (at, position) in positions.zip(docs.iter().map(|doc| *doc as usize % BLOCK)) {
+            (self.at[length], self.values[length]) = (at, numbers[position]);
+            length += (present[position / 64] >> (position % 64) & 1) as usize;
         }
         self.at.truncate(length);
         self.values.truncate(length);
     }
 
-    fn read_multivalued(&mut self, column: &NumberColumn, docs: &[DocId], places: Range<u32>) {
+    fn read_multivalued(&mut self, column: &NumberColumn, docs: &[DocId], positions: Range<u32>) {
         column.read_block(docs[0] as usize / BLOCK, &mut self.block);
-        for (at, doc) in places.zip(docs) {
+        for (at, doc) in positions.zip(docs) {
             for value in self.block.of(*doc as usize % BLOCK) {
                 self.at.push(at);
                 self.values.push(*value);
@@ -200,8 +200,8 @@ impl<T> Read<T> {
 }
 
 /// Whether a sorted list has duplicates. Scans the whole list, which is faster than exiting early.
-pub(super) fn has_repeats(places: &[u32]) -> bool {
-    places.iter().zip(places.iter().skip(1)).fold(false, |found, (a, b)| found | (a == b))
+pub(super) fn has_repeats(positions: &[u32]) -> bool {
+    positions.iter().zip(positions.iter().skip(1)).fold(false, |found, (a, b)| found | (a == b))
 }
 
 /// Whether the doc ids are consecutive.
@@ -212,17 +212,17 @@ pub(super) fn is_run(docs: &[DocId]) -> bool {
         && docs.iter().zip(&docs[1..]).fold(true, |all, (a, b)| all & (a.wrapping_add(1) == *b))
 }
 
-fn column_of(field: &ValuesField, place: SegmentContext<'_>) -> Result<Option<Arc<NumberColumn>>> {
+fn column_of(field: &ValuesField, leaf: SegmentContext<'_>) -> Result<Option<Arc<NumberColumn>>> {
     match &field.column {
-        Some(name) if !matches!(field.kind, ValuesKind::Text | ValuesKind::Ip) => place.view.numbers(place.segment, name),
+        Some(name) if !matches!(field.kind, ValuesKind::Text | ValuesKind::Ip) => leaf.view.numbers(leaf.segment, name),
         _ => Ok(None),
     }
 }
 
 /// Returns the name of a field's column if `docs` is all of a large segment, and the values are the column's own. Results over such
 /// documents are worth caching.
-pub(super) fn whole_column<'f>(field: &'f ValuesField, place: SegmentContext<'_>, docs: &Range<DocId>) -> Option<&'f str> {
-    let is_whole = *docs == (0..place.segment.max_doc()) && docs.end >= CACHED_DOCUMENTS_MIN;
+pub(super) fn whole_column<'f>(field: &'f ValuesField, leaf: SegmentContext<'_>, docs: &Range<DocId>) -> Option<&'f str> {
+    let is_whole = *docs == (0..leaf.segment.max_doc()) && docs.end >= CACHED_DOCUMENTS_MIN;
     field.column.as_deref().filter(|_| is_whole && field.missing.is_none() && field.script.is_none())
 }
 
@@ -252,9 +252,9 @@ impl Doubles {
         Ok(Doubles { field, missing, column: None, scripted: None, numbers: Read::default(), read: Read::default() })
     }
 
-    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.column = column_of(&self.field, place)?;
-        self.scripted = Scripted::open(&self.field, place)?;
+    pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.column = column_of(&self.field, leaf)?;
+        self.scripted = Scripted::open(&self.field, leaf)?;
         Ok(())
     }
 
@@ -353,11 +353,11 @@ impl Longs {
         })
     }
 
-    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.column = column_of(&self.field, place)?;
-        self.scripted = Scripted::open(&self.field, place)?;
-        self.documents = place.segment.max_doc();
-        self.index = self.field.inverted_index(place)?;
+    pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.column = column_of(&self.field, leaf)?;
+        self.scripted = Scripted::open(&self.field, leaf)?;
+        self.documents = leaf.segment.max_doc();
+        self.index = self.field.inverted_index(leaf)?;
         Ok(())
     }
 
@@ -463,8 +463,8 @@ impl Points {
         Ok(Points { field, missing, column: None, read: Read::default() })
     }
 
-    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.column = column_of(&self.field, place)?;
+    pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.column = column_of(&self.field, leaf)?;
         Ok(())
     }
 

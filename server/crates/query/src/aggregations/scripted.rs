@@ -83,13 +83,13 @@ pub(super) struct Scripted {
 
 impl Scripted {
     /// Returns `None` for a field without a script.
-    pub(super) fn open(field: &ValuesField, place: SegmentContext<'_>) -> Result<Option<Box<Scripted>>> {
+    pub(super) fn open(field: &ValuesField, leaf: SegmentContext<'_>) -> Result<Option<Box<Scripted>>> {
         let Some(ValuesScript { script, input, derived, memory }) = field.script.as_deref() else { return Ok(None) };
         // The current time is needed only to parse `missing`, which the input field does not have.
         let mut input = input.clone().map(|field| Keys::without_global_ordinals(field, 0, memory)).transpose()?;
-        input.as_mut().map(|keys| keys.open(place)).transpose()?;
+        input.as_mut().map(|keys| keys.open(leaf)).transpose()?;
         Ok(Some(Box::new(Scripted {
-            script: script.open(place.segment),
+            script: script.open(leaf.segment),
             input,
             derived: derived.clone(),
             memory: Arc::clone(memory),

@@ -24,8 +24,8 @@ impl Shapes {
         (leaf.field_type == FieldType::GeoShape).then(|| Shapes { path: Arc::clone(&leaf.path), column: None })
     }
 
-    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.column = place.view.numbers(place.segment, &self.path)?;
+    pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.column = leaf.view.numbers(leaf.segment, &self.path)?;
         Ok(())
     }
 
@@ -54,10 +54,10 @@ impl Geometries {
         values.resolve(kind, Accepts::Points, building)?.map(|field| Ok(Geometries::Points(Box::new(Points::new(field)?)))).transpose()
     }
 
-    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+    pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
         match self {
-            Geometries::Points(points) => points.open(place),
-            Geometries::Shapes(shapes) => shapes.open(place),
+            Geometries::Points(points) => points.open(leaf),
+            Geometries::Shapes(shapes) => shapes.open(leaf),
         }
     }
 }

@@ -31,11 +31,11 @@ impl Slice {
     }
 
     /// Returns the blocks of a segment that belong to this slice.
-    pub(super) fn stripes(self, place: SegmentContext<'_>) -> impl Iterator<Item = Range<usize>> + use<> {
-        let blocks = (place.segment.max_doc() as usize).div_ceil(BLOCK);
+    pub(super) fn stripes(self, leaf: SegmentContext<'_>) -> impl Iterator<Item = Range<usize>> + use<> {
+        let blocks = (leaf.segment.max_doc() as usize).div_ceil(BLOCK);
         let length = if self.count == 1 { blocks.max(1) } else { STRIPE };
         // The first stripes of small segments take turns.
-        let first = (self.number + place.ord as usize) % self.count;
+        let first = (self.number + leaf.ord as usize) % self.count;
         (first * length..blocks).step_by(self.count * length).map(move |start| start..blocks.min(start + length))
     }
 }

@@ -61,10 +61,10 @@ impl<'s> Subs<'s> {
         self.deferred.is_none() && self.collectors.iter().all(|collector| collector.is_sliceable())
     }
 
-    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+    pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
         match &mut self.deferred {
-            Some(deferred) => deferred.open(place),
-            None => self.collectors.iter_mut().try_for_each(|collector| collector.open(place))?,
+            Some(deferred) => deferred.open(leaf),
+            None => self.collectors.iter_mut().try_for_each(|collector| collector.open(leaf))?,
         }
         Ok(())
     }

@@ -71,25 +71,25 @@ impl Texts {
         }
     }
 
-    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+    pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
         let name = self.field.column.as_deref();
-        self.ords = name.map(|name| place.view.numbers(place.segment, name)).transpose()?.flatten();
+        self.ords = name.map(|name| leaf.view.numbers(leaf.segment, name)).transpose()?.flatten();
         if let Some((plan, name)) = self.plan.take().zip(name) {
-            self.global = GlobalOrdinals::if_worthwhile(place.shard, name, plan.matches.get())?.map(|ordinals| {
+            self.global = GlobalOrdinals::if_worthwhile(leaf.shard, name, plan.matches.get())?.map(|ordinals| {
                 let missing = self.missing.as_ref().map(|text| ordinals.find(text.as_bytes()).unwrap_or(ordinals.count.into()));
                 Global { ordinals, of_segment: Arc::default(), missing }
             });
         }
         if let Some(global) = &mut self.global {
-            global.of_segment = global.ordinals.of_segment(place.segment);
+            global.of_segment = global.ordinals.of_segment(leaf.segment);
             return Ok(());
         }
-        let column = name.map(|name| place.view.texts(place.segment, name)).transpose()?.flatten();
+        let column = name.map(|name| leaf.view.texts(leaf.segment, name)).transpose()?.flatten();
         self.has_column = column.is_some();
         self.dictionary = Dictionary::of_column(column.clone());
         self.entries = self.field.flat_path.as_ref().map(|path| Entries::find(column.as_ref(), path)).transpose()?;
-        self.scripted = Scripted::open(&self.field, place)?;
-        self.words = self.field.words.map(|field| Words::read(place.segment, field, &self.memory)).transpose()?;
+        self.scripted = Scripted::open(&self.field, leaf)?;
+        self.words = self.field.words.map(|field| Words::read(leaf.segment, field, &self.memory)).transpose()?;
         let terms = self.words.as_ref().map(Words::count).or_else(|| column.as_ref().map(|column| column.num_terms())).unwrap_or(0);
         self.known.clear();
         self.memory.take(terms.saturating_sub(self.known.capacity()) * size_of::<u32>())?;

@@ -336,7 +336,7 @@ impl Tree {
         budget::spend(16);
         if !node.is_object() {
             let reason = format!("Aggregation definition for [{name} starts with a [{}], expected a [START_OBJECT].", node.kind_name());
-            return Err(parsing_at(node.place, reason));
+            return Err(parsing_at(node.location, reason));
         }
         let (mut found, mut meta, mut subs) = (None, None, None);
         for field in node.fields() {
@@ -346,20 +346,20 @@ impl Tree {
                 "aggs" | "aggregations" if value.is_object() => {
                     if subs.is_some() {
                         let reason = format!("Found two sub aggregation definitions under [{name}]");
-                        return Err(parsing_at(value.place, reason));
+                        return Err(parsing_at(value.location, reason));
                     }
                     subs = Some(Tree::read(value, depth + 1)?);
                 }
                 _ if value.is_object() => {
                     if let Some((first, _)) = &found {
                         let reason = format!("Found two aggregation type definitions in [{name}]: [{first}] and [{key}]");
-                        return Err(parsing_at(value.place, reason));
+                        return Err(parsing_at(value.location, reason));
                     }
                     found = Some((key.to_owned(), catalogue::read(name, key, value)?));
                 }
                 _ => {
                     let reason = format!("Expected [START_OBJECT] under [{key}], but got a [{}] in [{name}]", value.kind_name());
-                    return Err(parsing_at(value.place, reason));
+                    return Err(parsing_at(value.location, reason));
                 }
             }
         }
@@ -595,7 +595,7 @@ fn check_name(name: &str, node: &Node<'_>) -> Result<()> {
         return Ok(());
     }
     let reason = format!("Invalid aggregation name [{name}]. Aggregation names can contain any character except '[', ']', and '>'");
-    Err(parsing_at(node.key_place, reason))
+    Err(parsing_at(node.key_location, reason))
 }
 
 /// Whether a parameter at any depth is a script: `script`, `map_script` and their like.

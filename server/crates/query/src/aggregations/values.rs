@@ -352,10 +352,10 @@ impl ValuesField {
     pub(super) fn distinct_values(&self, shard: &ShardSearcher) -> Result<Option<u64>> {
         let Some(name) = self.column.as_deref().filter(|_| self.words.is_none()) else { return Ok(self.constant.as_ref().map(|_| 1)) };
         let mut most = 0;
-        for place in SegmentContext::all(shard) {
-            let Some(column) = place.view.numbers(place.segment, name)? else { continue };
+        for leaf in SegmentContext::all(shard) {
+            let Some(column) = leaf.view.numbers(leaf.segment, name)? else { continue };
             // The range of term ordinals has no gaps, but that of numbers has.
-            let index = if self.kind == ValuesKind::Text { None } else { self.inverted_index(place)? };
+            let index = if self.kind == ValuesKind::Text { None } else { self.inverted_index(leaf)? };
             let terms = index.map_or(column.rows() as usize, |index| index.terms().num_terms());
             most = column.most().saturating_sub(column.least()).saturating_add(1).min(terms as u64).max(most);
         }
@@ -366,11 +366,11 @@ impl ValuesField {
     ///
     /// # Errors
     /// The index cannot be read.
-    pub(super) fn inverted_index(&self, place: SegmentContext<'_>) -> Result<Option<Arc<InvertedIndexReader>>> {
-        let schema = place.segment.schema();
+    pub(super) fn inverted_index(&self, leaf: SegmentContext<'_>) -> Result<Option<Arc<InvertedIndexReader>>> {
+        let schema = leaf.segment.schema();
         let field = self.column.as_deref().and_then(|name| schema.get_field(name).ok());
         let field = field.filter(|field| schema.get_field_entry(*field).is_indexed());
-        field.map(|field| place.segment.inverted_index(field)).transpose().map_err(index_error)
+        field.map(|field| leaf.segment.inverted_index(field)).transpose().map_err(index_error)
     }
 
     /// Creates a field without a column, for which no document has a value.

@@ -70,9 +70,9 @@ impl Words {
     ///
     /// # Errors
     /// The index cannot be read.
-    pub(super) fn text(&self, place: u64) -> Result<String> {
+    pub(super) fn text(&self, position: u64) -> Result<String> {
         let mut bytes = Vec::new();
-        self.index.terms().ord_to_term(place, &mut bytes)?;
+        self.index.terms().ord_to_term(position, &mut bytes)?;
         Ok(String::from_utf8_lossy(&bytes).into_owned())
     }
 }
@@ -81,10 +81,10 @@ impl Words {
 fn each(index: &InvertedIndexReader, take: &mut dyn FnMut(DocId, u32)) -> Result<()> {
     let mut stream = index.terms().stream()?;
     while stream.advance() {
-        let place = u32::try_from(stream.term_ord()).unwrap_or(u32::MAX);
+        let position = u32::try_from(stream.term_ord()).unwrap_or(u32::MAX);
         let mut postings = index.read_postings_from_terminfo(stream.value(), IndexRecordOption::Basic)?;
         while postings.doc() != TERMINATED {
-            take(postings.doc(), place);
+            take(postings.doc(), position);
             postings.advance();
         }
     }

@@ -85,37 +85,39 @@ impl<'s> DocValueField<'s> {
     }
 
     /// Returns the values of a document in ascending order.
-    pub(crate) fn values(&self, place: SegmentContext<'_>, doc: DocId) -> Result<Vec<Value>> {
+    pub(crate) fn values(&self, segment_context: SegmentContext<'_>, doc: DocId) -> Result<Vec<Value>> {
         if let Some((column, path)) = &self.below {
-            let entries = texts(place, column, doc)?;
+            let entries = texts(segment_context, column, doc)?;
             let below = entries.iter().map(|entry| split_flat_entry(entry)).filter(|(found, _)| found == path);
             return Ok(below.map(|(_, value)| value.into()).collect());
         }
         match (self.leaf, self.name) {
-            (Some(leaf), _) => self.leaf_values(leaf, place, doc),
-            (None, "_seq_no") => Ok(numbers(place, self.name, doc)?.into_iter().map(|raw| u64_to_i64(raw).into()).collect()),
-            (None, "_id") => Ok(vec![Document::load_root(place, doc)?.id.into()]),
-            (None, "_index") => Ok(vec![place.shard.shard.index.as_str().into()]),
+            (Some(leaf), _) => self.leaf_values(leaf, segment_context, doc),
+            (None, "_seq_no") => Ok(numbers(segment_context, self.name, doc)?.into_iter().map(|raw| u64_to_i64(raw).into()).collect()),
+            (None, "_id") => Ok(vec![Document::load_root(segment_context, doc)?.id.into()]),
+            (None, "_index") => Ok(vec![segment_context.shard.shard.index.as_str().into()]),
             (None, _) => Ok(Vec::new()),
         }
     }
 
-    fn leaf_values(&self, leaf: &LeafField, place: SegmentContext<'_>, doc: DocId) -> Result<Vec<Value>> {
+    fn leaf_values(&self, leaf: &LeafField, segment_context: SegmentContext<'_>, doc: DocId) -> Result<Vec<Value>> {
         let path = &*leaf.path;
         Ok(match leaf.field_type {
-            FieldType::ConstantKeyword => vec![place.shard.shard.index.as_str().into()],
+            FieldType::ConstantKeyword => vec![segment_context.shard.shard.index.as_str().into()],
             field_type if field_type.is_range() => {
                 return Err(Error::UnsupportedOperation { reason: format!("the ranges of [{}] cannot be shown", self.name) });
             }
-            FieldType::GeoPoint => numbers(place, path, doc)?.into_iter().map(|raw| GeoPoint::decode(raw).to_string().into()).collect(),
-            FieldType::Ip => {
-                let column = place.view.numbers(place.segment, path)?;
-                let address = |code| Some(Ipv6Addr::from_bits(column.as_ref()?.addresses()?.compact_to_u128(u32::try_from(code).ok()?)));
-                numbers(place, path, doc)?.into_iter().filter_map(address).map(|address| print_ip(address).into()).collect()
+            FieldType::GeoPoint => {
+                numbers(segment_context, path, doc)?.into_iter().map(|raw| GeoPoint::decode(raw).to_string().into()).collect()
             }
-            _ if has_words(leaf) => words(place, leaf, doc)?,
-            _ if matches!(column_type(leaf), ColumnType::Text) => texts(place, path, doc)?.into_iter().map(Value::from).collect(),
-            _ => numbers(place, path, doc)?.into_iter().map(|raw| self.number(leaf, raw)).collect(),
+            FieldType::Ip => {
+                let column = segment_context.view.numbers(segment_context.segment, path)?;
+                let address = |code| Some(Ipv6Addr::from_bits(column.as_ref()?.addresses()?.compact_to_u128(u32::try_from(code).ok()?)));
+                numbers(segment_context, path, doc)?.into_iter().filter_map(address).map(|address| print_ip(address).into()).collect()
+            }
+            _ if has_words(leaf) => words(segment_context, leaf, doc)?,
+            _ if matches!(column_type(leaf), ColumnType::Text) => texts(segment_context, path, doc)?.into_iter().map(Value::from).collect(),
+            _ => numbers(segment_context, path, doc)?.into_iter().map(|raw| self.number(leaf, raw)).collect(),
         })
     }
 
@@ -143,24 +145,24 @@ fn unsupported_field_error(mapping: &Mapping, name: &str, leaf: &LeafField) -> O
 }
 
 /// Returns the distinct terms of a text field with `fielddata`, in order. Analyzing one document costs less than uninverting its segment.
-fn words(place: SegmentContext<'_>, leaf: &LeafField, doc: DocId) -> Result<Vec<Value>> {
-    let Some((number, _)) = place.shard.schema.mapping().field(&leaf.path) else { return Ok(Vec::new()) };
-    let document = Document::load_root(place, doc)?;
-    let terms = DocumentTerms::new(place.shard, &document.source).terms(number, leaf, None);
+fn words(segment_context: SegmentContext<'_>, leaf: &LeafField, doc: DocId) -> Result<Vec<Value>> {
+    let Some((number, _)) = segment_context.shard.schema.mapping().field(&leaf.path) else { return Ok(Vec::new()) };
+    let document = Document::load_root(segment_context, doc)?;
+    let terms = DocumentTerms::new(segment_context.shard, &document.source).terms(number, leaf, None);
     Ok(terms.into_keys().map(Value::from).collect())
 }
 
 /// Returns a document's raw doc values in ascending order.
-fn numbers(place: SegmentContext<'_>, path: &str, doc: DocId) -> Result<Vec<u64>> {
-    let mut values: Vec<u64> = place.view.numbers(place.segment, path)?.iter().flat_map(|column| column.values(doc)).collect();
+fn numbers(leaf: SegmentContext<'_>, path: &str, doc: DocId) -> Result<Vec<u64>> {
+    let mut values: Vec<u64> = leaf.view.numbers(leaf.segment, path)?.iter().flat_map(|column| column.values(doc)).collect();
     values.sort_unstable();
     Ok(values)
 }
 
 /// Returns a document's distinct string doc values in term order.
-pub(super) fn texts(place: SegmentContext<'_>, path: &str, doc: DocId) -> Result<Vec<String>> {
-    let Some(column) = place.view.texts(place.segment, path)? else { return Ok(Vec::new()) };
-    let mut ordinals = numbers(place, path, doc)?;
+pub(super) fn texts(leaf: SegmentContext<'_>, path: &str, doc: DocId) -> Result<Vec<String>> {
+    let Some(column) = leaf.view.texts(leaf.segment, path)? else { return Ok(Vec::new()) };
+    let mut ordinals = numbers(leaf, path, doc)?;
     ordinals.dedup();
     let text = |ordinal| {
         let mut text = String::new();

@@ -31,9 +31,9 @@ impl Document {
         Document { root, ..Document::default() }
     }
 
-    pub(super) fn load_root(place: SegmentContext<'_>, root: DocId) -> Result<Self> {
-        let schema = &place.shard.schema;
-        let mut stored = place.shard.stored(DocAddress::new(place.ord, root))?;
+    pub(super) fn load_root(leaf: SegmentContext<'_>, root: DocId) -> Result<Self> {
+        let schema = &leaf.shard.schema;
+        let mut stored = leaf.shard.stored(DocAddress::new(leaf.ord, root))?;
         Ok(Document {
             root,
             id: stored.take_text(schema.id()).unwrap_or_default(),
@@ -65,14 +65,14 @@ impl<'s> Loader<'s> {
         Loader { scope: context.scope, levels }
     }
 
-    pub(super) fn load(&self, place: SegmentContext<'_>, doc: DocId) -> Result<Document> {
-        let Some(scope) = self.scope else { return Document::load_root(place, doc) };
-        let mut parents = level(place.shard, place.segment, None)?;
-        let root = Document::load_root(place, parents.next(doc))?;
+    pub(super) fn load(&self, leaf: SegmentContext<'_>, doc: DocId) -> Result<Document> {
+        let Some(scope) = self.scope else { return Document::load_root(leaf, doc) };
+        let mut parents = level(leaf.shard, leaf.segment, None)?;
+        let root = Document::load_root(leaf, parents.next(doc))?;
         let tree = parse_tree(&root.source)?;
         let (mut object, mut steps) = (Some(&tree), Vec::new());
         for (path, name) in &self.levels {
-            let objects = level(place.shard, place.segment, Some(path))?;
+            let objects = level(leaf.shard, leaf.segment, Some(path))?;
             let offset = objects.within(parents.block_start(doc)..doc).count();
             object = object.and_then(|outer| objects_at(outer, name).nth(offset));
             steps.push((name, offset));

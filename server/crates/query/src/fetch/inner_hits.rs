@@ -132,15 +132,15 @@ impl<'s> InnerHitsFetcher<'s> {
 
     /// Returns the nested objects, the children or the parent of a hit, in index order.
     fn related(&self, top_doc: &TopDoc) -> Result<Vec<DocAddress>> {
-        let place = segment_of(self.fetcher.context.shard, top_doc.address())?;
-        let SegmentContext { shard, segment, ord, .. } = place;
+        let leaf = segment_of(self.fetcher.context.shard, top_doc.address())?;
+        let SegmentContext { shard, segment, ord, .. } = leaf;
         Ok(match &self.link {
             Link::Nested { outer, path } if is_below(path, *outer) => {
                 let block = level(shard, segment, *outer)?.block_start(top_doc.doc)..top_doc.doc;
                 level(shard, segment, Some(path))?.within(block).map(|doc| DocAddress::new(ord, doc)).collect()
             }
-            Link::Join(join) if texts(place, &join.name_column, top_doc.doc)?.iter().any(|name| join.from.contains(name)) => {
-                texts(place, &join.id_column, top_doc.doc)?.first().map(|id| join.targets_of(shard, id)).transpose()?.unwrap_or_default()
+            Link::Join(join) if texts(leaf, &join.name_column, top_doc.doc)?.iter().any(|name| join.from.contains(name)) => {
+                texts(leaf, &join.id_column, top_doc.doc)?.first().map(|id| join.targets_of(shard, id)).transpose()?.unwrap_or_default()
             }
             _ => Vec::new(),
         })
@@ -154,15 +154,15 @@ impl<'s> InnerHitsFetcher<'s> {
         let mut top_docs = Vec::new();
         for in_segment in matches.chunk_by(|(a, _), (b, _)| a.segment_ord == b.segment_ord) {
             let Some((first, _)) = in_segment.first() else { continue };
-            let place = segment_of(context.shard, *first)?;
-            let readers = match self.readers.entry(place.ord) {
+            let leaf = segment_of(context.shard, *first)?;
+            let readers = match self.readers.entry(leaf.ord) {
                 Entry::Occupied(known) => known.into_mut(),
-                Entry::Vacant(entry) => entry.insert(self.ranking.readers(context, place.segment)?),
+                Entry::Vacant(entry) => entry.insert(self.ranking.readers(context, leaf.segment)?),
             };
-            let (mut best, seq_nos) = (Best::new(limit), place.view.numbers(place.segment, "_seq_no")?);
+            let (mut best, seq_nos) = (Best::new(limit), leaf.view.numbers(leaf.segment, "_seq_no")?);
             for &(DocAddress { doc_id: doc, .. }, score) in in_segment {
                 if let Some(keys) = self.ranking.keys_of(readers, doc, score, best.worst_key()) {
-                    best.offer(Candidate { keys, seq_no: seq_no_of(seq_nos.as_deref(), doc), segment: place.ord, doc, score });
+                    best.offer(Candidate { keys, seq_no: seq_no_of(seq_nos.as_deref(), doc), segment: leaf.ord, doc, score });
                 }
             }
             top_docs.extend(best.into_candidates().iter().map(|candidate| TopDoc::of(candidate, readers)));

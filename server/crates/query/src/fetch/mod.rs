@@ -203,24 +203,24 @@ impl<'s> Fetcher<'s> {
 
     fn hit(&mut self, top_doc: &TopDoc) -> Result<Hit> {
         budget::spend(64);
-        let (source, place) = (self.source, segment_of(self.context.shard, top_doc.address())?);
+        let (source, leaf) = (self.source, segment_of(self.context.shard, top_doc.address())?);
         let is_identified = source.stored_fields != Some(StoredFields::None) || self.context.scope.is_some();
         let is_loaded = is_identified || self.highlighter.is_some();
-        let document = if is_loaded { self.loader.load(place, top_doc.doc)? } else { Document::unloaded(top_doc.doc) };
-        let number = |column| Ok::<_, Error>(place.view.numbers(place.segment, column)?.and_then(|column| column.first(document.root)));
+        let document = if is_loaded { self.loader.load(leaf, top_doc.doc)? } else { Document::unloaded(top_doc.doc) };
+        let number = |column| Ok::<_, Error>(leaf.view.numbers(leaf.segment, column)?.and_then(|column| column.first(document.root)));
         if self.visible.is_off() && source.shows_source() && !source.source.shows_all() {
             return Err(Error::illegal_argument(format!(
                 "unable to fetch fields from _source field: _source is disabled in the mappings for index [{}]",
-                place.shard.shard.index
+                leaf.shard.shard.index
             )));
         }
         let shows_source = source.shows_source() && !self.visible.is_off();
         let explanation = self.explanations.as_ref().map(|explanations| explanations.of(&self.context, top_doc, &self.rescore_windows));
         let highlight = self.highlighter.as_ref().map(|highlighter| highlighter.highlight(&document.id, top_doc.doc, &document.source));
         let mut highlight = highlight.transpose()?.flatten().unwrap_or_default();
-        let mut fields = self.fields(place, top_doc.doc, &document)?;
-        self.derived.add_to((&mut fields, &mut highlight), place.segment, (&document.id, top_doc.doc))?;
-        highlight.extend(self.percolations.add_to(&mut fields, place.ord, top_doc.doc)?);
+        let mut fields = self.fields(leaf, top_doc.doc, &document)?;
+        self.derived.add_to((&mut fields, &mut highlight), leaf.segment, (&document.id, top_doc.doc))?;
+        highlight.extend(self.percolations.add_to(&mut fields, leaf.ord, top_doc.doc)?);
         Ok(Hit {
             score: top_doc.score,
             sort: top_doc.sort.iter().map(SortValue::to_json).collect(),
@@ -239,11 +239,11 @@ impl<'s> Fetcher<'s> {
         })
     }
 
-    fn fields(&mut self, place: SegmentContext<'_>, doc: DocId, document: &Document) -> Result<Map<String, Value>> {
+    fn fields(&mut self, leaf: SegmentContext<'_>, doc: DocId, document: &Document) -> Result<Map<String, Value>> {
         let mut fields = self.stored.in_scope(&document.source, self.context.scope);
         for field in &self.doc_values {
             budget::tick();
-            let values = field.values(place, if matches!(field.name, "_id" | "_seq_no") { document.root } else { doc })?;
+            let values = field.values(leaf, if matches!(field.name, "_id" | "_seq_no") { document.root } else { doc })?;
             if !values.is_empty() {
                 // A field requested twice returns its values twice.
                 match fields.entry(field.name).or_insert_with(|| Value::Array(Vec::new())) {
@@ -252,7 +252,7 @@ impl<'s> Fetcher<'s> {
                 }
             }
         }
-        self.scripts.add_to(&mut fields, place.ord, doc, Some(&*document.source).filter(|source| !source.is_empty()))?;
+        self.scripts.add_to(&mut fields, leaf.ord, doc, Some(&*document.source).filter(|source| !source.is_empty()))?;
         if !self.source.fields.is_empty() {
             self.source_fields.add_to(&mut fields, &self.visible.apply(&document.source)?, &document.ignored)?;
         }

@@ -33,7 +33,7 @@ fn texts(key: &str, node: &Node<'_>) -> Result<Vec<String>> {
         let item = item?;
         if item.as_str().is_none() {
             let reason = format!("Unknown key for a {} in [{key}].", item.kind_name());
-            return Err(Error::Parsing { reason, position: Some(item.place), cause: None });
+            return Err(Error::Parsing { reason, position: Some(item.location), cause: None });
         }
     }
     list(node)
@@ -73,7 +73,7 @@ impl SourceFilter {
 
     /// As [`SourceFilter::parse`], for a parsed JSON node.
     pub(crate) fn read(node: &Node<'_>) -> Result<SourceFilter> {
-        let refused = |node: &Node<'_>, reason: String| Error::Parsing { reason, position: Some(node.place), cause: None };
+        let refused = |node: &Node<'_>, reason: String| Error::Parsing { reason, position: Some(node.location), cause: None };
         match &node.value {
             NodeValue::Bool(true) => Ok(Self::default()),
             NodeValue::Bool(false) => Ok(Self::none()),

@@ -226,8 +226,8 @@ mod tests {
     #[test]
     fn flags_are_packed_into_bits_in_order() {
         let mut flags = [0; 64];
-        for place in [0, 1, 9, 30, 63] {
-            flags[place] = 1;
+        for position in [0, 1, 9, 30, 63] {
+            flags[position] = 1;
         }
         assert_eq!(pack_flags(&flags), 1 | 1 << 1 | 1 << 9 | 1 << 30 | 1 << 63);
         assert_eq!(pack_flags(&[1; 64]), u64::MAX);

@@ -235,21 +235,21 @@ impl Filter {
     }
 
     /// Returns the filter's cached matches in a segment, computing them first if it has now been used often enough.
-    fn kept(&self, key: &str, place: SegmentContext<'_>, order: Order) -> Result<Option<Arc<CachedMatches>>> {
-        if place.segment.max_doc() < LARGE {
+    fn kept(&self, key: &str, leaf: SegmentContext<'_>, order: Order) -> Result<Option<Arc<CachedMatches>>> {
+        if leaf.segment.max_doc() < LARGE {
             return Ok(None);
         }
         if order == Order::Sliced {
-            return Ok(place.view.filters.peek(key));
+            return Ok(leaf.view.filters.peek(key));
         }
-        match place.view.filters.ask(key) {
+        match leaf.view.filters.ask(key) {
             CacheLookup::Seldom => Ok(None),
             CacheLookup::Cached(matches) => Ok(Some(matches)),
             CacheLookup::Often => {
-                let mut matches = Matches { live_docs: None, deleted: 0, ..self.open(place, Order::Ascending)? };
+                let mut matches = Matches { live_docs: None, deleted: 0, ..self.open(leaf, Order::Ascending)? };
                 let blocks = (0..matches.blocks()).map(|block| matches.block(block)).collect::<Result<_>>()?;
                 let matches = CachedMatches::new(blocks);
-                matches.iter().for_each(|matches| place.view.filters.keep(key, matches));
+                matches.iter().for_each(|matches| leaf.view.filters.keep(key, matches));
                 Ok(matches)
             }
         }
@@ -326,51 +326,51 @@ impl Filter {
     ///
     /// # Errors
     /// The index cannot be read.
-    pub(crate) fn open<'s>(&self, place: SegmentContext<'s>, order: Order) -> Result<Matches<'s>> {
+    pub(crate) fn open<'s>(&self, leaf: SegmentContext<'s>, order: Order) -> Result<Matches<'s>> {
         Ok(Matches {
-            matcher: self.matcher(place, order)?,
-            live_docs: place.shard.live_docs(place.ord),
-            deleted: place.segment.num_deleted_docs(),
-            documents: place.segment.max_doc(),
+            matcher: self.matcher(leaf, order)?,
+            live_docs: leaf.shard.live_docs(leaf.ord),
+            deleted: leaf.segment.num_deleted_docs(),
+            documents: leaf.segment.max_doc(),
             counted: Vec::new(),
         })
     }
 
-    fn matcher<'s>(&self, place: SegmentContext<'s>, order: Order) -> Result<Box<dyn Matcher + 's>> {
-        let documents = place.segment.max_doc();
+    fn matcher<'s>(&self, leaf: SegmentContext<'s>, order: Order) -> Result<Box<dyn Matcher + 's>> {
+        let documents = leaf.segment.max_doc();
         let same = |matches: bool| Ok(Box::new(Same { matches, documents }) as Box<dyn Matcher>);
-        let all = |parts: &[Filter]| parts.iter().map(|part| part.matcher(place, order)).collect::<Result<Vec<_>>>();
+        let all = |parts: &[Filter]| parts.iter().map(|part| part.matcher(leaf, order)).collect::<Result<Vec<_>>>();
         match self {
             Filter::Same(matches) => same(*matches),
             Filter::Term(term) => {
                 if order == Order::Any
                     && let Some(number) = number_of(term)
-                    && let Some(column) = place.column_of(term)?.filter(|column| column.cardinality() == Cardinality::Full)
+                    && let Some(column) = leaf.column_of(term)?.filter(|column| column.cardinality() == Cardinality::Full)
                 {
                     return Ok(Box::new(InColumn::new(column, (number, number), documents)));
                 }
-                let index = place.segment.inverted_index(term.field()).map_err(index_error)?;
+                let index = leaf.segment.inverted_index(term.field()).map_err(index_error)?;
                 match index.get_term_info(term)? {
                     Some(info) if info.doc_freq == documents => same(true),
                     Some(info) => Ok(Box::new(Postings::open(index, info)?)),
                     None => same(false),
                 }
             }
-            Filter::Terms(terms) => Ok(Box::new(postings::of_any(terms, place.segment)?)),
-            Filter::Numbers(path, bounds) => Ok(column::between(place.view.numbers(place.segment, path)?, *bounds, documents)),
+            Filter::Terms(terms) => Ok(Box::new(postings::of_any(terms, leaf.segment)?)),
+            Filter::Numbers(path, bounds) => Ok(column::between(leaf.view.numbers(leaf.segment, path)?, *bounds, documents)),
             Filter::Ranges(ColumnRanges { ranges, inner }) => {
-                let columns = ranges.iter().map(|(path, _)| place.view.numbers(place.segment, path)).collect::<Result<Vec<_>>>()?;
+                let columns = ranges.iter().map(|(path, _)| leaf.view.numbers(leaf.segment, path)).collect::<Result<Vec<_>>>()?;
                 if columns.iter().flatten().any(|column| column.cardinality() == Cardinality::Multivalued) {
-                    return scan_query(&**inner, place);
+                    return scan_query(&**inner, leaf);
                 }
                 let parts = columns.into_iter().zip(ranges).map(|(column, (_, bounds))| column::between(column, *bounds, documents));
                 Ok(Box::new(Every::new(parts.collect())))
             }
-            Filter::Predicate(ColumnPredicate { path, bounds, accepts, .. }) => match place.view.numbers(place.segment, path)? {
+            Filter::Predicate(ColumnPredicate { path, bounds, accepts, .. }) => match leaf.view.numbers(leaf.segment, path)? {
                 Some(column) => Ok(Box::new(Accepted::new(InColumn::new(column, *bounds, documents), accepts))),
                 None => same(false),
             },
-            Filter::Texts(path, between) => match place.view.numbers(place.segment, path)?.zip(place.view.texts(place.segment, path)?) {
+            Filter::Texts(path, between) => match leaf.view.numbers(leaf.segment, path)?.zip(leaf.view.texts(leaf.segment, path)?) {
                 Some((column, texts)) => {
                     let bytes =
                         |bound: &Bound<Term>| bound.as_ref().map(|term| term.value().as_str().unwrap_or_default().as_bytes().to_vec());
@@ -379,7 +379,7 @@ impl Filter {
                 }
                 None => same(false),
             },
-            Filter::Addresses(path, (low, high)) => match place.view.numbers(place.segment, path)? {
+            Filter::Addresses(path, (low, high)) => match leaf.view.numbers(leaf.segment, path)? {
                 Some(column) => {
                     // Find the segment's first address at or above `low`, and its last at or below `high`.
                     let (OrdinalLookup::At(first) | OrdinalLookup::Before(first)) = spot_of_address(Some(&column), *low);
@@ -397,15 +397,15 @@ impl Filter {
                 }
                 None => same(false),
             },
-            Filter::Fitting(path, glob, query) => self.fitting((path, glob, query), place),
-            Filter::Recurring(inner, key) => match inner.kept(key, place, order)? {
+            Filter::Fitting(path, glob, query) => self.fitting((path, glob, query), leaf),
+            Filter::Recurring(inner, key) => match inner.kept(key, leaf, order)? {
                 Some(matches) => Ok(Box::new(Cached(matches))),
-                None => inner.matcher(place, order),
+                None => inner.matcher(leaf, order),
             },
-            Filter::Every(parts) => Ok(Box::new(Every::new(Self::cheapest(parts, all(parts)?, place)?))),
+            Filter::Every(parts) => Ok(Box::new(Every::new(Self::cheapest(parts, all(parts)?, leaf)?))),
             Filter::Any(parts) => Ok(Box::new(Any(all(parts)?))),
-            Filter::Not(inner) => Ok(Box::new(Not { inner: inner.matcher(place, order)?, documents })),
-            Filter::Library(weight) => scan(&**weight, place.segment),
+            Filter::Not(inner) => Ok(Box::new(Not { inner: inner.matcher(leaf, order)?, documents })),
+            Filter::Library(weight) => scan(&**weight, leaf.segment),
         }
     }
 
@@ -413,13 +413,13 @@ impl Filter {
     fn cheapest<'s>(
         parts: &[Filter],
         mut opened: Vec<Box<dyn Matcher + 's>>,
-        place: SegmentContext<'s>,
+        leaf: SegmentContext<'s>,
     ) -> Result<Vec<Box<dyn Matcher + 's>>> {
         let rarest = opened.iter().map(|part| part.most()).min().unwrap_or(0);
         for (part, opened) in parts.iter().zip(&mut opened) {
             let part = if let Filter::Recurring(inner, _) = part { inner } else { part };
             if matches!(part, Filter::Term(_)) && !opened.is_kept() && opened.most() / FREQUENT > rarest {
-                *opened = part.matcher(place, Order::Any)?;
+                *opened = part.matcher(leaf, Order::Any)?;
             }
         }
         Ok(opened)
@@ -429,13 +429,13 @@ impl Filter {
     fn fitting<'s>(
         &self,
         (path, glob, query): (&str, &Glob, &Arc<dyn IndexQuery>),
-        place: SegmentContext<'s>,
+        leaf: SegmentContext<'s>,
     ) -> Result<Box<dyn Matcher + 's>> {
-        let documents = place.segment.max_doc();
-        let opened = place.view.numbers(place.segment, path)?.zip(place.view.texts(place.segment, path)?);
+        let documents = leaf.segment.max_doc();
+        let opened = leaf.view.numbers(leaf.segment, path)?.zip(leaf.view.texts(leaf.segment, path)?);
         let Some((column, texts)) = opened else { return Ok(Box::new(Same { matches: false, documents })) };
         if column.cardinality() == Cardinality::Multivalued {
-            return scan_query(&**query, place);
+            return scan_query(&**query, leaf);
         }
         let dictionary = texts.dictionary();
         let first = glob.literal_prefix().as_bytes();
@@ -457,21 +457,21 @@ impl Filter {
     }
 }
 
-fn scan_query(query: &dyn IndexQuery, place: SegmentContext<'_>) -> Result<Box<dyn Matcher>> {
-    scan(&*query.weight(EnableScoring::disabled_from_searcher(&place.shard.searcher)).map_err(index_error)?, place.segment)
+fn scan_query(query: &dyn IndexQuery, leaf: SegmentContext<'_>) -> Result<Box<dyn Matcher>> {
+    scan(&*query.weight(EnableScoring::disabled_from_searcher(&leaf.shard.searcher)).map_err(index_error)?, leaf.segment)
 }
 
 /// A segment whose matches are opened lazily.
 pub(crate) struct Segment<'s> {
-    pub(crate) place: SegmentContext<'s>,
+    pub(crate) leaf: SegmentContext<'s>,
     filter: &'s Filter,
     order: Order,
     matches: Option<Matches<'s>>,
 }
 
 impl<'s> Segment<'s> {
-    pub(crate) fn new(place: SegmentContext<'s>, filter: &'s Filter, order: Order) -> Self {
-        Segment { place, filter, order, matches: None }
+    pub(crate) fn new(leaf: SegmentContext<'s>, filter: &'s Filter, order: Order) -> Self {
+        Segment { leaf, filter, order, matches: None }
     }
 
     /// Returns the segment's matches, opening them on first use.
@@ -481,7 +481,7 @@ impl<'s> Segment<'s> {
     pub(crate) fn matches(&mut self) -> Result<&mut Matches<'s>> {
         match &mut self.matches {
             Some(matches) => Ok(matches),
-            none => Ok(none.insert(self.filter.open(self.place, self.order)?)),
+            none => Ok(none.insert(self.filter.open(self.leaf, self.order)?)),
         }
     }
 }
@@ -493,7 +493,7 @@ impl<'s> Segment<'s> {
 pub(crate) fn count_matches(segments: &mut [Segment<'_>], limit: u64, deadline: &Deadline) -> Result<u64> {
     let mut by_size: Vec<&mut Segment<'_>> = segments.iter_mut().collect();
     // Largest segment first: it usually exceeds the limit on its own.
-    by_size.sort_by_key(|segment| std::cmp::Reverse(segment.place.segment.max_doc()));
+    by_size.sort_by_key(|segment| std::cmp::Reverse(segment.leaf.segment.max_doc()));
     let mut total = 0;
     for segment in by_size {
         if total > limit || deadline.ends() {
@@ -512,7 +512,7 @@ pub(crate) fn are_rare(segments: &mut [Segment<'_>], total: Option<u64>, one_in:
     let (mut most, mut documents) = (0, 0);
     for segment in segments {
         most += u64::from(segment.matches()?.most());
-        documents += u64::from(segment.place.segment.max_doc());
+        documents += u64::from(segment.leaf.segment.max_doc());
     }
     Ok(total.unwrap_or(most) < documents / one_in)
 }

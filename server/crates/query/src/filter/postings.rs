@@ -44,9 +44,9 @@ impl Postings {
         loop {
             let docs = self.cursor.docs();
             for doc in docs.get(at..).unwrap_or_default() {
-                let place = (doc - first) as usize;
-                match bits.get_mut(place / 64) {
-                    Some(word) => *word |= 1 << (place % 64),
+                let position = (doc - first) as usize;
+                match bits.get_mut(position / 64) {
+                    Some(word) => *word |= 1 << (position % 64),
                     None => return Ok(bits),
                 }
             }

@@ -128,7 +128,7 @@ fn read_fields(node: &Node<'_>, global: &Options) -> Result<Vec<(String, Arc<Opt
     for item in node.items() {
         let item = item?;
         if item.fields().count() != 1 {
-            let (line, column) = item.fields().flatten().nth(1).map_or(item.place, |(_, second)| second.key_place);
+            let (line, column) = item.fields().flatten().nth(1).map_or(item.location, |(_, second)| second.key_location);
             let reason = format!(
                 "[{line}:{column}] [fields] can be a single object with any number of fields \
                  or an array where each entry is an object with a single field"

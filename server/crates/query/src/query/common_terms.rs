@@ -77,7 +77,7 @@ impl Cutoff {
             let side = match key {
                 "low_freq" => &mut self.rare,
                 "high_freq" => &mut self.frequent,
-                _ => return Err(parsing_at(value.place, format!("[common] query does not support [{key}] for [minimum_should_match]"))),
+                _ => return Err(parsing_at(value.location, format!("[common] query does not support [{key}] for [minimum_should_match]"))),
             };
             side.minimum_should_match = Some(MinimumShouldMatch::read("common", value)?);
         }

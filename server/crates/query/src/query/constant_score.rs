@@ -19,7 +19,7 @@ pub(super) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
         match (key, &value.value) {
             ("filter", NodeValue::Object(_)) => filter = Some(Box::new(Query::parse_at(value, depth + 1)?)),
             (_, NodeValue::Object(_)) => return Err(unsupported("constant_score", key, value)),
-            (_, NodeValue::Array(_)) => return Err(parsing_at(value.place, "unexpected token [START_ARRAY]")),
+            (_, NodeValue::Array(_)) => return Err(parsing_at(value.location, "unexpected token [START_ARRAY]")),
             _ if common.take(key, value)? => {}
             _ => return Err(unsupported("constant_score", key, value)),
         }

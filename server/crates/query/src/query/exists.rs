@@ -29,7 +29,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
         match key {
             "field" if value.is_object() || value.is_array() => {
                 let reason = format!("[exists] unknown token [{}] after [field]", value.kind_name());
-                return Err(parsing_at(value.place, reason));
+                return Err(parsing_at(value.location, reason));
             }
             "field" => field = Some(text(value)?),
             _ if common.take(key, value)? => {}

@@ -84,7 +84,7 @@ impl Options {
 
     fn set_field(&mut self, query: &str, key: &str, value: &Node<'_>) -> Result<()> {
         if self.field.as_deref().is_some_and(|field| field != key) {
-            return Err(parsing_at(value.place, format!("failed to parse [{query}] query. unexpected field [{key}]")));
+            return Err(parsing_at(value.location, format!("failed to parse [{query}] query. unexpected field [{key}]")));
         }
         self.field = Some(key.to_owned());
         Ok(())
@@ -216,7 +216,7 @@ fn parse_box(body: &Node<'_>) -> Result<Query> {
                 return Err(Error::illegal_argument(format!("no type can be parsed from ordinal {name}")));
             }
         } else if !options.take(key, value)? {
-            return Err(parsing_at(value.place, format!("failed to parse [geo_bounding_box] query. unexpected field [{key}]")));
+            return Err(parsing_at(value.location, format!("failed to parse [geo_bounding_box] query. unexpected field [{key}]")));
         }
     }
     if options.field.is_none() {
@@ -266,7 +266,10 @@ fn parse_polygon(body: &Node<'_>) -> Result<Query> {
                 let (key, value) = entry?;
                 if !value.is_array() {
                     let kind = value.kind_name();
-                    return Err(parsing_at(value.place, format!("[geo_polygon] query does not support token type [{kind}] under [{key}]")));
+                    return Err(parsing_at(
+                        value.location,
+                        format!("[geo_polygon] query does not support token type [{kind}] under [{key}]"),
+                    ));
                 }
                 if key != "points" {
                     return Err(unsupported("geo_polygon", key, value));

@@ -30,7 +30,7 @@ pub(super) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
             ("filter", value) => filter = Some(subquery(value)?),
             ("pagination_depth", value) => pagination_depth = Some(usize::try_from(whole(value)?).unwrap_or(0)),
             (key, value) if common.take(key, value)? && common.boost == 1.0 => {}
-            (key, value) => return Err(parsing_at(value.place, format!("[hybrid] query does not support [{key}]"))),
+            (key, value) => return Err(parsing_at(value.location, format!("[hybrid] query does not support [{key}]"))),
         }
     }
     if subqueries.is_empty() {

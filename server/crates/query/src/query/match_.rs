@@ -93,7 +93,7 @@ impl MatchOptions {
                 self.zero_terms_all = match text(value)?.to_lowercase().as_str() {
                     "all" => true,
                     "none" => false,
-                    _ => return Err(parsing_at(value.place, format!("Unsupported zero_terms_query value [{}]", text(value)?))),
+                    _ => return Err(parsing_at(value.location, format!("Unsupported zero_terms_query value [{}]", text(value)?))),
                 }
             }
             "slop" => {
@@ -133,7 +133,7 @@ pub(super) fn parse_text_query(query: &str, body: &Node<'_>, common: &mut Common
                 match key {
                     "query" if value.is_object() || value.is_array() => {
                         let reason = format!("[{query}] unknown token [{}] after [query]", value.kind_name());
-                        return Err(parsing_at(value.place, reason));
+                        return Err(parsing_at(value.location, reason));
                     }
                     "query" => text = value.to_value()?,
                     _ if common.take(key, value)? => {}
@@ -145,7 +145,7 @@ pub(super) fn parse_text_query(query: &str, body: &Node<'_>, common: &mut Common
             text
         }
         NodeValue::Array(_) => {
-            return Err(parsing_at(value.place, format!("[{query}] query does not support an array of values")));
+            return Err(parsing_at(value.location, format!("[{query}] query does not support an array of values")));
         }
         _ => value.to_value()?,
     };

@@ -309,13 +309,13 @@ impl Query {
         };
         let (name, body) = first?;
         if !body.is_object() {
-            return Err(parsing_at(body.place, format!("[{name}] query malformed, no start_object after query name")));
+            return Err(parsing_at(body.location, format!("[{name}] query malformed, no start_object after query name")));
         }
-        let (_, parse) = PARSERS.iter().find(|(known, _)| *known == name).ok_or_else(|| unknown_query(name, body.place))?;
+        let (_, parse) = PARSERS.iter().find(|(known, _)| *known == name).ok_or_else(|| unknown_query(name, body.location))?;
         let query = parse(body, depth)?;
         if let Some(next) = entries.next() {
             let reason = format!("[{name}] malformed query, expected [END_OBJECT] but found [FIELD_NAME]");
-            return Err(parsing_at(next?.1.key_place, reason));
+            return Err(parsing_at(next?.1.key_location, reason));
         }
         Ok(query)
     }
@@ -483,7 +483,7 @@ impl Common {
             return Err(wrong_kind(query, key, value));
         }
         if key == "boost" {
-            self.strict = Some((query.to_owned(), value.place));
+            self.strict = Some((query.to_owned(), value.location));
         }
         self.take(key, value).map_err(|cause| failed_field(query, key, value, cause))
     }
@@ -502,52 +502,52 @@ impl Common {
             Error::illegal_argument(format!("negative [boost] are not allowed in [{shown}], use a value between 0 and 1 to deboost"));
         Err(match self.strict {
             None => cause,
-            Some((query, place)) => {
-                let failed = failed_at(&query, "boost", place, cause);
+            Some((query, location)) => {
+                let failed = failed_at(&query, "boost", location, cause);
                 // Except for `bool`, OpenSearch wraps the field error in a `parsing_exception`.
-                if query == "bool" { failed } else { parsing_at_of(place, failed) }
+                if query == "bool" { failed } else { parsing_at_of(location, failed) }
             }
         })
     }
 }
 
 /// Returns a `parsing_exception` with a location.
-pub(crate) fn parsing_at(place: Location, reason: impl Into<String>) -> Error {
-    Error::Parsing { reason: reason.into(), position: Some(place), cause: None }
+pub(crate) fn parsing_at(location: Location, reason: impl Into<String>) -> Error {
+    Error::Parsing { reason: reason.into(), position: Some(location), cause: None }
 }
 
 /// Wraps the parse error of a field in a `parsing_exception`.
 fn parsing_of(value: &Node<'_>, cause: Error) -> Error {
-    parsing_at_of(value.place, cause)
+    parsing_at_of(value.location, cause)
 }
 
-fn parsing_at_of(place: Location, cause: Error) -> Error {
-    Error::Parsing { reason: cause.to_string(), position: Some(place), cause: Some(Box::new(cause)) }
+fn parsing_at_of(location: Location, cause: Error) -> Error {
+    Error::Parsing { reason: cause.to_string(), position: Some(location), cause: Some(Box::new(cause)) }
 }
 
-fn unknown_query(name: &str, place: Location) -> Error {
+fn unknown_query(name: &str, location: Location) -> Error {
     let hint = nearest(PARSERS.iter().map(|(name, _)| *name), name).map(|near| format!(" did you mean [{near}]?")).unwrap_or_default();
-    let (line, column) = place;
+    let (line, column) = location;
     let cause = Error::NamedObjectNotFound { reason: format!("[{line}:{column}] unknown field [{name}]") };
-    Error::Parsing { reason: format!("unknown query [{name}]{hint}"), position: Some(place), cause: Some(Box::new(cause)) }
+    Error::Parsing { reason: format!("unknown query [{name}]{hint}"), position: Some(location), cause: Some(Box::new(cause)) }
 }
 
 /// Returns `[1:35] [bool] failed to parse field [must]`, with the location of the cause if it has one.
 fn failed_field(query: &str, key: &str, value: &Node<'_>, cause: Error) -> Error {
-    failed_at(query, key, value.place, cause)
+    failed_at(query, key, value.location, cause)
 }
 
 /// As `failed_field`, for an inner query. The default location is the end of that query.
 fn failed_clause(query: &str, key: &str, clause: &Node<'_>, cause: Error) -> Error {
-    let place = match clause.fields().next() {
+    let location = match clause.fields().next() {
         Some(Ok((_, body))) => body.close,
         _ => clause.close,
     };
-    failed_at(query, key, place, cause)
+    failed_at(query, key, location, cause)
 }
 
 fn unsupported(query: &str, key: &str, value: &Node<'_>) -> Error {
-    parsing_at(value.place, format!("[{query}] query does not support [{key}]"))
+    parsing_at(value.location, format!("[{query}] query does not support [{key}]"))
 }
 
 /// A scalar as text.
@@ -616,7 +616,7 @@ fn single_field<'b>(query: &str, body: &'b Node<'_>, common: &mut Common) -> Res
         }
         if let Some((first, _)) = found {
             let reason = format!("[{query}] query doesn't support multiple fields, found [{first}] and [{key}]");
-            return Err(parsing_at(value.place, reason));
+            return Err(parsing_at(value.location, reason));
         }
         found = Some((key, value));
     }

@@ -75,7 +75,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
             "analyze_wildcard" => query.analyze_wildcard = flag(value)?,
             "auto_generate_synonyms_phrase_query" => query.splits_synonym_phrases = !flag(value)?,
             _ if common.take(key, value)? => {}
-            _ => return Err(parsing_at(value.place, format!("[{name}] unsupported field [{key}]"))),
+            _ => return Err(parsing_at(value.location, format!("[{name}] unsupported field [{key}]"))),
         }
     }
     query.text = text.ok_or_else(|| parsing_at(body.close, format!("[{name}] query text missing")))?;

@@ -31,7 +31,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
                 let (key, value) = field?;
                 match key {
                     "value" | "term" if value.is_object() || value.is_array() => {
-                        return Err(parsing_at(value.place, "[term] query does not support array of values"));
+                        return Err(parsing_at(value.location, "[term] query does not support array of values"));
                     }
                     "value" | "term" => found = value.to_value()?,
                     "case_insensitive" => case_insensitive = flag(value)?,
@@ -41,7 +41,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
             }
             found
         }
-        NodeValue::Array(_) => return Err(parsing_at(value.place, "[term] query does not support array of values")),
+        NodeValue::Array(_) => return Err(parsing_at(value.location, "[term] query does not support array of values")),
         NodeValue::Null => return Err(Error::illegal_argument("field name is null or empty")),
         _ => value.to_value()?,
     };

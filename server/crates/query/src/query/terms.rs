@@ -31,7 +31,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
         match key {
             _ if value.is_array() || value.is_object() => {
                 if found.replace((key, value)).is_some() {
-                    return Err(parsing_at(value.place, "[terms] query does not support multiple fields"));
+                    return Err(parsing_at(value.location, "[terms] query does not support multiple fields"));
                 }
             }
             "value_type" => {
@@ -50,8 +50,9 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
     if list.is_object() {
         return common.query("terms", TermsLookupQuery::parse(field, list, value_type)?);
     }
-    let read =
-        |item: &Node<'_>| if item.is_null() { Err(parsing_at(item.place, "No value specified for terms query")) } else { item.to_value() };
+    let read = |item: &Node<'_>| {
+        if item.is_null() { Err(parsing_at(item.location, "No value specified for terms query")) } else { item.to_value() }
+    };
     let values = list.items().map(|item| read(item?)).collect::<Result<Vec<_>>>()?;
     match value_type {
         ValueType::Default => common.query("terms", TermsQuery { field: field.to_owned(), values }),

@@ -33,7 +33,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
     let Some(first) = fields.next() else { return Err(unknown(body.close, "END_OBJECT")) };
     let (field, options) = first?;
     if !options.is_object() {
-        return Err(unknown(options.place, options.kind_name()));
+        return Err(unknown(options.location, options.kind_name()));
     }
     let mut query = TermsSetQuery { field: field.to_owned(), values: Vec::new(), minimum: None, script: None };
     for option in options.fields() {
@@ -43,7 +43,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
                 for item in value.items() {
                     let item = item?;
                     if item.is_null() {
-                        return Err(parsing_at(item.place, "No value specified for terms query"));
+                        return Err(parsing_at(item.location, "No value specified for terms query"));
                     }
                     query.values.push(item.to_value()?);
                 }
@@ -55,7 +55,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
         }
     }
     if let Some(next) = fields.next() {
-        return Err(unknown(next?.1.key_place, "FIELD_NAME"));
+        return Err(unknown(next?.1.key_location, "FIELD_NAME"));
     }
     if query.minimum.is_some() && query.script.is_some() {
         return Err(Error::illegal_argument("A field has already been specified. Cannot specify both a field and script"));

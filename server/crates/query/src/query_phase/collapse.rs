@@ -52,8 +52,8 @@ impl<'s> CollapseField<'s> {
 
     /// Returns the best document and the value of each of the best `limit` groups, best first.
     pub(super) fn top_groups(&self, search: &mut Search<'_>, limit: usize) -> Result<(Vec<TopDoc>, Vec<Value>)> {
-        let columns = SegmentContext::all(self.shard).map(|place| self.column(place)).collect::<Result<Vec<_>>>()?;
-        let open = |place: SegmentContext<'_>| Ok(Groups { column: self.column(place)?, limit, worst_key: u64::MAX, ..Groups::default() });
+        let columns = SegmentContext::all(self.shard).map(|leaf| self.column(leaf)).collect::<Result<Vec<_>>>()?;
+        let open = |leaf: SegmentContext<'_>| Ok(Groups { column: self.column(leaf)?, limit, worst_key: u64::MAX, ..Groups::default() });
         // A match with several values is an error, which only a scan finds.
         if limit == 0 || columns.iter().flatten().all(|column| column.cardinality() != Cardinality::Multivalued) {
             if limit > 0 && search.is_sorted_by_fields() {
@@ -69,8 +69,8 @@ impl<'s> CollapseField<'s> {
         self.first_of_each_group(search.scan(open)?, limit)
     }
 
-    fn column(&self, place: SegmentContext<'_>) -> Result<Option<Arc<NumberColumn>>> {
-        place.view.numbers(place.segment, self.path)
+    fn column(&self, leaf: SegmentContext<'_>) -> Result<Option<Arc<NumberColumn>>> {
+        leaf.view.numbers(leaf.segment, self.path)
     }
 
     fn first_of_each_group(&self, sorted: Vec<TopDoc>, limit: usize) -> Result<(Vec<TopDoc>, Vec<Value>)> {
@@ -80,10 +80,10 @@ impl<'s> CollapseField<'s> {
             if heads.len() == limit {
                 break;
             }
-            let place = segment_of(self.shard, top_doc.address())?;
+            let leaf = segment_of(self.shard, top_doc.address())?;
             // Comparing ordinals first saves most dictionary lookups.
-            if seen_in_segment.insert((place.ord, self.column(place)?.and_then(|column| column.first(top_doc.doc)))) {
-                let value = self.values.values(place, top_doc.doc)?.pop().unwrap_or_default();
+            if seen_in_segment.insert((leaf.ord, self.column(leaf)?.and_then(|column| column.first(top_doc.doc)))) {
+                let value = self.values.values(leaf, top_doc.doc)?.pop().unwrap_or_default();
                 if seen.insert(value.clone()) {
                     heads.push(top_doc);
                     values.push(value);

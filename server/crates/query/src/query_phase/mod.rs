@@ -205,5 +205,5 @@ pub fn count(shard: &ShardSearcher, query: Option<&Query>, now_millis: i64) -> R
 }
 
 fn segments<'s>(shard: &'s ShardSearcher, filter: &'s Filter, order: Order) -> Vec<Segment<'s>> {
-    SegmentContext::all(shard).map(|place| Segment::new(place, filter, order)).collect()
+    SegmentContext::all(shard).map(|leaf| Segment::new(leaf, filter, order)).collect()
 }

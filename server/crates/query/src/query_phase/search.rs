@@ -157,10 +157,10 @@ impl<'c> Search<'c> {
         self.max_score = (self.total > 0 || !candidates.is_empty()).then_some(score);
         candidates.iter_mut().for_each(|candidate| candidate.score = score);
         let mut top_docs = Vec::with_capacity(candidates.len());
-        for place in SegmentContext::all(self.context.shard) {
-            let mut own = candidates.iter().filter(|candidate| candidate.segment == place.ord).peekable();
+        for leaf in SegmentContext::all(self.context.shard) {
+            let mut own = candidates.iter().filter(|candidate| candidate.segment == leaf.ord).peekable();
             if own.peek().is_some() {
-                let readers = self.ranking.readers(self.context, place.segment)?;
+                let readers = self.ranking.readers(self.context, leaf.segment)?;
                 top_docs.extend(own.map(|candidate| TopDoc::of(candidate, &readers)));
             }
         }
@@ -197,7 +197,7 @@ impl<'c> Search<'c> {
         let mut scored = Scored::new(shard, &split, limit, self.deadline)?;
         let filter_leads = split.filter_should_lead(&mut segments, (self.total <= self.count_limit()).then_some(self.total))?;
         for segment in segments.iter_mut().take_while(|_| !self.deadline.was_over()) {
-            self.deadline.attempt(|| if filter_leads { scored.among(segment) } else { scored.leading(segment.place) })?;
+            self.deadline.attempt(|| if filter_leads { scored.among(segment) } else { scored.leading(segment.leaf) })?;
         }
         Ok(scored.best)
     }
@@ -212,14 +212,13 @@ impl<'c> Search<'c> {
         };
         let weight = self.selection.query().weight(scoring).map_err(index_error)?;
         let mut top_docs = Vec::new();
-        for place in SegmentContext::all(self.context.shard) {
+        for leaf in SegmentContext::all(self.context.shard) {
             if self.ended.is_some() || self.deadline.was_over() {
                 break;
             }
-            let (readers, mut collector) = (self.ranking.readers(self.context, place.segment)?, open(place)?);
+            let (readers, mut collector) = (self.ranking.readers(self.context, leaf.segment)?, open(leaf)?);
             let deadline = self.deadline;
-            self.ended =
-                deadline.attempt(|| self.scan_segment(&*weight, place, &readers, &mut collector))?.unwrap_or(Some(Ended::TimedOut));
+            self.ended = deadline.attempt(|| self.scan_segment(&*weight, leaf, &readers, &mut collector))?.unwrap_or(Some(Ended::TimedOut));
             top_docs.extend(collector.finish().iter().map(|candidate| TopDoc::of(candidate, &readers)));
         }
         self.ranking.sort(&mut top_docs);
@@ -229,14 +228,14 @@ impl<'c> Search<'c> {
     fn scan_segment(
         &mut self,
         weight: &dyn Weight,
-        place: SegmentContext<'_>,
+        leaf: SegmentContext<'_>,
         readers: &[KeyReader],
         collector: &mut impl SegmentCollector,
     ) -> Result<Option<Ended>> {
         let after = keys_after(&self.ranking.keys, readers, self.ranking.after.as_deref())?;
-        let seq_nos = place.view.numbers(place.segment, "_seq_no")?;
+        let seq_nos = leaf.view.numbers(leaf.segment, "_seq_no")?;
         let enough = u64::try_from(self.source.terminate_after).ok().filter(|count| *count > 0).unwrap_or(u64::MAX);
-        let mut scorer = weight.scorer(place.segment, 1.0).map_err(index_error)?;
+        let mut scorer = weight.scorer(leaf.segment, 1.0).map_err(index_error)?;
         for visited in 0_usize.. {
             let doc = if visited == 0 { scorer.doc() } else { scorer.advance() };
             if doc == TERMINATED {
@@ -245,7 +244,7 @@ impl<'c> Search<'c> {
             if self.deadline.ends_at_document() {
                 return Ok(Some(Ended::TimedOut));
             }
-            if place.segment.is_deleted(doc) {
+            if leaf.segment.is_deleted(doc) {
                 continue;
             }
             let score = if self.needs_scores { scorer.score() } else { 0.0 };
@@ -261,7 +260,7 @@ impl<'c> Search<'c> {
             let keys = self.ranking.keys_of(readers, doc, score, collector.worst_key_for(doc)?);
             // Hits up to and including the `after` values belong to earlier pages.
             if let Some(keys) = keys.filter(|keys| after.as_ref().is_none_or(|after| keys > after)) {
-                collector.collect(Candidate { keys, seq_no: seq_no_of(seq_nos.as_deref(), doc), segment: place.ord, doc, score });
+                collector.collect(Candidate { keys, seq_no: seq_no_of(seq_nos.as_deref(), doc), segment: leaf.ord, doc, score });
             }
         }
         Ok(None)

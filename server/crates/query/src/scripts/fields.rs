@@ -26,14 +26,14 @@ struct ScriptField {
 impl ScriptField {
     fn read(name: &str, node: &Node<'_>) -> Result<Self> {
         if !node.is_object() {
-            return Err(parsing_at(node.place, format!("Expected [START_OBJECT] in [{name}] but found [{}]", node.kind_name())));
+            return Err(parsing_at(node.location, format!("Expected [START_OBJECT] in [{name}] but found [{}]", node.kind_name())));
         }
         let (mut script, mut ignore_failure) = (None, false);
         for field in node.fields() {
             match field? {
                 ("script", value) if !value.is_array() => script = Some(Script::parse(value)?),
                 ("ignore_failure", value) => ignore_failure = value.flag()?,
-                (key, value) => return Err(parsing_at(value.place, format!("Unknown key for a {} in [{key}].", value.kind_name()))),
+                (key, value) => return Err(parsing_at(value.location, format!("Unknown key for a {} in [{key}].", value.kind_name()))),
             }
         }
         let script = script.ok_or_else(|| parsing_at(node.close, format!("the script field [{name}] requires a [script]")))?;

@@ -27,8 +27,8 @@ pub(crate) enum OrdinalLookup {
 
 impl OrdinalLookup {
     /// Converts the result of a binary search.
-    pub(crate) fn of(place: std::result::Result<u64, u64>) -> Self {
-        place.map_or_else(OrdinalLookup::Before, OrdinalLookup::At)
+    pub(crate) fn of(position: std::result::Result<u64, u64>) -> Self {
+        position.map_or_else(OrdinalLookup::Before, OrdinalLookup::At)
     }
 
     /// Returns a sort key between the keys for `_first` and `_last`. Each gap between ordinals has three keys, so that an absent value can
@@ -48,19 +48,19 @@ impl OrdinalLookup {
 /// The ordinals of a flat object's entries under one path.
 pub(crate) struct Entries {
     pub(crate) path: String,
-    places: Range<u64>,
+    positions: Range<u64>,
 }
 
 impl Entries {
     pub(crate) fn find(texts: Option<&StrColumn>, path: &str) -> Result<Entries> {
         let (first, last) = flat_path_bounds(path);
-        let place = |text: &str| spot_of(texts, text).map(|(OrdinalLookup::At(ord) | OrdinalLookup::Before(ord))| ord);
-        let places = if texts.is_some() { place(&first)?..place(&last)? } else { 0..0 };
-        Ok(Entries { path: path.to_owned(), places })
+        let position = |text: &str| spot_of(texts, text).map(|(OrdinalLookup::At(ord) | OrdinalLookup::Before(ord))| ord);
+        let positions = if texts.is_some() { position(&first)?..position(&last)? } else { 0..0 };
+        Ok(Entries { path: path.to_owned(), positions })
     }
 
     pub(crate) fn has(&self, ord: u64) -> bool {
-        self.places.contains(&ord)
+        self.positions.contains(&ord)
     }
 }
 
@@ -170,33 +170,33 @@ pub(crate) fn pick_double(mut values: impl Iterator<Item = f64>, mode: SortMode)
 pub(crate) struct IdOrder {
     index: Arc<InvertedIndexReader>,
     /// The ordinal of each document's id.
-    places: Vec<u64>,
+    positions: Vec<u64>,
 }
 
 impl IdOrder {
     pub(crate) fn read(segment: &SegmentReader, field: Field) -> Result<IdOrder> {
         let index = segment.inverted_index(field).map_err(index_error)?;
-        let mut places = vec![0; segment.max_doc() as usize];
+        let mut positions = vec![0; segment.max_doc() as usize];
         let mut stream = index.terms().stream()?;
         while stream.advance() {
             let mut postings = index.read_postings_from_terminfo(stream.value(), IndexRecordOption::Basic)?;
             while postings.doc() != TERMINATED {
-                if let Some(place) = places.get_mut(postings.doc() as usize) {
-                    *place = stream.term_ord();
+                if let Some(position) = positions.get_mut(postings.doc() as usize) {
+                    *position = stream.term_ord();
                 }
                 postings.advance();
             }
         }
-        Ok(IdOrder { index, places })
+        Ok(IdOrder { index, positions })
     }
 
     pub(crate) fn key(&self, doc: DocId) -> u64 {
-        self.places.get(doc as usize).map_or(0, |place| place * 2 + 1)
+        self.positions.get(doc as usize).map_or(0, |position| position * 2 + 1)
     }
 
     pub(crate) fn id(&self, doc: DocId) -> Option<String> {
         let mut bytes = Vec::new();
-        let found = self.index.terms().ord_to_term(*self.places.get(doc as usize)?, &mut bytes).ok()?;
+        let found = self.index.terms().ord_to_term(*self.positions.get(doc as usize)?, &mut bytes).ok()?;
         String::from_utf8(bytes).ok().filter(|_| found)
     }
 

@@ -62,14 +62,14 @@ impl GeoSort {
                 )));
             }
             _ if node.as_str().is_some() => return Ok(false),
-            _ => return Err(parsing_at(node.place, format!("[_geo_distance] does not support [{key}]"))),
+            _ => return Err(parsing_at(node.location, format!("[_geo_distance] does not support [{key}]"))),
         }
         Ok(true)
     }
 
     fn read_origins(&mut self, field: &str, node: &Node<'_>) -> Result<()> {
         if !self.field.is_empty() {
-            return Err(parsing_at(node.place, format!("Trying to reset fieldName to [{field}], already set to [{}].", self.field)));
+            return Err(parsing_at(node.location, format!("Trying to reset fieldName to [{field}], already set to [{}].", self.field)));
         }
         self.field = field.to_owned();
         let points = match node.to_value()? {

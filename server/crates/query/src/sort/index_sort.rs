@@ -92,8 +92,8 @@ impl DocNumbers {
     /// The index cannot be read.
     pub(crate) fn open(context: &QueryContext<'_>, segment: &SegmentReader, sort: &[SortSpec]) -> Result<Self> {
         let mut by_age = Vec::new();
-        for place in SegmentContext::all(context.shard) {
-            by_age.push((place.view.numbers(place.segment, "_seq_no")?.map(|seq_nos| seq_nos.least()), place.segment));
+        for leaf in SegmentContext::all(context.shard) {
+            by_age.push((leaf.view.numbers(leaf.segment, "_seq_no")?.map(|seq_nos| seq_nos.least()), leaf.segment));
         }
         by_age.sort_by_key(|(first, _)| *first);
         let older = by_age.iter().take_while(|(_, other)| other.segment_id() != segment.segment_id());

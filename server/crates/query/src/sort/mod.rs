@@ -182,7 +182,7 @@ impl SortSpec {
         for field in options.fields() {
             let (key, node) = field?;
             let value = node.to_value()?;
-            let failed = |cause: Error| failed_exactly_at(parser, key, node.place, cause);
+            let failed = |cause: Error| failed_exactly_at(parser, key, node.location, cause);
             match key {
                 "missing" => {
                     spec.missing = match value.as_str() {
@@ -195,10 +195,10 @@ impl SortSpec {
                 "numeric_type" => spec.numeric_type = Some(NumericType::parse(&text_of(&value)).map_err(failed)?),
                 "nested" if !node.is_object() => return Err(wrong_kind(parser, key, node)),
                 "nested" => {
-                    let mut failed_at = node.place;
+                    let mut failed_at = node.location;
                     spec.nested = NestedSort::read(node, &mut failed_at).map_err(|cause| {
-                        let place = if let Error::Parsing { position: Some(place), .. } = &cause { *place } else { failed_at };
-                        failed_exactly_at(parser, key, place, cause)
+                        let location = if let Error::Parsing { position: Some(location), .. } = &cause { *location } else { failed_at };
+                        failed_exactly_at(parser, key, location, cause)
                     })?;
                 }
                 _ if spec.take_shared(key, node).map_err(failed)? => {}

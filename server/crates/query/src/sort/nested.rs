@@ -62,7 +62,7 @@ impl NestedSort {
                     }
                     "nested" => level = Some(value),
                     other => {
-                        *failed_at = value.place;
+                        *failed_at = value.location;
                         return Err(Error::illegal_argument(format!("malformed nested sort format, unknown field name [{other}]")));
                     }
                 }
@@ -125,7 +125,7 @@ impl NestedSort {
 fn unreadable_filter(filter: &Node<'_>, cause: Error) -> Error {
     let position = match &cause {
         Error::Parsing { position: Some(position), .. } => *position,
-        _ => filter.place,
+        _ => filter.location,
     };
     Error::Parsing { reason: "Expected nested_filter element.".to_owned(), position: Some(position), cause: Some(Box::new(cause)) }
 }

@@ -32,7 +32,7 @@ impl ScriptSort {
         let (mut spec, mut script, mut is_text) = (SortSpec::by(NAME), None, None);
         for field in options.fields() {
             let (key, node) = field?;
-            let failed = |cause| failed_at(NAME, key, node.place, cause);
+            let failed = |cause| failed_at(NAME, key, node.location, cause);
             match key {
                 "script" => script = Some(Script::parse(node).map_err(failed)?),
                 "type" => match text_of(&node.to_value()?).to_lowercase().as_str() {
@@ -46,7 +46,7 @@ impl ScriptSort {
         let (script, is_text) = script.zip(is_text).ok_or_else(|| required(options, &["script", "type"]))?;
         if let Some(mode) = options.get("mode").filter(|_| is_text && !matches!(spec.mode, Some(SortMode::Min | SortMode::Max))) {
             let reason = format!("script sort of type [string] doesn't support mode [{}]", mode.as_str().unwrap_or_default());
-            return Err(failed_at(NAME, "mode", mode.place, Error::illegal_argument(reason)));
+            return Err(failed_at(NAME, "mode", mode.location, Error::illegal_argument(reason)));
         }
         Ok(SortSpec { computed: Some(Box::new(Computed::Script(ScriptSort { script, is_text }))), ..spec })
     }

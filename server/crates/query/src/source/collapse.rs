@@ -38,9 +38,9 @@ impl Collapse {
 
     /// Parses the `collapse` inside `inner_hits`, which has only a field.
     pub(super) fn read_second_level(node: &Node<'_>) -> Result<Self> {
-        let invalid = |place| parsing_at(place, "Invalid token in the inner collapse");
+        let invalid = |location| parsing_at(location, "Invalid token in the inner collapse");
         if let Some(second) = node.fields().nth(1) {
-            return Err(invalid(second?.1.key_place));
+            return Err(invalid(second?.1.key_location));
         }
         let field = node.get("field").and_then(Node::as_str).ok_or_else(|| invalid(node.close))?;
         Ok(Collapse { field: field.to_owned(), ..Collapse::default() })

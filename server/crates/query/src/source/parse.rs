@@ -208,7 +208,7 @@ fn parse_indices_boost(node: &Node<'_>) -> Result<Vec<(String, f32)>> {
             _ if !item.is_object() => Err(at(item, format!("Expected [START_OBJECT] in [null] but found [{}]", item.kind_name()))),
             (None, _) => Err(parsing_at(item.close, "Expected [FIELD_NAME] in [indices_boost] but found [END_OBJECT]")),
             (Some(only), None) => boost(only?),
-            (_, Some(second)) => Err(parsing_at(second?.1.key_place, "Expected [END_OBJECT] in [indices_boost] but found [FIELD_NAME]")),
+            (_, Some(second)) => Err(parsing_at(second?.1.key_location, "Expected [END_OBJECT] in [indices_boost] but found [FIELD_NAME]")),
         }
     };
     node.items().map(|item| single(item?)).collect()
@@ -254,7 +254,7 @@ fn unknown_key(key: &str, node: &Node<'_>) -> Error {
 }
 
 pub(crate) fn at(node: &Node<'_>, reason: String) -> Error {
-    Error::Parsing { reason, position: Some(node.place), cause: None }
+    Error::Parsing { reason, position: Some(node.location), cause: None }
 }
 
 pub(crate) fn text_of(value: &Value) -> String {
@@ -276,8 +276,8 @@ pub(super) fn integer(node: &Node<'_>) -> Result<i32> {
     match &node.value {
         NodeValue::Number(text) => {
             let (line, column) = node.after();
-            let (least, most, place) = (i32::MIN, i32::MAX, json::location_text(line, column));
-            Err(Error::InputCoercion { reason: format!("Numeric value ({text}) out of range of int ({least} - {most})\n at {place}") })
+            let (least, most, location) = (i32::MIN, i32::MAX, json::location_text(line, column));
+            Err(Error::InputCoercion { reason: format!("Numeric value ({text}) out of range of int ({least} - {most})\n at {location}") })
         }
         _ => Err(Error::illegal_argument(format!("Value [{text}] is out of range for an integer"))),
     }

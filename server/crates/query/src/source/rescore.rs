@@ -36,7 +36,7 @@ impl Rescorer {
             match field? {
                 ("query", value) if value.is_object() => rescorer = Some(Self::read_query(value)?),
                 (key, value) if value.is_object() => {
-                    let (line, column) = value.place;
+                    let (line, column) = value.location;
                     return Err(Error::NamedObjectNotFound { reason: format!("[{line}:{column}] unknown field [{key}]") });
                 }
                 (key @ "window_size", value) => window_size = not_negative(key, integer(value)?)?,

@@ -50,7 +50,7 @@ fn bodies_of_the_wrong_shape_are_refused() {
 
 #[test]
 fn the_first_error_is_reported_with_its_location() {
-    for (body, place, expected) in [
+    for (body, location, expected) in [
         (r#"{"qury":{},"#, (1, 9), "Unknown key for a START_OBJECT in [qury]."),
         ("{\n \"query\": {\"mach\": {}}}", (2, 20), "unknown query [mach] did you mean [match]?"),
         (r#"{"query":{"query":{"query":"#, (1, 19), "unknown query [query]"),
@@ -74,7 +74,7 @@ fn the_first_error_is_reported_with_its_location() {
     ] {
         let error = SearchSource::parse_text(body.as_bytes()).unwrap_err();
         let Error::Parsing { reason, position, .. } = &error else { panic!("{body}: {error:?}") };
-        assert_eq!((reason.as_str(), *position), (expected, Some(place)), "{body}");
+        assert_eq!((reason.as_str(), *position), (expected, Some(location)), "{body}");
     }
     for (body, expected) in [
         (r#"{"query":{"bool":{"must":[{"mach":{}}]}}}"#, "[1:35] [bool] failed to parse field [must]"),

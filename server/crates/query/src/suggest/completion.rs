@@ -179,8 +179,8 @@ fn collect(
                 found.entry(doc).or_insert_with(|| Suggestion { text: text.to_owned(), weight, doc, boost, ..Suggestion::default() });
             if let Some((_, name, value)) = context {
                 let values = suggestion.contexts.entry(name.to_owned()).or_default();
-                if let Err(place) = values.binary_search_by(|known| known.as_str().cmp(value)) {
-                    values.insert(place, value.to_owned());
+                if let Err(position) = values.binary_search_by(|known| known.as_str().cmp(value)) {
+                    values.insert(position, value.to_owned());
                 }
             }
         }

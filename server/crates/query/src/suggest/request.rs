@@ -98,7 +98,7 @@ impl SuggestRequest {
                 _ if value.is_object() => found = Some((read_suggester(key, value, &mut common)?, value.to_value()?)),
                 "text" | "prefix" if !value.is_array() => text = Some(text_of(&value.to_value()?)),
                 "regex" if !value.is_array() => regex = Some(text_of(&value.to_value()?)),
-                _ => return Err(parsing_at(value.place, format!("suggestion does not support [{key}]"))),
+                _ => return Err(parsing_at(value.location, format!("suggestion does not support [{key}]"))),
             }
         }
         let (suggester, json) = found.ok_or_else(|| Error::parse("missing suggestion object"))?;
@@ -136,7 +136,7 @@ impl SuggestRequest {
 }
 
 fn read_suggester(name: &str, body: &Node<'_>, common: &mut Common) -> Result<Suggester> {
-    let (line, column) = body.place;
+    let (line, column) = body.location;
     match name {
         "term" => super::term::read(body, common).map(Suggester::Term),
         "phrase" => PhraseOptions::read(body, common).map(Box::new).map(Suggester::Phrase),
@@ -157,5 +157,5 @@ pub(super) fn float(field: ObjectField<'_>, is_valid: fn(f32) -> bool, reason: &
 
 /// `path` is like `[phrase][collate]`.
 pub(super) fn unsupported(path: &str, field: ObjectField<'_>) -> Error {
-    parsing_at(field.node.place, format!("suggester{path} doesn't support field [{}]", field.key))
+    parsing_at(field.node.location, format!("suggester{path} doesn't support field [{}]", field.key))
 }

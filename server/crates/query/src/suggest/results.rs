@@ -121,8 +121,8 @@ pub fn reduce_suggestions(requests: &[SuggestRequest], shards: Vec<Vec<Suggested
 }
 
 pub(super) fn best_completions(mut found: Vec<Suggestion>, request: &SuggestRequest, size: usize) -> Suggested {
-    let place = |it: &Suggestion| (it.shard_position, it.segment, it.doc);
-    found.sort_by(|a, b| b.score().total_cmp(&a.score()).then_with(|| a.text.cmp(&b.text)).then_with(|| place(a).cmp(&place(b))));
+    let position = |it: &Suggestion| (it.shard_position, it.segment, it.doc);
+    found.sort_by(|a, b| b.score().total_cmp(&a.score()).then_with(|| a.text.cmp(&b.text)).then_with(|| position(a).cmp(&position(b))));
     if matches!(&request.suggester, Suggester::Completion(options) if options.skip_duplicates) {
         let mut seen = HashSet::new();
         found.retain(|suggestion| seen.insert(suggestion.text.clone()));

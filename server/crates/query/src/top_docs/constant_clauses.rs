@@ -105,8 +105,8 @@ impl ConstantClauses {
     pub(crate) fn find(&self, segments: &mut [Segment<'_>], limit: usize, deadline: &Deadline) -> Result<Best> {
         let mut ordered = Vec::with_capacity(segments.len());
         for segment in segments {
-            let place = segment.place;
-            ordered.push((place.view.runs(place.segment)?, segment));
+            let leaf = segment.leaf;
+            ordered.push((leaf.view.runs(leaf.segment)?, segment));
         }
         // Ties go to the oldest documents, so the sooner these are known, the more is skipped.
         ordered.sort_by_key(|(runs, _)| runs.and_then(|runs| runs.iter().map(|run| run.seq_no).min()));
@@ -118,14 +118,14 @@ impl ConstantClauses {
     }
 
     fn find_in(&self, segment: &mut Segment<'_>, runs: Option<&[Run]>, best: &mut Best, deadline: &Deadline) -> Result<()> {
-        let place = segment.place;
-        let whole = [Run { start: 0, end: place.segment.max_doc(), seq_no: i64::MIN }];
+        let leaf = segment.leaf;
+        let whole = [Run { start: 0, end: leaf.segment.max_doc(), seq_no: i64::MIN }];
         let lowest = runs.unwrap_or(&whole).iter().map(|run| run.seq_no).min().unwrap_or(i64::MIN);
         if self.score(|_| true) <= best.score_wanted(lowest) {
             return Ok(());
         }
-        let mut clauses = self.filters.iter().map(|filter| filter.open(place, Order::Sliced)).collect::<Result<Vec<_>>>()?;
-        let (matches, seq_nos) = (segment.matches()?, place.view.numbers(place.segment, "_seq_no")?);
+        let mut clauses = self.filters.iter().map(|filter| filter.open(leaf, Order::Sliced)).collect::<Result<Vec<_>>>()?;
+        let (matches, seq_nos) = (segment.matches()?, leaf.view.numbers(leaf.segment, "_seq_no")?);
         let mut found = vec![[0; BLOCK / 64]; clauses.len()];
         for run in runs.unwrap_or(&whole) {
             let (mut from, mut younger) = (run.start as usize, run.seq_no);
@@ -145,7 +145,7 @@ impl ConstantClauses {
                 for at in set_bits(&matches.among(block, bits)?) {
                     let (doc, score) = ((first + at) as DocId, self.score(|clause| found[clause][at / 64] >> (at % 64) & 1 == 1));
                     if score > need.wanted {
-                        best.offer_scored(seq_no_of(seq_nos.as_deref(), doc), (place.ord, doc, score));
+                        best.offer_scored(seq_no_of(seq_nos.as_deref(), doc), (leaf.ord, doc, score));
                     }
                 }
                 // The documents that follow in a run are younger than the last of this block.

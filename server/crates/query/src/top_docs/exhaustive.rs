@@ -47,14 +47,14 @@ pub(crate) struct Scored {
 }
 
 impl Scored {
-    fn add(&mut self, place: SegmentContext<'_>, seq_nos: Option<&NumberColumn>, doc: DocId, score: Score) {
+    fn add(&mut self, leaf: SegmentContext<'_>, seq_nos: Option<&NumberColumn>, doc: DocId, score: Score) {
         self.total += 1;
         self.max_score = Some(self.max_score.map_or(score, |max| max.max(score)));
         // The lowest sequence number of the block rejects most ties, without reading the document's own sequence number.
         let lowest =
             || seq_nos.and_then(|column| column.document_bounds(doc as usize / BLOCK).0).map_or(i64::MIN, |(low, _)| u64_to_i64(low));
         if score >= self.best.score_wanted(i64::MIN) && score > self.best.score_wanted(lowest()) {
-            self.best.offer_scored(seq_no_of(seq_nos, doc), (place.ord, doc, score));
+            self.best.offer_scored(seq_no_of(seq_nos, doc), (leaf.ord, doc, score));
         }
     }
 }
@@ -65,16 +65,16 @@ impl Scored {
 /// A query that does not fit the index, or an index that cannot be read.
 pub(crate) fn score_all(shard: &ShardSearcher, query: &dyn IndexQuery, limit: usize, deadline: &Deadline) -> Result<Scored> {
     let query = &Unknown::of(shard, query)?;
-    let documents: u32 = SegmentContext::all(shard).map(|place| place.segment.max_doc()).sum();
+    let documents: u32 = SegmentContext::all(shard).map(|leaf| leaf.segment.max_doc()).sum();
     let helper = if documents < LARGE { None } else { Searching::join() };
     let (mut mine, mut theirs, mut before) = (Vec::new(), Vec::new(), 0);
     // This thread takes the first half of the documents. The split may fall inside a segment.
     let half = if helper.is_some() { documents / 2 } else { documents };
-    for place in SegmentContext::all(shard) {
-        let end = place.segment.max_doc();
+    for leaf in SegmentContext::all(shard) {
+        let end = leaf.segment.max_doc();
         let middle = half.saturating_sub(before).min(end);
-        mine.push((place, 0..middle));
-        theirs.push((place, middle..end));
+        mine.push((leaf, 0..middle));
+        theirs.push((leaf, middle..end));
         before += end;
     }
     let Some(helper) = helper else { return score_some(&mine, query, limit, deadline) };
@@ -88,10 +88,10 @@ pub(crate) fn score_all(shard: &ShardSearcher, query: &dyn IndexQuery, limit: us
 
 fn score_some(parts: &[(SegmentContext<'_>, Range<DocId>)], query: &Unknown, limit: usize, deadline: &Deadline) -> Result<Scored> {
     let mut found = Scored { total: 0, max_score: None, best: Best::new(limit) };
-    for (place, docs) in parts.iter().filter(|(_, docs)| !docs.is_empty()) {
+    for (leaf, docs) in parts.iter().filter(|(_, docs)| !docs.is_empty()) {
         deadline.attempt(|| match &query.words {
-            Some(words) => score_among(&mut found, (*place, docs), &*query.weight, words, deadline),
-            None => score_each(&mut found, (*place, docs), &*query.weight, deadline),
+            Some(words) => score_among(&mut found, (*leaf, docs), &*query.weight, words, deadline),
+            None => score_each(&mut found, (*leaf, docs), &*query.weight, deadline),
         })?;
         if deadline.was_over() {
             break;
@@ -103,17 +103,17 @@ fn score_some(parts: &[(SegmentContext<'_>, Range<DocId>)], query: &Unknown, lim
 /// Scores every live document that tantivy's scorer matches.
 fn score_each(
     found: &mut Scored,
-    (place, docs): (SegmentContext<'_>, &Range<DocId>),
+    (leaf, docs): (SegmentContext<'_>, &Range<DocId>),
     weight: &dyn Weight,
     deadline: &Deadline,
 ) -> Result<()> {
-    let seq_nos = place.view.numbers(place.segment, "_seq_no")?;
-    let alive = place.segment.alive_bitset();
-    let mut scorer = weight.scorer(place.segment, 1.0).map_err(index_error)?;
+    let seq_nos = leaf.view.numbers(leaf.segment, "_seq_no")?;
+    let alive = leaf.segment.alive_bitset();
+    let mut scorer = weight.scorer(leaf.segment, 1.0).map_err(index_error)?;
     let mut doc = if scorer.doc() < docs.start { scorer.seek(docs.start) } else { scorer.doc() };
     while doc < docs.end {
         if alive.is_none_or(|alive| alive.is_alive(doc)) {
-            found.add(place, seq_nos.as_deref(), doc, scorer.score());
+            found.add(leaf, seq_nos.as_deref(), doc, scorer.score());
         }
         if deadline.ends_at_document() {
             return Ok(());
@@ -126,13 +126,13 @@ fn score_each(
 /// Checks each candidate from `words` against the query, and scores the matches.
 fn score_among(
     found: &mut Scored,
-    (place, docs): (SegmentContext<'_>, &Range<DocId>),
+    (leaf, docs): (SegmentContext<'_>, &Range<DocId>),
     weight: &dyn Weight,
     words: &Filter,
     deadline: &Deadline,
 ) -> Result<()> {
-    let seq_nos = place.view.numbers(place.segment, "_seq_no")?;
-    let mut matches = words.open(place, Order::Ascending)?;
+    let seq_nos = leaf.view.numbers(leaf.segment, "_seq_no")?;
+    let mut matches = words.open(leaf, Order::Ascending)?;
     let mut scorer = None;
     let mut block = matches.next(docs.start as usize / BLOCK);
     while block != NO_BLOCK && block * BLOCK < docs.end as usize {
@@ -146,12 +146,12 @@ fn score_among(
             let (reached, scorer) = match &mut scorer {
                 Some(scorer) => (DocSet::seek_danger(scorer, doc), scorer),
                 none => {
-                    let (reached, opened) = weight.scorer_danger(place.segment, doc, 1.0).map_err(index_error)?;
+                    let (reached, opened) = weight.scorer_danger(leaf.segment, doc, 1.0).map_err(index_error)?;
                     (reached, none.insert(opened))
                 }
             };
             if reached == SeekDangerResult::Found {
-                found.add(place, seq_nos.as_deref(), doc, scorer.score());
+                found.add(leaf, seq_nos.as_deref(), doc, scorer.score());
             }
         }
         block = matches.next(block + 1);

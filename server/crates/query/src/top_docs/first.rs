@@ -20,10 +20,10 @@ use tantivy::DocId;
 pub(crate) fn first_sequenced(segments: &mut [Segment<'_>], limit: usize, deadline: &Deadline) -> Result<Vec<Candidate>> {
     let mut runs: Vec<(Run, bool, usize)> = Vec::new();
     for (at, segment) in segments.iter().enumerate() {
-        let place = segment.place;
-        match place.view.runs(place.segment)? {
+        let leaf = segment.leaf;
+        match leaf.view.runs(leaf.segment)? {
             Some(rising) => runs.extend(rising.iter().map(|run| (*run, true, at))),
-            None => runs.push((Run { start: 0, end: place.segment.max_doc(), seq_no: i64::MIN }, false, at)),
+            None => runs.push((Run { start: 0, end: leaf.segment.max_doc(), seq_no: i64::MIN }, false, at)),
         }
     }
     runs.sort_unstable_by_key(|(run, _, at)| (run.seq_no, *at));
@@ -35,9 +35,9 @@ pub(crate) fn first_sequenced(segments: &mut [Segment<'_>], limit: usize, deadli
             break;
         }
         let Some(segment) = segments.get_mut(at) else { continue };
-        let place = segment.place;
+        let leaf = segment.leaf;
         let matches = segment.matches()?;
-        let numbers = place.view.numbers(place.segment, "_seq_no")?;
+        let numbers = leaf.view.numbers(leaf.segment, "_seq_no")?;
         let mut block = matches.next(run.start as usize / BLOCK);
         'run: while block != NO_BLOCK && block * BLOCK < run.end as usize && !deadline.ends() {
             for found in set_bits(&matches.block(block)?) {
@@ -46,7 +46,7 @@ pub(crate) fn first_sequenced(segments: &mut [Segment<'_>], limit: usize, deadli
                     continue;
                 }
                 let seq_no = seq_no_of(numbers.as_deref(), doc);
-                let candidate = (seq_no, place.ord, doc);
+                let candidate = (seq_no, leaf.ord, doc);
                 if best.len() < limit {
                     best.push(candidate);
                 } else if let Some(mut worst) = best.peek_mut()
@@ -74,17 +74,17 @@ pub(crate) fn sequenced_after(segments: &mut [Segment<'_>], after: i64, limit: u
     let lowest = |(bounds, _): (Option<(u64, u64)>, bool)| bounds.filter(|(_, high)| *high > after).map(|(low, _)| low);
     // Entries are the lowest sequence number, the segment, and the first block and length of a run of blocks.
     let mut queue = BinaryHeap::new();
-    for (at, Segment { place, .. }) in segments.iter().enumerate() {
-        let Some(column) = place.view.numbers(place.segment, "_seq_no")? else { continue };
-        let blocks = (place.segment.max_doc() as usize).div_ceil(BLOCK);
+    for (at, Segment { leaf, .. }) in segments.iter().enumerate() {
+        let Some(column) = leaf.view.numbers(leaf.segment, "_seq_no")? else { continue };
+        let blocks = (leaf.segment.max_doc() as usize).div_ceil(BLOCK);
         let group = |first| Some(Reverse((lowest(column.group_bounds(first / GROUP))?, at, first, GROUP.min(blocks - first))));
         queue.extend((0..blocks).step_by(GROUP).filter_map(group));
     }
     let mut best = Best::new(limit);
     while let Some(Reverse((low, at, first, length))) = queue.pop() {
         let Some(segment) = segments.get_mut(at).filter(|_| !best.refuses(low) && !deadline.ends()) else { break };
-        let place = segment.place;
-        let Some(column) = place.view.numbers(place.segment, "_seq_no")? else { continue };
+        let leaf = segment.leaf;
+        let Some(column) = leaf.view.numbers(leaf.segment, "_seq_no")? else { continue };
         if length > 1 {
             queue.extend((first..first + length).filter_map(|block| Some(Reverse((lowest(column.document_bounds(block))?, at, block, 1)))));
             continue;
@@ -94,7 +94,7 @@ pub(crate) fn sequenced_after(segments: &mut [Segment<'_>], after: i64, limit: u
                 best.offer(Candidate {
                     keys: smallvec::smallvec![key],
                     seq_no: tantivy::u64_to_i64(key),
-                    segment: place.ord,
+                    segment: leaf.ord,
                     doc,
                     score: 0.0,
                 });

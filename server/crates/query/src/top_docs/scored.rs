@@ -98,9 +98,9 @@ impl<'p> Scored<'p> {
     /// # Errors
     /// The index cannot be read.
     pub(crate) fn among(&mut self, segment: &mut Segment<'_>) -> Result<()> {
-        let place = segment.place;
-        let sequence = Sequence::open(place)?;
-        let mut scorer = self.weight.scorer(place.segment, 1.0).map_err(index_error)?;
+        let leaf = segment.leaf;
+        let sequence = Sequence::open(leaf)?;
+        let mut scorer = self.weight.scorer(leaf.segment, 1.0).map_err(index_error)?;
         let matches = segment.matches()?;
         let mut block = matches.next(0);
         while block != NO_BLOCK && !self.deadline.ends() {
@@ -108,7 +108,7 @@ impl<'p> Scored<'p> {
                 let doc = u32::try_from(block * BLOCK + at).unwrap_or(TERMINATED);
                 let reached = if scorer.doc() < doc { scorer.seek(doc) } else { scorer.doc() };
                 let score = if reached == doc { scorer.score() } else { 0.0 };
-                self.best.offer_scored(sequence.seq_no(doc), (place.ord, doc, score));
+                self.best.offer_scored(sequence.seq_no(doc), (leaf.ord, doc, score));
             }
             block = matches.next(block + 1);
         }
@@ -119,17 +119,17 @@ impl<'p> Scored<'p> {
     ///
     /// # Errors
     /// The index cannot be read.
-    pub(crate) fn leading(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        let mut admitted = Admitted::new(place, self.split.filter.as_ref())?;
-        let mut sequence = Sequence::open(place)?;
+    pub(crate) fn leading(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        let mut admitted = Admitted::new(leaf, self.split.filter.as_ref())?;
+        let mut sequence = Sequence::open(leaf)?;
         if let Some(words) = &self.words
-            && let Some(mut lists) = words.open(place.segment)?
+            && let Some(mut lists) = words.open(leaf.segment)?
         {
-            return lists.find(place, &mut self.best, &mut sequence, &mut admitted, self.deadline);
+            return lists.find(leaf, &mut self.best, &mut sequence, &mut admitted, self.deadline);
         }
-        let floor = self.floor(place, &mut admitted)?;
+        let floor = self.floor(leaf, &mut admitted)?;
         let (best, deadline) = (&mut self.best, self.deadline);
-        let share = share_of_query(place.segment, &*self.split.scored)?;
+        let share = share_of_query(leaf.segment, &*self.split.scored)?;
         // Without exact maxima no block of ties can be skipped.
         let defers_ties = share == 1.0 && sequence.runs.is_some() && matching(&*self.split.scored).is::<TermQuery>();
         let at_first = best.score_wanted(sequence.lowest()).max(floor);
@@ -138,7 +138,7 @@ impl<'p> Scored<'p> {
             match if score > wanted { admitted.has(doc) } else { Ok(false) } {
                 Ok(true) => {
                     let seq_no = sequence.seq_no(doc);
-                    best.offer_scored(seq_no, (place.ord, doc, score));
+                    best.offer_scored(seq_no, (leaf.ord, doc, score));
                     wanted = best.score_wanted(sequence.lowest_after(doc, seq_no)).max(floor);
                 }
                 Ok(false) => {}
@@ -151,24 +151,24 @@ impl<'p> Scored<'p> {
             // An infinite threshold prunes all remaining documents, which ends the pass.
             if failed.is_some() || (doc.is_multiple_of(64) && deadline.ends()) { Score::INFINITY } else { lowered(wanted, share) }
         };
-        self.weight.for_each_pruning(lowered(at_first, share), place.segment, &mut callback).map_err(index_error)?;
-        failed.map_or_else(|| self.collect_ties(place, &ties, &sequence, &mut admitted), Err)
+        self.weight.for_each_pruning(lowered(at_first, share), leaf.segment, &mut callback).map_err(index_error)?;
+        failed.map_or_else(|| self.collect_ties(leaf, &ties, &sequence, &mut admitted), Err)
     }
 
     /// Uses the best block of a feature query to find a score that all top docs exceed. Without this initial threshold, nothing would be
     /// pruned when scores rise with the doc id, as recency scores do.
-    fn floor(&self, place: SegmentContext<'_>, admitted: &mut Admitted<'_>) -> Result<Score> {
+    fn floor(&self, leaf: SegmentContext<'_>, admitted: &mut Admitted<'_>) -> Result<Score> {
         let scored = &*self.split.scored;
         let feature = scored.downcast_ref::<Boosted>().map_or(scored, |boosted| &*boosted.inner).downcast_ref::<FeatureQuery>();
-        let Some(first) = feature.map(|feature| feature.best_block(place.segment)).transpose()?.flatten() else {
+        let Some(first) = feature.map(|feature| feature.best_block(leaf.segment)).transpose()?.flatten() else {
             return Ok(Score::NEG_INFINITY);
         };
         let mut sample = Best::new(self.best.limit());
-        let mut scorer = self.weight.scorer(place.segment, 1.0).map_err(index_error)?;
+        let mut scorer = self.weight.scorer(leaf.segment, 1.0).map_err(index_error)?;
         let mut doc = scorer.seek(first.max(scorer.doc()));
         while doc < first + BLOCK as DocId {
             if admitted.has(doc)? {
-                sample.offer_scored(0, (place.ord, doc, scorer.score()));
+                sample.offer_scored(0, (leaf.ord, doc, scorer.score()));
             }
             doc = scorer.advance();
         }
@@ -176,7 +176,7 @@ impl<'p> Scored<'p> {
     }
 
     /// Collects the ties that pruning has skipped, oldest first.
-    fn collect_ties(&mut self, place: SegmentContext<'_>, ties: &Ties, sequence: &Sequence<'_>, admitted: &mut Admitted<'_>) -> Result<()> {
+    fn collect_ties(&mut self, leaf: SegmentContext<'_>, ties: &Ties, sequence: &Sequence<'_>, admitted: &mut Admitted<'_>) -> Result<()> {
         let Some((after, tied)) = ties.deferred() else { return Ok(()) };
         let key = !key_of_score(tied);
         let mut runs: Vec<&Run> = sequence.runs.unwrap_or_default().iter().filter(|run| run.end > after).collect();
@@ -185,7 +185,7 @@ impl<'p> Scored<'p> {
             if self.best.refuses_from(key, run.seq_no) {
                 break;
             }
-            let mut scorer = self.weight.scorer(place.segment, 1.0).map_err(index_error)?;
+            let mut scorer = self.weight.scorer(leaf.segment, 1.0).map_err(index_error)?;
             let mut doc = scorer.seek(run.start.max(after + 1).max(scorer.doc()));
             while doc < run.end && !(doc.is_multiple_of(64) && self.deadline.ends()) {
                 let score = scorer.score();
@@ -195,7 +195,7 @@ impl<'p> Scored<'p> {
                         break;
                     }
                     if admitted.has(doc)? {
-                        self.best.offer_scored(seq_no, (place.ord, doc, score));
+                        self.best.offer_scored(seq_no, (leaf.ord, doc, score));
                     }
                 }
                 doc = scorer.advance();
@@ -214,9 +214,9 @@ pub(crate) struct Admitted<'s> {
 }
 
 impl<'s> Admitted<'s> {
-    fn new(place: SegmentContext<'s>, filter: Option<&Filter>) -> Result<Self> {
-        let matches = filter.map(|filter| filter.open(place, Order::Any)).transpose()?;
-        Ok(Admitted { matches, alive: place.segment.alive_bitset(), block: NO_BLOCK, bits: [0; BLOCK / 64] })
+    fn new(leaf: SegmentContext<'s>, filter: Option<&Filter>) -> Result<Self> {
+        let matches = filter.map(|filter| filter.open(leaf, Order::Any)).transpose()?;
+        Ok(Admitted { matches, alive: leaf.segment.alive_bitset(), block: NO_BLOCK, bits: [0; BLOCK / 64] })
     }
 
     /// # Errors
@@ -243,8 +243,8 @@ pub(crate) struct Sequence<'s> {
 }
 
 impl<'s> Sequence<'s> {
-    fn open(place: SegmentContext<'s>) -> Result<Self> {
-        let runs = place.view.runs(place.segment)?;
+    fn open(leaf: SegmentContext<'s>) -> Result<Self> {
+        let runs = leaf.view.runs(leaf.segment)?;
         let mut lowest = i64::MAX;
         let mut behind = Vec::new();
         for run in runs.unwrap_or_default().iter().rev() {
@@ -252,7 +252,7 @@ impl<'s> Sequence<'s> {
             lowest = run.seq_no.min(lowest);
         }
         behind.reverse();
-        Ok(Sequence { seq_nos: place.view.numbers(place.segment, "_seq_no")?, runs, behind, at: 0 })
+        Ok(Sequence { seq_nos: leaf.view.numbers(leaf.segment, "_seq_no")?, runs, behind, at: 0 })
     }
 
     pub(crate) fn seq_no(&self, doc: DocId) -> i64 {

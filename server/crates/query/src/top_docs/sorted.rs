@@ -37,7 +37,7 @@ struct Segment<'m, 's> {
 
 impl Segment<'_, '_> {
     fn block_count(&self) -> u32 {
-        self.found.place.segment.max_doc().div_ceil(BLOCK as u32)
+        self.found.leaf.segment.max_doc().div_ceil(BLOCK as u32)
     }
 
     fn first_key_after(&self) -> u64 {
@@ -101,7 +101,7 @@ impl Sorting<'_, '_> {
     ) -> Result<Vec<Candidate>> {
         let (are_rare, mut found) = (filter::are_rare(segments, None, RARE)?, Vec::new());
         for segment in segments {
-            let collector = open(segment.place)?;
+            let collector = open(segment.leaf)?;
             found.extend(self.collect(&mut [self.open(context, segment)?], are_rare, collector, deadline)?);
         }
         Ok(found)
@@ -126,10 +126,10 @@ impl Sorting<'_, '_> {
     }
 
     fn open<'m, 's>(&self, context: &QueryContext<'_>, found: &'m mut filter::Segment<'s>) -> Result<Segment<'m, 's>> {
-        let place = found.place;
-        let readers = self.keys.iter().map(|key| key.reader(context, place.segment)).collect::<Result<Vec<_>>>()?;
+        let leaf = found.leaf;
+        let readers = self.keys.iter().map(|key| key.reader(context, leaf.segment)).collect::<Result<Vec<_>>>()?;
         let after = keys_after(self.keys, &readers, self.after)?;
-        let seq_nos = place.view.numbers(place.segment, "_seq_no")?;
+        let seq_nos = leaf.view.numbers(leaf.segment, "_seq_no")?;
         Ok(Segment { found, readers, after, seq_nos })
     }
 
@@ -250,7 +250,7 @@ impl Sorting<'_, '_> {
         blocks.read(block, keys);
         let after = segment.first_key_after();
         let worst = best.worst_key();
-        let mut bits = first_bits((segment.found.place.segment.max_doc() as usize).saturating_sub(block * BLOCK).min(BLOCK));
+        let mut bits = first_bits((segment.found.leaf.segment.max_doc() as usize).saturating_sub(block * BLOCK).min(BLOCK));
         for (word, part) in bits.iter_mut().zip(keys.chunks(64)) {
             let fitting = part.iter().enumerate().fold(0, |word, (at, key)| word | u64::from(*key <= worst && *key >= after) << at);
             *word &= fitting;
@@ -275,7 +275,7 @@ impl Sorting<'_, '_> {
             return Ok(());
         }
         let seq_no = segment.seq_nos.as_ref().and_then(|numbers| numbers.first(doc)).map_or(i64::MAX, tantivy::u64_to_i64);
-        best.collect(Candidate { keys, seq_no, segment: segment.found.place.ord, doc, score: 0.0 });
+        best.collect(Candidate { keys, seq_no, segment: segment.found.leaf.ord, doc, score: 0.0 });
         Ok(())
     }
 }

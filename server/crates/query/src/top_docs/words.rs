@@ -192,7 +192,7 @@ impl WordLists {
     /// The index cannot be read.
     pub(crate) fn find(
         &mut self,
-        place: SegmentContext<'_>,
+        leaf: SegmentContext<'_>,
         best: &mut Best,
         sequence: &mut Sequence<'_>,
         admitted: &mut Admitted<'_>,
@@ -200,7 +200,7 @@ impl WordLists {
     ) -> Result<()> {
         let mut scores = vec![0.0; STRETCH];
         let mut wanted = best.score_wanted(sequence.lowest());
-        for first in (0..place.segment.max_doc()).step_by(STRETCH) {
+        for first in (0..leaf.segment.max_doc()).step_by(STRETCH) {
             if deadline.ends() {
                 break;
             }
@@ -217,7 +217,7 @@ impl WordLists {
                     let doc = first + u32::try_from(part * 64 + at).unwrap_or(0);
                     if *score > wanted && admitted.has(doc)? {
                         let seq_no = sequence.seq_no(doc);
-                        best.offer_scored(seq_no, (place.ord, doc, *score));
+                        best.offer_scored(seq_no, (leaf.ord, doc, *score));
                         wanted = best.score_wanted(sequence.lowest_after(doc, seq_no));
                     }
                 }

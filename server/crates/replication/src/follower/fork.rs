@@ -53,7 +53,7 @@ fn fork_of(shard: u32, here: &HistoryState, leader: Lineage) -> Option<LeaderFor
     (is_deliberate && is_shared).then(|| LeaderFork {
         shard,
         left: here.history.clone(),
-        place: fork_point,
+        seq_no: fork_point,
         history: leader.history,
         parents,
     })
@@ -66,7 +66,7 @@ async fn follow_delayed(
     here: &HistoryState,
     fork: LeaderFork,
 ) -> Result<()> {
-    let (number, fork_point, leader) = (task.number, fork.place, describe(task, entry).await?);
+    let (number, fork_point, leader) = (task.number, fork.seq_no, describe(task, entry).await?);
     let has_other_mapping =
         state.delays.journals.get(&index.uuid).is_some_and(|journal| journal.has_applied_abandoned_mapping(index, &leader));
     let (shards, why) = if has_other_mapping {
@@ -107,7 +107,7 @@ async fn lease_after(
 
 /// Commits the fork, and waits until the primary is active in the new history.
 async fn cross(task: &ShardTask, entry: &ReplicationEntry, fork: LeaderFork, leader: IndexMetadata) -> Result<()> {
-    log::info!(index = task.index, shard = task.number, fork = fork.place.0, "the leader has forked; following it by operations");
+    log::info!(index = task.index, shard = task.number, fork = fork.seq_no.0, "the leader has forked; following it by operations");
     let command = CrossFork { follower: entry.follower_uuid.clone(), epoch: entry.epoch, fork, leader: Arc::new(leader) };
     let command = Command::Delay(Box::new(DelayCommand::CrossFork(command)));
     let state = task.services.cluster.submit(&Context::background(ACTION), command).await?;
@@ -155,7 +155,7 @@ mod tests {
         for (number, (own, end, leader, expected)) in table.into_iter().enumerate() {
             let (history, lineage) = (own.history.clone(), own.clone());
             let here = HistoryState { history, lineage, max_seq_no: SeqNo(end), global_checkpoint: SeqNo(0), lowest_retained: SeqNo(0) };
-            assert_eq!(fork_of(0, &here, leader.clone()).map(|fork| fork.place.0), expected, "case {number}");
+            assert_eq!(fork_of(0, &here, leader.clone()).map(|fork| fork.seq_no.0), expected, "case {number}");
         }
     }
 }

@@ -50,7 +50,7 @@ pub(crate) fn commands(body: &[u8]) -> Result<Vec<RerouteCommand>> {
             }
             NodeValue::Object(_) => {
                 let reason = "expected either field name [commands], or start array, got [START_OBJECT] instead".to_owned();
-                return Err(in_commands(node.place, Error::parse(reason)));
+                return Err(in_commands(node.location, Error::parse(reason)));
             }
             _ => return Err(field.wrong_kind()),
         }
@@ -65,7 +65,7 @@ fn in_commands(location: (u32, u32), cause: Error) -> Error {
 fn command(item: &Node<'_>) -> Result<RerouteCommand> {
     let NodeValue::Object(entries) = &item.value else {
         let reason = format!("allocation command is malformed, got [{}] instead", item.kind_name());
-        return Err(in_commands(item.place, Error::parse(reason)));
+        return Err(in_commands(item.location, Error::parse(reason)));
     };
     let unknown = |name: &str, location: (u32, u32)| {
         let reason = format!("[{}:{}] unknown field [{name}]", location.0, location.1);
@@ -80,7 +80,7 @@ fn command(item: &Node<'_>) -> Result<RerouteCommand> {
         "allocate_replica" => ("allocate_replica", &["index", "shard", "node"]),
         "allocate_stale_primary" => ("allocate_stale_primary", &["index", "shard", "node", "accept_data_loss"]),
         "allocate_empty_primary" => ("allocate_empty_primary", &["index", "shard", "node", "accept_data_loss"]),
-        other => return Err(unknown(other, body.place)),
+        other => return Err(unknown(other, body.location)),
     };
     let refuse = |location, reason: String| in_commands(location, Error::parse(reason));
     let close = if matches!(body.value, NodeValue::Object(_)) { body.close } else { item.close };
@@ -88,14 +88,14 @@ fn command(item: &Node<'_>) -> Result<RerouteCommand> {
     if let NodeValue::Object(fields) = &body.value {
         for (key, value) in fields {
             if !known.contains(&&**key) {
-                return Err(refuse(value.place, format!("[{name}] command does not support field [{key}]")));
+                return Err(refuse(value.location, format!("[{name}] command does not support field [{key}]")));
             }
             given.push((key, value));
         }
     }
     let find = |wanted: &str| given.iter().find(|(key, _)| *key == wanted).map(|(_, value)| *value);
     let required = |wanted: &str| find(wanted).ok_or_else(|| refuse(close, format!("[{name}] command missing the {wanted} parameter")));
-    let unread = |wanted: &str, node: &Node<'_>| refuse(node.place, format!("[{name}] failed to parse field [{wanted}]"));
+    let unread = |wanted: &str, node: &Node<'_>| refuse(node.location, format!("[{name}] failed to parse field [{wanted}]"));
     let text_of = |wanted: &str| required(wanted).and_then(|node| text(node).ok_or_else(|| unread(wanted, node)));
     let flag_of = |wanted: &str| find(wanted).map_or(Ok(false), |node| flag(node).ok_or_else(|| unread(wanted, node)));
     let index = text_of("index")?;

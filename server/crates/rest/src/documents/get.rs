@@ -156,7 +156,7 @@ fn multi_get_requests(call: &Call, body: &[Field<'_>]) -> Result<Vec<GetRequest>
     let mut requests = Vec::new();
     let mut reasons = Vec::new();
     for field in body {
-        let misplaced = |reason: String| Error::Parsing { reason, position: Some(field.node.place), cause: None };
+        let misplaced = |reason: String| Error::Parsing { reason, position: Some(field.node.location), cause: None };
         let token = token_name(&field.value);
         let items = match (field.name.as_str(), &field.value) {
             ("docs" | "ids", Value::Array(items)) => items,

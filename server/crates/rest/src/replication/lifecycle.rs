@@ -233,7 +233,7 @@ pub(super) fn use_roles(field: &Field<'_>) -> Result<(Option<UseRoles>, bool)> {
             Err(cause) if !role.node.is_null() => cause,
             _ => continue,
         };
-        return Err(field.failed(role.node.place, cause));
+        return Err(field.failed(role.node.location, cause));
     }
     let [leader, follower] = ROLES.map(|name| given.iter().filter(|role| role.key == name).find_map(|role| role.node.as_str()));
     let roles = leader.zip(follower).map(|(leader, follower)| UseRoles { leader: leader.to_owned(), follower: follower.to_owned() });

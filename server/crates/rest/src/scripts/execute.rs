@@ -30,7 +30,7 @@ fn parse(body: &[u8]) -> Result<(Script, ExecuteContext)> {
     let (mut script, mut name, mut setup) = (None, None, Vec::new());
     for field in fields::of_object(body, PARSER)? {
         match field.name.as_str() {
-            "script" => script = Some(Script::from_json(&field.value).map_err(|cause| field.failed(field.node.place, cause))?),
+            "script" => script = Some(Script::from_json(&field.value).map_err(|cause| field.failed(field.node.location, cause))?),
             "context" => name = Some(field.text()?),
             "context_setup" if field.value.is_object() => setup = field.inside(SETUP_PARSER)?,
             "context_setup" => return Err(field.wrong_kind()),

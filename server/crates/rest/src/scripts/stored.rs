@@ -54,10 +54,10 @@ fn parse(body: &[u8]) -> Result<StoredScript> {
     match fields::of_object(body, PARSER)?.into_iter().next() {
         None => Err(Error::illegal_argument("must specify [script] for stored script")),
         Some(field) if field.name != "script" => {
-            unexpected(format!("unexpected field [{}], expected [script]", field.name), field.node.key_place)
+            unexpected(format!("unexpected field [{}], expected [script]", field.name), field.node.key_location)
         }
         Some(field) if field.value.is_object() => script(field.inside(PARSER)?),
-        Some(field) => unexpected(format!("unexpected token [{}], expected [{{, <source>]", token_name(&field.value)), field.node.place),
+        Some(field) => unexpected(format!("unexpected token [{}], expected [{{, <source>]", token_name(&field.value)), field.node.location),
     }
 }
 

@@ -79,13 +79,13 @@ fn read(body: &Node<'_>) -> Result<(AnalyzeTextRequest, Vec<String>)> {
 fn texts(field: ObjectField<'_>) -> Result<Vec<String>> {
     let NodeValue::Array(items) = &field.node.value else { return field.texts() };
     let one = |item: &Node<'_>| {
-        let ((line, column), kind) = (item.place, item.kind_name());
+        let ((line, column), kind) = (item.location, item.kind_name());
         let reason = match item.value {
             NodeValue::Text(_) | NodeValue::Number(_) | NodeValue::Bool(_) => return text_of(item),
             NodeValue::Array(_) => "expected value but got [START_ARRAY]".to_owned(),
             NodeValue::Null | NodeValue::Object(_) | NodeValue::Broken(_) => format!("Can't get text on a {kind} at {line}:{column}"),
         };
-        Err(failed_exactly_at(PARSER, field.key, item.place, Error::IllegalState { reason }))
+        Err(failed_exactly_at(PARSER, field.key, item.location, Error::IllegalState { reason }))
     };
     items.iter().map(one).collect()
 }
@@ -105,9 +105,9 @@ fn components(field: ObjectField<'_>) -> Result<Vec<ComponentRef>> {
     let NodeValue::Array(items) = &field.node.value else { return Err(field.wrong_kind()) };
     let one = |item: &Node<'_>| {
         component(item).ok_or_else(|| {
-            let ((line, column), kind) = (item.place, item.kind_name());
+            let ((line, column), kind) = (item.location, item.kind_name());
             let reason = format!("[{line}:{column}] Expected [VALUE_STRING] or [START_OBJECT], got {kind}");
-            failed_exactly_at(PARSER, field.key, item.place, Error::XContentParse { reason, cause: None })
+            failed_exactly_at(PARSER, field.key, item.location, Error::XContentParse { reason, cause: None })
         })
     };
     items.iter().map(one).collect()

@@ -45,7 +45,7 @@ pub(crate) fn count_source(body: &[u8]) -> Result<SearchSource> {
     if body.is_empty() {
         return Ok(SearchSource::default());
     }
-    let at = |node: &Node<'_>, reason| Error::Parsing { reason, position: Some(node.place), cause: None };
+    let at = |node: &Node<'_>, reason| Error::Parsing { reason, position: Some(node.location), cause: None };
     let failed = |cause: Error| match cause {
         Error::Parsing { .. } => cause,
         // Any other error is reported as a failure to parse the whole body.
@@ -62,7 +62,7 @@ pub(crate) fn count_source(body: &[u8]) -> Result<SearchSource> {
     for field in root.fields() {
         let (key, node) = field.map_err(failed)?;
         if key != "query" {
-            let location = node.key_place;
+            let location = node.key_location;
             return Err(Error::Parsing { reason: format!("request does not support [{key}]"), position: Some(location), cause: None });
         }
         source.parse_query(node).map_err(failed)?;

@@ -139,7 +139,10 @@ impl BlockChecksums {
 
     fn compare(&self, block: usize, bytes: &[u8]) -> Result<()> {
         if crc32fast::hash(bytes) != self.checksums[block] {
-            return Err(checked_file::damaged(&self.path, &format!("the checksum of the block at offset [{}] does not match", block * BLOCK_BYTES)));
+            return Err(checked_file::damaged(
+                &self.path,
+                &format!("the checksum of the block at offset [{}] does not match", block * BLOCK_BYTES),
+            ));
         }
         self.verified[block].store(true, Ordering::Relaxed);
         Ok(())

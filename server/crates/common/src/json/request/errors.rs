@@ -14,18 +14,18 @@ pub fn expect_object(parser: &str, node: &Node<'_>) -> Result<()> {
     if node.is_object() {
         return Ok(());
     }
-    Err(located(parser, node.place, &format!("Expected START_OBJECT but was: {}", node.kind_name()), None))
+    Err(located(parser, node.location, &format!("Expected START_OBJECT but was: {}", node.kind_name()), None))
 }
 
 /// `[1:19] [bool] unknown field [mst] did you mean [must]?`, with the hint taken from `known`.
 pub fn unknown_field(parser: &str, key: &str, value: &Node<'_>, known: &[&str]) -> Error {
     let hint = nearest(known.iter().copied(), key).map(|near| format!(" did you mean [{near}]?")).unwrap_or_default();
-    located(parser, value.key_place, &format!("unknown field [{key}]{hint}"), None)
+    located(parser, value.key_location, &format!("unknown field [{key}]{hint}"), None)
 }
 
 /// `[1:26] [bool] must doesn't support values of type: VALUE_NUMBER`
 pub fn wrong_kind(parser: &str, key: &str, value: &Node<'_>) -> Error {
-    located(parser, value.place, &format!("{key} doesn't support values of type: {}", value.kind_name()), None)
+    located(parser, value.location, &format!("{key} doesn't support values of type: {}", value.kind_name()), None)
 }
 
 /// `[1:35] [bool] failed to parse field [must]`

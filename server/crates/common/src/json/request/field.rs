@@ -66,7 +66,7 @@ impl<'n> ObjectField<'n> {
 
     /// Returns the error for a value that could not be read.
     pub fn failed(self, cause: Error) -> Error {
-        failed_at(self.object, self.key, self.node.place, cause)
+        failed_at(self.object, self.key, self.node.location, cause)
     }
 
     /// Returns the error for a value that is not allowed.

@@ -34,7 +34,7 @@ impl<'n> Params<'n> {
     /// # Errors
     /// `node` is not an object.
     pub fn inner<'i>(&'i self, kind: &'i str, node: &'i Node<'i>) -> Result<Params<'i>> {
-        expect_object(kind, node).inspect_err(|_| self.reached.set(Some(node.place)))?;
+        expect_object(kind, node).inspect_err(|_| self.reached.set(Some(node.location)))?;
         Ok(Params { name: self.name, kind, node, known: RefCell::default(), reached: Rc::clone(&self.reached) })
     }
 
@@ -64,7 +64,7 @@ impl<'n> Params<'n> {
     /// An unknown parameter.
     pub fn check_known(&self) -> Result<()> {
         let Some((key, value)) = self.first_unknown()? else { return Ok(()) };
-        self.reached.set(Some(value.place));
+        self.reached.set(Some(value.location));
         Err(unknown_field(self.kind, key, value, &self.known.borrow()))
     }
 
@@ -76,7 +76,7 @@ impl<'n> Params<'n> {
 
     /// `[1:30] [terms] failed to parse field [size]`
     pub fn failed(&self, key: &str, value: &Node<'_>, cause: Error) -> Error {
-        failed_at(self.kind, key, self.reached.get().unwrap_or(value.place), cause)
+        failed_at(self.kind, key, self.reached.get().unwrap_or(value.location), cause)
     }
 
     /// Returns the error for parameters that parse but are invalid.
@@ -90,7 +90,7 @@ impl<'n> Params<'n> {
         match self.get(key) {
             Ok(Some(value)) => {
                 // A streaming parser would have stopped here.
-                self.reached.set(Some(value.place));
+                self.reached.set(Some(value.location));
                 self.failed(key, value, cause)
             }
             _ => cause,
@@ -111,7 +111,7 @@ impl<'n> Params<'n> {
 
     /// `[1:41] [terms] field doesn't support values of type: VALUE_NUMBER`
     fn wrong_type_error(&self, key: &str, value: &Node<'_>) -> Error {
-        self.reached.set(Some(value.place));
+        self.reached.set(Some(value.location));
         wrong_kind(self.kind, key, value)
     }
 

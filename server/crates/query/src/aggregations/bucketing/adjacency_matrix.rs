@@ -38,7 +38,7 @@ impl AdjacencyMatrixAggregation {
             for field in node.fields() {
                 let (key, value) = field?;
                 let query = Query::read(value).map_err(|cause| {
-                    let inner = failed_at("filters", key, value.place, cause);
+                    let inner = failed_at("filters", key, value.location, cause);
                     params.failed("filters", node, inner)
                 })?;
                 filters.push((key.to_owned(), query));
@@ -110,9 +110,9 @@ struct AdjacencyMatrixCollector<'s> {
 }
 
 impl Collector for AdjacencyMatrixCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.filters.iter_mut().try_for_each(|filter| filter.open(place))?;
-        self.buckets.open(place)
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.filters.iter_mut().try_for_each(|filter| filter.open(leaf))?;
+        self.buckets.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
@@ -121,9 +121,9 @@ impl Collector for AdjacencyMatrixCollector<'_> {
         for (at, doc) in batch.docs.iter().enumerate() {
             self.matching.clear();
             self.matching.extend((0..).zip(&self.filters).filter(|(_, filter)| filter.has(*doc)).map(|(number, _)| number));
-            for (place, first) in self.matching.iter().enumerate() {
+            for (position, first) in self.matching.iter().enumerate() {
                 // The intersection of a filter with itself is its own bucket.
-                for second in self.matching.iter().skip(if self.only_pairs { place + 1 } else { place }) {
+                for second in self.matching.iter().skip(if self.only_pairs { position + 1 } else { position }) {
                     self.buckets.put(batch, at, first * self.filters.len() + second)?;
                 }
             }

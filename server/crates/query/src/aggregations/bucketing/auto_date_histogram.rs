@@ -188,7 +188,7 @@ impl Aggregation for AutoDateHistogramAggregation {
         Ok(Box::new(AutoDateHistogramCollector {
             asked: self,
             shard: building.query.shard,
-            place: None,
+            leaf: None,
             tree: subs,
             subs: Subs::new(subs, building)?,
             format: field.format.clone(),
@@ -267,7 +267,7 @@ impl Default for Span {
 struct AutoDateHistogramCollector<'s> {
     asked: &'s AutoDateHistogramAggregation,
     shard: &'s ShardSearcher,
-    place: Option<SegmentContext<'s>>,
+    leaf: Option<SegmentContext<'s>>,
     tree: &'s Tree,
     subs: Subs<'s>,
     format: Format,
@@ -332,12 +332,12 @@ impl AutoDateHistogramCollector<'_> {
 
     /// Counts a whole segment from its cached counts. Returns whether it could.
     fn count_segment(&mut self, docs: &Range<DocId>, owning: u32) -> Result<bool> {
-        let place = self.place.filter(|place| self.subs.is_empty() && whole_column(self.values.field(), *place, docs).is_some());
-        let Some((place, (first, last))) = place.zip(self.values.bounds()) else { return Ok(false) };
+        let leaf = self.leaf.filter(|leaf| self.subs.is_empty() && whole_column(self.values.field(), *leaf, docs).is_some());
+        let Some((leaf, (first, last))) = leaf.zip(self.values.bounds()) else { return Ok(false) };
         // The first and the last date settle the rounding, or nearly.
         self.key(owning, first);
         self.key(owning, last);
-        let Some(counts) = self.intervals[self.level(owning)].of_segment(&mut self.values, place, docs)? else { return Ok(false) };
+        let Some(counts) = self.intervals[self.level(owning)].of_segment(&mut self.values, leaf, docs)? else { return Ok(false) };
         for (start, documents) in counts.iter() {
             let key = self.key(owning, *start);
             self.table.count_key(owning, key, *documents)?;
@@ -354,10 +354,10 @@ impl AutoDateHistogramCollector<'_> {
 }
 
 impl Collector for AutoDateHistogramCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.place = Some(SegmentContext::at(self.shard, place.ord));
-        self.values.open(place)?;
-        self.subs.open(place)
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.leaf = Some(SegmentContext::at(self.shard, leaf.ord));
+        self.values.open(leaf)?;
+        self.subs.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {

@@ -47,12 +47,12 @@ impl<'s> Background<'s> {
         });
         let mut filter = filter.map(|query| Filter::new(query, context)).transpose()?;
         let mut size = 0;
-        for place in SegmentContext::all(context.shard) {
+        for segment_context in SegmentContext::all(context.shard) {
             size += match &mut filter {
-                None if context.shard.hides_documents() => u64::from(place.segment.num_docs()),
-                None => u64::from(place.segment.max_doc()),
+                None if context.shard.hides_documents() => u64::from(segment_context.segment.num_docs()),
+                None => u64::from(segment_context.segment.max_doc()),
                 Some(filter) => {
-                    filter.open_all(place)?;
+                    filter.open_all(segment_context)?;
                     filter.count()
                 }
             };
@@ -88,8 +88,8 @@ impl<'s> Background<'s> {
             && codes.len() * shard.views().len() >= LOOKUPS_MAX
         {
             self.by_ordinal = vec![0; ordinals.count as usize];
-            for place in SegmentContext::all(shard) {
-                ordinals.add_up(place.segment, &documents_by_term(place, column)?, &mut self.by_ordinal);
+            for leaf in SegmentContext::all(shard) {
+                ordinals.add_up(leaf.segment, &documents_by_term(leaf, column)?, &mut self.by_ordinal);
             }
             return Ok(());
         }
@@ -121,15 +121,15 @@ impl<'s> Background<'s> {
     }
 
     fn look_up(&mut self, field: Field, words: &[(u64, String)]) -> Result<()> {
-        for place in SegmentContext::all(self.context.shard) {
-            let index = place.segment.inverted_index(field).map_err(index_error)?;
+        for leaf in SegmentContext::all(self.context.shard) {
+            let index = leaf.segment.inverted_index(field).map_err(index_error)?;
             if let Some(filter) = &mut self.filter {
-                filter.open_all(place)?;
+                filter.open_all(leaf)?;
             }
             for (code, word) in words {
                 let term = Term::from_field_text(field, word);
                 let documents = match &self.filter {
-                    None => index.get_term_info(&term)?.map_or(Ok(0), |info| place.shard.doc_freq_in(place.segment, &index, &info))?,
+                    None => index.get_term_info(&term)?.map_or(Ok(0), |info| leaf.shard.doc_freq_in(leaf.segment, &index, &info))?,
                     Some(filter) => {
                         let mut documents = 0;
                         if let Some(mut postings) = index.read_postings(&term, IndexRecordOption::Basic)? {
@@ -148,10 +148,10 @@ impl<'s> Background<'s> {
     }
 
     /// Adds the frequencies of the current segment from its term dictionary. Returns false if that is not possible, or slower than a scan.
-    fn look_up_numbers(&mut self, keys: &Keys, place: SegmentContext<'_>) -> Result<bool> {
+    fn look_up_numbers(&mut self, keys: &Keys, leaf: SegmentContext<'_>) -> Result<bool> {
         if self.filter.is_some()
-            || place.shard.hides_documents()
-            || self.counts.len() * DOCUMENTS_PER_LOOKUP > place.segment.max_doc() as usize
+            || leaf.shard.hides_documents()
+            || self.counts.len() * DOCUMENTS_PER_LOOKUP > leaf.segment.max_doc() as usize
         {
             return Ok(false);
         }
@@ -164,15 +164,15 @@ impl<'s> Background<'s> {
 
     /// Counts values that are not text, by scanning the doc values of all documents where necessary.
     fn scan(&mut self, keys: &mut Keys) -> Result<()> {
-        for place in SegmentContext::all(self.context.shard) {
-            keys.open(place)?;
-            if self.look_up_numbers(keys, place)? {
+        for leaf in SegmentContext::all(self.context.shard) {
+            keys.open(leaf)?;
+            if self.look_up_numbers(keys, leaf)? {
                 continue;
             }
             if let Some(filter) = &mut self.filter {
-                filter.open_all(place)?;
+                filter.open_all(leaf)?;
             }
-            each_list_of(place, &mut |docs| {
+            each_list_of(leaf, &mut |docs| {
                 keys.read(&Batch::of(docs))?;
                 for (at, code) in keys.read.at.iter().zip(&keys.read.values) {
                     let Some(count) = self.counts.get_mut(code) else { continue };

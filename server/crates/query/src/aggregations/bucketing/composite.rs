@@ -130,7 +130,7 @@ impl Source {
         let (kind, body) = inner?;
         if let Some(second) = fields.next() {
             let reason = "Failed to parse object: expecting token of type [START_OBJECT] but found [VALUE_STRING]";
-            return Err(parsing_at(second?.1.place, reason));
+            return Err(parsing_at(second?.1.location, reason));
         }
         let params = outer.inner(kind, body)?;
         let values = ValuesParams::read(&params)?;
@@ -157,7 +157,7 @@ impl Source {
                 let cells = Cells::tiles(params.get("precision")?);
                 SourceKind::Tiles(cells.map_err(|cause| params.refused("precision", cause))?)
             }
-            _ => return Err(parsing_at(body.place, format!("invalid source type: {kind}"))),
+            _ => return Err(parsing_at(body.location, format!("invalid source type: {kind}"))),
         };
         let descending = match params.text("order")?.map(|order| order.to_lowercase()).as_deref() {
             None | Some("asc") => false,
@@ -416,18 +416,18 @@ impl CompositeCollector<'_> {
 }
 
 impl Collector for CompositeCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.combinations.open(place)?;
-        self.bounds.open(place)?;
-        self.subs.open(place)
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.combinations.open(leaf)?;
+        self.bounds.open(leaf)?;
+        self.subs.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         let batch = &match self.bounds.excluded(batch.docs) {
             None => *batch,
             Some(excluded) => {
-                let places: Vec<u32> = (0..).zip(excluded).filter_map(|(at, is_excluded)| (!is_excluded).then_some(at)).collect();
-                self.on_page.select(batch, &places)
+                let positions: Vec<u32> = (0..).zip(excluded).filter_map(|(at, is_excluded)| (!is_excluded).then_some(at)).collect();
+                self.on_page.select(batch, &positions)
             }
         };
         if batch.docs.is_empty() {

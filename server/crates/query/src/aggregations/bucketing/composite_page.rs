@@ -84,12 +84,12 @@ impl PageBounds {
         }
     }
 
-    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+    pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
         self.columns.clear();
         for source in &self.sources {
-            let Some(numbers) = place.view.numbers(place.segment, &source.column)? else { break };
+            let Some(numbers) = leaf.view.numbers(leaf.segment, &source.column)? else { break };
             let is_last = numbers.cardinality() == Cardinality::Multivalued;
-            let texts = if matches!(source.keys, RawKeys::Text) { place.view.texts(place.segment, &source.column)? } else { None };
+            let texts = if matches!(source.keys, RawKeys::Text) { leaf.view.texts(leaf.segment, &source.column)? } else { None };
             self.columns.push((numbers, texts));
             if is_last {
                 break;
@@ -144,25 +144,25 @@ impl PageBounds {
         self.bounds.iter().find(|bound| !bound.ties.is_empty())?;
         let mut excluded = vec![false; docs.len()];
         for bound in self.bounds.iter().filter(|bound| !bound.ties.is_empty()) {
-            let (mut places, mut tied): (Vec<usize>, Vec<DocId>) =
+            let (mut positions, mut tied): (Vec<usize>, Vec<DocId>) =
                 docs.iter().copied().enumerate().filter(|(at, _)| !excluded[*at]).unzip();
             for ((source, (column, _)), ties) in self.sources.iter().zip(&self.columns).zip(&bound.ties) {
                 self.read.read(Some(column), &tied);
                 if column.cardinality() == Cardinality::Multivalued {
-                    self.read.at.iter().for_each(|at| excluded[places[*at as usize]] = true);
+                    self.read.at.iter().for_each(|at| excluded[positions[*at as usize]] = true);
                     for (at, value) in self.read.at.iter().zip(&self.read.values) {
-                        excluded[places[*at as usize]] &= source.compare(*value, ties) == bound.beyond;
+                        excluded[positions[*at as usize]] &= source.compare(*value, ties) == bound.beyond;
                     }
                     break;
                 }
                 let mut still_tied = 0;
                 for (at, value) in self.read.at.iter().map(|at| *at as usize).zip(&self.read.values) {
                     let ordering = source.compare(*value, ties);
-                    excluded[places[at]] = ordering == bound.beyond;
-                    (places[still_tied], tied[still_tied]) = (places[at], tied[at]);
+                    excluded[positions[at]] = ordering == bound.beyond;
+                    (positions[still_tied], tied[still_tied]) = (positions[at], tied[at]);
                     still_tied += usize::from(ordering.is_eq());
                 }
-                places.truncate(still_tied);
+                positions.truncate(still_tied);
                 tied.truncate(still_tied);
             }
         }

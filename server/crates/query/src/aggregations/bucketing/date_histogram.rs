@@ -194,7 +194,7 @@ impl Aggregation for DateHistogramAggregation {
         let hard = (hard.0.map(|min| rounding.round(min)), hard.1.map(|max| rounding.round(max)));
         Ok(Box::new(DateHistogramCollector {
             shard: building.query.shard,
-            place: None,
+            leaf: None,
             intervals: DateIntervals::new(rounding),
             subs: Subs::new(subs, building)?,
             format: field.format.clone(),
@@ -231,7 +231,7 @@ impl Aggregation for DateHistogramAggregation {
 
 struct DateHistogramCollector<'s> {
     shard: &'s ShardSearcher,
-    place: Option<SegmentContext<'s>>,
+    leaf: Option<SegmentContext<'s>>,
     intervals: DateIntervals,
     subs: Subs<'s>,
     format: Format,
@@ -264,10 +264,10 @@ impl DateHistogramCollector<'_> {
 }
 
 impl Collector for DateHistogramCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.place = Some(SegmentContext::at(self.shard, place.ord));
-        self.values.open(place)?;
-        self.subs.open(place)
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.leaf = Some(SegmentContext::at(self.shard, leaf.ord));
+        self.values.open(leaf)?;
+        self.subs.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
@@ -290,8 +290,8 @@ impl Collector for DateHistogramCollector<'_> {
     }
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
-        if let Some(place) = self.place.filter(|_| self.subs.is_empty())
-            && let Some(counts) = self.intervals.of_segment(&mut self.values, place, &docs)?
+        if let Some(leaf) = self.leaf.filter(|_| self.subs.is_empty())
+            && let Some(counts) = self.intervals.of_segment(&mut self.values, leaf, &docs)?
         {
             return counts.iter().try_for_each(|(start, documents)| {
                 let interval = self.intervals.number_of_start(*start).into();

@@ -53,7 +53,7 @@ impl FiltersAggregation {
                 | ("other_bucket", NodeValue::Bool(_)) => {}
                 _ => {
                     let reason = format!("Unknown key for a {} in [{}]: [{key}].", value.kind_name(), params.name);
-                    return Err(parsing_at(value.place, reason));
+                    return Err(parsing_at(value.location, reason));
                 }
             }
         }
@@ -87,7 +87,7 @@ impl Aggregation for FiltersAggregation {
             subs: Subs::new(subs, building)?,
             table: BucketTable::new(&building.memory),
             chosen: Chosen::default(),
-            places: Vec::new(),
+            positions: Vec::new(),
         }))
     }
 
@@ -114,25 +114,25 @@ struct FiltersCollector<'s> {
     subs: Subs<'s>,
     table: BucketTable,
     chosen: Chosen,
-    places: Vec<u32>,
+    positions: Vec<u32>,
 }
 
 impl Collector for FiltersCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.filters.iter_mut().try_for_each(|filter| filter.open(place))?;
-        self.subs.open(place)
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.filters.iter_mut().try_for_each(|filter| filter.open(leaf))?;
+        self.subs.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         for number in 0..self.filters.len() + usize::from(self.has_other) {
             if let Some(filter) = self.filters.get_mut(number) {
-                filter.select(batch, &mut self.places)?;
+                filter.select(batch, &mut self.positions)?;
             } else {
                 let others = (0..).zip(batch.docs).filter(|(_, doc)| !self.filters.iter().any(|filter| filter.has(**doc)));
-                self.places = others.map(|(at, _)| at).collect();
+                self.positions = others.map(|(at, _)| at).collect();
             }
-            if !self.places.is_empty() {
-                self.table.collect_together(&self.chosen.select(batch, &self.places), number as u64, &mut self.subs)?;
+            if !self.positions.is_empty() {
+                self.table.collect_together(&self.chosen.select(batch, &self.positions), number as u64, &mut self.subs)?;
             }
         }
         Ok(())

@@ -27,7 +27,7 @@ struct DistanceRange {
 impl DistanceRange {
     fn read(node: &Node<'_>) -> Result<Self> {
         if !node.is_object() {
-            return Err(parsing_at(node.place, format!("Failed to parse object: unexpected token [{}] found", node.kind_name())));
+            return Err(parsing_at(node.location, format!("Failed to parse object: unexpected token [{}] found", node.kind_name())));
         }
         let (mut name, mut from, mut to) = (None, None, None);
         for field in node.fields() {
@@ -41,7 +41,7 @@ impl DistanceRange {
                 "key" => name = Some(text_of(value)?),
                 "from" => from = end()?,
                 "to" => to = end()?,
-                _ => return Err(parsing_at(value.place, format!("Failed to parse object: unknown field [{key}] found"))),
+                _ => return Err(parsing_at(value.location, format!("Failed to parse object: unknown field [{key}] found"))),
             }
         }
         let from = from.unwrap_or(0.0);
@@ -76,8 +76,8 @@ impl GeoDistanceAggregation {
     pub(in crate::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let values = ValuesParams::read(&params)?;
         let origin = params.get("origin")?.map(|node| {
-            let place = node.to_value().and_then(|value| GeoPoint::read(&value, true));
-            place.map_err(|cause| params.failed("origin", node, cause))
+            let point = node.to_value().and_then(|value| GeoPoint::read(&value, true));
+            point.map_err(|cause| params.failed("origin", node, cause))
         });
         let origin = origin.transpose()?;
         let unit = match params.text("unit")? {
@@ -105,8 +105,8 @@ impl GeoDistanceAggregation {
     }
 
     /// The distance of a point from the origin, in the unit of the request.
-    fn distance(&self, place: GeoPoint) -> f64 {
-        let meters = if self.is_plane { plane_distance(self.origin, place) } else { distance(self.origin, place) };
+    fn distance(&self, point: GeoPoint) -> f64 {
+        let meters = if self.is_plane { plane_distance(self.origin, point) } else { distance(self.origin, point) };
         meters / self.unit
     }
 }
@@ -159,17 +159,17 @@ struct GeoDistanceCollector<'s> {
 }
 
 impl Collector for GeoDistanceCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.points.iter_mut().try_for_each(|points| points.open(place))?;
-        self.buckets.open(place)
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.points.iter_mut().try_for_each(|points| points.open(leaf))?;
+        self.buckets.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         let Some(points) = &mut self.points else { return Ok(()) };
         points.read(batch.docs);
         self.buckets.begin();
-        for (at, place) in points.each() {
-            let distance = self.asked.distance(place);
+        for (at, point) in points.each() {
+            let distance = self.asked.distance(point);
             for (number, range) in self.asked.ranges.iter().enumerate() {
                 if range.has(distance) {
                     self.buckets.put(batch, at, number)?;

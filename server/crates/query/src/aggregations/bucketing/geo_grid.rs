@@ -37,7 +37,7 @@ impl Bounds {
     /// Parses a bounding box. Returns `None` if a side is missing.
     fn read(node: &Node<'_>) -> Result<Option<Self>> {
         let mut bounds = Bounds { top: f64::NAN, left: f64::NAN, bottom: f64::NAN, right: f64::NAN };
-        let corner = |value: &Node<'_>| GeoPoint::read(&value.to_value()?, true).map(|place| (place.latitude, place.longitude));
+        let corner = |value: &Node<'_>| GeoPoint::read(&value.to_value()?, true).map(|point| (point.latitude, point.longitude));
         for field in node.fields() {
             let (key, value) = field?;
             match key {
@@ -63,13 +63,13 @@ impl Bounds {
         sides.into_iter().map(corners).collect()
     }
 
-    fn has(&self, place: GeoPoint) -> bool {
+    fn has(&self, point: GeoPoint) -> bool {
         let between = if self.left <= self.right {
-            (self.left..=self.right).contains(&place.longitude)
+            (self.left..=self.right).contains(&point.longitude)
         } else {
-            place.longitude >= self.left || place.longitude <= self.right
+            point.longitude >= self.left || point.longitude <= self.right
         };
-        between && (self.bottom..=self.top).contains(&place.latitude)
+        between && (self.bottom..=self.top).contains(&point.latitude)
     }
 }
 
@@ -160,9 +160,9 @@ struct GeoGridCollector<'s> {
 }
 
 impl Collector for GeoGridCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.geometries.open(place)?;
-        self.subs.open(place)
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.geometries.open(leaf)?;
+        self.subs.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
@@ -180,13 +180,13 @@ impl Collector for GeoGridCollector<'_> {
             Geometries::Points(points) => {
                 points.read(batch.docs);
                 let mut last = None;
-                for (at, place) in points.each() {
+                for (at, point) in points.each() {
                     if last.replace(at) != Some(at) {
                         self.found.clear();
                     }
-                    let cell = cells.of(place);
+                    let cell = cells.of(point);
                     // Several points of a document in one cell count once.
-                    if bounds.is_none_or(|bounds| bounds.has(place)) && !self.found.contains(&cell) {
+                    if bounds.is_none_or(|bounds| bounds.has(point)) && !self.found.contains(&cell) {
                         self.found.push(cell);
                         count(&mut self.chosen, at, cell)?;
                     }

@@ -188,9 +188,9 @@ struct HistogramCollector<'s> {
 }
 
 impl Collector for HistogramCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.values.open(place)?;
-        self.subs.open(place)
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.values.open(leaf)?;
+        self.subs.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {

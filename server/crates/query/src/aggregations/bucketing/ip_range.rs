@@ -26,7 +26,7 @@ struct AddressRange {
 impl AddressRange {
     fn read(node: &Node<'_>) -> Result<Self> {
         if !node.is_object() {
-            return Err(parsing_at(node.place, format!("[ranges] must contain objects, but hit a {}", node.kind_name())));
+            return Err(parsing_at(node.location, format!("[ranges] must contain objects, but hit a {}", node.kind_name())));
         }
         let (mut name, mut from, mut to, mut mask) = (None, None, None, None);
         for field in node.fields() {
@@ -37,7 +37,7 @@ impl AddressRange {
                 "from" => from = text,
                 "to" => to = text,
                 "mask" => mask = text,
-                _ => return Err(parsing_at(value.place, format!("Unexpected ip range parameter: [{key}]"))),
+                _ => return Err(parsing_at(value.location, format!("Unexpected ip range parameter: [{key}]"))),
             }
         }
         // `mask` overrides `from` and `to`.
@@ -131,9 +131,9 @@ struct IpRangeCollector<'s> {
 }
 
 impl Collector for IpRangeCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.keys.iter_mut().try_for_each(|keys| keys.open(place))?;
-        self.buckets.open(place)
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.keys.iter_mut().try_for_each(|keys| keys.open(leaf))?;
+        self.buckets.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {

@@ -42,8 +42,8 @@ impl JoinAggregation {
             let (key, value) = field?;
             match (key, value.as_str()) {
                 ("type", Some(text)) => child = Some(text.to_owned()),
-                (_, Some(_)) => return Err(parsing_at(value.place, format!("Unknown key for a VALUE_STRING in [{name}]: [{key}]."))),
-                (_, None) => return Err(parsing_at(value.place, format!("Unexpected token {} in [{name}].", value.kind_name()))),
+                (_, Some(_)) => return Err(parsing_at(value.location, format!("Unknown key for a VALUE_STRING in [{name}]: [{key}]."))),
+                (_, None) => return Err(parsing_at(value.location, format!("Unexpected token {} in [{name}].", value.kind_name()))),
             }
         }
         let missing = || parsing_at(params.close(), format!("Missing [child_type] field for {kind} aggregation [{name}]"));
@@ -100,9 +100,9 @@ struct JoinCollector<'s> {
 }
 
 impl JoinCollector<'_> {
-    fn side(&self, place: SegmentContext<'_>, name: &Term) -> Result<Option<(Bits, SegmentOrdinals)>> {
-        let Some(ordinals) = self.ordinals.open(self.shard, place.segment)? else { return Ok(None) };
-        Ok(Some((bits_of(place.segment, name).map_err(index_error)?, ordinals)))
+    fn side(&self, leaf: SegmentContext<'_>, name: &Term) -> Result<Option<(Bits, SegmentOrdinals)>> {
+        let Some(ordinals) = self.ordinals.open(self.shard, leaf.segment)? else { return Ok(None) };
+        Ok(Some((bits_of(leaf.segment, name).map_err(index_error)?, ordinals)))
     }
 
     /// Collects each document of the other side into the buckets that have its parent id.
@@ -114,12 +114,12 @@ impl JoinCollector<'_> {
             first_link[*ordinal as usize] = position as u32;
         }
         let mut chosen = Chosen::default();
-        for place in SegmentContext::all(self.shard) {
-            let Some((docs, ordinals)) = self.side(place, &self.to)? else { continue };
-            self.subs.open(place)?;
-            for first in (0..place.segment.max_doc()).step_by(BLOCK) {
+        for leaf in SegmentContext::all(self.shard) {
+            let Some((docs, ordinals)) = self.side(leaf, &self.to)? else { continue };
+            self.subs.open(leaf)?;
+            for first in (0..leaf.segment.max_doc()).step_by(BLOCK) {
                 chosen.clear();
-                for doc in docs.within(first..first + BLOCK as u32).filter(|doc| !place.segment.is_deleted(*doc)) {
+                for doc in docs.within(first..first + BLOCK as u32).filter(|doc| !leaf.segment.is_deleted(*doc)) {
                     let Some(ordinal) = ordinals.of(doc) else { continue };
                     let following = links.get(first_link[ordinal] as usize..).unwrap_or_default();
                     for (_, bucket) in following.iter().take_while(|(linked, _)| *linked as usize == ordinal) {
@@ -135,8 +135,8 @@ impl JoinCollector<'_> {
 }
 
 impl Collector for JoinCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.segment = self.side(place, &self.from)?;
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.segment = self.side(leaf, &self.from)?;
         Ok(())
     }
 

@@ -125,16 +125,16 @@ struct MultiTermsCollector<'s> {
 }
 
 impl Collector for MultiTermsCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.combinations.open(place)?;
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.combinations.open(leaf)?;
         if self.asked.thresholds.min_doc_count == 0 {
-            each_list_of(place, &mut |docs| {
+            each_list_of(leaf, &mut |docs| {
                 self.combinations.read(&Batch::of(docs))?;
                 self.empty.extend(&self.combinations.read.values);
                 Ok(())
             })?;
         }
-        self.subs.open(place)
+        self.subs.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {

@@ -38,7 +38,7 @@ impl NestedAggregation {
             let (key, value) = field?;
             match (key, &value.value) {
                 ("path", NodeValue::Text(text)) => path = Some(text.to_string()),
-                _ => return Err(parsing_at(value.place, format!("Unexpected token {} in [{name}].", value.kind_name()))),
+                _ => return Err(parsing_at(value.location, format!("Unexpected token {} in [{name}].", value.kind_name()))),
             }
         }
         if kind == "reverse_nested" {
@@ -116,11 +116,11 @@ struct NestedCollector<'s> {
 }
 
 impl Collector for NestedCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.objects = level(place.shard, place.segment, self.wanted)?;
-        self.documents = level(place.shard, place.segment, self.from)?;
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.objects = level(leaf.shard, leaf.segment, self.wanted)?;
+        self.documents = level(leaf.shard, leaf.segment, self.from)?;
         self.last.clear();
-        self.subs.open(place)
+        self.subs.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {

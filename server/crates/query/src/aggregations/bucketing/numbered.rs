@@ -25,8 +25,8 @@ impl<'s> Numbered<'s> {
         Ok(Numbered { subs: Subs::new(subs, building)?, table, chosen: Chosen::default(), last: vec![0; count] })
     }
 
-    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.subs.open(place)
+    pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.subs.open(leaf)
     }
 
     /// Starts a new batch.

@@ -108,7 +108,7 @@ impl Aggregation for RangeAggregation {
         let bounds: Vec<Range<f64>> = ranges.iter().map(|(from, to, _)| field.as_stored(*from)..field.as_stored(*to)).collect();
         Ok(Box::new(RangeCollector {
             shard: building.query.shard,
-            place: None,
+            leaf: None,
             are_disjoint: bounds.iter().flat_map(|range| [range.start, range.end]).is_sorted(),
             bounds,
             ranges,
@@ -168,7 +168,7 @@ const PASSES_MAX: usize = 12;
 
 struct RangeCollector<'s> {
     shard: &'s ShardSearcher,
-    place: Option<SegmentContext<'s>>,
+    leaf: Option<SegmentContext<'s>>,
     ranges: Vec<(f64, f64, Option<String>)>,
     /// The ranges in the precision of the field.
     bounds: Vec<Range<f64>>,
@@ -245,10 +245,10 @@ impl RangeCollector<'_> {
 }
 
 impl Collector for RangeCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.place = Some(SegmentContext::at(self.shard, place.ord));
-        self.values.open(place)?;
-        self.subs.open(place)
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.leaf = Some(SegmentContext::at(self.shard, leaf.ord));
+        self.values.open(leaf)?;
+        self.subs.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
@@ -264,11 +264,11 @@ impl Collector for RangeCollector<'_> {
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
         // The bounds of dates mostly move with the clock.
-        if let Some(place) = self.place.filter(|_| self.subs.is_empty() && !matches!(self.format, Format::Date { .. }))
-            && let Some(column) = whole_column(self.values.field(), place, &docs)
+        if let Some(leaf) = self.leaf.filter(|_| self.subs.is_empty() && !matches!(self.format, Format::Date { .. }))
+            && let Some(column) = whole_column(self.values.field(), leaf, &docs)
         {
             let key = format!("documents of {column} in {:?}", self.bounds);
-            let counts = place.view.derived.get(&key, |counts: &Vec<u64>| key.len() + size_of_val(&counts[..]), || self.count_all(docs))?;
+            let counts = leaf.view.derived.get(&key, |counts: &Vec<u64>| key.len() + size_of_val(&counts[..]), || self.count_all(docs))?;
             return (0..).zip(counts.iter()).try_for_each(|(number, count)| self.count(owning, number, *count));
         }
         each_stretch(self, docs, Self::ranges_of_block, |this, docs, ranges| match ranges {

@@ -41,16 +41,16 @@ impl Ranges {
     /// `missing` is set, which range fields do not support.
     pub(super) fn find(values: &ValuesParams, context: &QueryContext<'_>) -> Result<Option<Self>> {
         let name = values.field.as_deref().filter(|_| values.script.is_none()).unwrap_or_default();
-        let leaf = context.shard.schema.mapping().field(name).map(|(_, leaf)| leaf);
-        let Some((leaf, bound_type)) = leaf.and_then(|leaf| Some((leaf, leaf.field_type.bound_type()?))) else { return Ok(None) };
+        let bucket = context.shard.schema.mapping().field(name).map(|(_, bucket)| bucket);
+        let Some((bucket, bound_type)) = bucket.and_then(|bucket| Some((bucket, bucket.field_type.bound_type()?))) else { return Ok(None) };
         if values.missing.is_some() {
             return Err(Error::illegal_argument("Can't apply missing values on a range"));
         }
         let is_date = bound_type == FieldType::Date;
-        let own = || leaf.options().date_format.name().to_owned();
+        let own = || bucket.options().date_format.name().to_owned();
         let format = values.format.clone().or_else(|| is_date.then(own));
         let field = ValuesParams { format, ..values.clone() }.absent(is_date)?;
-        Ok(Some(Ranges { field, path: leaf.path.to_string(), bound_type }))
+        Ok(Some(Ranges { field, path: bucket.path.to_string(), bound_type }))
     }
 
     /// Creates the collector. `bounds` is passed through to the shard result.
@@ -108,8 +108,8 @@ impl RangeHistogramCollector<'_> {
         match &self.intervals {
             Intervals::Numbers { interval, offset, hard } => {
                 let (min, max) = hard.unwrap_or((f64::NEG_INFINITY, f64::INFINITY));
-                let place = |value: f64| ((value - offset) / interval).floor();
-                let (first, last) = (place(self.ranges.number(low).max(min)), place(self.ranges.number(high).min(max)));
+                let bucket = |value: f64| ((value - offset) / interval).floor();
+                let (first, last) = (bucket(self.ranges.number(low).max(min)), bucket(self.ranges.number(high).min(max)));
                 if last - first >= self.limit as f64 {
                     return too_many((last - first) as usize);
                 }
@@ -147,11 +147,11 @@ impl RangeHistogramCollector<'_> {
 }
 
 impl Collector for RangeHistogramCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        let columns = place.segment.fast_fields();
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        let columns = leaf.segment.fast_fields();
         let lower = columns.column_opt(&self.ranges.path).map_err(index_error)?;
         self.columns = lower.zip(columns.column_opt(&upper_name(&self.ranges.path)).map_err(index_error)?);
-        self.subs.open(place)
+        self.subs.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {

@@ -101,12 +101,12 @@ struct RareTermsCollector<'s> {
 }
 
 impl Collector for RareTermsCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.keys.open(place)?;
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.keys.open(leaf)?;
         if let Some(lowest) = self.keys.lowest() {
             self.table.begin_at(lowest);
         }
-        self.subs.open(place)
+        self.subs.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {

@@ -53,7 +53,7 @@ impl SamplerAggregation {
             let (key, value) = field?;
             match (key, &value.value) {
                 ("shard_size", NodeValue::Number(_)) => shard_size = long_of(value)?,
-                _ => return Err(parsing_at(value.place, format!("Unsupported property \"{key}\" for aggregation \"{name}"))),
+                _ => return Err(parsing_at(value.location, format!("Unsupported property \"{key}\" for aggregation \"{name}"))),
             }
         }
         Ok(SamplerAggregation { shard_size, diversity: None })
@@ -144,8 +144,8 @@ struct Candidate {
 
 impl Candidate {
     fn compare(&self, other: &Candidate) -> Ordering {
-        let place = |candidate: &Candidate| (candidate.seq_no, candidate.segment, candidate.doc);
-        other.score.total_cmp(&self.score).then_with(|| place(self).cmp(&place(other)))
+        let order = |candidate: &Candidate| (candidate.seq_no, candidate.segment, candidate.doc);
+        other.score.total_cmp(&self.score).then_with(|| order(self).cmp(&order(other)))
     }
 }
 
@@ -209,10 +209,10 @@ impl SamplerCollector<'_> {
             all.extend(sample.list.iter().map(|candidate| (candidate.segment, candidate.doc, owning, candidate.score)));
         }
         all.sort_unstable_by_key(|(segment, doc, owning, _)| (*segment, *doc, *owning));
-        let places: Vec<SegmentContext<'_>> = SegmentContext::all(self.context.shard).collect();
+        let leaves: Vec<SegmentContext<'_>> = SegmentContext::all(self.context.shard).collect();
         for documents in all.chunk_by(|a, b| a.0 == b.0) {
-            let Some(place) = documents.first().and_then(|(segment, ..)| places.get(*segment as usize)) else { continue };
-            self.subs.open(*place)?;
+            let Some(leaf) = documents.first().and_then(|(segment, ..)| leaves.get(*segment as usize)) else { continue };
+            self.subs.open(*leaf)?;
             for block in documents.chunks(BLOCK) {
                 let mut chosen = Chosen::default();
                 block.iter().for_each(|(_, doc, owning, score)| chosen.push_doc(*doc, *owning, Some(*score)));
@@ -224,22 +224,22 @@ impl SamplerCollector<'_> {
 }
 
 impl Collector for SamplerCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.segment = place.ord;
-        self.seq_nos = place.view.numbers(place.segment, "_seq_no")?;
-        self.keys.iter_mut().try_for_each(|keys| keys.open(place))
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.segment = leaf.ord;
+        self.seq_nos = leaf.view.numbers(leaf.segment, "_seq_no")?;
+        self.keys.iter_mut().try_for_each(|keys| keys.open(leaf))
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        let (mut places, mut codes): (&[u32], &[u64]) = (&[], &[]);
+        let (mut positions, mut codes): (&[u32], &[u64]) = (&[], &[]);
         if let Some(keys) = &mut self.keys {
             keys.read(batch)?;
-            (places, codes) = (keys.read.at.as_slice(), keys.read.values.as_slice());
+            (positions, codes) = (keys.read.at.as_slice(), keys.read.values.as_slice());
         }
         let mut next = 0;
         for (at, doc) in batch.docs.iter().enumerate() {
             let first = next;
-            while places.get(next).is_some_and(|place| *place as usize == at) {
+            while positions.get(next).is_some_and(|position| *position as usize == at) {
                 next += 1;
             }
             if next > first + 1 {

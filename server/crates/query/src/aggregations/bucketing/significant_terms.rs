@@ -75,9 +75,9 @@ impl Significance {
             let (key, value) = field?;
             if !COMMON.contains(&key) && !own.contains(&key) {
                 // OpenSearch treats any other key as the name of a heuristic.
-                let (line, column) = value.place;
+                let (line, column) = value.location;
                 let cause = Error::NamedObjectNotFound { reason: format!("[{line}:{column}] unknown field [{key}]") };
-                let (line, column) = value.key_place;
+                let (line, column) = value.key_location;
                 let reason = format!("[{line}:{column}] [{}] unknown field [{key}]", params.kind);
                 return Err(Error::XContentParse { reason, cause: Some(Box::new(cause)) });
             }
@@ -233,12 +233,12 @@ struct SignificantTermsCollector<'s> {
 }
 
 impl Collector for SignificantTermsCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.keys.open(place)?;
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.keys.open(leaf)?;
         if let Some(lowest) = self.keys.lowest() {
             self.table.begin_at(lowest);
         }
-        self.subs.open(place)
+        self.subs.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {

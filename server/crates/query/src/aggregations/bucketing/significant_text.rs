@@ -185,8 +185,8 @@ impl SignificantTextCollector<'_> {
 }
 
 impl Collector for SignificantTextCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.segment = place.ord;
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.segment = leaf.ord;
         Ok(())
     }
 

@@ -95,7 +95,7 @@ impl Aggregation for SingleAggregation {
             subs: Subs::new(subs, building)?,
             counts: Counts::default(),
             chosen: Chosen::default(),
-            places: Vec::new(),
+            positions: Vec::new(),
         }))
     }
 
@@ -123,17 +123,17 @@ struct SingleCollector<'s> {
     subs: Subs<'s>,
     counts: Counts,
     chosen: Chosen,
-    places: Vec<u32>,
+    positions: Vec<u32>,
 }
 
 impl Collector for SingleCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
         match &mut self.accepts {
             Accepting::All => {}
-            Accepting::Filter(filter) => filter.open(place)?,
-            Accepting::Missing(presence) => presence.open(place)?,
+            Accepting::Filter(filter) => filter.open(leaf)?,
+            Accepting::Missing(presence) => presence.open(leaf)?,
         }
-        self.subs.open(place)
+        self.subs.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
@@ -142,13 +142,13 @@ impl Collector for SingleCollector<'_> {
                 self.counts.add_batch(batch);
                 return self.subs.collect(batch);
             }
-            Accepting::Filter(filter) => filter.select(batch, &mut self.places)?,
+            Accepting::Filter(filter) => filter.select(batch, &mut self.positions)?,
             Accepting::Missing(presence) => {
-                self.places.clear();
-                presence.each(batch, &mut |at, values| self.places.extend((values == 0).then_some(at as u32)))?;
+                self.positions.clear();
+                presence.each(batch, &mut |at, values| self.positions.extend((values == 0).then_some(at as u32)))?;
             }
         }
-        let accepted = self.chosen.select(batch, &self.places);
+        let accepted = self.chosen.select(batch, &self.positions);
         self.counts.add_batch(&accepted);
         self.subs.collect(&accepted)
     }

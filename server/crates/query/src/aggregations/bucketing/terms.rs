@@ -186,8 +186,8 @@ struct TermsCollector<'s> {
 
 impl TermsCollector<'_> {
     /// Records the included values of all documents in a segment, matching or not.
-    fn record_all_values(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        each_list_of(place, &mut |docs| {
+    fn record_all_values(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        each_list_of(leaf, &mut |docs| {
             self.included.read(&mut self.keys, &Batch::of(docs))?;
             self.empty.extend(&self.keys.read.values);
             Ok(())
@@ -196,15 +196,15 @@ impl TermsCollector<'_> {
 }
 
 impl Collector for TermsCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.keys.open(place)?;
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.keys.open(leaf)?;
         if let Some(lowest) = self.keys.lowest() {
             self.table.begin_at(lowest);
         }
         if self.asked.thresholds.min_doc_count == 0 {
-            self.record_all_values(place)?;
+            self.record_all_values(leaf)?;
         }
-        self.subs.open(place)
+        self.subs.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {

@@ -109,13 +109,13 @@ fn count_all(ords: &NumberColumn, docs: &[DocId], read: &mut Read<u64>, counts: 
 }
 
 /// Returns how many documents of a segment have each term of a column, deleted ones included. The result is cached.
-pub(super) fn documents_by_term(place: SegmentContext<'_>, name: &str) -> Result<Arc<Vec<u32>>> {
+pub(super) fn documents_by_term(leaf: SegmentContext<'_>, name: &str) -> Result<Arc<Vec<u32>>> {
     let bytes = |counts: &Vec<u32>| size_of_val(counts.as_slice());
-    place.view.derived.get(&format!("documents by term of {name}"), bytes, || {
-        let opened = place.view.texts(place.segment, name)?.zip(place.view.numbers(place.segment, name)?);
+    leaf.view.derived.get(&format!("documents by term of {name}"), bytes, || {
+        let opened = leaf.view.texts(leaf.segment, name)?.zip(leaf.view.numbers(leaf.segment, name)?);
         let Some((column, ords)) = opened else { return Ok(Vec::new()) };
         let (mut counts, mut read) = (vec![0; column.num_terms()], Read::default());
-        each_list(0..place.segment.max_doc(), &mut |docs| {
+        each_list(0..leaf.segment.max_doc(), &mut |docs| {
             count_all(&ords, docs, &mut read, &mut counts);
             Ok(())
         })?;
@@ -166,10 +166,10 @@ struct First {
 
 impl TopKeywords<'_> {
     fn list_of(&self, segment: &Counted, wanted: usize) -> Result<Arc<Fullest>> {
-        let place = Some(SegmentContext::at(self.shard, segment.ord as u32)).filter(|_| segment.is_whole);
-        match (place, &self.field.column) {
-            (Some(place), Some(name)) => {
-                place.view.derived.get(&format!("{wanted} fullest terms of {name}"), Fullest::bytes, || segment.top_terms(wanted))
+        let leaf = Some(SegmentContext::at(self.shard, segment.ord as u32)).filter(|_| segment.is_whole);
+        match (leaf, &self.field.column) {
+            (Some(leaf), Some(name)) => {
+                leaf.view.derived.get(&format!("{wanted} fullest terms of {name}"), Fullest::bytes, || segment.top_terms(wanted))
             }
             _ => segment.top_terms(wanted).map(Arc::new),
         }
@@ -284,12 +284,12 @@ impl TopKeywords<'_> {
 }
 
 impl Collector for TopKeywords<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
         let Some(name) = &self.field.column else { return Ok(()) };
-        let opened = place.view.texts(place.segment, name)?.zip(place.view.numbers(place.segment, name)?);
+        let opened = leaf.view.texts(leaf.segment, name)?.zip(leaf.view.numbers(leaf.segment, name)?);
         self.is_counted = opened.is_some();
         if let Some((column, ords)) = opened {
-            self.segments.push(Counted { counts: Arc::default(), column, ords, ord: place.ord as usize, is_whole: false });
+            self.segments.push(Counted { counts: Arc::default(), column, ords, ord: leaf.ord as usize, is_whole: false });
         }
         Ok(())
     }
@@ -306,9 +306,9 @@ impl Collector for TopKeywords<'_> {
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
         let Some(segment) = self.segments.last_mut().filter(|_| self.is_counted) else { return Ok(()) };
-        let place = Some(SegmentContext::at(self.shard, segment.ord as u32)).filter(|place| docs == (0..place.segment.max_doc()));
-        let (Some(place), Some(name)) = (place, &self.field.column) else { return self.collect_lists(docs, owning) };
-        segment.counts = documents_by_term(place, name)?;
+        let leaf = Some(SegmentContext::at(self.shard, segment.ord as u32)).filter(|leaf| docs == (0..leaf.segment.max_doc()));
+        let (Some(leaf), Some(name)) = (leaf, &self.field.column) else { return self.collect_lists(docs, owning) };
+        segment.counts = documents_by_term(leaf, name)?;
         segment.is_whole = true;
         Ok(())
     }

@@ -371,13 +371,13 @@ impl CardinalityCollector<'_> {
 }
 
 impl Collector for CardinalityCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
         self.add_seen_values()?;
-        self.segment = place.ord as usize;
+        self.segment = leaf.ord as usize;
         if let Some(column) = self.keys.raw_column() {
-            self.seen = SeenValues::open(SegmentContext::at(self.shard, place.ord), column, self.plan.matches.get())?;
+            self.seen = SeenValues::open(SegmentContext::at(self.shard, leaf.ord), column, self.plan.matches.get())?;
         }
-        self.keys.open(place)
+        self.keys.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
@@ -403,8 +403,8 @@ impl Collector for CardinalityCollector<'_> {
     }
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
-        let place = Some(SegmentContext::at(self.shard, self.segment as u32)).filter(|place| docs == (0..place.segment.max_doc()));
-        let (Some(place), Some(name)) = (place, self.keys.plain_column()) else {
+        let leaf = Some(SegmentContext::at(self.shard, self.segment as u32)).filter(|leaf| docs == (0..leaf.segment.max_doc()));
+        let (Some(leaf), Some(name)) = (leaf, self.keys.plain_column()) else {
             for start in docs.clone().step_by(BLOCK) {
                 if self.seen.as_ref().is_some_and(|seen| seen.is_complete(owning)) {
                     break;
@@ -413,9 +413,9 @@ impl Collector for CardinalityCollector<'_> {
             }
             return Ok(());
         };
-        let all = place.view.derived.get(&format!("values of {name} in {} bits", self.precision), Distinct::bytes, || {
+        let all = leaf.view.derived.get(&format!("values of {name} in {} bits", self.precision), Distinct::bytes, || {
             let mut all = Distinct::new(self.precision);
-            self.keys.hash_all(place, &mut |hash| {
+            self.keys.hash_all(leaf, &mut |hash| {
                 all.add(hash);
             })?;
             Ok(all)

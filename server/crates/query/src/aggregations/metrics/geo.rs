@@ -46,13 +46,13 @@ fn widen(ends: &mut (f64, f64), other: (f64, f64)) {
 }
 
 impl Places {
-    fn add(&mut self, place: GeoPoint) {
+    fn add(&mut self, point: GeoPoint) {
         self.count += 1;
-        self.latitudes.add(place.latitude);
-        self.longitudes.add(place.longitude);
-        widen(&mut self.latitude, (place.latitude, place.latitude));
-        let side = if place.longitude >= 0.0 { &mut self.east } else { &mut self.west };
-        widen(side, (place.longitude, place.longitude));
+        self.latitudes.add(point.latitude);
+        self.longitudes.add(point.longitude);
+        widen(&mut self.latitude, (point.latitude, point.latitude));
+        let side = if point.longitude >= 0.0 { &mut self.east } else { &mut self.west };
+        widen(side, (point.longitude, point.longitude));
     }
 
     pub(in crate::aggregations) fn merge(&mut self, other: &Places) {
@@ -141,25 +141,25 @@ struct PlacesCollector {
 }
 
 impl Collector for PlacesCollector {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.geometries.open(place)
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.geometries.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        let mut add = |at: usize, place: GeoPoint| -> Result<()> {
+        let mut add = |at: usize, point: GeoPoint| -> Result<()> {
             let owning = batch.owning.of(at) as usize;
             if self.found.len() <= owning {
                 self.memory.grow(&mut self.found, owning + 1)?;
             }
             if let Some(places) = self.found.get_mut(owning) {
-                places.add(place);
+                places.add(point);
             }
             Ok(())
         };
         match &mut self.geometries {
             Geometries::Points(points) => {
                 points.read(batch.docs);
-                points.each().try_for_each(|(at, place)| add(at, place))
+                points.each().try_for_each(|(at, point)| add(at, point))
             }
             Geometries::Shapes(shapes) => batch.docs.iter().enumerate().try_for_each(|(at, doc)| {
                 let bounds = shapes.of(*doc).bounds();

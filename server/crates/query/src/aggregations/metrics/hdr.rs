@@ -41,8 +41,8 @@ impl Hdr {
 
     pub(super) fn merge(&mut self, other: Hdr) {
         self.zeros += other.zeros;
-        for (place, count) in other.counts {
-            *self.counts.entry(place).or_default() += count;
+        for (position, count) in other.counts {
+            *self.counts.entry(position).or_default() += count;
         }
     }
 
@@ -73,9 +73,9 @@ impl Hdr {
 
     /// Returns the fraction of values up to a value, or NaN if the histogram is empty.
     pub(super) fn rank(&self, value: f64) -> f64 {
-        let place = if value > 0.0 { Some(self.bucket_of(value)) } else { None };
+        let position = if value > 0.0 { Some(self.bucket_of(value)) } else { None };
         let below: u64 =
-            self.counts.iter().take_while(|(found, _)| place.is_some_and(|place| **found <= place)).map(|(_, count)| count).sum();
+            self.counts.iter().take_while(|(found, _)| position.is_some_and(|position| **found <= position)).map(|(_, count)| count).sum();
         (self.zeros + below) as f64 / self.total() as f64
     }
 }

@@ -45,7 +45,7 @@ struct FieldMoments {
 impl Matrix {
     fn new(names: &[String]) -> Self {
         let fields = names.iter().map(|name| FieldMoments { name: name.clone(), ..FieldMoments::default() }).collect();
-        let products = (1..=names.len()).map(|place| vec![0.0; names.len() - place]).collect();
+        let products = (1..=names.len()).map(|position| vec![0.0; names.len() - position]).collect();
         Matrix { count: 0, fields, products }
     }
 
@@ -78,8 +78,8 @@ impl Matrix {
     }
 
     fn add_products(&mut self, distances: &[f64], factor: f64) {
-        for (place, (products, distance)) in self.products.iter_mut().zip(distances).enumerate() {
-            for (product, other) in products.iter_mut().zip(distances.iter().skip(place + 1)) {
+        for (position, (products, distance)) in self.products.iter_mut().zip(distances).enumerate() {
+            for (product, other) in products.iter_mut().zip(distances.iter().skip(position + 1)) {
                 *product += factor * distance * other;
             }
         }
@@ -145,16 +145,16 @@ impl Matrix {
         let with_all = |of: &dyn Fn(usize) -> f64| -> Value {
             Value::Object(order.iter().map(|(other, field)| (field.name.clone(), number(of(*other)))).collect())
         };
-        let shown = order.iter().map(|(place, field)| {
+        let shown = order.iter().map(|(position, field)| {
             json!({
                 "name": field.name,
                 "count": self.count,
                 "mean": number(field.mean),
-                "variance": number(self.covariance(*place, *place)),
+                "variance": number(self.covariance(*position, *position)),
                 "skewness": number(count.sqrt() * field.third / field.second.powf(1.5)),
                 "kurtosis": number(count * field.fourth / (field.second * field.second)),
-                "covariance": with_all(&|other| self.covariance(*place, other)),
-                "correlation": with_all(&|other| self.correlation(*place, other)),
+                "covariance": with_all(&|other| self.covariance(*position, other)),
+                "correlation": with_all(&|other| self.correlation(*position, other)),
             })
         });
         shown.collect()
@@ -216,7 +216,7 @@ impl MatrixStatsAggregation {
         for field in params.node.fields() {
             let (key, value) = field?;
             let unexpected =
-                |value: &Node<'_>| Err(parsing_at(value.place, format!("Unexpected token {} [{key}] in [{name}].", value.kind_name())));
+                |value: &Node<'_>| Err(parsing_at(value.location, format!("Unexpected token {} [{key}] in [{name}].", value.kind_name())));
             match (key, &value.value) {
                 ("fields", NodeValue::Text(text)) => names = vec![text.to_string()],
                 ("fields", NodeValue::Array(_)) => {
@@ -296,22 +296,22 @@ struct MatrixCollector {
 }
 
 impl Collector for MatrixCollector {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.values.iter_mut().try_for_each(|values| values.open(place))
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.values.iter_mut().try_for_each(|values| values.open(leaf))
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         let width = self.values.len();
         self.read.clear();
         self.read.resize(width * batch.docs.len(), None);
-        for (place, values) in self.values.iter_mut().enumerate() {
+        for (position, values) in self.values.iter_mut().enumerate() {
             values.read(batch)?;
             let mut from = 0;
             for documents in values.read.at.chunk_by(|a, b| a == b) {
                 let to = from + documents.len();
                 let number = values.read.values.get(from..to).and_then(|values| self.mode.apply(values));
                 let at = documents.first().map_or(0, |at| *at as usize);
-                if let Some(slot) = self.read.get_mut(at * width + place) {
+                if let Some(slot) = self.read.get_mut(at * width + position) {
                     *slot = number.filter(|number| *number != f64::NEG_INFINITY);
                 }
                 from = to;

@@ -46,7 +46,7 @@ impl Part {
 
 pub(super) struct MomentsCollector<'s> {
     shard: &'s ShardSearcher,
-    place: Option<SegmentContext<'s>>,
+    leaf: Option<SegmentContext<'s>>,
     needs: Needs,
     has_parent: bool,
     values: Doubles,
@@ -59,7 +59,7 @@ impl<'s> MomentsCollector<'s> {
         let memory = Arc::clone(&building.memory);
         MomentsCollector {
             shard: building.query.shard,
-            place: None,
+            leaf: None,
             needs,
             has_parent: building.parent.is_some(),
             values,
@@ -155,9 +155,9 @@ impl<'s> MomentsCollector<'s> {
 }
 
 impl Collector for MomentsCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.place = Some(SegmentContext::at(self.shard, place.ord));
-        self.values.open(place)
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.leaf = Some(SegmentContext::at(self.shard, leaf.ord));
+        self.values.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
@@ -182,10 +182,10 @@ impl Collector for MomentsCollector<'_> {
     }
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
-        if let Some(place) = self.place
-            && let Some(column) = whole_column(self.values.field(), place, &docs)
+        if let Some(leaf) = self.leaf
+            && let Some(column) = whole_column(self.values.field(), leaf, &docs)
         {
-            let moments = place.view.derived.get(&format!("moments of {column}"), size_of_val, || self.moments_of(docs))?;
+            let moments = leaf.view.derived.get(&format!("moments of {column}"), size_of_val, || self.moments_of(docs))?;
             self.grow(owning)?;
             self.found[owning as usize].merge(&moments);
             return Ok(());

@@ -139,8 +139,8 @@ struct ScriptedMetricCollector {
 }
 
 impl Collector for ScriptedMetricCollector {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.segment = Some(self.map.open(place.segment));
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.segment = Some(self.map.open(leaf.segment));
         Ok(())
     }
 

@@ -28,7 +28,7 @@ pub(in crate::aggregations) enum RawValues {
 }
 
 pub(super) struct SeenValues<'s> {
-    place: SegmentContext<'s>,
+    leaf: SegmentContext<'s>,
     name: String,
     kind: RawValues,
     column: Arc<NumberColumn>,
@@ -43,15 +43,15 @@ pub(super) struct SeenValues<'s> {
 
 impl<'s> SeenValues<'s> {
     /// Returns `None` if the segment has no values, or they are spread too widely for a search of this many documents.
-    pub(super) fn open(place: SegmentContext<'s>, (name, kind): (&str, RawValues), documents: u64) -> Result<Option<Self>> {
-        let Some(column) = place.view.numbers(place.segment, name)? else { return Ok(None) };
+    pub(super) fn open(leaf: SegmentContext<'s>, (name, kind): (&str, RawValues), documents: u64) -> Result<Option<Self>> {
+        let Some(column) = leaf.view.numbers(leaf.segment, name)? else { return Ok(None) };
         let least = if matches!(kind, RawValues::Terms) { 0 } else { column.least() };
         let range = column.most().saturating_sub(least);
         if !matches!(kind, RawValues::Terms) && range / BITS_PER_DOCUMENT > documents.min(column.rows().into()) {
             return Ok(None);
         }
         let (name, words) = (name.to_owned(), range as usize / 64 + 1);
-        Ok(Some(SeenValues { place, name, kind, column, least, words, bits: Vec::new(), read: Read::default() }))
+        Ok(Some(SeenValues { leaf, name, kind, column, least, words, bits: Vec::new(), read: Read::default() }))
     }
 
     /// Whether a bucket has met every value that the segment can have. Only small sets are examined.
@@ -113,10 +113,10 @@ impl<'s> SeenValues<'s> {
     }
 
     fn hash_terms(&self, take: impl FnMut(u32, u64)) -> Result<()> {
-        let Some(texts) = self.place.view.texts(self.place.segment, &self.name)? else { return Ok(()) };
+        let Some(texts) = self.leaf.view.texts(self.leaf.segment, &self.name)? else { return Ok(()) };
         let mut any = vec![0_u64; self.words];
         self.bits.chunks(self.words).for_each(|bucket| any.iter_mut().zip(bucket).for_each(|(any, word)| *any |= word));
-        let (cache, key) = (&self.place.view.derived, format!("hashes of {}", self.name));
+        let (cache, key) = (&self.leaf.view.derived, format!("hashes of {}", self.name));
         let seen: usize = any.iter().map(|word| word.count_ones() as usize).sum();
         let all = match cache.find::<Vec<u64>>(&key) {
             None if seen * TERMS_PER_SEEN >= texts.num_terms() => {

@@ -75,7 +75,7 @@ impl TopHitsAggregation {
     /// Invalid parameters.
     pub(in crate::aggregations) fn read(params: Params<'_>) -> Result<Self> {
         if let Some((key, value)) = params.node.fields().flatten().find(|(key, _)| !KEYS.contains(key)) {
-            return Err(parsing_at(value.place, format!("Unknown key for a {} in [{key}].", value.kind_name())));
+            return Err(parsing_at(value.location, format!("Unknown key for a {} in [{key}].", value.kind_name())));
         }
         let mut source = SearchSource::parse(&params.node.to_value()?)?;
         source.size = source.size.or(Some(SIZE_DEFAULT));
@@ -243,11 +243,11 @@ impl TopHitsCollector<'_> {
 }
 
 impl Collector for TopHitsCollector<'_> {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
         self.close();
-        self.segment = place.ord;
-        self.readers = self.keys.iter().map(|key| key.reader(&self.context, place.segment)).collect::<Result<_>>()?;
-        self.seq_nos = place.view.numbers(place.segment, "_seq_no")?;
+        self.segment = leaf.ord;
+        self.readers = self.keys.iter().map(|key| key.reader(&self.context, leaf.segment)).collect::<Result<_>>()?;
+        self.seq_nos = leaf.view.numbers(leaf.segment, "_seq_no")?;
         Ok(())
     }
 

@@ -22,8 +22,8 @@ struct ValueCount {
 }
 
 impl Collector for ValueCount {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.presence.open(place)
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.presence.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {

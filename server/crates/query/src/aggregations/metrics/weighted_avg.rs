@@ -101,9 +101,9 @@ struct WeightedCollector {
 }
 
 impl Collector for WeightedCollector {
-    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.values.open(place)?;
-        self.weights.open(place)
+    fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.values.open(leaf)?;
+        self.weights.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {

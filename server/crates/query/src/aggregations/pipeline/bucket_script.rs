@@ -34,7 +34,7 @@ impl BucketScript {
                 token @ ("VALUE_STRING" | "START_ARRAY" | "START_OBJECT") => format!("Unknown key for a {token} in [{name}]: [{key}]."),
                 token => format!("Unexpected token {token} in [{name}]."),
             };
-            return Err(parsing_at(value.place, reason));
+            return Err(parsing_at(value.location, reason));
         }
         params.check_known()?;
         match (paths, script) {

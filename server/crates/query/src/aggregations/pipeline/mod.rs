@@ -99,7 +99,7 @@ pub(super) fn buckets_path(name: &str, params: &Params<'_>) -> Result<String> {
     let missing = || parsing_at(params.close(), format!("Missing required field [buckets_path] for aggregation [{name}]"));
     let path = paths.first().ok_or_else(missing)?;
     if !matches!(path.value, NodeValue::Text(_)) {
-        return Err(parsing_at(path.place, format!("Unexpected token {} [buckets_path] in [{name}]", path.kind_name())));
+        return Err(parsing_at(path.location, format!("Unexpected token {} [buckets_path] in [{name}]", path.kind_name())));
     }
     text_of(path)
 }

@@ -43,7 +43,7 @@ impl MovingAverage {
                 ("buckets_path", NodeValue::Text(text)) => path = Some(text.to_string()),
                 ("buckets_path", NodeValue::Array(_)) => path = value.items().next().transpose()?.map(text_of).transpose()?,
                 ("gap_policy", NodeValue::Text(_)) => {
-                    gaps = GapPolicy::read(&params).map_err(|cause| parsing_at(value.place, cause.to_string()))?;
+                    gaps = GapPolicy::read(&params).map_err(|cause| parsing_at(value.location, cause.to_string()))?;
                 }
                 ("format", NodeValue::Text(_)) => {}
                 ("model", NodeValue::Text(text)) => model = text.to_string(),
@@ -55,7 +55,7 @@ impl MovingAverage {
                         settings = given;
                     }
                 }
-                _ => return Err(parsing_at(value.place, format!("Unknown key for a {} in [{name}]: [{key}].", value.kind_name()))),
+                _ => return Err(parsing_at(value.location, format!("Unknown key for a {} in [{name}]: [{key}].", value.kind_name()))),
             }
         }
         let close = params.close();
@@ -127,20 +127,20 @@ fn window_of(name: &str, value: &Node<'_>, predictions: Option<i64>) -> Result<u
         // OpenSearch prints the value of `predict` here.
         let supplied = predictions.map_or_else(|| "null".to_owned(), |predictions| predictions.to_string());
         let reason = "value must be a positive, non-zero integer.  Value supplied was";
-        parsing_at(value.place, format!("[window] {reason} [{supplied}] in [{name}]."))
+        parsing_at(value.location, format!("[window] {reason} [{supplied}] in [{name}]."))
     })
 }
 
 fn predictions_of(name: &str, value: &Node<'_>) -> Result<i64> {
     let predictions = long_of(value)?;
     if predictions > PREDICTIONS_MAX {
-        return Err(parsing_at(value.place, format!("[predict] value must be at most {PREDICTIONS_MAX} in [{name}].")));
+        return Err(parsing_at(value.location, format!("[predict] value must be at most {PREDICTIONS_MAX} in [{name}].")));
     }
     if predictions > 0 {
         return Ok(predictions);
     }
     let reason = "value must be a positive integer.  Value supplied was";
-    Err(parsing_at(value.place, format!("[predict] {reason} [{predictions}] in [{name}].")))
+    Err(parsing_at(value.location, format!("[predict] {reason} [{predictions}] in [{name}].")))
 }
 
 /// Infers a histogram's interval from its keys.

@@ -53,10 +53,10 @@ impl JoinQuery {
         let filter = Filter::of(shard, &BooleanQuery::intersection(vec![self.inner.box_clone(), self.join.targets()]))?;
         let weight = (mode != ScoreMode::None).then(|| self.inner.weight(EnableScoring::enabled_from_searcher(&shard.searcher)));
         let weight = weight.transpose().map_err(index_error)?;
-        for place in SegmentContext::all(shard) {
-            let Some(ordinals) = ordinals.open(shard, place.segment)? else { continue };
-            let mut scorer = weight.as_ref().map(|weight| weight.scorer(place.segment, 1.0)).transpose().map_err(index_error)?;
-            let mut matches = filter.open(place, Order::Ascending)?;
+        for leaf in SegmentContext::all(shard) {
+            let Some(ordinals) = ordinals.open(shard, leaf.segment)? else { continue };
+            let mut scorer = weight.as_ref().map(|weight| weight.scorer(leaf.segment, 1.0)).transpose().map_err(index_error)?;
+            let mut matches = filter.open(leaf, Order::Ascending)?;
             let mut block = matches.next(0);
             while block != NO_BLOCK {
                 for doc in set_bits(&matches.block(block)?).map(|at| (block * BLOCK + at) as DocId) {

@@ -46,10 +46,10 @@ impl VectorFilter {
     ///
     /// # Errors
     /// The index cannot be read.
-    pub(super) fn matches(&self, place: SegmentContext<'_>, docs: &[DocId], roots: Option<&Bits>) -> Result<Vec<BlockBits>> {
-        let blocks = (place.segment.max_doc() as usize).div_ceil(BLOCK);
+    pub(super) fn matches(&self, leaf: SegmentContext<'_>, docs: &[DocId], roots: Option<&Bits>) -> Result<Vec<BlockBits>> {
+        let blocks = (leaf.segment.max_doc() as usize).div_ceil(BLOCK);
         let read = |filter: &Filter| -> Result<Vec<BlockBits>> {
-            let mut matches = filter.open(place, Order::Ascending)?;
+            let mut matches = filter.open(leaf, Order::Ascending)?;
             (0..blocks).map(|block| matches.block(block)).collect()
         };
         let selected = |is_selected: &dyn Fn(DocId) -> bool| {
@@ -66,11 +66,11 @@ impl VectorFilter {
                 Ok(selected(&|doc| has(&found, roots.map_or(doc, |roots| roots.next(doc)))))
             }
             VectorFilter::Bool { required, excluded, optional, optional_min } => {
-                let each = |filters: &[Self]| filters.iter().map(|filter| filter.matches(place, docs, roots)).collect::<Result<Vec<_>>>();
+                let each = |filters: &[Self]| filters.iter().map(|filter| filter.matches(leaf, docs, roots)).collect::<Result<Vec<_>>>();
                 let (required, excluded, optional) = (each(required)?, each(excluded)?, each(optional)?);
                 Ok(selected(&|doc| {
                     let count = |found: &[Vec<BlockBits>]| found.iter().filter(|bits| has(bits, doc)).count();
-                    !place.segment.is_deleted(doc)
+                    !leaf.segment.is_deleted(doc)
                         && count(&required) == required.len()
                         && count(&excluded) == 0
                         && count(&optional) >= *optional_min

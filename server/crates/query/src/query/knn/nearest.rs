@@ -35,7 +35,7 @@ pub(super) struct Nearest<'n> {
 
 /// The vectors of a segment that may match.
 struct Candidates<'s> {
-    place: SegmentContext<'s>,
+    leaf: SegmentContext<'s>,
     vectors: Arc<SegmentVectors>,
     /// The root documents, if the vectors are in nested documents.
     roots: Option<Bits>,
@@ -51,7 +51,7 @@ impl Candidates<'_> {
 
     fn accepts(&self, ordinal: u32) -> bool {
         let doc = self.vectors.docs()[ordinal as usize];
-        self.filtered.as_ref().map_or_else(|| !self.place.segment.is_deleted(doc), |blocks| has(blocks, doc))
+        self.filtered.as_ref().map_or_else(|| !self.leaf.segment.is_deleted(doc), |blocks| has(blocks, doc))
     }
 
     /// Whether `found` has so many copies of one vector that the graph may not lead to all of them: it links only a few to each other.
@@ -76,7 +76,7 @@ impl<'n> Nearest<'n> {
         let segments = self.candidates()?;
         let mut best = Vec::new();
         for segment in &segments {
-            let seq_nos = segment.place.view.numbers(segment.place.segment, "_seq_no")?;
+            let seq_nos = segment.leaf.view.numbers(segment.leaf.segment, "_seq_no")?;
             let mut nearest = self.approximate(segment).unwrap_or_else(|| self.exact(segment));
             cut_after_ties(&mut nearest, self.limit);
             best.extend(nearest.into_iter().map(|found| (found, seq_no_of(seq_nos.as_deref(), segment.root(found.ordinal)), segment)));
@@ -86,7 +86,7 @@ impl<'n> Nearest<'n> {
         for (found, _, segment) in best.into_iter().take(self.limit) {
             for ordinal in if self.query.expand_nested_docs { segment.siblings(found.ordinal) } else { vec![found.ordinal] } {
                 let distance = distance(self.space, &self.query.vector, segment.vectors.of_ordinal(ordinal));
-                hits.push((segment.place.segment.segment_id(), segment.vectors.docs()[ordinal as usize], score(self.space, distance)));
+                hits.push((segment.leaf.segment.segment_id(), segment.vectors.docs()[ordinal as usize], score(self.space, distance)));
             }
         }
         Ok(hits)
@@ -97,11 +97,11 @@ impl<'n> Nearest<'n> {
         let filter = self.query.filter.as_ref().map(|(filter, json)| VectorFilter::of(self.context, filter, json)).transpose()?;
         let nested = shard.schema.nested().filter(|_| self.context.scope.is_some());
         let mut segments = Vec::new();
-        for place in SegmentContext::all(shard) {
-            let Some(vectors) = place.view.vectors(self.field)? else { continue };
-            let roots = nested.map(|nested| around(place.segment, nested.path, None)).transpose().map_err(index_error)?;
-            let filtered = filter.as_ref().map(|filter| filter.matches(place, vectors.docs(), roots.as_ref())).transpose()?;
-            segments.push(Candidates { place, vectors, roots, filtered });
+        for leaf in SegmentContext::all(shard) {
+            let Some(vectors) = leaf.view.vectors(self.field)? else { continue };
+            let roots = nested.map(|nested| around(leaf.segment, nested.path, None)).transpose().map_err(index_error)?;
+            let filtered = filter.as_ref().map(|filter| filter.matches(leaf, vectors.docs(), roots.as_ref())).transpose()?;
+            segments.push(Candidates { leaf, vectors, roots, filtered });
         }
         Ok(segments)
     }

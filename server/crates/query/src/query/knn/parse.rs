@@ -13,7 +13,7 @@ pub(in crate::query) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
     let mut common = Common::new();
     let (name, options) = single_field("knn", body, &mut common)?.ok_or_else(|| requires("fieldName"))?;
     if !options.is_object() {
-        return Err(parsing_at(options.place, format!("[knn] unknown token [{}] after [{name}]", options.kind_name())));
+        return Err(parsing_at(options.location, format!("[knn] unknown token [{}] after [{name}]", options.kind_name())));
     }
     let mut query = KnnQuery { field: name.to_owned(), ..KnnQuery::default() };
     for field in options.fields() {
@@ -55,11 +55,11 @@ fn validate(query: &KnnQuery) -> Result<()> {
 }
 
 fn ef_search(parameters: &Node<'_>) -> Result<usize> {
-    let mut ef = Err(parsing_at(parameters.place, "[method_parameters] cannot be empty"));
+    let mut ef = Err(parsing_at(parameters.location, "[method_parameters] cannot be empty"));
     for field in parameters.fields() {
         let (key, value) = field?;
         if key != "ef_search" {
-            return Err(parsing_at(value.place, format!("[knn] unknown method parameter found [{key}]")));
+            return Err(parsing_at(value.location, format!("[knn] unknown method parameter found [{key}]")));
         }
         ef = usize::try_from(whole(value)?).ok().filter(|ef| *ef > 0).ok_or_else(|| requires("ef_search to be greater than 0"));
     }

@@ -68,7 +68,7 @@ pub(in crate::query) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
             continue;
         }
         if let Some((first, _)) = found {
-            return Err(parsing_at(value.key_place, format!("Only one interval rule can be specified, found [{first}] and [{key}]")));
+            return Err(parsing_at(value.key_location, format!("Only one interval rule can be specified, found [{first}] and [{key}]")));
         }
         found = Some((key, Rule::parse((key, value), depth)?));
     }
@@ -97,7 +97,7 @@ impl Rule {
         }
         let Some((_, kind, options)) = RULES.into_iter().find(|(known, ..)| *known == name) else {
             let reason = format!("Unknown interval type [{name}], expecting one of [match, any_of, all_of, prefix, wildcard, regexp]");
-            return Err(parsing_at(body.key_place, reason));
+            return Err(parsing_at(body.key_location, reason));
         };
         let mut rule = Rule { kind, ..Rule::default() };
         rule.fuzzy.fuzziness = Some(Fuzziness::AUTO);
@@ -113,7 +113,7 @@ impl Rule {
                 _ => {}
             }
             // A rule counts double, because it becomes several operators.
-            rule.take(key, value, depth + 2).map_err(|cause| failed_at(name, key, value.place, cause))?;
+            rule.take(key, value, depth + 2).map_err(|cause| failed_at(name, key, value.location, cause))?;
         }
         body.get(options[0]).map(|_| rule).ok_or_else(|| Error::illegal_argument(format!("Required [{}]", options[0])))
     }

@@ -63,7 +63,7 @@ struct DecayBuilder {
 }
 
 pub(super) fn parse(shape: Shape, body: &Node<'_>) -> Result<Box<dyn FunctionBuilder>> {
-    let malformed = |place| parsing_at(place, "malformed score function score parameters.");
+    let malformed = |location| parsing_at(location, "malformed score function score parameters.");
     let (mut found, mut mode) = (None, SortMode::Min);
     for field in body.fields() {
         let (key, value) = field?;
@@ -73,7 +73,7 @@ pub(super) fn parse(shape: Shape, body: &Node<'_>) -> Result<Box<dyn FunctionBui
                 let name = text(value)?;
                 mode = parse_mode(&name).map_err(|_| Error::illegal_argument(format!("Illegal sort mode: {name}")))?;
             }
-            _ => return Err(malformed(value.place)),
+            _ => return Err(malformed(value.location)),
         }
     }
     let (field, options) = found.ok_or_else(|| malformed(body.close))?;

@@ -40,13 +40,13 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Box<dyn FunctionBuilder>> {
         match key {
             _ if value.is_null() => {}
             _ if value.is_object() || value.is_array() => {
-                return Err(parsing_at(value.place, format!("[field_value_factor] field '{key}' does not support lists or objects")));
+                return Err(parsing_at(value.location, format!("[field_value_factor] field '{key}' does not support lists or objects")));
             }
             "field" => name = Some(text(value)?),
             "factor" => factor = number(value)? as f32,
             "modifier" => modifier = constant_of(value, "FieldValueFactorFunction.Modifier", &MODIFIERS)?,
             "missing" => missing = Some(number(value)?),
-            _ => return Err(parsing_at(value.place, format!("field_value_factor query does not support [{key}]"))),
+            _ => return Err(parsing_at(value.location, format!("field_value_factor query does not support [{key}]"))),
         }
     }
     let field = name.ok_or_else(|| parsing_at(body.close, "[field_value_factor] required field 'field' missing"))?;

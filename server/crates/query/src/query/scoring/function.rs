@@ -40,11 +40,11 @@ pub(super) fn parse(name: &str, body: &Node<'_>) -> Result<Box<dyn FunctionBuild
         "random_score" => super::random_score::parse(body),
         "script_score" => super::script_score::parse_function(body),
         _ => {
-            let (line, column) = body.place;
+            let (line, column) = body.location;
             Err(Error::Parsing {
                 // OpenSearch reports an unknown query, and names the function only in the cause.
                 reason: "unknown query [function_score] did you mean any of [random_score, script_score]?".to_owned(),
-                position: Some(body.place),
+                position: Some(body.location),
                 cause: Some(Box::new(Error::NamedObjectNotFound { reason: format!("[{line}:{column}] unknown field [{name}]") })),
             })
         }

@@ -29,8 +29,8 @@ struct Entry {
     name: Option<String>,
 }
 
-fn failed(place: Location, reason: &str) -> Error {
-    parsing_at(place, format!("failed to parse [function_score] query. {reason}"))
+fn failed(location: Location, reason: &str) -> Error {
+    parsing_at(location, format!("failed to parse [function_score] query. {reason}"))
 }
 
 pub(in crate::query) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
@@ -38,7 +38,8 @@ pub(in crate::query) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
     let (mut common, mut functions_key) = (Common::new(), None);
     for field in body.fields() {
         let (key, value) = field?;
-        let mut check_first = || functions_key.replace(key).map_or(Ok(()), |first| Err(failed(value.place, &second_function(first, key))));
+        let mut check_first =
+            || functions_key.replace(key).map_or(Ok(()), |first| Err(failed(value.location, &second_function(first, key))));
         match key {
             "query" if value.is_object() => query.query = Query::parse_at(value, depth + 1)?,
             "functions" if value.is_array() => {
@@ -46,7 +47,7 @@ pub(in crate::query) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
                 query.entries = value.items().map(|item| parse_entry(item?, depth)).collect::<Result<_>>()?;
             }
             _ if value.is_null() => {}
-            _ if value.is_array() => return Err(failed(value.place, &format!("array [{key}] is not supported"))),
+            _ if value.is_array() => return Err(failed(value.location, &format!("array [{key}] is not supported"))),
             _ if value.is_object() => {
                 check_first()?;
                 query.entries.push(Entry { function: Some(function::parse(key, value)?), ..Entry::default() });
@@ -60,7 +61,7 @@ pub(in crate::query) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
             "max_boost" => query.modes.max_boost = number(value)? as f32,
             "min_score" => query.min_score = Some(number(value)? as Score),
             _ if common.take(key, value)? => {}
-            _ => return Err(failed(value.place, &format!("field [{key}] is not supported"))),
+            _ => return Err(failed(value.location, &format!("field [{key}] is not supported"))),
         }
     }
     common.query("function_score", query)
@@ -80,7 +81,7 @@ fn second_function(first: &str, second: &str) -> String {
 fn parse_entry(node: &Node<'_>, depth: usize) -> Result<Entry> {
     if !node.is_object() {
         let found = format!("expected a [{}] while parsing functions but got a [function_score] instead", node.kind_name());
-        return Err(parsing_at(node.place, format!("failed to parse [START_OBJECT]. malformed query, {found}")));
+        return Err(parsing_at(node.location, format!("failed to parse [START_OBJECT]. malformed query, {found}")));
     }
     let (mut entry, mut function_key) = (Entry::default(), None);
     for field in node.fields() {
@@ -94,14 +95,14 @@ fn parse_entry(node: &Node<'_>, depth: usize) -> Result<Entry> {
             (_, true) => {
                 if let Some(first) = function_key.replace(key) {
                     let reason = format!("failed to parse function_score functions. already found [{first}], now encountering [{key}].");
-                    return Err(parsing_at(value.place, reason));
+                    return Err(parsing_at(value.location, reason));
                 }
                 entry.function = Some(function::parse(key, value)?);
             }
             _ if value.is_null() => {}
             ("weight", _) => entry.weight = Some(parse_weight(value)?),
             ("_name", _) => entry.name = Some(text(value)?),
-            _ => return Err(failed(value.place, &format!("field [{key}] is not supported"))),
+            _ => return Err(failed(value.location, &format!("field [{key}] is not supported"))),
         }
     }
     if entry.function.is_none() && entry.weight.is_none() {

@@ -24,7 +24,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Box<dyn FunctionBuilder>> {
             (_, value) if value.is_null() => {}
             ("seed", value) => random.seed = Some(parse_seed(value)?),
             ("field", value) => random.field = Some(text(value)?),
-            (key, value) => return Err(parsing_at(value.place, format!("random_score query does not support [{key}]"))),
+            (key, value) => return Err(parsing_at(value.location, format!("random_score query does not support [{key}]"))),
         }
     }
     Ok(Box::new(random))
@@ -32,7 +32,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Box<dyn FunctionBuilder>> {
 
 fn parse_seed(node: &Node<'_>) -> Result<i32> {
     let invalid =
-        |kinds: &str| parsing_at(node.place, format!("random_score seed must be an {kinds} or string, not '{}'", node.kind_name()));
+        |kinds: &str| parsing_at(node.location, format!("random_score seed must be an {kinds} or string, not '{}'", node.kind_name()));
     match node.to_value()? {
         Value::String(text) => Ok(java_hash(&text)),
         Value::Number(number) => number.as_i64().map(seed_of).ok_or_else(|| invalid("int, long")),

@@ -21,7 +21,7 @@ pub(in crate::query) fn parse(body: &Node<'_>, _depth: usize) -> Result<Query> {
         match field? {
             (_, value) if value.is_array() => {
                 let reason = "[script] query does not support an array of scripts. Use a bool query with a clause per script instead.";
-                return Err(parsing_at(value.place, reason));
+                return Err(parsing_at(value.location, reason));
             }
             ("script", value) => script = Some(Script::parse(value)?),
             (key, value) if !value.is_object() && common.take(key, value)? => {}

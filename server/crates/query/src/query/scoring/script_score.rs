@@ -104,7 +104,7 @@ pub(super) fn parse_function(body: &Node<'_>) -> Result<Box<dyn FunctionBuilder>
     for field in body.fields() {
         match field? {
             ("script", value) => script = Some(Script::parse(value)?),
-            (key, value) => return Err(parsing_at(value.place, format!("script_score query does not support [{key}]"))),
+            (key, value) => return Err(parsing_at(value.location, format!("script_score query does not support [{key}]"))),
         }
     }
     Ok(Box::new(script.ok_or_else(|| parsing_at(body.close, "script_score requires 'script' field"))?))

@@ -9,7 +9,7 @@ use tandem_common::{Error, Result};
 use tandem_mapping::geometry::{Geometry, GeometryOptions, Surface};
 
 fn unsupported(key: &str, value: &Node<'_>) -> Error {
-    parsing_at(value.place, format!("query does not support [{key}]"))
+    parsing_at(value.location, format!("query does not support [{key}]"))
 }
 
 pub(in crate::query) fn parse(name: &'static str, body: &Node<'_>) -> Result<Query> {
@@ -18,7 +18,9 @@ pub(in crate::query) fn parse(name: &'static str, body: &Node<'_>) -> Result<Que
     for entry in body.fields() {
         let (key, value) = entry?;
         match key {
-            _ if value.is_object() && target.is_some() => return Err(parsing_at(value.place, format!("point specified twice. [{key}]"))),
+            _ if value.is_object() && target.is_some() => {
+                return Err(parsing_at(value.location, format!("point specified twice. [{key}]")));
+            }
             _ if value.is_object() => target = Some((key.to_owned(), read_target(value)?)),
             "ignore_unmapped" => ignore_unmapped = flag(value)?,
             _ if common.take(key, value)? => {}
@@ -43,12 +45,12 @@ fn read_target(object: &Node<'_>) -> Result<(Source, Relation)> {
                     "disjoint" => Relation::Disjoint,
                     "within" => Relation::Within,
                     "contains" => Relation::Contains,
-                    _ => return Err(parsing_at(value.place, format!("Unknown shape operation [{} ]", text(value)?))),
+                    _ => return Err(parsing_at(value.location, format!("Unknown shape operation [{} ]", text(value)?))),
                 }
             }
             // Ignored: this option only selects a prefix tree approximation.
             "strategy" if matches!(value.as_str(), Some("term" | "recursive")) => {}
-            "strategy" => return Err(parsing_at(value.place, format!("Unknown strategy [{} ]", text(value)?))),
+            "strategy" => return Err(parsing_at(value.location, format!("Unknown strategy [{} ]", text(value)?))),
             _ => return Err(unsupported(key, value)),
         }
     }

@@ -91,7 +91,7 @@ pub(super) fn promotion(call: &Call) -> Result<GroupPromotion> {
 fn time(field: &Field<'_>) -> Result<i64> {
     match &field.value {
         Value::String(text) => {
-            DateFormat::default().parse(text, Rounding::Down, None).map_err(|cause| field.failed(field.node.place, cause))
+            DateFormat::default().parse(text, Rounding::Down, None).map_err(|cause| field.failed(field.node.location, cause))
         }
         other => other.as_i64().ok_or_else(|| field.wrong_kind()),
     }

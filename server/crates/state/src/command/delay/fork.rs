@@ -29,7 +29,7 @@ pub struct CrossFork {
 impl CrossFork {
     /// Applies the command. Fails if something beyond the fork has been released meanwhile.
     pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
-        let LeaderFork { shard, place, .. } = self.fork;
+        let LeaderFork { shard, seq_no, .. } = self.fork;
         let index = Arc::clone(state.index_by_uuid(&self.follower).ok_or_else(|| stale(&self.leader.name))?);
         let name = &index.name;
         let is_current = state.replications.get(name).is_some_and(|entry| {
@@ -39,7 +39,7 @@ impl CrossFork {
             journal.metadata.iter().all(|known| known.settings_version <= self.leader.settings_version)
                 && !journal.has_applied_abandoned_mapping(&index, &self.leader)
         });
-        if !is_current || !fits_journal || state.ceiling(&index, shard).is_none_or(|ceiling| ceiling > place) {
+        if !is_current || !fits_journal || state.ceiling(&index, shard).is_none_or(|ceiling| ceiling > seq_no) {
             return Err(stale(name));
         }
         metadata_of(state, &self.follower, shard)?.primary_term.0 += 1;
@@ -68,7 +68,7 @@ impl CrossFork {
             let names_abandoned = moment.indices.get(&self.leader.uuid).is_some_and(|index| {
                 first_mapping.is_some_and(|first| index.mapping_version >= first) && Some(index.versions.settings) <= last_settings
             });
-            moment.id >= first_moment && (names_abandoned || moment.seq_no(&self.leader.uuid, self.fork.shard) > Some(self.fork.place))
+            moment.id >= first_moment && (names_abandoned || moment.seq_no(&self.leader.uuid, self.fork.shard) > Some(self.fork.seq_no))
         };
         let group = state.group_mut(&group)?;
         if group.moments.void(is_beyond) {

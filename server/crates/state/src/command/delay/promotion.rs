@@ -122,7 +122,7 @@ fn cut(state: &mut ClusterState, group: &Group, stop: &StopReplication, cut_poin
     let cuts = cut_points
         .iter()
         .zip(&stop.histories)
-        .map(|(seq_no, history)| seq_no.map(|place| Cut { place, history: history.clone() }))
+        .map(|(seq_no, history)| seq_no.map(|seq_no| Cut { seq_no, history: history.clone() }))
         .collect();
     let uuid = index.uuid.clone();
     Arc::make_mut(&mut state.delays).cuts.insert(uuid, cuts);

@@ -176,7 +176,7 @@ fn a_recreated_index_gets_its_name_when_the_deletion_is_released() {
 fn a_promotion_to_a_moment_records_the_cut_and_leaves_later_indices_paused() {
     let mut west = recreated();
     west.promote(&["u-shop"], back_to(1, "u-shop", 3)).unwrap();
-    assert_eq!(west.0.cut(&west.0.indices["shop"], 0).map(|cut| cut.place), Some(SeqNo(3)));
+    assert_eq!(west.0.cut(&west.0.indices["shop"], 0).map(|cut| cut.seq_no), Some(SeqNo(3)));
     assert_eq!(west.shows("shop"), (None, 1, vec!["a1"]));
     assert_eq!((west.0.replications[".held-l2"].state, west.shows(".held-l2").0), (ReplicationState::Paused, Some(-1)));
 }
@@ -206,7 +206,7 @@ fn a_promotion_has_the_metadata_of_its_moment_and_fails_once_a_release_has_passe
 /// Returns the command by which "shop" follows a fork after `position`.
 fn cross(west: &West, position: i64, leader: Arc<IndexMetadata>) -> Command {
     let (left, history) = (HistoryId("old".into()), HistoryId("new".into()));
-    let fork = LeaderFork { shard: 0, place: SeqNo(position), parents: vec![(left.clone(), SeqNo(position))], left, history };
+    let fork = LeaderFork { shard: 0, seq_no: SeqNo(position), parents: vec![(left.clone(), SeqNo(position))], left, history };
     let command = CrossFork { follower: uuid("u-shop"), epoch: west.0.replications["shop"].epoch, fork, leader };
     Command::Delay(Box::new(DelayCommand::CrossFork(command)))
 }
@@ -227,7 +227,7 @@ fn a_fork_drops_the_moments_beyond_it_and_is_refused_once_one_of_them_is_release
     assert_eq!(west.0, before);
     west.apply(cross(&west, 8, west.leader("l1", 2))).unwrap();
     assert_eq!((kept(&west), west.0.groups["g"].moments.common), (vec![(2, false), (3, true)], Some(3)));
-    assert_eq!((west.shows("shop").0, west.0.leader_fork(&uuid("u-shop"), 0).map(|fork| fork.place)), (Some(5), Some(SeqNo(8))));
+    assert_eq!((west.shows("shop").0, west.0.leader_fork(&uuid("u-shop"), 0).map(|fork| fork.seq_no)), (Some(5), Some(SeqNo(8))));
     assert!(west.0.indices["shop"].shards[0].primary_term > before.indices["shop"].shards[0].primary_term);
     assert!(west.0.groups["g"].epoch > before.groups["g"].epoch);
 }
