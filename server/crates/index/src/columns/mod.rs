@@ -27,6 +27,7 @@ pub use numbers::BlockBits;
 pub use numbers::BlockValues;
 pub use numbers::GROUP;
 pub use numbers::NumberColumn;
+pub use numbers::StepReader;
 pub use numbers::first_bits;
 pub use numbers::set_bits;
 pub use packed::BLOCK;

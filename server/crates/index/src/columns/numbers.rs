@@ -5,6 +5,7 @@
 
 use super::packed::{BLOCK, Packed, Steps};
 use std::io;
+use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 use tantivy::DocId;
 use tantivy::columnar::column_index::{MultiValueIndex, Set as _};
@@ -217,31 +218,36 @@ impl NumberColumn {
         }
     }
 
+    #[inline]
+    fn rows_of(&self, doc: DocId) -> Range<u32> {
+        match &self.index {
+            _ if doc >= self.documents => 0..0,
+            ColumnIndex::Full => doc..doc + 1,
+            index => index.value_row_ids(doc),
+        }
+    }
+
     /// The first value of a document.
+    #[inline]
     pub fn first(&self, doc: DocId) -> Option<u64> {
         self.values(doc).next()
     }
 
     /// How many values a document has.
+    #[inline]
     pub fn count(&self, doc: DocId) -> u32 {
-        let rows = if doc < self.documents { self.index.value_row_ids(doc) } else { 0..0 };
-        rows.end - rows.start
+        self.rows_of(doc).len() as u32
     }
 
     /// The values of a document, in no order.
+    #[inline]
     pub fn values(&self, doc: DocId) -> impl Iterator<Item = u64> + '_ {
-        let rows = if doc < self.documents { self.index.value_row_ids(doc) } else { 0..0 };
-        rows.map(|row| self.get(row))
+        self.rows_of(doc).map(|row| self.get(row))
     }
 
     /// Returns inclusive bounds on the values of a block's documents (`None` if there are no values), and whether every document has a
-    /// value. Bounds that the file does not store are computed once and cached.
+    /// value. They are computed once, since those that the file has can be twice as wide as the values.
     pub fn document_bounds(&self, block: usize) -> (Option<(u64, u64)>, bool) {
-        if let (ColumnIndex::Full, Values::Packed(packed)) = (&self.index, &self.values)
-            && packed.has_lines()
-        {
-            return (Some(packed.bounds(block)), true);
-        }
         let bounds = self.document_bounds.get_or_init(|| self.read_document_bounds());
         bounds.get(block).map_or((None, false), |bounds| (bounds.ends, bounds.all_present))
     }
@@ -262,12 +268,17 @@ impl NumberColumn {
     fn read_document_bounds(&self) -> Box<[DocumentBounds]> {
         let mut numbers = Vec::new();
         let read = |first: usize| {
+            if let (ColumnIndex::Full, Values::Packed(packed)) = (&self.index, &self.values)
+                && packed.is_line(first / BLOCK)
+            {
+                return DocumentBounds { ends: Some(packed.bounds(first / BLOCK)), all_present: true };
+            }
             let first = u32::try_from(first).unwrap_or(u32::MAX);
             let end = first.saturating_add(BLOCK as u32).min(self.documents);
             let rows = self.index.docid_range_to_rowids(first..end);
             numbers.resize(rows.len(), 0);
             self.read(rows.start, &mut numbers);
-            let ends = numbers.iter().min().copied().zip(numbers.iter().max().copied());
+            let ends = numbers.iter().map(|number| (*number, *number)).reduce(|all, one| (all.0.min(one.0), all.1.max(one.1)));
             let present: u32 = self.present(first as usize / BLOCK).iter().map(|word| word.count_ones()).sum();
             DocumentBounds { ends, all_present: present == end - first }
         };

@@ -182,9 +182,9 @@ impl Packed {
         BLOCK.min((self.rows as usize).saturating_sub(block * BLOCK))
     }
 
-    /// Whether the column is blockwise linear, and so has bounds per block.
-    pub(super) fn has_lines(&self) -> bool {
-        matches!(self.heads, Heads::Lines(_))
+    /// Whether all values of a block lie on its line, so that its bounds are exact.
+    pub(super) fn is_line(&self, block: usize) -> bool {
+        self.head(block).bits == 0
     }
 
     /// Returns inclusive bounds on the values of a block.
