@@ -4,11 +4,11 @@ use super::matcher::{Matcher, NO_BLOCK, Same, count};
 use crate::query::Accepts;
 use std::sync::Arc;
 use tandem_common::{Result, budget};
-use tandem_index::columns::{BLOCK, BlockBits, BlockValues, GROUP, NumberColumn, Steps, set_bits};
+use tandem_index::columns::{BLOCK, BlockBits, BlockValues, GROUP, NumberColumn, StepReader, Steps, set_bits};
 use tantivy::columnar::Cardinality;
 
 /// Decoding a whole block costs as much as this many single-value lookups.
-const SINGLE_MAX: u32 = 32;
+pub(super) const SINGLE_MAX: u32 = 32;
 
 /// Returns the matcher for an inclusive range of a segment's column.
 pub(super) fn between(column: Option<Arc<NumberColumn>>, (low, high): (u64, u64), documents: u32) -> Box<dyn Matcher> {
@@ -26,8 +26,6 @@ pub(super) struct InColumn {
     column: Arc<NumberColumn>,
     low: u64,
     high: u64,
-    /// The range in the column's 32-bit `Steps` encoding. `None` if the column lacks that encoding or can hold no value in the range.
-    steps: Option<(u32, u32)>,
     cardinality: Cardinality,
     blocks: usize,
     most: u32,
@@ -39,7 +37,6 @@ pub(super) struct InColumn {
 impl InColumn {
     pub(super) fn new(column: Arc<NumberColumn>, (low, high): (u64, u64), documents: u32) -> Self {
         let mut matcher = InColumn {
-            steps: column.steps().and_then(|steps| steps.between(low, high)),
             cardinality: column.cardinality(),
             blocks: (documents as usize).div_ceil(BLOCK),
             column,
@@ -103,41 +100,48 @@ fn keep_each(bits: &mut BlockBits, fits: impl Fn(usize) -> bool) {
     set_bits(&asked).for_each(|at| bits[at / 64] ^= u64::from(!fits(at)) << (at % 64));
 }
 
-impl Matcher for InColumn {
-    fn keep(&mut self, block: usize, bits: &mut BlockBits) -> Result<()> {
+/// Clears the bits of the rows of a block whose values are outside `low..=high`. `steps` is room to decode them.
+pub(crate) fn keep_between(reader: StepReader<'_>, block: usize, (low, high): (u64, u64), steps: &mut Steps, bits: &mut BlockBits) {
+    let Some((low, high)) = reader.between(low, high) else { return bits.fill(0) };
+    reader.read(block, steps);
+    let width = high - low;
+    keep_fitting(bits, steps, |step| step.wrapping_sub(low) <= width);
+}
+
+impl InColumn {
+    /// Whether a single document matches.
+    pub(super) fn matches(&self, doc: u32) -> bool {
+        self.column.values(doc).any(|number| self.has(number))
+    }
+
+    /// [`Matcher::keep`], which cannot fail here.
+    pub(super) fn select(&mut self, block: usize, bits: &mut BlockBits) {
         if self.cardinality != Cardinality::Full {
             bits.iter_mut().zip(self.column.present(block)).for_each(|(bits, present)| *bits &= present);
         }
         match self.check_bounds(block) {
-            Some(true) => return Ok(()),
-            Some(false) => {
-                bits.fill(0);
-                return Ok(());
-            }
+            Some(true) => return,
+            Some(false) => return bits.fill(0),
             None => {}
         }
         if count(bits) < SINGLE_MAX {
-            let first = block * BLOCK;
-            match self.cardinality {
-                Cardinality::Full => keep_each(bits, |at| self.has(self.column.get((first + at) as u32))),
-                _ => keep_each(bits, |at| self.column.values((first + at) as u32).any(|number| self.has(number))),
-            }
+            keep_each(bits, |at| self.matches((block * BLOCK + at) as u32));
         } else if self.cardinality == Cardinality::Multivalued {
             self.column.read_block(block, &mut self.read_values);
             keep_each(bits, |at| self.read_values.of(at).iter().fold(false, |found, number| found | self.has(*number)));
         } else if let (Some(reader), Cardinality::Full) = (self.column.steps(), self.cardinality) {
-            let Some((low, high)) = self.steps else {
-                bits.fill(0);
-                return Ok(());
-            };
-            reader.read(block, &mut self.read_steps);
-            let width = high - low;
-            keep_fitting(bits, &self.read_steps, |step| step.wrapping_sub(low) <= width);
+            keep_between(reader, block, (self.low, self.high), &mut self.read_steps, bits);
         } else {
             self.column.read_documents(block, &mut self.read_numbers);
             let (low, high) = (self.low, self.high);
             keep_fitting(bits, &self.read_numbers, |number| number >= low && number <= high);
         }
+    }
+}
+
+impl Matcher for InColumn {
+    fn keep(&mut self, block: usize, bits: &mut BlockBits) -> Result<()> {
+        self.select(block, bits);
         Ok(())
     }
 

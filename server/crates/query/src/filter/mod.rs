@@ -6,8 +6,11 @@
 mod column;
 mod matcher;
 mod postings;
+mod scorer;
 
+pub(crate) use column::keep_between;
 pub(crate) use matcher::NO_BLOCK;
+pub(crate) use scorer::ColumnRange;
 
 use super::deadline::Deadline;
 use super::query::{Between, ColumnPredicate, ColumnRanges, DisMax, Fitting, Glob, matching};

@@ -133,7 +133,7 @@ fn pattern_of(query: &dyn IndexQuery) -> Option<(Field, SoughtKind)> {
         let automaton = Arc::clone(&query.automaton);
         return Some((query.field, SoughtKind::Pattern(Box::new(move |term| automaton.matches(term.as_bytes())))));
     }
-    let Between { lower, upper } = query.downcast_ref::<Between>()?;
+    let Between { lower, upper, .. } = query.downcast_ref::<Between>()?;
     let field = [lower, upper].into_iter().find_map(|bound| match bound {
         Bound::Included(term) | Bound::Excluded(term) => text_of(term).map(|_| term.field()),
         Bound::Unbounded => None,

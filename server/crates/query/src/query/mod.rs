@@ -393,7 +393,7 @@ impl Query {
         if let Some(built) = self.build_derived(context)? {
             return Ok(boosted(built, self.boost));
         }
-        let built = self.builder.build(context)?;
+        let built = Between::on_doc_values(self.builder.build(context)?, context.shard);
         context.count_leaves(if built.is::<EmptyQuery>() { 0 } else { self.builder.leaves(context) })?;
         Ok(boosted(built, self.boost))
     }

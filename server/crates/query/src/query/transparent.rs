@@ -9,8 +9,10 @@ use super::glob::Glob;
 use super::scoring::{FeatureQuery, FormulaQuery};
 use super::similarity::Rescored;
 use super::text::FieldScored;
+use crate::filter::ColumnRange;
 use std::ops::Bound;
 use std::sync::Arc;
+use tandem_index::searcher::ShardSearcher;
 use tantivy::query::doc_predicate_query::{DocPredicateQuery, FunctionPredicate};
 use tantivy::query::{BooleanQuery, BoostQuery, ConstScoreQuery, EnableScoring, Occur, Query as IndexQuery, RangeQuery, TermQuery, Weight};
 use tantivy::schema::Field;
@@ -169,17 +171,31 @@ impl IndexQuery for ColumnPredicate {
 pub(crate) struct Between {
     pub(crate) lower: Bound<Term>,
     pub(crate) upper: Bound<Term>,
+    /// The same range of doc values, which are faster to search than tantivy does it.
+    column: Option<ColumnRange>,
 }
 
 impl Between {
-    pub(super) fn new(lower: Bound<Term>, upper: Bound<Term>) -> Self {
-        Between { lower, upper }
+    pub(crate) fn new(lower: Bound<Term>, upper: Bound<Term>) -> Self {
+        Between { lower, upper, column: None }
+    }
+
+    /// Lets a query that is a range of numbers run on the doc values of a shard. Any other query is returned as it is.
+    pub(super) fn on_doc_values(query: Built, shard: &ShardSearcher) -> Built {
+        let Some(Constant { inner, score }) = query.downcast_ref() else { return query };
+        match inner.downcast_ref::<Between>().and_then(|between| Some((between, ColumnRange::of(shard, between)?))) {
+            Some((between, column)) => Constant::of(Box::new(Between { column: Some(column), ..between.clone() }), *score),
+            None => query,
+        }
     }
 }
 
 impl IndexQuery for Between {
     fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
-        RangeQuery::new(self.lower.clone(), self.upper.clone()).weight(scoring)
+        match &self.column {
+            Some(column) => Ok(Box::new(column.clone())),
+            None => RangeQuery::new(self.lower.clone(), self.upper.clone()).weight(scoring),
+        }
     }
 }
 

@@ -63,7 +63,7 @@ fn document(random: &mut Random, number: usize) -> Value {
     document.into()
 }
 
-fn shard(random: &mut Random, count: usize) -> ShardSearcher {
+pub(crate) fn shard(random: &mut Random, count: usize) -> ShardSearcher {
     let mapping = json!({"properties": {
         "id": {"type": "long"}, "time": {"type": "date"}, "status": {"type": "integer"}, "size": {"type": "integer"},
         "many": {"type": "long"}, "tag": {"type": "keyword"}, "ratio": {"type": "double"}, "ip": {"type": "ip"}, "text": {"type": "text"},
