@@ -9,10 +9,11 @@ use super::index_sort::DocNumbers;
 use super::nested::Children;
 use super::script::ScriptKeys;
 use super::{SortMode, SortValue};
+use crate::filter;
 use std::cmp::Ordering;
 use std::net::Ipv6Addr;
 use std::sync::Arc;
-use tandem_index::columns::{BLOCK, BlockValues, NumberColumn, set_bits};
+use tandem_index::columns::{BLOCK, BlockBits, BlockValues, NumberColumn, set_bits};
 use tandem_index::field_data::FieldData;
 use tandem_mapping::field_types::{round_to_float, split_flat_entry};
 use tantivy::columnar::{Cardinality, StrColumn};
@@ -336,6 +337,15 @@ impl<'r> BlockKeys<'r> {
         let (low, high) = (self.key_of(low), self.key_of(high));
         let (low, high) = (low.min(high), low.max(high));
         if all_present { (low, high) } else { (low.min(missing), high.max(missing)) }
+    }
+
+    /// Clears the bits of the documents of a block whose keys are outside `low..=high`, if that takes less than reading the keys.
+    pub(crate) fn keep_between(&self, block: usize, (low, high): (u64, u64), bits: &mut BlockBits) -> bool {
+        let is_raw = |numbers: &Numbers| numbers.cast.is_none() && !matches!(numbers.kind, NumberKind::Scaled { .. } | NumberKind::Bool);
+        let column = self.column.filter(|column| column.cardinality() == Cardinality::Full);
+        let reader = column.and_then(NumberColumn::steps).filter(|_| matches!(self.of, KeyOf::Number(numbers) if is_raw(numbers)));
+        let bounds = if self.is_ascending { (low, high) } else { (!high, !low) };
+        reader.map(|reader| filter::keep_between(reader, block, bounds, &mut [0; BLOCK], bits)).is_some()
     }
 
     /// Reads the keys of a block's documents into `keys`.

@@ -247,18 +247,22 @@ impl Sorting<'_, '_> {
             }
         }
         let Some(blocks) = self.blocks(segment) else { return Ok(()) };
-        blocks.read(block, keys);
-        let after = segment.first_key_after();
-        let worst = best.worst_key();
+        let (after, worst) = (segment.first_key_after(), best.worst_key());
         let mut bits = first_bits((segment.found.leaf.segment.max_doc() as usize).saturating_sub(block * BLOCK).min(BLOCK));
-        for (word, part) in bits.iter_mut().zip(keys.chunks(64)) {
-            let fitting = part.iter().enumerate().fold(0, |word, (at, key)| word | u64::from(*key <= worst && *key >= after) << at);
-            *word &= fitting;
+        let lacks_keys = blocks.keep_between(block, (after, worst), &mut bits);
+        if !lacks_keys {
+            blocks.read(block, keys);
+            for (word, part) in bits.iter_mut().zip(keys.chunks(64)) {
+                *word &= part.iter().enumerate().fold(0, |word, (at, key)| word | u64::from(*key <= worst && *key >= after) << at);
+            }
         }
-        if bits.iter().all(|word| *word == 0) {
-            return Ok(());
+        if bits.iter().any(|word| *word != 0) {
+            bits = segment.found.matches()?.among(block, bits)?;
         }
-        for at in set_bits(&segment.found.matches()?.among(block, bits)?) {
+        if let Some(blocks) = self.blocks(segment).filter(|_| lacks_keys && bits.iter().any(|word| *word != 0)) {
+            blocks.read(block, keys);
+        }
+        for at in set_bits(&bits) {
             let key = keys.get(at).copied().unwrap_or(u64::MAX);
             self.offer(segment, u32::try_from(block * BLOCK + at).unwrap_or(DocId::MAX), key, best)?;
         }

@@ -20,7 +20,7 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 use tandem_common::json::Params;
 use tandem_common::{Error, Result};
-use tandem_index::columns::{NumberColumn, seq_no_of};
+use tandem_index::columns::{BLOCK, NumberColumn, seq_no_of};
 use tandem_index::searcher::ShardSearcher;
 
 /// The default `size`.
@@ -175,6 +175,9 @@ const TREE_BYTES: usize = 12;
 /// Memory is reserved up front for at most this many hits per bucket, because buckets rarely have more.
 const USUAL_HITS: usize = 10;
 
+/// From this many documents of one block on, the sort keys of the whole block are read at once.
+const DENSE: usize = 48;
+
 /// Converts a score to JSON without the extra digits that widening to `f64` would add.
 fn score_json(score: Option<f32>) -> Value {
     score.and_then(|score| score.to_string().parse::<f64>().ok()).map_or(Value::Null, Value::from)
@@ -252,6 +255,13 @@ impl Collector for TopHitsCollector<'_> {
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
+        let first = self.keys.first().zip(self.readers.first()).filter(|(_, reader)| reader.text_script().is_none());
+        let blocks = first.filter(|_| batch.docs.len() >= DENSE).and_then(|(key, reader)| key.blocks(reader).zip(batch.block()));
+        let first_keys = blocks.map(|(blocks, block)| {
+            let mut keys = [0; BLOCK];
+            blocks.read(block, &mut keys);
+            keys
+        });
         for (at, doc) in batch.docs.iter().enumerate() {
             let owning = batch.owning.of(at) as usize;
             if self.found.len() <= owning {
@@ -267,13 +277,17 @@ impl Collector for TopHitsCollector<'_> {
                 found.max_score = Some(found.max_score.map_or(score, |max| max.max(score)));
             }
             let best = best.get_or_insert_with(|| Best::new(self.limit));
-            let first = self.keys.first().zip(self.readers.first()).filter(|(_, reader)| reader.text_script().is_none());
-            let keys = match first.map(|(key, reader)| key.key(reader, *doc, score)) {
-                Some(first) if best.refuses(first) => continue,
-                Some(first) => keys_from(first, &self.keys, &self.readers, *doc, score),
+            let read = first_keys.as_ref().map(|keys| keys[*doc as usize % BLOCK]);
+            let first_key = read.or_else(|| first.map(|(key, reader)| key.key(reader, *doc, score)));
+            if first_key.is_some_and(|key| best.refuses(key)) {
+                continue;
+            }
+            let seq_no = seq_no_of(self.seq_nos.as_deref(), *doc);
+            let keys = match first_key {
+                Some(key) if self.keys.len() == 1 && best.refuses_from(key, seq_no) => continue,
+                Some(key) => keys_from(key, &self.keys, &self.readers, *doc, score),
                 None => all_keys(&self.keys, &self.readers, *doc, score),
             };
-            let seq_no = seq_no_of(self.seq_nos.as_deref(), *doc);
             best.offer(Candidate { keys, seq_no, segment: self.segment, doc: *doc, score });
         }
         Ok(())
