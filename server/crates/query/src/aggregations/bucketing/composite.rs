@@ -25,7 +25,7 @@ use std::cmp::Ordering;
 use std::ops::Range;
 use tandem_common::json::{Node, Params, text_of};
 use tandem_common::{Error, Result, budget, units};
-use tandem_index::columns::BLOCK;
+use tandem_index::columns::{BLOCK, GROUP};
 use tandem_mapping::field_types::{DateRounding, Rounding, parse_date_math, parse_zone};
 use tantivy::DocId;
 
@@ -439,13 +439,17 @@ impl Collector for CompositeCollector<'_> {
     }
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
-        for block in docs.start as usize / BLOCK..(docs.end as usize).div_ceil(BLOCK) {
+        let mut from = docs.start;
+        while from < docs.end {
             budget::tick();
-            let run = docs.start.max((block * BLOCK) as DocId)..docs.end.min(((block + 1) * BLOCK) as DocId);
-            if run.is_empty() || self.bounds.excludes_block(block) {
+            let block = from as usize / BLOCK;
+            let is_group = block.is_multiple_of(GROUP) && self.bounds.has_one_key(|column| column.group_bounds(block / GROUP));
+            let run = from..docs.end.min(((block + if is_group { GROUP } else { 1 }) * BLOCK) as DocId);
+            from = run.end;
+            if self.bounds.excludes_block(block) {
                 continue;
             }
-            if !self.bounds.has_one_key(block) {
+            if !is_group && !self.bounds.has_one_key(|column| column.document_bounds(block)) {
                 self.collect_lists(run, owning)?;
                 continue;
             }

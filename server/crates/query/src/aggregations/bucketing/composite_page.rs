@@ -125,17 +125,16 @@ impl PageBounds {
         self.bounds.iter().any(excludes)
     }
 
-    /// Whether all documents of a block have one key, and the same.
-    pub(super) fn has_one_key(&self, block: usize) -> bool {
-        let is_constant =
-            |(source, (column, _)): (&OrderedSource, &(Arc<NumberColumn>, _))| match (column.document_bounds(block), &source.keys) {
-                _ if column.cardinality() == Cardinality::Multivalued => false,
-                ((Some((least, most)), true), RawKeys::Dates(rounding)) => {
-                    rounding.round(u64_to_i64(least)) == rounding.round(u64_to_i64(most))
-                }
-                ((Some((least, most)), true), _) => least == most,
-                _ => false,
-            };
+    /// Whether all documents with these bounds, of a block or a group, have one key, and the same.
+    pub(super) fn has_one_key(&self, bounds: impl Fn(&NumberColumn) -> (Option<(u64, u64)>, bool)) -> bool {
+        let is_constant = |(source, (column, _)): (&OrderedSource, &(Arc<NumberColumn>, _))| match (bounds(column), &source.keys) {
+            _ if column.cardinality() == Cardinality::Multivalued => false,
+            ((Some((least, most)), true), RawKeys::Dates(rounding)) => {
+                rounding.round(u64_to_i64(least)) == rounding.round(u64_to_i64(most))
+            }
+            ((Some((least, most)), true), _) => least == most,
+            _ => false,
+        };
         self.has_all_sources && self.columns.len() == self.sources.len() && self.sources.iter().zip(&self.columns).all(is_constant)
     }
 

@@ -24,6 +24,10 @@ use tandem_common::json::Params;
 use tandem_common::{Error, Result};
 use tantivy::DocId;
 
+/// Merging the buckets of slices pays for this many values, and for more if each has this many documents.
+const FEW_VALUES: u64 = 4_096;
+const DOCUMENTS_PER_VALUE: u64 = 32;
+
 /// The default `size`.
 const SIZE_DEFAULT: i32 = 10;
 
@@ -104,7 +108,8 @@ impl Aggregation for TermsAggregation {
             included: Included::of(include),
             table: BucketTable::new(&building.memory),
             empty: HashSet::new(),
-            has_few_values: values.is_some() && !self.thresholds.prunes_most_of(values),
+            has_few_values: values.is_some_and(|values| values <= FEW_VALUES.max(building.query.shard.documents() / DOCUMENTS_PER_VALUE))
+                && !self.thresholds.prunes_most_of(values),
             plan: Rc::clone(&building.plan),
         }))
     }
