@@ -28,6 +28,11 @@ pub trait Document {
         None
     }
 
+    /// The latitude and longitude of the first value of a slot, if that is a geo point.
+    fn point(&mut self, field: usize) -> Option<(f64, f64)> {
+        if let Value::Point(latitude, longitude) = self.value(field, 0)? { Some((latitude, longitude)) } else { None }
+    }
+
     /// The vector in the slot of a `knn_vector` field.
     fn vector(&mut self, _field: usize) -> Option<&[f32]> {
         None

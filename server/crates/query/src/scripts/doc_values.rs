@@ -26,6 +26,8 @@ pub(super) struct DocValues {
     /// The sorted codes of the document `loaded`.
     codes: Vec<u64>,
     loaded: DocId,
+    /// The last document that was read from a [`Source::Single`], and its code. Scripts often read a field twice.
+    last: (DocId, Option<u64>),
 }
 
 /// Where the codes of a document come from.
@@ -44,6 +46,7 @@ enum Decoder {
     Constant(Value),
     Plain(fn(u64) -> Value),
     Scaled { inverse: f64 },
+    Point,
     Ip,
     Text(Dictionary),
     Binary(Dictionary),
@@ -99,10 +102,7 @@ impl DocValues {
         let decoder = match (leaf.field_type, column_type(leaf)) {
             (FieldType::Date, _) => Decoder::Plain(|code| Value::date_millis(u64_to_i64(code))),
             (FieldType::DateNanos, _) => Decoder::Plain(|code| Value::date_nanos(u64_to_i64(code))),
-            (FieldType::GeoPoint, _) => Decoder::Plain(|code| {
-                let point = GeoPoint::decode(code);
-                Value::Point(point.latitude, point.longitude)
-            }),
+            (FieldType::GeoPoint, _) => Decoder::Point,
             (FieldType::Binary, _) => Decoder::Binary(dictionary()?),
             (_, ColumnType::Long) => LONG,
             (_, ColumnType::Unsigned) => Decoder::Plain(Value::unsigned),
@@ -116,7 +116,7 @@ impl DocValues {
     }
 
     fn new(source: Source, decoder: Decoder) -> Self {
-        DocValues { source, decoder, codes: Vec::new(), loaded: TERMINATED }
+        DocValues { source, decoder, codes: Vec::new(), loaded: TERMINATED, last: (TERMINATED, None) }
     }
 
     fn constant(text: &str) -> Self {
@@ -138,6 +138,7 @@ impl DocValues {
         Ok(Self::new(Source::Uninverted(Uninverted::of(shard, segment, field)?), Decoder::Text(Dictionary::of_index(segment, field)?)))
     }
 
+    #[inline]
     pub(super) fn count(&mut self, doc: DocId) -> usize {
         match &self.source {
             Source::Single(column) => column.count(doc) as usize,
@@ -146,16 +147,31 @@ impl DocValues {
         }
     }
 
+    #[inline]
+    fn code(&mut self, doc: DocId, index: usize) -> Option<u64> {
+        let (Source::Single(column), 0) = (&self.source, index) else { return self.load(doc).get(index).copied() };
+        if self.last.0 != doc {
+            self.last = (doc, column.first(doc));
+        }
+        self.last.1
+    }
+
+    /// Returns the first value of a `geo_point` field.
+    pub(super) fn point(&mut self, doc: DocId) -> Option<GeoPoint> {
+        if matches!(self.decoder, Decoder::Point) { self.code(doc, 0).map(GeoPoint::decode) } else { None }
+    }
+
     pub(super) fn value(&mut self, doc: DocId, index: usize) -> Option<Value> {
-        let code = match &self.source {
-            Source::Single(column) if index == 0 => column.first(doc)?,
-            Source::Vectors(vectors) if index == 0 => {
-                return Value::list(vectors.of_doc(doc)?.iter().copied().map(Value::Float).collect()).ok();
-            }
-            _ => *self.load(doc).get(index)?,
-        };
+        if let (Source::Vectors(vectors), 0) = (&self.source, index) {
+            return Value::list(vectors.of_doc(doc)?.iter().copied().map(Value::Float).collect()).ok();
+        }
+        let code = self.code(doc, index)?;
         Some(match &mut self.decoder {
             Decoder::Plain(decode) => decode(code),
+            Decoder::Point => {
+                let point = GeoPoint::decode(code);
+                Value::Point(point.latitude, point.longitude)
+            }
             Decoder::Constant(value) => value.clone(),
             Decoder::Scaled { inverse } => Value::Double(u64_to_i64(code) as f64 * *inverse),
             Decoder::Text(dictionary) => Value::Text(dictionary.term(code)?),
@@ -194,7 +210,7 @@ impl DocValues {
         }
         self.codes.sort_unstable();
         // Numbers keep their duplicates.
-        if !matches!(self.decoder, Decoder::Plain(_) | Decoder::Scaled { .. }) {
+        if !matches!(self.decoder, Decoder::Plain(_) | Decoder::Scaled { .. } | Decoder::Point) {
             self.codes.dedup();
         }
         &self.codes

@@ -131,6 +131,10 @@ impl Document for SegmentDocument {
         self.fields.get_mut(field)?.value(self.doc, index)
     }
 
+    fn point(&mut self, field: usize) -> Option<(f64, f64)> {
+        self.fields.get_mut(field)?.point(self.doc).map(|point| (point.latitude, point.longitude))
+    }
+
     fn vector(&mut self, field: usize) -> Option<&[f32]> {
         self.fields.get(field)?.vector(self.doc)
     }

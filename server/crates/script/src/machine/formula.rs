@@ -107,6 +107,9 @@ pub(crate) fn compute(node: &Node, kind: Type) -> Option<Compute> {
         Node::Not(a) if fits(a) => compute!(run, Node::Not(a) => Number::boolean(!run.holds(a)?)),
         Node::And(a, b) if fits(a) && fits(b) => compute!(run, Node::And(a, b) => Number::boolean(run.holds(a)? && run.holds(b)?)),
         Node::Or(a, b) if fits(a) && fits(b) => compute!(run, Node::Or(a, b) => Number::boolean(run.holds(a)? || run.holds(b)?)),
+        Node::Conditional(a, b, c) if is_fallback(a, c) && fits(b) => {
+            compute!(run, Node::Conditional(test, yes, no) => run.present(no).or_else(|| run.holds(test)?.then(|| run.number(yes))?))
+        }
         Node::Conditional(a, b, c) if fits(a) && fits(b) && fits(c) => {
             compute!(run, Node::Conditional(test, yes, no) => if run.holds(test)? { run.number(yes) } else { run.number(no) })
         }
@@ -124,6 +127,16 @@ pub(crate) fn compute(node: &Node, kind: Type) -> Option<Compute> {
         }
         _ => return leaf(node),
     })
+}
+
+/// Whether `test` asks if the field that `read` takes its first value from is empty. A value that is found then answers the test too.
+fn is_fallback(test: &Expression, read: &Expression) -> bool {
+    let (Node::Field(tested, FieldPart::IsEmpty), Node::Field(field, FieldPart::First | FieldPart::Latitude | FieldPart::Longitude)) =
+        (&test.node, &read.node)
+    else {
+        return false;
+    };
+    matches!((&tested.name.node, &field.name.node), (Node::Constant(Value::Text(one)), Node::Constant(Value::Text(other))) if one == other)
 }
 
 fn binary(operator: Operator) -> Compute {
@@ -204,6 +217,16 @@ impl Machine<'_> {
         self.number(condition).map(Number::is_true)
     }
 
+    /// Computes the `read` of [`is_fallback`].
+    fn present(&mut self, read: &Expression) -> Option<Number> {
+        match &read.node {
+            Node::Field(field, FieldPart::Latitude) => Number::double(self.point(field)?.0),
+            Node::Field(field, FieldPart::Longitude) => Number::double(self.point(field)?.1),
+            Node::Field(field, _) => self.first(field),
+            _ => None,
+        }
+    }
+
     fn first(&mut self, field: &Field) -> Option<Number> {
         let slot = self.slot(field).ok()?;
         let value = self.document.value(slot, 0);
@@ -215,7 +238,7 @@ impl Machine<'_> {
 
     fn point(&mut self, field: &Field) -> Option<(f64, f64)> {
         let slot = self.slot(field).ok()?;
-        if let Value::Point(latitude, longitude) = self.document.value(slot, 0)? { Some((latitude, longitude)) } else { None }
+        self.document.point(slot)
     }
 
     fn count(&mut self, field: &Field) -> Option<usize> {
