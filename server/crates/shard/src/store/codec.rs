@@ -16,7 +16,7 @@ use tantivy::store::{Compressor, StoreReader, StoreWriter, ZstdCompressor};
 
 /// The uncompressed bytes of a block. A larger block compresses better, and a hit decompresses all of it.
 const LZ4_BLOCK_BYTES: usize = 32 << 10;
-const ZSTD_BLOCK_BYTES: usize = 128 << 10;
+const ZSTD_BLOCK_BYTES: usize = 96 << 10;
 
 /// The Zstandard level of `best_compression`.
 const BEST_COMPRESSION_LEVEL: i32 = 3;
