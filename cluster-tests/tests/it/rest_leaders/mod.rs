@@ -124,6 +124,19 @@ fn a_replica_of_the_follower_goes_on_where_its_primary_was() {
     await_equal(&leader, cluster.any(), "shop");
 }
 
+#[test]
+fn deletes_are_found_among_documents_that_count_as_several() {
+    let leader = TestNode::start(NODE, "rest-doc-count-leader");
+    create(&leader, "shop", 1);
+    write(&leader, "shop", 0..50, 7);
+    leader.must(201, "PUT", "/shop/_doc/many", Some(&json!({"_doc_count": 2})));
+    let follower = follower_of(&leader, "rest-doc-count", "");
+    start(&follower, "shop");
+    leader.must(200, "DELETE", "/shop/_doc/47", None);
+    assert_eq!(follower.must(200, "GET", &format!("{API}/shop/_verify?full"), None)["equal"], true);
+    follower.must(404, "GET", "/shop/_doc/47", None);
+}
+
 /// Returns whether the follower takes a write that does not raise the version. One after an old delete even lowers it.
 fn takes_an_equal_version(planted_bug: &str) -> bool {
     let leader = TestNode::start(NODE, "rest-versions-leader");

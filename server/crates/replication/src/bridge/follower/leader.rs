@@ -12,6 +12,7 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Error, IndexUuid, Result, blocking, planted};
@@ -52,6 +53,8 @@ pub(super) struct LeaderShard {
     routing: String,
     /// As of the last look at the cluster state, which follows every read.
     versions: Mutex<Versions>,
+    /// Whether a document has been seen to give itself a `_doc_count`. Histograms must then count values, which takes half as long again.
+    has_doc_counts: AtomicBool,
 }
 
 #[derive(Deserialize)]
@@ -100,6 +103,20 @@ impl Response {
         Answer { value: value.unwrap_or_default(), is_complete, took: Duration::from_millis(self.took) }
     }
 
+    fn total(&self) -> Option<u64> {
+        let total = &self.hits.total;
+        total.as_u64().or_else(|| total["value"].as_u64().filter(|_| total["relation"] == "eq"))
+    }
+
+    /// `count` is the JSON pointer to the number of documents in a bucket.
+    fn buckets(&self, count: &str) -> Option<Buckets> {
+        let bucket = |bucket: &Value| {
+            let tally = Tally { count: bucket.pointer(count)?.as_u64()?, sum: bucket["sum"]["value"].as_f64()? as i128 };
+            Some((bucket["key"].as_f64()? as i64, tally))
+        };
+        self.aggregations["h"]["buckets"].as_array()?.iter().map(bucket).collect()
+    }
+
     fn into_hits(mut self, ranges: &[Range]) -> Result<Answer<Vec<Hit>>> {
         let hits = std::mem::take(&mut self.hits.hits).into_iter().map(RawHit::into_hit).collect::<Result<Vec<_>>>()?;
         if !hits.is_sorted_by_key(|hit| hit.seq_no) || !hits.iter().all(|hit| covers(ranges, hit.seq_no)) {
@@ -131,6 +148,7 @@ impl LeaderShard {
             number,
             routing: routing.ok_or_else(|| cannot_follow(format!("no routing value leads to shard [{number}]")))?,
             versions: Mutex::new(None),
+            has_doc_counts: AtomicBool::new(false),
         })
     }
 
@@ -191,27 +209,32 @@ impl Leader for LeaderShard {
     }
 
     async fn read(&self, node: Option<&str>, ranges: &[Range], size: usize) -> Result<Answer<Vec<Hit>>> {
-        let body = json!({"size": size, "sort": ["_seq_no"], "version": true, "seq_no_primary_term": true, "track_total_hits": false});
+        // An index without a mapping does not know even this field.
+        let sort = json!([{"_seq_no": {"unmapped_type": "long"}}]);
+        let body = json!({"size": size, "sort": sort, "version": true, "seq_no_primary_term": true, "track_total_hits": false});
         self.search(node, ranges, body).await?.into_hits(ranges)
     }
 
     async fn count(&self, node: Option<&str>, range: Range) -> Result<Answer<u64>> {
         let response = self.search(node, &[range], json!({"size": 0, "track_total_hits": true})).await?;
-        let total = &response.hits.total;
-        Ok(response.answer(total.as_u64().or_else(|| total["value"].as_u64().filter(|_| total["relation"] == "eq"))))
+        Ok(response.answer(response.total()))
     }
 
     async fn histogram(&self, node: Option<&str>, ranges: &[Range], interval: i64) -> Result<Answer<Buckets>> {
         let histogram = json!({"field": "_seq_no", "interval": interval, "min_doc_count": 1});
-        // `doc_count` would include the `_doc_count` that a document gives itself.
-        let parts = json!({"sum": {"sum": {"field": "_seq_no"}}, "count": {"value_count": {"field": "_seq_no"}}});
-        let body = json!({"size": 0, "track_total_hits": false, "aggs": {"h": {"histogram": histogram, "aggs": parts}}});
+        let sum = json!({"sum": {"sum": {"field": "_seq_no"}}});
+        let mut body = json!({"size": 0, "track_total_hits": true, "aggs": {"h": {"histogram": histogram, "aggs": sum}}});
+        if !self.has_doc_counts.load(Ordering::Relaxed) {
+            let response = self.search(node, ranges, body.clone()).await?;
+            let buckets = response.buckets("/doc_count");
+            if buckets.as_ref().is_none_or(|buckets| Some(buckets.values().map(|tally| tally.count).sum()) == response.total()) {
+                return Ok(response.answer(buckets));
+            }
+            self.has_doc_counts.store(true, Ordering::Relaxed);
+        }
+        body["aggs"]["h"]["aggs"]["count"] = json!({"value_count": {"field": "_seq_no"}});
         let response = self.search(node, ranges, body).await?;
-        let bucket = |bucket: &Value| {
-            let tally = Tally { count: bucket["count"]["value"].as_u64()?, sum: bucket["sum"]["value"].as_f64()? as i128 };
-            Some((bucket["key"].as_f64()? as i64, tally))
-        };
-        Ok(response.answer(response.aggregations["h"]["buckets"].as_array().and_then(|all| all.iter().map(bucket).collect())))
+        Ok(response.answer(response.buckets("/count/value")))
     }
 
     async fn pause(&self, attempt: u32) {

@@ -27,6 +27,10 @@ const SWEEP_SHARE: u32 = 20;
 const SWEEP_SAVINGS: Duration = Duration::from_secs(60);
 /// The most that one sweep is charged.
 const SWEEP_CHARGE_MAX: Duration = Duration::from_secs(360);
+/// A sweep is followed by a pause of this many times its `took`, but of at most so many poll intervals. Deletes may lag that much, and
+/// one sweep for all of them costs hardly more than one for each.
+const SWEEP_PAUSE_FACTOR: u32 = 100;
+const SWEEP_PAUSE_POLLS_MAX: u32 = 3;
 /// The pause between the rounds of a drain that wait for the leader's global checkpoint.
 const DRAIN_PAUSE: Duration = Duration::from_millis(10);
 
@@ -90,6 +94,7 @@ async fn follow_copy(local: &LocalShard) -> Result<()> {
         tick: 0,
         round_ended: clock::now(),
         sweeps_paid: clock::now(),
+        next_sweep: clock::now(),
     };
     position.publish(&task.rounds);
     let (mut backoff, mut has_more) = (Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD), true);
@@ -126,6 +131,8 @@ struct ShardTask<'a> {
     round_ended: Instant,
     /// When the allowance will have covered the sweeps so far.
     sweeps_paid: Instant,
+    /// When the pause after the last sweep ends.
+    next_sweep: Instant,
 }
 
 impl ShardTask<'_> {
@@ -186,12 +193,16 @@ impl ShardTask<'_> {
     async fn round(&mut self, shared: Option<Poll>, occasion: Occasion) -> Result<bool> {
         let local = self.local;
         let _turn = self.poller.turns.acquire().await;
-        let sweeping = if clock::now() + SWEEP_SAVINGS >= self.sweeps_paid { Sweeping::Allowed } else { Sweeping::Deferred };
+        let may_sweep = clock::now() + SWEEP_SAVINGS >= self.sweeps_paid && clock::now() >= self.next_sweep;
+        let sweeping = if may_sweep { Sweeping::Allowed } else { Sweeping::Deferred };
         let outcome = self.rounds.run((&local.leader, local), shared, (occasion, sweeping)).await;
         self.round_ended = clock::now();
         self.position.publish(&self.rounds);
         let outcome = outcome?;
         self.sweeps_paid = self.sweeps_paid.max(self.round_ended) + outcome.sweep_took.saturating_mul(SWEEP_SHARE).min(SWEEP_CHARGE_MAX);
+        let pause = outcome.sweep_took.saturating_mul(SWEEP_PAUSE_FACTOR);
+        let pause = pause.min(local.leader.connection.poll_interval().saturating_mul(SWEEP_PAUSE_POLLS_MAX));
+        self.next_sweep = self.next_sweep.max(self.round_ended + pause);
         local.progress.note_answer(0);
         Ok(outcome.has_more)
     }
