@@ -16,6 +16,10 @@ struct LargeStore(TestStore);
 
 impl LargeStore {
     async fn new() -> Self {
+        Self::of(DOCUMENTS).await
+    }
+
+    async fn of(documents: usize) -> Self {
         let store = Self(TestStore::new().with("index.refresh_interval", "-1"));
         let shard = IndexShard::create(store.open_shard(), HistoryId("history".into())).await.unwrap();
         shard.activate_primary(PrimaryTerm(1), &alone()).await.unwrap();
@@ -25,7 +29,7 @@ impl LargeStore {
             let source = json!({"text": text.join(" "), "tag": (0..4).map(|k| format!("{:016x}", random(k))).collect::<Vec<_>>()});
             shard.parse(operation(&n.to_string(), WriteKind::Index { source: source.to_string().into() }, Condition::None)).unwrap()
         };
-        shard.write((0..DOCUMENTS).map(document).collect(), soon()).await.unwrap();
+        shard.write((0..documents).map(document).collect(), soon()).await.unwrap();
         shard.force_merge(1).await.unwrap();
         shard.close().await.unwrap();
         store
@@ -130,8 +134,9 @@ async fn damage_is_neither_copied_nor_merged() {
 
 #[tokio::test]
 async fn a_small_file_that_is_damaged_after_the_opening_is_not_merged() {
-    let store = LargeStore::new().await;
-    let (file, shard) = (store.file(".fieldnorm"), store.open().await.unwrap());
+    let store = LargeStore::of(90).await;
+    let (file, shard) = (store.file(".store"), store.open().await.unwrap());
+    assert!((20_000..60_000).contains(&fs::file_len(&file).unwrap()), "it is mapped, and has no block checksums");
     shard.activate_primary(PrimaryTerm(2), &alone()).await.unwrap();
     shard.one(index("later", "text")).await.unwrap();
     flip(&file, 100);
