@@ -8,7 +8,8 @@ use super::jwt::Issuer;
 use super::ldap::{Directory, RoleSource};
 use super::listeners::Listeners;
 use super::proxy::{Proxies, ProxyHeaders};
-use crate::authorization::pattern::{Pattern, Patterns};
+use crate::authorization::pattern::{Pattern, Patterns, regex_of};
+use regex::Regex;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -250,7 +251,12 @@ impl<'a> Section<'a> {
 
     /// Compiles a list of patterns with `*` and `?`, or of the form `/regex/`.
     pub(super) fn patterns(self, path: &str) -> Result<Patterns, String> {
-        let parse = |text: &String| Pattern::parse(text).map_err(|_| format!("[{text}] in [{path}] is not a regular expression"));
+        // The limits that roles put on a regular expression would disable domains that work.
+        let compile = |text: &str| match regex_of(text) {
+            Some(expression) => Regex::new(&format!("^(?:{expression})$")).map(Pattern::Regex).ok(),
+            None => Pattern::parse(text).ok(),
+        };
+        let parse = |text: &String| compile(text).ok_or_else(|| format!("[{text}] in [{path}] is not a regular expression"));
         self.list(path).iter().map(parse).collect::<Result<_, _>>().map(Patterns)
     }
 
@@ -328,6 +334,15 @@ mod tests {
         assert_eq!(config.unusable.len(), 3, "{:?}", config.unusable);
         assert_eq!(config.unusable[1], "[authc.tickets]: the type [kerberos] is not supported");
         assert!(config.remarks[0].starts_with("[passwords] challenges before [same_order]"));
+    }
+
+    #[test]
+    fn a_regex_that_no_role_could_have_is_still_a_pattern_here() {
+        for (pattern, matching, other) in [(r"/svc-\w{1,64}/", "svc-backup", "admin"), ("/a)|(b/", "a", "c")] {
+            assert!(Pattern::parse(pattern).is_err(), "{pattern}");
+            let patterns = Section(&json!({"skip_users": [pattern]})).patterns("skip_users").unwrap();
+            assert!(patterns.matches(matching) && !patterns.matches(other), "{pattern}");
+        }
     }
 
     #[test]

@@ -22,7 +22,7 @@ pub(crate) enum Pattern {
 }
 
 /// Returns the expression between the slashes, if `text` is a regular expression.
-pub(super) fn regex_of(text: &str) -> Option<&str> {
+pub(crate) fn regex_of(text: &str) -> Option<&str> {
     text.strip_prefix('/')?.strip_suffix('/')
 }
 
