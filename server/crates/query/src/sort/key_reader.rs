@@ -339,13 +339,20 @@ impl<'r> BlockKeys<'r> {
         if all_present { (low, high) } else { (low.min(missing), high.max(missing)) }
     }
 
-    /// Clears the bits of the documents of a block whose keys are outside `low..=high`, if that takes less than reading the keys.
+    /// Whether the key of an ascending sort is the raw doc value.
+    fn has_raw_keys(&self) -> bool {
+        let KeyOf::Number(numbers) = self.of else { return false };
+        numbers.cast.is_none() && !matches!(numbers.kind, NumberKind::Scaled { .. } | NumberKind::Bool)
+    }
+
+    /// Clears the bits of the documents of a block whose keys are outside `low..=high`, if that takes less than reading the keys. Returns
+    /// whether it has.
     pub(crate) fn keep_between(&self, block: usize, (low, high): (u64, u64), bits: &mut BlockBits) -> bool {
-        let is_raw = |numbers: &Numbers| numbers.cast.is_none() && !matches!(numbers.kind, NumberKind::Scaled { .. } | NumberKind::Bool);
-        let column = self.column.filter(|column| column.cardinality() == Cardinality::Full);
-        let reader = column.and_then(NumberColumn::steps).filter(|_| matches!(self.of, KeyOf::Number(numbers) if is_raw(numbers)));
+        let column = self.column.filter(|column| self.has_raw_keys() && column.cardinality() == Cardinality::Full);
+        let Some(reader) = column.and_then(NumberColumn::steps) else { return false };
         let bounds = if self.is_ascending { (low, high) } else { (!high, !low) };
-        reader.map(|reader| filter::keep_between(reader, block, bounds, &mut [0; BLOCK], bits)).is_some()
+        filter::keep_between(reader, block, bounds, &mut [0; BLOCK], bits);
+        true
     }
 
     /// Reads the keys of a block's documents into `keys`.
@@ -365,13 +372,10 @@ impl<'r> BlockKeys<'r> {
         } else {
             column.read_documents(block, keys)
         };
-        match self.of {
-            KeyOf::Number(Numbers { kind: NumberKind::Scaled { .. } | NumberKind::Bool, .. } | Numbers { cast: Some(_), .. })
-            | KeyOf::Ordinal => {
-                keys.iter_mut().for_each(|key| *key = self.key_of(*key));
-            }
-            KeyOf::Number(_) if self.is_ascending => {}
-            KeyOf::Number(_) => keys.iter_mut().for_each(|key| *key = !*key),
+        if !self.has_raw_keys() {
+            keys.iter_mut().for_each(|key| *key = self.key_of(*key));
+        } else if !self.is_ascending {
+            keys.iter_mut().for_each(|key| *key = !*key);
         }
         if present.iter().any(|word| *word != u64::MAX) {
             set_bits(&present.map(|word| !word)).for_each(|at| keys[at % BLOCK] = missing);
