@@ -108,7 +108,7 @@ pub(crate) fn compute(node: &Node, kind: Type) -> Option<Compute> {
         Node::And(a, b) if fits(a) && fits(b) => compute!(run, Node::And(a, b) => Number::boolean(run.holds(a)? && run.holds(b)?)),
         Node::Or(a, b) if fits(a) && fits(b) => compute!(run, Node::Or(a, b) => Number::boolean(run.holds(a)? || run.holds(b)?)),
         Node::Conditional(a, b, c) if is_fallback(a, c) && fits(b) => {
-            compute!(run, Node::Conditional(test, yes, no) => run.present(no).or_else(|| run.holds(test)?.then(|| run.number(yes))?))
+            compute!(run, Node::Conditional(test, yes, no) => run.number(no).or_else(|| run.holds(test)?.then(|| run.number(yes))?))
         }
         Node::Conditional(a, b, c) if fits(a) && fits(b) && fits(c) => {
             compute!(run, Node::Conditional(test, yes, no) => if run.holds(test)? { run.number(yes) } else { run.number(no) })
@@ -215,16 +215,6 @@ impl Machine<'_> {
 
     fn holds(&mut self, condition: &Expression) -> Option<bool> {
         self.number(condition).map(Number::is_true)
-    }
-
-    /// Computes the `read` of [`is_fallback`].
-    fn present(&mut self, read: &Expression) -> Option<Number> {
-        match &read.node {
-            Node::Field(field, FieldPart::Latitude) => Number::double(self.point(field)?.0),
-            Node::Field(field, FieldPart::Longitude) => Number::double(self.point(field)?.1),
-            Node::Field(field, _) => self.first(field),
-            _ => None,
-        }
     }
 
     fn first(&mut self, field: &Field) -> Option<Number> {
