@@ -26,7 +26,7 @@ pub struct Node<'a> {
     pub end: usize,
     /// The line and column of the first byte.
     pub location: Location,
-    /// The location of the closing bracket. For scalars, the same as `place`.
+    /// The location of the closing bracket. For scalars, the same as `location`.
     pub close: Location,
     /// The location of the key, if this is the value of a field.
     pub key_location: Location,

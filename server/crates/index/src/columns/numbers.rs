@@ -132,14 +132,6 @@ impl NumberColumn {
         }
     }
 
-    /// Returns inclusive bounds on the values in a block of rows. Cheap.
-    pub fn bounds(&self, block: usize) -> (u64, u64) {
-        match &self.values {
-            Values::Packed(packed) => packed.bounds(block),
-            Values::Library(values) => (values.min_value(), values.max_value()),
-        }
-    }
-
     /// Returns the first value of a block if its values are consecutive integers.
     pub(crate) fn counted_from(&self, block: usize) -> Option<u64> {
         match &self.values {

@@ -262,7 +262,7 @@ impl Chosen {
         self.scores.extend(score);
     }
 
-    /// Returns the documents at the indexes `places` of `batch`, with their owning buckets.
+    /// Returns the documents at the indexes `positions` of `batch`, with their owning buckets.
     pub(super) fn select(&mut self, batch: &Batch<'_>, positions: &[u32]) -> Batch<'_> {
         fn pick<T: Copy>(from: &[T], positions: &[u32], into: &mut Vec<T>) {
             if !from.is_empty() {

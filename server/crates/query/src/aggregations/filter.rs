@@ -66,7 +66,7 @@ impl<'s> Filter<'s> {
         self.blocks.get(doc as usize / BLOCK).and_then(Option::as_ref).is_some_and(|bits| bits[at / 64] >> (at % 64) & 1 == 1)
     }
 
-    /// Sets `places` to the indexes of a batch's matching documents.
+    /// Sets `positions` to the indexes of a batch's matching documents.
     pub(super) fn select(&mut self, batch: &Batch<'_>, positions: &mut Vec<u32>) -> Result<()> {
         budget::spend(1 + batch.docs.len() / 16);
         self.load(batch)?;

@@ -67,7 +67,7 @@ impl Read<u64> {
         }
     }
 
-    /// Like the next two, appends the values of `docs`, which are in one block and have the indexes `places` in their batch.
+    /// Like the next two, appends the values of `docs`, which are in one block and have the indexes `positions` in their batch.
     fn read_full(&mut self, column: &NumberColumn, docs: &[DocId], positions: Range<u32>) {
         self.at.extend(positions);
         if is_run(docs) {
