@@ -6,7 +6,7 @@ use crate::NODE;
 use serde_json::{Value, json};
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, mpsc};
+use std::sync::{Arc, Barrier, mpsc};
 use std::time::{Duration, Instant};
 use tandem_cluster_tests::client::Client;
 use tandem_cluster_tests::process::{TestNode, eventually};
@@ -76,6 +76,27 @@ fn an_application_is_moved_over_back_and_over_again() {
     migrate(&node, 0, &["finish", "--yes"]);
     old.node.must(403, "DELETE", "/orders/_doc/1", None);
     node.must(409, "POST", &format!("{MIGRATION}/_rollback"), None);
+}
+
+#[test]
+fn a_request_that_meets_another_change_of_its_migration_decides_again() {
+    let old = Old::start();
+    let node = node_beside(&old, "");
+    create(&old.node, "a", 1, 0);
+    migrate(&node, 0, &["start", "--wait"]);
+    migrate(&node, 0, &["cutover", "--yes"]);
+    let (target, together) = (format!("{MIGRATION}/_rollback?wait_for_completion"), Barrier::new(8));
+    std::thread::scope(|scope| {
+        for _ in 0..8 {
+            let (client, target, together) = (node.client(), &target, &together);
+            scope.spawn(move || {
+                together.wait();
+                let (status, answer) = client.json("POST", target, None).unwrap();
+                assert_eq!(status, 200, "{answer}");
+            });
+        }
+    });
+    eventually(LIMIT, "the rollback ends", || node.must(200, "GET", MIGRATION, None)["phase"] == "rolled_back");
 }
 
 #[test]

@@ -28,6 +28,7 @@ use crate::CcrServices;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_common::backoff::{Backoff, retry};
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result, Subject, feature_level};
 use tandem_security::access;
@@ -37,6 +38,8 @@ use tandem_state::{ClusterState, resolve};
 
 /// How long writes may be stopped by default.
 pub const DRAIN_TIMEOUT: Duration = Duration::from_secs(60);
+/// The shortest and the longest pause before a request decides again.
+const CONFLICT_PAUSES: (Duration, Duration) = (Duration::from_millis(5), Duration::from_millis(500));
 
 /// A request to cut over.
 #[derive(Clone, Copy, Debug)]
@@ -86,6 +89,13 @@ fn entering(migration: &Migration, phase: Phase) -> Migration {
 async fn store(services: &CcrServices, context: &Context, alias: &str, seen: Option<u64>, migration: Option<Migration>) -> Result<()> {
     let change = ChangeMigration { alias: alias.to_owned(), seen, migration };
     services.cluster.submit(context, Command::Migration(Box::new(change))).await.map(drop)
+}
+
+/// Runs the part of a request that reads the migration and stores it. The cluster manager notes new indices and what it waits for at any
+/// time, so a request that has lost against that decides again.
+async fn retry_on_conflict<F: Future<Output = Result<()>>>(context: &Context, change: impl FnMut() -> F) -> Result<()> {
+    let backoff = Backoff::new(CONFLICT_PAUSES.0, CONFLICT_PAUSES.1, CONFLICT_PAUSES.0);
+    retry(backoff, change, |error| error.is_version_conflict() && !context.remaining().is_zero()).await
 }
 
 /// Says what would become of every index and definition of the old cluster. It changes nothing.
@@ -140,8 +150,16 @@ pub async fn start(services: &CcrServices, context: &Context, alias: &str, selec
         detail: None,
         failure: None,
     };
-    let seen = services.cluster.state().migrations.get(alias).filter(|now| before.is_some_and(|before| before.phase == now.phase)).cloned();
-    store(services, context, alias, seen.map(|seen| seen.revision), Some(migration)).await?;
+    retry_on_conflict(context, || async {
+        let state = services.cluster.state();
+        match state.migrations.get(alias) {
+            Some(now) if now.phase != Phase::Following && before.is_none_or(|before| before.phase != now.phase) => {
+                Err(not_now("start", alias, now.phase))
+            }
+            now => store(services, context, alias, now.map(|now| now.revision), Some(migration.clone())).await,
+        }
+    })
+    .await?;
     Ok(plan)
 }
 
@@ -152,29 +170,36 @@ pub async fn start(services: &CcrServices, context: &Context, alias: &str, selec
 #[tandem_common::boxed]
 pub async fn cutover(services: &CcrServices, context: &Context, alias: &str, request: CutoverRequest, check: PolicyCheck) -> Result<()> {
     let migration = to_change(services, context, alias)?;
-    match migration.phase {
-        Phase::Following => {}
-        Phase::CatchingUp | Phase::StoppingWrites | Phase::Draining | Phase::Promoting | Phase::StartingPush | Phase::Moved => {
-            return Ok(());
-        }
-        phase => return Err(not_now("cutover", alias, phase)),
+    if has_cutover_begun(alias, migration.phase)? {
+        return Ok(());
     }
     let selection = Selection::of(&migration);
     let mut plan = plan::make(services, &Connection::get(services, alias)?, &selection, check).await?;
     plan.require_accepted(&selection)?;
     definitions::copy(services, context, &mut plan).await;
     plan.require_accepted(&selection)?;
-    // The cluster manager may have added indices meanwhile.
-    let migration = migration_of(&services.cluster.state(), alias)?;
-    if migration.phase != Phase::Following {
-        return Err(not_now("cutover", alias, migration.phase));
-    }
     let CutoverRequest { drain_timeout, pushes, keeps_versions } = request;
     let user = if let Subject::User(user) = &context.subject { Some((**user).clone()) } else { None };
     let policies = definitions::policies(&plan);
-    let next =
-        Migration { drain_timeout, pushes, keeps_versions, policies, user, failure: None, ..entering(&migration, Phase::CatchingUp) };
-    store(services, context, alias, Some(migration.revision), Some(next)).await
+    retry_on_conflict(context, || async {
+        let migration = migration_of(&services.cluster.state(), alias)?;
+        if has_cutover_begun(alias, migration.phase)? {
+            return Ok(());
+        }
+        let (policies, user, entered) = (policies.clone(), user.clone(), entering(&migration, Phase::CatchingUp));
+        let next = Migration { drain_timeout, pushes, keeps_versions, policies, user, failure: None, ..entered };
+        store(services, context, alias, Some(migration.revision), Some(next)).await
+    })
+    .await
+}
+
+/// Refuses a phase in which no cut-over can begin or be under way.
+fn has_cutover_begun(alias: &str, phase: Phase) -> Result<bool> {
+    match phase {
+        Phase::Following => Ok(false),
+        Phase::CatchingUp | Phase::StoppingWrites | Phase::Draining | Phase::Promoting | Phase::StartingPush | Phase::Moved => Ok(true),
+        phase => Err(not_now("cutover", alias, phase)),
+    }
 }
 
 /// Begins to move the writes back to the old cluster. Before the promotion, it calls the cut-over off.
@@ -183,19 +208,22 @@ pub async fn cutover(services: &CcrServices, context: &Context, alias: &str, req
 /// The old cluster has not been kept current.
 #[tandem_common::boxed]
 pub async fn rollback(services: &CcrServices, context: &Context, alias: &str, drain_timeout: Duration) -> Result<()> {
-    let migration = to_change(services, context, alias)?;
-    let phase = match migration.phase {
-        Phase::CatchingUp => Phase::Following,
-        Phase::StoppingWrites | Phase::Draining => Phase::Unblocking,
-        Phase::Moved if migration.pushes => Phase::DrainingPush,
-        Phase::Moved => {
-            return Err(Error::illegal_argument(format!("the cut-over was made without a push, so [{alias}] lacks the writes since")));
-        }
-        Phase::Unblocking | Phase::DrainingPush | Phase::Restoring | Phase::RolledBack => return Ok(()),
-        phase => return Err(not_now("rollback", alias, phase)),
-    };
-    let next = Migration { drain_timeout, failure: None, ..entering(&migration, phase) };
-    store(services, context, alias, Some(migration.revision), Some(next)).await
+    retry_on_conflict(context, || async {
+        let migration = to_change(services, context, alias)?;
+        let phase = match migration.phase {
+            Phase::CatchingUp => Phase::Following,
+            Phase::StoppingWrites | Phase::Draining => Phase::Unblocking,
+            Phase::Moved if migration.pushes => Phase::DrainingPush,
+            Phase::Moved => {
+                return Err(Error::illegal_argument(format!("the cut-over was made without a push, so [{alias}] lacks the writes since")));
+            }
+            Phase::Unblocking | Phase::DrainingPush | Phase::Restoring | Phase::RolledBack => return Ok(()),
+            phase => return Err(not_now("rollback", alias, phase)),
+        };
+        let next = Migration { drain_timeout, failure: None, ..entering(&migration, phase) };
+        store(services, context, alias, Some(migration.revision), Some(next)).await
+    })
+    .await
 }
 
 /// Begins to end the pushes. The old indices stay blocked for writes.
@@ -204,15 +232,18 @@ pub async fn rollback(services: &CcrServices, context: &Context, alias: &str, dr
 /// This cluster does not take the writes.
 #[tandem_common::boxed]
 pub async fn finish(services: &CcrServices, context: &Context, alias: &str) -> Result<()> {
-    let migration = to_change(services, context, alias)?;
-    match migration.phase {
-        Phase::StartingPush | Phase::Moved => {
-            let next = Migration { failure: None, ..entering(&migration, Phase::Finishing) };
-            store(services, context, alias, Some(migration.revision), Some(next)).await
+    retry_on_conflict(context, || async {
+        let migration = to_change(services, context, alias)?;
+        match migration.phase {
+            Phase::StartingPush | Phase::Moved => {
+                let next = Migration { failure: None, ..entering(&migration, Phase::Finishing) };
+                store(services, context, alias, Some(migration.revision), Some(next)).await
+            }
+            Phase::Finishing | Phase::Finished => Ok(()),
+            phase => Err(not_now("finish", alias, phase)),
         }
-        Phase::Finishing | Phase::Finished => Ok(()),
-        phase => Err(not_now("finish", alias, phase)),
-    }
+    })
+    .await
 }
 
 /// Forgets a migration. Its indices stay, and go on following if they do.
@@ -221,14 +252,17 @@ pub async fn finish(services: &CcrServices, context: &Context, alias: &str) -> R
 /// It is between a cut-over and its end.
 #[tandem_common::boxed]
 pub async fn forget(services: &CcrServices, context: &Context, alias: &str) -> Result<()> {
-    let migration = to_change(services, context, alias)?;
-    match migration.phase {
-        // The last two wait for the old cluster, which may be gone for good.
-        Phase::Following | Phase::RolledBack | Phase::Finished | Phase::Unblocking | Phase::Restoring => {
-            store(services, context, alias, Some(migration.revision), None).await
+    retry_on_conflict(context, || async {
+        let migration = to_change(services, context, alias)?;
+        match migration.phase {
+            // The last two wait for the old cluster, which may be gone for good.
+            Phase::Following | Phase::RolledBack | Phase::Finished | Phase::Unblocking | Phase::Restoring => {
+                store(services, context, alias, Some(migration.revision), None).await
+            }
+            phase => Err(not_now("delete", alias, phase)),
         }
-        phase => Err(not_now("delete", alias, phase)),
-    }
+    })
+    .await
 }
 
 /// Waits until a migration is in a phase that lasts, or the context's time is up.
