@@ -17,7 +17,6 @@ pub(crate) struct Program {
     pub(crate) counts: Counts,
     pub(crate) has_document: bool,
     pub(crate) uses_score: bool,
-    pub(crate) is_volatile: bool,
 }
 
 #[derive(Default)]

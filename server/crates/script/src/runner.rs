@@ -28,11 +28,6 @@ impl Compiled {
         self.program.uses_score
     }
 
-    /// Whether the script reads neither the clock nor random numbers.
-    pub fn is_deterministic(&self) -> bool {
-        !self.program.is_volatile
-    }
-
     /// Makes a runner with its own copy of the parameters.
     pub fn runner(&self) -> Runner {
         Runner { compiled: self.clone(), state: State::new(&self.program, &self.script.params), allocated_bytes: 0, unmeasured_bytes: 0 }

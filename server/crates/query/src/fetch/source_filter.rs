@@ -39,10 +39,6 @@ fn texts(key: &str, node: &Node<'_>) -> Result<Vec<String>> {
     list(node)
 }
 
-fn split(text: &str) -> Vec<String> {
-    text.split(',').map(str::trim).filter(|part| !part.is_empty()).map(str::to_owned).collect()
-}
-
 impl SourceFilter {
     /// A filter that returns no source.
     pub fn none() -> Self {
@@ -95,26 +91,6 @@ impl SourceFilter {
                 Err(refused(node, format!("Expected one of [VALUE_BOOLEAN, START_OBJECT] but found [{found}]")))
             }
         }
-    }
-
-    /// Reads `_source`, `_source_includes` and `_source_excludes` of a URL; `None` when none of them is there.
-    pub fn from_url(source: Option<&str>, includes: Option<&str>, excludes: Option<&str>) -> Option<SourceFilter> {
-        if source.is_none() && includes.is_none() && excludes.is_none() {
-            return None;
-        }
-        let mut filter = Self::default();
-        match source {
-            Some("false") => filter.off = true,
-            Some("true" | "") | None => {}
-            Some(patterns) => filter.includes = split(patterns),
-        }
-        if let Some(patterns) = includes {
-            filter.includes = split(patterns);
-        }
-        if let Some(patterns) = excludes {
-            filter.excludes = split(patterns);
-        }
-        Some(filter)
     }
 
     /// Returns JSON that [`SourceFilter::parse`] reads back as this filter.
@@ -239,13 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn url_parameters_and_bodies_give_the_same_filter() {
-        assert_eq!(SourceFilter::from_url(None, None, None), None);
-        assert!(SourceFilter::from_url(Some("false"), None, None).unwrap().is_off());
-        assert_eq!(
-            SourceFilter::from_url(Some("a, b*"), None, Some("c")),
-            Some(SourceFilter::new(vec!["a".into(), "b*".into()], vec!["c".into()]))
-        );
+    fn a_malformed_filter_is_refused() {
         for (body, expected) in [
             (json!({"foo": []}), "Unknown key for a START_ARRAY in [foo]."),
             (json!(5), "Expected one of [VALUE_BOOLEAN, START_OBJECT] but found [VALUE_NUMBER]"),

@@ -130,22 +130,6 @@ impl SortSpec {
         Ok(specs)
     }
 
-    /// Parses one entry of the URL parameter `sort`: `field` or `field:desc`.
-    ///
-    /// # Errors
-    /// Never fails.
-    pub fn parse_url(text: &str) -> Result<SortSpec> {
-        match text.rsplit_once(':') {
-            // An invalid direction falls back to the default.
-            Some((field, order)) => {
-                let mut spec = Self::by(field);
-                spec.order = parse_order(order).unwrap_or(spec.order);
-                Ok(spec)
-            }
-            None => Ok(Self::by(text)),
-        }
-    }
-
     fn read_one(node: &Node<'_>, specs: &mut Vec<SortSpec>) -> Result<()> {
         match &node.value {
             NodeValue::Object(_) => {

@@ -10,6 +10,10 @@ use crate::value::{ListKind, Type};
 /// No functional interface takes more arguments.
 const REFERENCE_ARITY_MAX: usize = 2;
 
+fn static_method(class: &str, name: &str, arity: usize) -> Option<Method> {
+    library::static_method(&format!("{class}.{name}/{arity}"))
+}
+
 impl Compiler<'_> {
     /// The arguments after an opening parenthesis.
     pub(super) fn arguments(&mut self) -> Flow<Vec<Expression>> {
@@ -51,19 +55,13 @@ impl Compiler<'_> {
             Some((class, _)) => (class, Vec::new()),
             None => (Type::Def, vec![self.variable_named(owner)?]),
         };
-        let statics: Vec<_> = (0..=REFERENCE_ARITY_MAX).map(|arity| self.static_method(class.simple_name(), name, arity)).collect();
+        let statics: Vec<_> = (0..=REFERENCE_ARITY_MAX).map(|arity| static_method(class.simple_name(), name, arity)).collect();
         let members: Vec<_> = (0..=REFERENCE_ARITY_MAX).map(|arity| Overloads::named(name, arity)).collect();
         if statics.iter().all(Option::is_none) && members.iter().all(|methods| methods.on(class.families()).is_none()) {
             refuse!(owner.at, "function reference [{}::{name}] not found", owner.text);
         }
         self.program.references.push(Reference { statics, members });
         self.node(Node::Row(ListKind::Reference(self.program.references.len() - 1), bound), Type::Def, owner.at)
-    }
-
-    fn static_method(&mut self, class: &str, name: &str, arity: usize) -> Option<Method> {
-        let signature = format!("{class}.{name}/{arity}");
-        self.program.is_volatile |= library::VOLATILE.contains(&signature.as_str());
-        library::static_method(&signature)
     }
 
     /// `Class.name(` or `new Class(`, before the arguments.
@@ -77,8 +75,8 @@ impl Compiler<'_> {
             _ => {}
         }
         let method = match class {
-            Type::Exception(_) => self.static_method("Exception", name, arity).map(|method| Method { class: owner, ..method }),
-            _ => self.static_method(owner, name, arity),
+            Type::Exception(_) => static_method("Exception", name, arity).map(|method| Method { class: owner, ..method }),
+            _ => static_method(owner, name, arity),
         };
         match method {
             Some(method) => self.node(Node::Static(method, arguments), Type::Def, at),
@@ -103,9 +101,9 @@ impl Compiler<'_> {
             };
             return self.node(Node::Vector(function, field, arguments), Type::Def, at);
         }
-        let scoring = self.static_method("score", name, arity).filter(|_| access >= Access::Scoring);
-        let emitting = self.static_method("derived_field", name, arity).filter(|_| self.context.name == "derived_field");
-        match scoring.or(emitting).or_else(|| self.static_method("operator", name, arity)) {
+        let scoring = static_method("score", name, arity).filter(|_| access >= Access::Scoring);
+        let emitting = static_method("derived_field", name, arity).filter(|_| self.context.name == "derived_field");
+        match scoring.or(emitting).or_else(|| static_method("operator", name, arity)) {
             Some(method) => self.node(Node::Static(method, arguments), Type::Def, at),
             None => refuse!(at, "Unknown call [{name}] with [{arity}] arguments."),
         }

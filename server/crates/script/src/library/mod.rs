@@ -132,23 +132,6 @@ const STATICS: &[Statics] = &[
     objects::STATICS,
 ];
 
-/// The methods whose result differs from call to call.
-pub(crate) const VOLATILE: &[&str] = &[
-    "Math.random/0",
-    "Random.new/0",
-    "UUID.randomUUID/0",
-    "Date.new/0",
-    "System.currentTimeMillis/0",
-    "System.nanoTime/0",
-    "Collections.shuffle/1",
-    "Calendar.getInstance/0",
-    "Calendar.getInstance/1",
-    "Calendar.getInstance/2",
-    "GregorianCalendar.new/0",
-    "GregorianCalendar.new/1",
-    "GregorianCalendar.new/2",
-];
-
 /// By `name/arity`, or `Class.name/arity` for static methods.
 static METHODS: LazyLock<HashMap<String, Vec<Method>>> = LazyLock::new(|| {
     let members = MEMBERS.iter().copied().flatten().map(|(receivers, signatures, run)| ("", *receivers, *signatures, *run));
