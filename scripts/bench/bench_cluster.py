@@ -7,7 +7,6 @@ import re
 import shutil
 import signal
 import socket
-import subprocess
 import sys
 import threading
 import time
@@ -17,7 +16,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from bench import measure_all, millis, percentile, read_options
 from lib import Failure
 from lib.client import PROBLEMS, Connection, call
-from lib.processes import cluster_of, free_port
+from lib.processes import Child, cluster_of, free_port
 
 PARTS = ["start", "create_index", "failover", "rejoin", "bulk"]
 NAMED_ONLY = ["calm"]
@@ -80,7 +79,7 @@ class OtherMember(Member):
         self.restart = restart.replace("{node}", str(number)) if restart else None
 
     def start(self):
-        subprocess.Popen(self.restart, shell=True, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+        Child(["sh", "-c", self.restart], os.devnull).start()
 
     def pid(self):
         sockets = set()
@@ -485,17 +484,16 @@ def measure_calm(options, folder, table):
                     return
                 sent[status != 200 or b'"errors":false' not in text[:200]] += BULK_SIZE
 
-        busy = [subprocess.Popen(["sh", "-c", "while :; do :; done"]) for _ in range(options.busy or 2 * (os.cpu_count() or 1))]
+        busy = [Child(["sh", "-c", "while :; do :; done"], os.devnull) for _ in range(options.busy or 2 * (os.cpu_count() or 1))]
         writers = [threading.Thread(target=send, args=(writer,)) for writer in range(NODES)]
         try:
-            for writer in writers:
-                writer.start()
+            for runner in busy + writers:
+                runner.start()
             time.sleep(options.minutes * 60)
         finally:
             over.set()
             for process in busy:
                 process.kill()
-                process.wait()
         for writer in writers:
             writer.join()
         told = [line for member in cluster.members for line in member.log.read_text(errors="replace").splitlines() if " is gone" in line]
