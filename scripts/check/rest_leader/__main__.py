@@ -66,7 +66,9 @@ def main() -> int:
             print(f"rest_leader: {failure}\n{node.last_output()}", file=sys.stderr)
             return 1
         finally:
-            call(options.urls[0], "DELETE", f"/{INDEX}*")
+            # Elasticsearch 8 deletes no indices by a pattern.
+            for name in call(options.urls[0], "GET", f"/{INDEX}*/_settings"):
+                call(options.urls[0], "DELETE", f"/{name}")
     return 0
 
 

@@ -1,6 +1,7 @@
 """The documents of the check: how they are written, and how two servers' are compared."""
 
 import contextlib
+import functools
 import itertools
 import json
 import random
@@ -37,11 +38,22 @@ def line(action: str, number: int) -> str:
     return f'{{"{action}":{{"_id":"{number}"' + (f',"routing":"{route}"' if route else "") + "}}\n"
 
 
+@functools.cache
+def has_types(url: str) -> bool:
+    """Whether the server is Elasticsearch 6, whose mappings and writes name a type."""
+    return bool(call(url, "GET", "/")["version"]["number"].startswith("6."))
+
+
+def bulk_path(url: str, index: str) -> str:
+    return f"/{index}{'/_doc' if has_types(url) else ''}/_bulk?filter_path=errors"
+
+
 def fill(url: str, index: str, count: int, replicas: int) -> None:
-    call(url, "PUT", f"/{index}", {"settings": {"number_of_shards": 3, "number_of_replicas": replicas}, "mappings": MAPPINGS})
+    mappings = {"_doc": MAPPINGS} if has_types(url) else MAPPINGS
+    call(url, "PUT", f"/{index}", {"settings": {"number_of_shards": 3, "number_of_replicas": replicas}, "mappings": mappings})
     for first in range(0, count, FILL_BULK):
         body = "".join(f"{line('index', number)}{source(number)}\n" for number in range(first, min(first + FILL_BULK, count)))
-        if call(url, "POST", f"/{index}/_bulk?filter_path=errors", body.encode())["errors"]:
+        if call(url, "POST", bulk_path(url, index), body.encode())["errors"]:
             raise Failure(f"{index} has refused a document")
     call(url, "POST", f"/{index}/_refresh")
 
@@ -71,7 +83,7 @@ class Writer:
                 while not is_over.wait(max(0, due - time.monotonic())):
                     due = max(due, time.monotonic() - 1) + WRITER_BULK / self.rate
                     body = "".join(self.operation() for _ in range(WRITER_BULK))
-                    server.call("POST", f"/{self.index}/_bulk?filter_path=errors", body.encode())
+                    server.call("POST", bulk_path(server.url, self.index), body.encode())
 
     @contextlib.contextmanager
     def writing(self) -> Iterator[None]:

@@ -3,6 +3,7 @@
 import concurrent.futures
 import dataclasses
 import itertools
+import random
 import shlex
 import statistics
 import subprocess
@@ -13,7 +14,7 @@ from lib import Failure
 from lib.client import call
 from lib.processes import Node
 
-from .documents import MAPPINGS, Writer, require_equal, source, wait_for
+from .documents import MAPPINGS, Writer, bulk_path, require_equal, source, wait_for
 from .link import Link
 
 INDEX = "rest-leader-check"
@@ -21,7 +22,9 @@ REPLICATION = f"/_plugins/_replication/{INDEX}"
 IDLE_INDICES = 10
 IDLE_SECONDS = 20
 FAULT_SECONDS = 3
-PROBES_AT_ONCE = 3
+PROBES_AT_ONCE = 8
+# A probe that began when the last one ended would always meet the same moment between two sweeps.
+PROBE_PAUSE_SECONDS_MAX = 5
 
 
 @dataclasses.dataclass
@@ -85,13 +88,16 @@ def count_idle_requests(pair: Pair) -> None:
 def probe(pair: Pair, name: str, until: float) -> list[tuple[float, float]]:
     """Writes and deletes documents of its own, and returns how long the follower took for each write and its delete."""
     lags: list[tuple[float, float]] = []
+    chance = random.Random(name)
     while time.monotonic() < until:
+        time.sleep(chance.uniform(0, PROBE_PAUSE_SECONDS_MAX))
         path = f"/{INDEX}/_doc/{name}-{len(lags)}"
 
         def is_found(path: str = path) -> bool:
             return bool(call(pair.follower.url, "GET", path, fine=(200, 404))["found"])
 
-        call(pair.leaders[0], "POST", f"/{INDEX}/_bulk", f'{{"index":{{"_id":"{name}-{len(lags)}"}}}}\n{source(0)}\n'.encode())
+        body = f'{{"index":{{"_id":"{name}-{len(lags)}"}}}}\n{source(0)}\n'
+        call(pair.leaders[0], "POST", bulk_path(pair.leaders[0], INDEX), body.encode())
         written = wait_for("a write", is_found)
         call(pair.leaders[0], "DELETE", path)
         lags.append((written, wait_for("a delete", lambda: not is_found())))

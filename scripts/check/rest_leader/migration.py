@@ -11,7 +11,7 @@ from lib import Failure
 from lib.client import PROBLEMS, call
 from lib.processes import Node
 
-from .documents import fill, read_all, routing, running, source, wait_for
+from .documents import fill, has_types, read_all, routing, running, source, wait_for
 
 INDEX = "rest-leader-check-orders"
 DOCUMENTS = 20_000
@@ -27,20 +27,23 @@ class Application:
         self.acknowledged = {number: number for number in range(DOCUMENTS)}
         self.written, self.longest = 0, 0.0
 
-    def is_taken(self, method: str, path: str, body: object) -> bool:
+    def is_taken(self, method: str, number: int, body: object) -> bool:
+        """A POST is an update."""
         with contextlib.suppress(*PROBLEMS):
-            return "result" in call(self.urls[0], method, path, body, fine=(200, 201, 404))
+            update = f"_doc/{number}/_update" if has_types(self.urls[0]) else f"_update/{number}"
+            path = f"/{INDEX}/" + (update if method == "POST" else f"_doc/{number}")
+            query = f"?routing={routing(number)}" if routing(number) else ""
+            return "result" in call(self.urls[0], method, path + query, body, fine=(200, 201, 404))
         return False
 
     def write_one(self, is_over: threading.Event) -> None:
         draw, number, value = self.chance.random(), self.chance.randrange(DOCUMENTS + 5000), DOCUMENTS + self.written
-        name = f"{number}?routing={routing(number)}" if routing(number) else str(number)
         if draw < 0.25:
-            request: tuple[str, str, object] = ("DELETE", f"/{INDEX}/_doc/{name}", None)
+            request: tuple[str, int, object] = ("DELETE", number, None)
         elif draw < 0.55 and number in self.acknowledged:
-            request = ("POST", f"/{INDEX}/_update/{name}", {"doc": {"n": value}})
+            request = ("POST", number, {"doc": {"n": value}})
         else:
-            request = ("PUT", f"/{INDEX}/_doc/{name}", json.loads(source(value)))
+            request = ("PUT", number, json.loads(source(value)))
         began = time.monotonic()
         while not self.is_taken(*request):
             self.urls.reverse()
