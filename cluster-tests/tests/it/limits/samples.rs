@@ -168,7 +168,7 @@ impl Case {
         let value = std::mem::replace(body.pointer_mut(pointer)?, json!(MARK));
         let (mark, key) = (json!(MARK).to_string(), pointer.rsplit('/').next()?.replace("~1", "/").replace("~0", "~"));
         let new = match (self.inflation, &value) {
-            (Inflation::Text(separator), Value::String(text)) => json!(repeated(text, separator, bytes)).to_string(),
+            (Inflation::Text(separator), Value::String(text)) => repeated_string(text, separator, bytes),
             (Inflation::Brackets(open, close), Value::String(text)) => {
                 json!([open.repeat(LEVELS[0]), text.clone(), close.repeat(LEVELS[0])].concat()).to_string()
             }
@@ -176,12 +176,13 @@ impl Case {
             (Inflation::Items, Value::Array(items)) => format!("[{}]", repeated(&items.first()?.to_string(), ",", bytes)),
             (Inflation::Items, Value::Object(fields)) => {
                 let (first, inner) = fields.iter().next()?;
-                let count = bytes / (first.len() + inner.to_string().len() + 12);
-                let more: String = (0..count).map(|number| format!(",{}:{inner}", json!(format!("{first}{number}")))).collect();
+                let (first, inner) = (escaped(first), inner.to_string());
+                let count = bytes / (first.len() + inner.len() + 12);
+                let more: String = (0..count).map(|number| format!(",\"{first}{number}\":{inner}")).collect();
                 format!("{}{more}}}", value.to_string().strip_suffix('}')?)
             }
             (Inflation::Key(separator), _) => {
-                return Some((format!("{}:{mark}", json!(key)), format!("{}:{value}", json!(repeated(&key, separator, bytes)))));
+                return Some((format!("{}:{mark}", json!(key)), format!("{}:{value}", repeated_string(&key, separator, bytes))));
             }
             (Inflation::Levels(levels), _) => [format!("{{{}:", json!(key)).repeat(levels), value.to_string(), "}".repeat(levels)].concat(),
             _ => return None,
@@ -190,6 +191,18 @@ impl Case {
     }
 }
 
+/// Without optimisation, `join` would take ten times as long as the node takes to answer.
 fn repeated(text: &str, separator: &str, bytes: usize) -> String {
-    vec![text; (bytes / (text.len() + separator.len()).max(1)).max(1)].join(separator)
+    let count = bytes / (text.len() + separator.len()).max(1);
+    format!("{text}{separator}").repeat(count.saturating_sub(1)) + text
+}
+
+fn repeated_string(text: &str, separator: &str, bytes: usize) -> String {
+    format!("\"{}\"", repeated(&escaped(text), separator, bytes))
+}
+
+/// Returns a text as it stands between the quotes of a JSON string.
+fn escaped(text: &str) -> String {
+    let quoted = json!(text).to_string();
+    quoted[1..quoted.len() - 1].to_owned()
 }
