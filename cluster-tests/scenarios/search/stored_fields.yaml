@@ -122,3 +122,11 @@ scenarios:
       - {do: PUT /stored-b/_doc/1?refresh=true, body: {l: 7}, status: 201}
       - {do: 'GET /stored-b/_doc/1?stored_fields=l,_source', status: 200, match: {fields: {l: [7]}}, absent: [_source]}
       - {do: GET /stored-b/_search, body: {stored_fields: [l, _source]}, status: 200, match: {hits.hits.0.fields: {l: [7]}}, absent: [hits.hits.0._source]}
+
+  - name: a binary value may be long
+    steps:
+      - {do: PUT /stored-b, body: {settings: {number_of_replicas: 0}, mappings: {properties: {b: {type: binary, store: true}}}}, status: 200}
+      - do: POST /stored-b/_update/1?refresh=true
+        body: {script: "String s = 'AAAA'; for (int i = 0; i < 15; i++) { s += s } ctx._source.b = s + 'AA=='", scripted_upsert: true, upsert: {}}
+        status: 201
+      - {do: GET /stored-b/_search, body: {stored_fields: [b]}, status: 200, match: {hits.hits.0._id: '1', _shards.failed: 0}}

@@ -150,7 +150,7 @@ impl<'m> StoredValues<'m> {
             (FieldValue::Text(text), FieldType::TokenCount) => count_words(&self.tokenizers, options, text).into(),
             (FieldValue::Text(text), FieldType::Keyword) => normalized_by(&self.tokenizers, leaf, text).into(),
             // Binary values are kept as Base64 without padding.
-            (FieldValue::Text(text), FieldType::Binary) => format!("{text:=<width$}", width = text.len().next_multiple_of(4)).into(),
+            (FieldValue::Text(text), FieldType::Binary) => (text.clone() + &"=".repeat(text.len().next_multiple_of(4) - text.len())).into(),
             (FieldValue::Text(text), _) => text.as_str().into(),
             (FieldValue::Long(millis), FieldType::Date) => date(*millis),
             (FieldValue::Long(nanos), FieldType::DateNanos) => date(nanos.div_euclid(1_000_000)),
