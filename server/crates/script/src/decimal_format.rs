@@ -23,6 +23,9 @@ pub struct DecimalFormat {
     pub(crate) separators: (char, char),
 }
 
+/// `format!` pads to no more.
+const DIGITS_MAX: usize = u16::MAX as usize;
+
 fn malformed(pattern: &str) -> Error {
     Error::illegal_argument(format!("Malformed pattern \"{pattern}\""))
 }
@@ -35,7 +38,7 @@ impl DecimalFormat {
     pub fn new(pattern: &str) -> Result<Self> {
         let (positive, negative) = split_unquoted(pattern);
         let (prefix, number, suffix, factor) = affixes(&positive);
-        let mut format = Self::of_digits(&number).ok_or_else(|| malformed(pattern))?;
+        let mut format = (number.len() <= DIGITS_MAX).then(|| Self::of_digits(&number)).flatten().ok_or_else(|| malformed(pattern))?;
         format.factor = factor;
         format.positive = (prefix, suffix);
         format.negative = negative.map(|negative| {
@@ -250,6 +253,12 @@ fn affixes(pattern: &str) -> (String, String, String, f64) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_pattern_of_too_many_digits_is_malformed() {
+        assert_eq!(DecimalFormat::new(&"0".repeat(DIGITS_MAX)).unwrap().print(1.0).len(), DIGITS_MAX);
+        assert!(DecimalFormat::new(&"0".repeat(DIGITS_MAX + 1)).is_err());
+    }
 
     #[test]
     fn numbers_print_as_java_prints_them() {
