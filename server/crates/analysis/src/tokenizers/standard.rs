@@ -64,9 +64,9 @@ pub(crate) fn next_word(text: &str, mut at: usize, length_max: usize) -> Option<
         }
         // Two bytes after a token decide whether it ends. Scanning further would read a long word once for each of its pieces.
         let near = &bytes[..bytes.len().min(at.saturating_add(length_max).saturating_add(2))];
-        if let Some((end, kind)) = ascii_word(near, at)
-            && end - at <= length_max
-        {
+        let found = ascii_word(near, at)
+            .and_then(|(end, kind)| if end - at <= length_max { Some((end, kind)) } else { ascii_word(&near[..at + length_max], at) });
+        if let Some((end, kind)) = found {
             return Some((at, end, kind));
         }
         let (class, after) = class_at(text, at)?;
@@ -82,6 +82,12 @@ pub(crate) fn next_word(text: &str, mut at: usize, length_max: usize) -> Option<
         }
         match found {
             Some((end, kind)) => return Some((at, end, kind)),
+            // Underscores begin a token only with a letter or digit within its length. Trying each of them would take as many scans.
+            None if bytes[at] == b'_' => {
+                let underscores = seen.as_bytes()[at..].iter().take_while(|byte| **byte == b'_').count();
+                let is_alone = bytes.get(at + underscores).is_none_or(|next| matches!(ASCII[usize::from(*next)], 0 | JOINER));
+                at += if is_alone { underscores } else { underscores.saturating_sub(length_max).max(1) };
+            }
             None => at = after,
         }
     }
@@ -380,6 +386,18 @@ mod tests {
                     proptest::prop_assert_eq!(Some(short), word_at(&text, start, class, after));
                 }
             }
+        }
+    }
+
+    #[test]
+    fn a_long_run_is_cut_into_tokens_of_the_greatest_length() {
+        let (letters, underscores) = ("a".repeat(TOKEN_LENGTH_MAX), "_".repeat(TOKEN_LENGTH_MAX - 1));
+        let digits = "1".repeat(TOKEN_LENGTH_MAX);
+        assert_eq!(words(&format!("{letters}{digits}a")), [(&*letters, "<ALPHANUM>"), (&*digits, "<NUM>"), ("a", "<ALPHANUM>")]);
+        for more in [0, 1, 2, 300, 515, 5_000] {
+            let text = format!("{}{underscores}ab", "_".repeat(more));
+            assert_eq!(words(&text.replace("ab", ".b")), [("b", "<ALPHANUM>")], "{more}");
+            assert_eq!(words(&text), [(&*format!("{underscores}a"), "<ALPHANUM>"), ("b", "<ALPHANUM>")], "{more}");
         }
     }
 
