@@ -29,8 +29,8 @@ const SWEEP_SAVINGS: Duration = Duration::from_secs(60);
 const SWEEP_CHARGE_MAX: Duration = Duration::from_secs(360);
 /// A sweep is followed by a pause of this many times its `took`, but of at most so many poll intervals. Deletes may lag that much, and
 /// one sweep for all of them costs hardly more than one for each.
-const SWEEP_PAUSE_FACTOR: u32 = 100;
-const SWEEP_PAUSE_POLLS_MAX: u32 = 3;
+const SWEEP_PAUSE_FACTOR: u32 = 200;
+const SWEEP_PAUSE_POLLS_MAX: u32 = 5;
 /// The pause between the rounds of a drain that wait for the leader's global checkpoint.
 const DRAIN_PAUSE: Duration = Duration::from_millis(10);
 
