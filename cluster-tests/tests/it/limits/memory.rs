@@ -126,6 +126,41 @@ fn small_bodies_that_unfold_are_refused() {
     assert_refused_afresh(&mut node, "a template", &post("/_index_template/t", "application/json", body));
 }
 
+/// Each of these texts has millions of parts, and a part takes many times its length once it is parsed.
+#[test]
+fn a_text_of_many_parts_is_refused_while_it_is_parsed() {
+    let mut node = small_node("texts");
+    let fields = json!({"point": {"type": "geo_point"}, "shape": {"type": "geo_shape"}, "t": {"type": "text"}});
+    node.must(200, "PUT", "/i", Some(&json!({"settings": {"number_of_replicas": 0}, "mappings": {"properties": fields}})));
+    let filtered = |filter: &str| json!({"tokenizer": "keyword", "filter": [filter], "text": "@"});
+    let stop_words = json!({"tokenizer": "keyword", "filter": [{"type": "stop", "stopwords": "@"}], "text": "a"});
+    let dissect = json!({"pipeline": {"processors": [{"dissect": {"field": "a", "pattern": "@"}}]}, "docs": [{"_source": {}}]});
+    for (target, body, part, megabytes, status) in [
+        ("/i/_search/template", json!({"source": "@"}), "a{{a}}", 16, 429),
+        ("/i/_search", json!({"query": {"simple_query_string": {"query": "@", "fields": ["t"]}}}), "(a)", 12, 429),
+        ("/_reindex", json!({"source": {"index": "@"}, "dest": {"index": "copy"}}), "a,", 16, 429),
+        ("/_ingest/pipeline/_simulate", dissect, "%{a} ", 16, 400),
+        ("/i/_doc", json!({"point": "@"}), ",", 16, 400),
+        ("/i/_doc", json!({"shape": "MULTIPOINT(@1 1)"}), "1 1,", 16, 429),
+        ("/i/_doc", json!({"@": 1}), "a.", 16, 400),
+        ("/_analyze", json!({"tokenizer": "path_hierarchy", "text": "@"}), "/", 16, 429),
+        ("/_analyze", json!({"tokenizer": "keyword", "explain": true, "text": "@"}), "a", 12, 429),
+        ("/_analyze", filtered("word_delimiter_graph"), "aB", 4, 429),
+        ("/_analyze", filtered("ngram"), "a", 4, 429),
+        ("/_analyze", stop_words, "a,", 16, 429),
+        ("/_analyze", json!({"tokenizer": {"type": "simple_pattern", "pattern": "@"}, "text": "a"}), "a", 2, 400),
+    ] {
+        let what = format!("{target} {body}");
+        let body = body.to_string().replace('@', &part.repeat((megabytes << 20) / part.len()));
+        node.kill();
+        node.restart();
+        node.must(200, "GET", "/_cluster/health/i?wait_for_status=green", None);
+        let response = node.client().send(&post(target, "application/json", body)).unwrap();
+        assert_eq!(response.status, status, "{what}");
+        assert_within_memory(&node, &what);
+    }
+}
+
 #[test]
 fn a_change_that_unfolds_when_it_is_applied_is_not_committed() {
     let mut node = small_node("changes");

@@ -8,6 +8,12 @@ use std::borrow::Cow;
 use std::collections::VecDeque;
 use tandem_common::budget;
 
+/// A longer token, which no index takes as it is, is weighed before a filter sees it.
+const LONG_TOKEN_BYTES: usize = 32 << 10;
+/// What a filter may allocate for each byte of a token: its characters and their offsets, or a token for each character.
+const FILTER_BYTES_PER_BYTE: usize = 16;
+const EXPANDER_BYTES_PER_BYTE: usize = 128;
+
 /// The state of a tokenizer within one text.
 pub(crate) trait Cut: Send {
     /// Fills `word` with the next token, with byte offsets into `text`. Returns false at the end.
@@ -261,6 +267,9 @@ fn pull<F: Feed>(source: &mut F, stages: &mut [Stage<'_>], word: &mut Word, trai
     loop {
         let is_found = supply(source, stages, &mut at, word);
         loop {
+            if word.text.len() > LONG_TOKEN_BYTES && is_found {
+                reserve_for(stages.get(at), word);
+            }
             match stages.get_mut(at) {
                 None => return is_found,
                 Some(Stage::Word { skipped, .. }) if !is_found => *trailing += std::mem::take(skipped),
@@ -286,6 +295,15 @@ fn pull<F: Feed>(source: &mut F, stages: &mut [Stage<'_>], word: &mut Word, trai
             }
             at += 1;
         }
+    }
+}
+
+#[cold]
+fn reserve_for(stage: Option<&Stage<'_>>, word: &Word) {
+    match stage {
+        Some(Stage::Word { .. }) => budget::reserve(word.text.len() * FILTER_BYTES_PER_BYTE),
+        Some(Stage::Expand { .. }) => budget::reserve(word.text.len() * EXPANDER_BYTES_PER_BYTE),
+        None => {}
     }
 }
 

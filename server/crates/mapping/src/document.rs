@@ -249,16 +249,15 @@ impl<'m> Reader<'m> {
 
     /// Parses a dotted key: `a.b.c` is the field `c` in the object `a.b`.
     fn dotted(&mut self, key: &str, value: &Json<'_>, context: ObjectContext<'_>) -> Result<()> {
-        let mut parts: Vec<&str> = key.split('.').collect();
         // Java's `split` drops trailing empty parts.
-        while parts.last().is_some_and(|part| part.is_empty()) {
-            parts.pop();
-        }
-        if parts.is_empty() || parts.iter().any(|part| is_blank(part)) {
-            let reason = match parts.iter().find(|part| is_blank(part)) {
-                None => "field name cannot contain only the character [.]".to_owned(),
-                Some(&"") => format!("object field starting or ending with a [.] makes object resolution ambiguous: [{key}]"),
-                Some(_) => format!("object field cannot contain only whitespace: ['{key}']"),
+        let name = key.trim_end_matches('.');
+        // One part more than any depth allows shows that there are too many.
+        let parts: Vec<&str> = name.split('.').take(self.limits.depth.saturating_add(2)).collect();
+        if let Some(blank) = name.split('.').find(|part| is_blank(part)) {
+            let reason = match blank {
+                _ if name.is_empty() => "field name cannot contain only the character [.]".to_owned(),
+                "" => format!("object field starting or ending with a [.] makes object resolution ambiguous: [{key}]"),
+                _ => format!("object field cannot contain only whitespace: ['{key}']"),
             };
             return self.refuse(|| failed_to_parse(Error::illegal_argument(reason)));
         }

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::settings::catalogue::{ADAPTIVE_REPLICA_SELECTION, SHARD_COUNT_LIMIT};
-use tandem_common::{Context, Error, IndexUuid, NodeId, Result, pattern};
+use tandem_common::{Context, Error, IndexUuid, NodeId, Result, budget, pattern};
 use tandem_state::{ClusterState, DiscoveryNode, IndexMetadata, IndexOrigin, ShardRouting};
 
 /// How long a read waits when a shard has no started copy.
@@ -53,7 +53,7 @@ impl Preference {
     /// An unknown value that starts with `_`.
     pub(crate) fn parse(text: Option<&str>) -> Result<Preference> {
         let Some(text) = text.filter(|text| !text.is_empty()) else { return Ok(Preference::Any) };
-        let names = |list: &str| list.split(',').map(str::to_owned).collect();
+        let names = |list: &str| list.split(',').inspect(|_| budget::tick()).map(str::to_owned).collect();
         let text = match text.strip_prefix("_shards:") {
             Some(rest) => match rest.split_once('|') {
                 Some((_, preference)) => preference,
@@ -240,7 +240,7 @@ pub(crate) fn shards_of(preference: Option<&str>) -> Result<Option<Vec<u32>>> {
     let Some(list) = preference.and_then(|text| text.strip_prefix("_shards:")) else { return Ok(None) };
     let list = list.split_once('|').map_or(list, |(list, _)| list);
     let number = |text: &str| text.trim().parse().map_err(|_| Error::NumberFormat { input: text.to_owned() });
-    list.split(',').map(number).collect::<Result<Vec<u32>>>().map(Some)
+    list.split(',').inspect(|_| budget::tick()).map(number).collect::<Result<Vec<u32>>>().map(Some)
 }
 
 /// Leaves only the shards that a preference names.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use tandem_cluster::ClusterService;
 use tandem_common::error::ShardFailure;
 use tandem_common::settings::catalogue::MAX_CLAUSE_COUNT;
-use tandem_common::{Error, IndexUuid, Result, Settings, pattern};
+use tandem_common::{Error, IndexUuid, Result, Settings, budget, pattern};
 use tandem_index::searcher::ShardSearcher;
 use tandem_query::{Query, SearchSource, Slice};
 use tandem_shard::IndexShard;
@@ -45,7 +45,9 @@ pub(super) fn targets_for(
             None => Arc::clone(&shared),
         };
         let chosen: BTreeSet<u32> = match alias_routing(names, &index, routing).as_deref() {
-            Some(values) => values.split(',').map(|value| resolve::shard_of(&index, value, Some(value))).collect(),
+            Some(values) => {
+                values.split(',').inspect(|_| budget::tick()).map(|value| resolve::shard_of(&index, value, Some(value))).collect()
+            }
             None => (0..index.number_of_shards()).collect(),
         };
         targets.extend(chosen.into_iter().map(|shard| Target { index: Arc::clone(&index), shard, source: Arc::clone(&source) }));

@@ -3,6 +3,7 @@
 use crate::chain::{End, Expander, ExpanderFactory, Queue};
 use crate::cost::growth_by;
 use crate::token::Word;
+use tandem_common::budget;
 
 /// Emits n-grams of `min` to `max` characters.
 #[derive(Clone, Copy, Debug)]
@@ -48,6 +49,7 @@ impl Expander for GramsExpander {
         let starts = if only_edges { 1 } else { length + 1 - min };
         for (number, start) in bounds.iter().take(starts).enumerate() {
             for end in bounds.iter().skip(number + min).take(max + 1 - min) {
+                budget::tick();
                 let piece = word.text.get(*start..*end).unwrap_or_default();
                 out.push_back(Word { increment: std::mem::take(&mut self.increment), ..word.with_text(piece) });
             }

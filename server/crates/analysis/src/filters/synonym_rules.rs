@@ -2,6 +2,7 @@
 
 use super::synonym_map::SynonymMap;
 use std::collections::BTreeMap;
+use tandem_common::budget;
 
 /// Analyzes a text of a rule. Returns `None` if the result is empty or not a plain sequence of tokens.
 pub(super) type ReadWords<'a> = dyn Fn(&str) -> Option<Vec<String>> + 'a;
@@ -47,6 +48,7 @@ fn split(text: &str, separator: &str) -> Vec<String> {
     let (mut parts, mut part) = (Vec::new(), String::new());
     let mut rest = text;
     while let Some(letter) = rest.chars().next() {
+        budget::tick();
         if let Some(after) = rest.strip_prefix(separator) {
             if !part.is_empty() {
                 parts.push(std::mem::take(&mut part));

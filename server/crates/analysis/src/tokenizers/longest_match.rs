@@ -7,6 +7,7 @@ use crate::token::{TokenKind, Word};
 use regex_automata::hybrid::dfa::{Cache, DFA};
 use regex_automata::{Anchored, Input, MatchKind};
 use std::sync::LazyLock;
+use tandem_common::pattern::check_regex_size;
 use tandem_common::{Error, Result};
 
 /// The maximum size of a DFA, in bytes.
@@ -245,6 +246,7 @@ impl SimplePattern {
         let machine = if pattern.is_empty() {
             None
         } else {
+            check_regex_size(pattern)?;
             let dotted = format!("(?s:{pattern})");
             Some(Machine::new(&[&dotted]).map_err(|reason| Error::illegal_argument(format!("{reason}: [{pattern}]")))?)
         };

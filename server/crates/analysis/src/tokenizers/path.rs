@@ -3,6 +3,7 @@
 use crate::chain::{Cut, Tokenizer};
 use crate::cost::growth_by;
 use crate::token::{TokenKind, Word};
+use tandem_common::budget;
 
 /// Emits a path and each of its ancestors.
 #[derive(Clone, Debug)]
@@ -34,7 +35,8 @@ struct PathCut<'a> {
 impl PathHierarchy {
     /// Returns the token ranges in forward mode, where each component includes the delimiter before it.
     fn forward(&self, text: &str) -> Vec<(usize, usize)> {
-        let mut ends: Vec<usize> = text.match_indices(self.delimiter).map(|(at, _)| at).filter(|at| *at > 0).collect();
+        let mut ends: Vec<usize> =
+            text.match_indices(self.delimiter).inspect(|_| budget::tick()).map(|(at, _)| at).filter(|at| *at > 0).collect();
         if !text.is_empty() {
             ends.push(text.len());
         }
@@ -45,19 +47,19 @@ impl PathHierarchy {
                 _ => return Vec::new(),
             },
         };
-        ends.into_iter().skip(self.skip).map(|end| (start, end)).collect()
+        ends.into_iter().skip(self.skip).inspect(|_| budget::tick()).map(|end| (start, end)).collect()
     }
 
     /// Returns the token ranges in reverse mode, where each component includes the delimiter after it.
     fn backward(&self, text: &str) -> Vec<(usize, usize)> {
         let mut bounds = vec![0];
-        bounds.extend(text.match_indices(self.delimiter).map(|(at, found)| at + found.len()));
+        bounds.extend(text.match_indices(self.delimiter).inspect(|_| budget::tick()).map(|(at, found)| at + found.len()));
         if bounds.last().is_some_and(|last| *last < text.len()) {
             bounds.push(text.len());
         }
         let Some(last) = (bounds.len() - 1).checked_sub(self.skip) else { return Vec::new() };
         let Some(end) = bounds.get(last).copied() else { return Vec::new() };
-        bounds.into_iter().take(last).map(|start| (start, end)).collect()
+        bounds.into_iter().take(last).inspect(|_| budget::tick()).map(|start| (start, end)).collect()
     }
 }
 

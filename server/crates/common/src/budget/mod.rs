@@ -264,6 +264,15 @@ pub fn require(bytes: u64) -> Result<()> {
     with_account(|account| account.check(bytes)).unwrap_or(Ok(()))
 }
 
+/// Like [`require`], and stops the work as a [`tick`] does. It is for a step that allocates much and has no loop of ours to tick in.
+pub fn reserve(bytes: usize) {
+    if CURRENT.with_borrow(|current| current.budget.stops != Stops::Never)
+        && let Err(error) = require(bytes as u64)
+    {
+        resume_unwind(Box::new(Stop::Failed(error)));
+    }
+}
+
 /// Charges a response from another node. The task of the connection has allocated it, and the request will free it.
 pub fn adopt(bytes: usize) {
     with_account(|account| account.add(bytes.cast_signed()));

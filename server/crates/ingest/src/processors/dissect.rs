@@ -57,14 +57,14 @@ impl Pattern {
         let mut keys = Vec::new();
         while let Some((inner, after)) = rest.strip_prefix("%{").and_then(|rest| rest.split_once('}')) {
             let (delimiter, further) = after.split_at(after.find("%{").unwrap_or(after.len()));
+            if keys.len() == KEYS_MAX {
+                return Err(invalid(&format!("It has more than [{KEYS_MAX}] keys.")));
+            }
             keys.push(Key::parse(inner, delimiter)?);
             rest = further;
         }
         if keys.is_empty() {
             return Err(invalid("Unable to find any keys or delimiters."));
-        }
-        if keys.len() > KEYS_MAX {
-            return Err(invalid(&format!("It has more than [{KEYS_MAX}] keys.")));
         }
         let count = |role: Role, name: &str| keys.iter().filter(|key| key.role == role && key.name == name).count();
         let is_unpaired = |key: &&Key| count(Role::Name, &key.name) != 1 || count(Role::Value, &key.name) != 1;

@@ -5,6 +5,7 @@
 
 use super::date::{DateFormat, Rounding, offset_millis, parse_zone};
 use super::moment::parse_date_math;
+use tandem_common::budget;
 use tandem_common::error::{Error, Result};
 
 /// The default date format.
@@ -20,7 +21,8 @@ pub fn date_math_names(names: String, clock: impl FnOnce() -> i64) -> Result<Str
         return Ok(names);
     }
     let now_millis = clock();
-    let dated: Vec<String> = names.split(',').map(|name| dated_name(name, now_millis)).collect::<Result<_>>()?;
+    let dated: Vec<String> =
+        names.split(',').inspect(|_| budget::tick()).map(|name| dated_name(name, now_millis)).collect::<Result<_>>()?;
     Ok(dated.join(","))
 }
 

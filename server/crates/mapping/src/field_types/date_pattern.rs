@@ -75,11 +75,12 @@ impl Pattern {
     pub fn simple(pattern: &str) -> Result<Pattern, String> {
         let (mut letters, mut pieces) = (pattern.chars().peekable(), Vec::new());
         while let Some(letter) = letters.next() {
+            budget::tick();
             pieces.push(match letter {
                 '\'' => Piece::Literal(quoted(&mut letters).ok_or("Unterminated quote")?),
                 _ if !letter.is_ascii_alphabetic() => Piece::Literal(letter.to_string()),
                 _ if !"GyMdkHmsSEDFwWahKzZYuXL".contains(letter) => return Err(format!("Illegal pattern character '{letter}'")),
-                _ => match (letter, run_length(&mut letters, letter)) {
+                _ => match (letter, run_length(&mut letters, letter).min(RUN_MAX)) {
                     ('S', count) => Piece::Field(b'j', count),
                     ('u', count) => Piece::Field(b'i', count),
                     ('Z' | 'G', _) => Piece::Field(letter as u8, 1),

@@ -3,6 +3,7 @@
 use super::ValueError;
 use super::values::{java_parse_double, not_numeric};
 use serde_json::Value;
+use tandem_common::budget;
 use tandem_common::error::{Error, Result};
 use tandem_common::json::{Node, NodeValue, java_double};
 
@@ -213,7 +214,7 @@ fn from_text(text: &str, ignore_z: bool) -> Result<GeoPoint> {
     if !text.contains(',') {
         return from_geohash(text);
     }
-    let parts: Vec<&str> = text.split(',').collect();
+    let parts: Vec<&str> = text.splitn(4, ',').collect();
     let number = |text: &str, name: &str| java_parse_double(text).ok_or_else(|| Error::parse(format!("{name} must be a number")));
     match parts.as_slice() {
         [latitude, longitude, rest @ ..] if rest.len() <= 1 => {
@@ -224,7 +225,7 @@ fn from_text(text: &str, ignore_z: bool) -> Result<GeoPoint> {
             Ok(point)
         }
         _ => {
-            let count = parts.len();
+            let count = 1 + text.matches(',').count();
             Err(Error::parse(format!("failed to parse [{text}], expected 2 or 3 coordinates but found: [{count}]")))
         }
     }
@@ -236,7 +237,7 @@ fn from_wkt(text: &str, ignore_z: bool) -> Result<GeoPoint> {
     let malformed = || invalid(Error::illegal_argument(format!("expected a point but found [{text}]")));
     let rest = text.trim().get(5..).filter(|_| text.trim().get(..5).is_some_and(|word| word.eq_ignore_ascii_case("point")));
     let inner = rest.and_then(|rest| rest.trim().strip_prefix('(')?.strip_suffix(')')).ok_or_else(malformed)?;
-    let numbers: Option<Vec<f64>> = inner.split_whitespace().map(java_parse_double).collect();
+    let numbers: Option<Vec<f64>> = inner.split_whitespace().inspect(|_| budget::tick()).map(java_parse_double).collect();
     let (longitude, latitude, z) = match numbers.as_deref() {
         Some([longitude, latitude]) => (*longitude, *latitude, None),
         Some([longitude, latitude, z]) => (*longitude, *latitude, Some(*z)),

@@ -16,6 +16,7 @@ pub use plane::{Bounds, Edge, Point};
 pub use shape::{PartKind, Shape, Surface};
 
 use serde_json::Value;
+use tandem_common::budget;
 use tandem_common::error::{Error, Result};
 use tandem_common::json::java_double;
 
@@ -116,7 +117,9 @@ impl Geometry {
         let number = |value: &Value| value.as_f64().or_else(|| value.as_str()?.trim().parse().ok());
         let numbers: Option<Vec<f64>> = match value {
             Value::Array(items) => items.iter().map(number).collect(),
-            Value::String(text) if text.contains(',') => text.split(',').map(|part| part.trim().parse().ok()).collect(),
+            Value::String(text) if text.contains(',') => {
+                text.split(',').inspect(|_| budget::tick()).map(|part| part.trim().parse().ok()).collect()
+            }
             Value::Object(fields) if !fields.contains_key("type") => {
                 if fields.keys().any(|key| key != "x" && key != "y") {
                     return Err(Error::parse("field must be either [x|y], or [type|coordinates]"));

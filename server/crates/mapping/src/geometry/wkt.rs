@@ -1,6 +1,7 @@
 //! Well-known text, with OpenSearch's `BBOX` and `CIRCLE`.
 
 use super::{Geometry, GeometryOptions, Point, Position, check_depth, circle, envelope, finite, line};
+use tandem_common::budget;
 use tandem_common::error::{Error, Result};
 use tandem_common::json::java_double;
 
@@ -62,6 +63,7 @@ impl<'t> Parser<'t> {
             other => return Err(unexpected("EMPTY or (", other)),
         }
         loop {
+            budget::tick();
             items.push(item(self)?);
             match self.token() {
                 "," => {}

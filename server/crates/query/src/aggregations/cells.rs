@@ -129,7 +129,7 @@ impl Cells {
     /// # Errors
     /// The key is malformed.
     pub(super) fn tile(name: &str) -> Result<u64> {
-        let parts: Vec<Option<u64>> = name.split('/').map(|part| part.parse().ok()).collect();
+        let parts: Vec<Option<u64>> = name.splitn(4, '/').map(|part| part.parse().ok()).collect();
         match parts.as_slice() {
             [Some(zoom), Some(x), Some(y)] if *zoom <= 29 && x >> zoom == 0 && y >> zoom == 0 => Ok(x << 29 | y),
             _ => Err(Error::illegal_argument(format!(

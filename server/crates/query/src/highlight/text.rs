@@ -22,7 +22,7 @@ pub(super) struct Mark {
 impl<'t> Text<'t> {
     pub(super) fn new(text: Cow<'t, str>) -> Self {
         let units = text.char_indices().flat_map(|(byte, letter)| std::iter::repeat_n(byte, letter.len_utf16()));
-        let bytes = if text.is_ascii() { Vec::new() } else { units.collect() };
+        let bytes = if text.is_ascii() { Vec::new() } else { units.inspect(|_| budget::tick()).collect() };
         Text { text, bytes }
     }
 

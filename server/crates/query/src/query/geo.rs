@@ -9,7 +9,7 @@ use super::{
 use serde_json::{Value, json};
 use std::sync::Arc;
 use tandem_common::json::{Node, NodeValue, java_double};
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 use tandem_mapping::FieldType;
 use tandem_mapping::field_types::{GeoPoint, geohash_size, number_of_query};
 use tandem_mapping::geometry::{Bounds, Geometry, Point};
@@ -251,7 +251,7 @@ fn wkt_box(text: &str) -> Result<[f64; 4]> {
     }
     let inner = text.trim().strip_prefix("BBOX").or_else(|| text.trim().strip_prefix("ENVELOPE"));
     let inner = inner.and_then(|rest| rest.trim().strip_prefix('(')?.strip_suffix(')')).ok_or_else(malformed)?;
-    let sides: Vec<f64> = inner.split(',').map(|side| number_of_query(side.trim())).collect::<Result<_>>()?;
+    let sides: Vec<f64> = inner.split(',').inspect(|_| budget::tick()).map(|side| number_of_query(side.trim())).collect::<Result<_>>()?;
     sides.try_into().map_err(|_| malformed())
 }
 

@@ -15,7 +15,7 @@ use super::{
 };
 use serde_json::Value;
 use tandem_common::json::{Node, NodeValue};
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 use tandem_mapping::{FieldType, LeafField};
 use tantivy::Term;
 use tantivy::query::{BooleanQuery, EmptyQuery, Occur};
@@ -215,7 +215,7 @@ fn keyword_terms(context: &QueryContext<'_>, (query, field): (&str, &str), found
 
 /// Splits a query text on whitespace and normalizes the parts, for a keyword field.
 fn split_at_blanks(context: &QueryContext<'_>, leaf: &LeafField, text: &str) -> Vec<Word> {
-    let parts = text.split_whitespace().enumerate();
+    let parts = text.split_whitespace().inspect(|_| budget::tick()).enumerate();
     parts.map(|(position, part)| Word { text: normalized(context, leaf, part), position, length: 1 }).collect()
 }
 

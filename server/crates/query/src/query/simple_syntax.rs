@@ -115,6 +115,7 @@ type MakeLeaf<'m, L> = &'m dyn Fn(Token) -> Result<Option<L>>;
 /// # Errors
 /// Parentheses or operators nest too deep, or `leaf` fails.
 pub(super) fn parse_simple<L>(text: &str, flags: Flags, usual: Join, leaf: MakeLeaf<'_, L>) -> Result<Option<Part<L>>> {
+    budget::reserve(text.len() * (size_of::<char>() + size_of::<Option<usize>>()));
     let letters: Vec<char> = text.chars().collect();
     let closing = closing(&letters, flags);
     let reader = Reader { letters: &letters, closing: &closing, flags, usual, leaf };
@@ -127,6 +128,7 @@ fn closing(letters: &[char], flags: Flags) -> Vec<Option<usize>> {
     let mut open = Vec::new();
     let mut escaped = false;
     for (at, letter) in letters.iter().enumerate() {
+        budget::tick();
         match letter {
             '\\' if !escaped && flags.has(Flags::ESCAPE) => {
                 escaped = true;

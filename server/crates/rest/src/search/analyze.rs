@@ -7,10 +7,11 @@ use crate::{App, Call};
 use http::Method;
 use serde_json::{Map, Value, json};
 use tandem_action::admin::refresh_search_analyzers;
+use tandem_action::memory::require_room_for_metadata;
 use tandem_action::read::analyze::{self, AnalyzeTextRequest};
 use tandem_analysis::{AnalyzeDetail, AnalyzeOutcome, ComponentRef, StageTokens, Token};
-use tandem_common::json::{Node, NodeValue, ObjectField, failed_exactly_at, parse_tree, text_of};
-use tandem_common::{Action, Error, Result};
+use tandem_common::json::{Node, NodeValue, ObjectField, failed_exactly_at, parse_tree, text_of, to_bytes};
+use tandem_common::{Action, Error, Result, budget};
 use tandem_state::resolve::IndicesOptions;
 
 /// The name of OpenSearch's parser for this body, as error messages show it.
@@ -59,6 +60,10 @@ async fn analyze(app: App, call: Call) -> Result<Response> {
 fn read(body: &Node<'_>) -> Result<(AnalyzeTextRequest, Vec<String>)> {
     let (mut request, mut attributes) = (AnalyzeTextRequest::default(), Vec::new());
     for field in ObjectField::all(PARSER, body)? {
+        if matches!(field.key, "tokenizer" | "filter" | "char_filter") {
+            // A definition takes as much here as in the settings of an index. A malformed one gets its error below.
+            require_room_for_metadata(&to_bytes(field.node).unwrap_or_default())?;
+        }
         match field.key {
             "analyzer" => request.analyze.analyzer = Some(field.text()?.to_owned()),
             "normalizer" => request.analyze.normalizer = Some(field.text()?.to_owned()),
@@ -131,7 +136,7 @@ fn explained(stage: &StageTokens, attributes: &[String]) -> Value {
     let tokens = stage.tokens.iter().map(|found| {
         let mut shown = token(found);
         shown.remove("positionLength");
-        let bytes: Vec<String> = found.text.bytes().map(|byte| format!("{byte:x}")).collect();
+        let bytes: Vec<String> = found.text.bytes().inspect(|_| budget::tick()).map(|byte| format!("{byte:x}")).collect();
         let all = [
             ("bytes", Some(Value::from(format!("[{}]", bytes.join(" "))))),
             ("keyword", stage.shows_keyword.then(|| found.keyword.into())),

@@ -1,6 +1,7 @@
 //! Parses the text of a template. Errors are the reasons that OpenSearch gives.
 
 use super::Part;
+use tandem_common::budget;
 
 /// How deep sections may nest.
 const DEPTH_MAX: usize = 64;
@@ -24,6 +25,7 @@ impl<'a> Parser<'a> {
         }
         let mut parts = Vec::new();
         while let Some((text, rest)) = self.rest.split_once(self.delimiters.0) {
+            budget::tick();
             self.rest = rest;
             parts.extend((!text.is_empty()).then(|| Part::Text(text.to_owned())));
             let tag = self.tag()?;
@@ -62,7 +64,7 @@ impl<'a> Parser<'a> {
     }
 
     fn set_delimiters(&mut self, text: &'a str) -> Result<(), String> {
-        let words: Vec<&str> = text.strip_suffix('=').unwrap_or_default().split_whitespace().collect();
+        let words: Vec<&str> = text.strip_suffix('=').unwrap_or_default().split_whitespace().take(3).collect();
         let [open, close] = words[..] else { return Err(self.error("Invalid delimiter string")) };
         self.delimiters = (open, close);
         Ok(())

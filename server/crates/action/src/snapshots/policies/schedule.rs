@@ -79,7 +79,7 @@ impl Schedule {
 impl Cron {
     fn parse(expression: &str) -> Option<Self> {
         let expression = expression.to_ascii_lowercase();
-        let [minutes, hours, days, months, weekdays] = expression.split_whitespace().collect::<Vec<_>>()[..] else { return None };
+        let [minutes, hours, days, months, weekdays] = expression.split_whitespace().take(6).collect::<Vec<_>>()[..] else { return None };
         Some(Self {
             minutes: field(minutes, 0, 59, &[])?,
             hours: field(hours, 0, 23, &[])?,
