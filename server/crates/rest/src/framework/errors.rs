@@ -4,8 +4,8 @@ use serde_json::{Map, Value, json};
 use tandem_common::error::ShardFailure;
 use tandem_common::{Error, NodeId};
 
-/// A reason may quote a whole body, and a response repeats it for each cause and shard.
-const REASON_BYTES_MAX: usize = 1 << 20;
+/// A reason or the name of an index may quote a whole body, and a response repeats it for each cause and shard.
+const TEXT_BYTES_MAX: usize = 1 << 20;
 
 /// The body of a failed request: `{"error": {…}, "status": n}`.
 pub(crate) fn body(error: &Error, with_trace: bool) -> Value {
@@ -30,9 +30,9 @@ fn describe(error: &Error, with_cause: bool, with_trace: bool) -> Map<String, Va
     let mut fields = Map::new();
     fields.insert("type".into(), error.type_name().into());
     let has_reason = !matches!(error, Error::Thrown { reason, .. } if reason.is_empty());
-    fields.insert("reason".into(), has_reason.then(|| reason(error)).into());
+    fields.insert("reason".into(), has_reason.then(|| cut(error.to_string())).into());
     for (name, value) in error.details() {
-        fields.insert(name.into(), value);
+        fields.insert(name.into(), if let Value::String(text) = value { cut(text).into() } else { value });
     }
     if let Error::SearchPhaseExecution { phase, failures } = error {
         fields.insert("phase".into(), phase.as_str().into());
@@ -58,7 +58,7 @@ fn describe(error: &Error, with_cause: bool, with_trace: bool) -> Map<String, Va
             trace.push_str(&format!("\nCaused by: {}[{cause}]", cause.type_name()));
             at = cause;
         }
-        fields.insert("stack_trace".into(), trace.into());
+        fields.insert("stack_trace".into(), cut(trace).into());
     }
     if !error.suppressed().is_empty() {
         let others = error.suppressed().iter().map(|other| Value::Object(describe(other, with_cause, with_trace)));
@@ -67,9 +67,8 @@ fn describe(error: &Error, with_cause: bool, with_trace: bool) -> Map<String, Va
     fields
 }
 
-fn reason(error: &Error) -> String {
-    let reason = error.to_string();
-    if reason.len() <= REASON_BYTES_MAX { reason } else { format!("{}...", &reason[..reason.floor_char_boundary(REASON_BYTES_MAX)]) }
+fn cut(text: String) -> String {
+    if text.len() <= TEXT_BYTES_MAX { text } else { format!("{}...", &text[..text.floor_char_boundary(TEXT_BYTES_MAX)]) }
 }
 
 /// Returns the cause of a failure, unless the failure is its own root cause.
@@ -154,6 +153,14 @@ mod tests {
 
     fn boxed(error: Error) -> Option<Box<Error>> {
         Some(Box::new(error))
+    }
+
+    #[test]
+    fn a_long_name_is_cut_wherever_it_is_shown() {
+        let shown = body(&Error::IndexNotFound { index: "a".repeat(2 * TEXT_BYTES_MAX) }, true);
+        for key in ["reason", "index", "stack_trace"] {
+            assert_eq!(shown["error"][key].as_str().unwrap().len(), TEXT_BYTES_MAX + "...".len(), "{key}");
+        }
     }
 
     #[test]
