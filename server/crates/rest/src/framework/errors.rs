@@ -67,7 +67,8 @@ fn describe(error: &Error, with_cause: bool, with_trace: bool) -> Map<String, Va
     fields
 }
 
-fn cut(text: String) -> String {
+/// Cuts a text of an error to [`TEXT_BYTES_MAX`].
+pub(crate) fn cut(text: String) -> String {
     if text.len() <= TEXT_BYTES_MAX { text } else { format!("{}...", &text[..text.floor_char_boundary(TEXT_BYTES_MAX)]) }
 }
 

@@ -138,9 +138,20 @@ fn detailed(error: &Error) -> String {
             class.extend(word.next().map(|first| first.to_ascii_uppercase()));
             class.extend(word);
         }
-        format!("{class}[{error}]")
+        format!("{class}[{}]", errors::cut(error.to_string()))
     };
     let chain: Vec<String> = std::iter::successors(Some(error), |error| error.cause()).map(one).collect();
     let index = if let Error::QueryShard { index, uuid, .. } = error { format!("[{index}/{uuid}] ") } else { String::new() };
     format!("{index}{}{}", chain.join("; nested: "), if chain.len() > 1 { ";" } else { "" })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_detailed_text_of_a_long_error_is_cut() {
+        let text = detailed(&Error::illegal_argument("a".repeat(4 << 20)));
+        assert!(text.len() < 2 << 20 && text.starts_with("IllegalArgumentException[aaa") && text.ends_with("a...]"));
+    }
 }
