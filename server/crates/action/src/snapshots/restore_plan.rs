@@ -105,13 +105,7 @@ mod tests {
             indices,
             failures: Vec::new(),
         };
-        select(
-            &manifest,
-            &IndexNames {
-                names: wanted.split_terminator(',').inspect(|_| budget::tick()).map(str::to_owned).collect(),
-                ..IndexNames::default()
-            },
-        )
+        select(&manifest, &IndexNames { names: wanted.split_terminator(',').map(str::to_owned).collect(), ..IndexNames::default() })
     }
 
     fn renaming(pattern: &str, replacement: &str) -> Result<Renaming> {

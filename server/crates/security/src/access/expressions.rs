@@ -182,10 +182,7 @@ mod tests {
     const READ: &str = "indices:data/read/search";
 
     fn expression(text: &str) -> IndexNames {
-        IndexNames {
-            names: text.split(',').inspect(|_| budget::tick()).filter(|part| !part.is_empty()).map(str::to_owned).collect(),
-            ..IndexNames::default()
-        }
+        IndexNames { names: text.split(',').filter(|part| !part.is_empty()).map(str::to_owned).collect(), ..IndexNames::default() }
     }
 
     fn reader_of(patterns: &[&str]) -> (ClusterState, Arc<Grants>) {
