@@ -64,9 +64,9 @@ case $PAGE in
     "$BINARY" req PUT '/orders/_doc/1?refresh' --body '{"total": 5}' --url "$FOLLOWER"
     values[old.example.com:9200]=$FOLLOWER
     ;;
-  docs/replication/push.md)
+  docs/replication/push.md | docs/replication/rest-leaders.md)
     cluster old 9210
-    "$BINARY" req PUT /logs/_doc/1 --body '{}' --url "$FOLLOWER"
+    for index in logs orders; do "$BINARY" req PUT "/$index/_doc/1" --body '{}' --url "$FOLLOWER"; done
     start -E cluster.remote.old.mode=rest -E "cluster.remote.old.url=http://$FOLLOWER"
     ;;
   docs/operate/operations.md)
