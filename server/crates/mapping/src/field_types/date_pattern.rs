@@ -80,7 +80,7 @@ impl Pattern {
                 '\'' => Piece::Literal(quoted(&mut letters).ok_or("Unterminated quote")?),
                 _ if !letter.is_ascii_alphabetic() => Piece::Literal(letter.to_string()),
                 _ if !"GyMdkHmsSEDFwWahKzZYuXL".contains(letter) => return Err(format!("Illegal pattern character '{letter}'")),
-                _ => match (letter, run_length(&mut letters, letter).min(RUN_MAX)) {
+                _ => match (letter, bounded_run_length(&mut letters, letter)?) {
                     ('S', count) => Piece::Field(b'j', count),
                     ('u', count) => Piece::Field(b'i', count),
                     ('Z' | 'G', _) => Piece::Field(letter as u8, 1),
@@ -176,10 +176,7 @@ impl Pattern {
                     _ => return Err("Pattern invalid as it contains ] without previous [".to_owned()),
                 },
                 letter if letter.is_ascii_alphabetic() && known.contains(letter) => {
-                    let count = run_length(&mut letters, letter);
-                    if count > RUN_MAX {
-                        return Err(format!("Too many pattern letters: {letter}"));
-                    }
+                    let count = bounded_run_length(&mut letters, letter)?;
                     match letters.next_if(|next| letter == 'p' && next.is_ascii_alphabetic() && known.contains(*next)) {
                         Some(padded) => Piece::Padded(count, padded as u8, run_length(&mut letters, padded).min(RUN_MAX)),
                         None if letter == 'p' => return Err(format!("Pad letter 'p' must be followed by valid pad pattern: {pattern}")),
@@ -248,6 +245,10 @@ impl Pattern {
 /// Consumes the repetitions of a letter that has just been read, and returns how often it stands.
 fn run_length(letters: &mut std::iter::Peekable<std::str::Chars<'_>>, letter: char) -> usize {
     1 + std::iter::from_fn(|| letters.next_if_eq(&letter)).count()
+}
+
+fn bounded_run_length(letters: &mut std::iter::Peekable<std::str::Chars<'_>>, letter: char) -> Result<usize, String> {
+    Some(run_length(letters, letter)).filter(|count| *count <= RUN_MAX).ok_or_else(|| format!("Too many pattern letters: {letter}"))
 }
 
 fn has_letter(pieces: &[Piece], wanted: u8) -> bool {
