@@ -176,8 +176,14 @@ pub fn spend(ticks: usize) {
 #[cold]
 pub fn checkpoint() {
     TICKS_LEFT.set(TICKS_PER_CHECK);
-    let stop = CURRENT.try_with(|current| current.borrow_mut().reason_to_stop()).ok().flatten();
-    if let Some(stop) = stop.filter(|_| !std::thread::panicking()) {
+    if let Some(stop) = CURRENT.try_with(|current| current.borrow_mut().reason_to_stop()).ok().flatten() {
+        unwind(stop);
+    }
+}
+
+/// Stops the work, unless it is unwinding already: a second unwinding would abort the process.
+fn unwind(stop: Stop) {
+    if !std::thread::panicking() {
         // Unlike a panic, this calls no hook and logs nothing.
         resume_unwind(Box::new(stop));
     }
@@ -269,7 +275,7 @@ pub fn reserve(bytes: usize) {
     if CURRENT.with_borrow(|current| current.budget.stops != Stops::Never)
         && let Err(error) = require(bytes as u64)
     {
-        resume_unwind(Box::new(Stop::Failed(error)));
+        unwind(Stop::Failed(error));
     }
 }
 
