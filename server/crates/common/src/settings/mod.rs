@@ -21,6 +21,11 @@ const KEY_PARTS_MAX: usize = crate::json::DEPTH_MAX;
 /// The most levels of nested settings. The rest of a longer key stays dotted, which means the same.
 const NESTED_LEVELS_MAX: usize = 100;
 
+/// Splits at commas. The items are trimmed, and empty ones are left out.
+pub fn split_list(text: &str) -> Vec<String> {
+    text.split(',').inspect(|_| budget::tick()).map(str::trim).filter(|item| !item.is_empty()).map(str::to_owned).collect()
+}
+
 /// The value of one setting.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
@@ -44,7 +49,7 @@ impl SettingValue {
     fn list(&self) -> Option<Vec<String>> {
         match self {
             SettingValue::List(items) => Some(items.clone()),
-            SettingValue::One(text) => Some(text.split(',').map(|item| item.trim().to_owned()).filter(|item| !item.is_empty()).collect()),
+            SettingValue::One(text) => Some(split_list(text)),
             SettingValue::Null => None,
         }
     }

@@ -1,7 +1,7 @@
 //! Settings whose values are web origins. They end up in response headers, so they are parsed strictly.
 
-use super::SettingValue;
 use super::catalogue::{CONSOLE_CLUSTERS, CONSOLE_DEMO_URL, CORS_ALLOW_ORIGIN};
+use super::{SettingValue, split_list};
 use crate::error::{Error, Result};
 use regex::Regex;
 
@@ -55,7 +55,7 @@ impl AllowedOrigins {
             Some(pattern) => Regex::new(&format!("^(?:{pattern})$"))
                 .map(Self::Matching)
                 .map_err(|_| Error::illegal_argument(format!("Bad regex in [{CORS_ALLOW_ORIGIN}]: [{text}]"))),
-            None => Ok(Self::Listed(text.split(',').map(str::trim).filter(|one| !one.is_empty()).map(str::to_owned).collect())),
+            None => Ok(Self::Listed(split_list(text))),
         }
     }
 

@@ -1,12 +1,12 @@
 //! `_cat/aliases`: other names of indices.
 
 use super::{App, Call, Cell, Column, TABLE, Table, text, wants_help};
-use crate::framework::params::split_list;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::indices::aliases::WITH_HIDDEN;
 use http::Method;
 use tandem_action::admin::aliases;
+use tandem_common::settings::split_list;
 use tandem_common::{Action, Result};
 
 const COLUMNS: &[Column] = &[

@@ -1,12 +1,12 @@
 //! `_cat/fielddata`: the memory that field data uses on each node, by field.
 
 use super::{App, Call, Cell, Column, TABLE, Table, number, text, wants_help};
-use crate::framework::params::split_list;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
 use tandem_action::monitor::{node_stats, nodes, stats};
 use tandem_common::pattern::matches;
+use tandem_common::settings::split_list;
 use tandem_common::{Action, Result};
 
 const COLUMNS: &[Column] = &[

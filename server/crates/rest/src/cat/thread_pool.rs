@@ -1,7 +1,6 @@
 //! `_cat/thread_pool`: OpenSearch's thread pools, which clients expect to find.
 
 use super::{App, Call, Cell, Column, TABLE, Table, number, on_demand, text, wants_help};
-use crate::framework::params::split_list;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::monitor::nodes::ephemeral_id;
@@ -10,6 +9,7 @@ use http::Method;
 use tandem_action::monitor::node_stats::{self, NodeStats};
 use tandem_action::monitor::nodes::{NodeDescription, host_of};
 use tandem_common::pattern::matches;
+use tandem_common::settings::split_list;
 use tandem_common::{Action, Result};
 
 const COLUMNS: &[Column] = &[

@@ -1,7 +1,6 @@
 //! `_cluster/state`: the cluster state in OpenSearch's format.
 
 use crate::framework::call::{CLUSTER_MANAGER, INDICES};
-use crate::framework::params::split_list;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::indices::settings::shown;
@@ -13,6 +12,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_action::monitor::cluster_state::{self, ClusterStateView};
 use tandem_common::error::BlockReason;
+use tandem_common::settings::split_list;
 use tandem_common::units::{self, iso_time};
 use tandem_common::{Action, Result};
 use tandem_state::resolve::IndicesOptions;

@@ -1,7 +1,7 @@
 //! The request type that handlers receive, and the parsing that they share.
 
 use super::body::{self, Read};
-use super::params::{Params, decode, split_list};
+use super::params::{Params, decode};
 use super::respond::Outcome;
 use super::routes::RouteState;
 use crate::guard::{self, GuardedRequest, Scope, Verdict};
@@ -16,6 +16,7 @@ use tandem_action::memory::Permit;
 use tandem_action::{RefreshPolicy, tenants};
 use tandem_common::context::{ACKNOWLEDGE_TIMEOUT, DEFAULT_TIMEOUT, FollowerWaits};
 use tandem_common::env::clock;
+use tandem_common::settings::split_list;
 use tandem_common::{Context, Error, Result, Subject, feature_level, json};
 use tandem_mapping::field_types::date_math_names;
 use tandem_query::SourceFilter;

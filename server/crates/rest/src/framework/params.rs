@@ -2,8 +2,8 @@
 
 use percent_encoding::percent_decode_str;
 use std::time::Duration;
-use tandem_common::settings::{edit_distance, parse_bool};
-use tandem_common::{Error, Result, budget, units};
+use tandem_common::settings::{edit_distance, parse_bool, split_list};
+use tandem_common::{Error, Result, units};
 
 /// The parameters that every route accepts.
 pub(crate) const COMMON: &[&str] = &["pretty", "human", "error_trace", "filter_path", "format", "source", "source_content_type"];
@@ -103,11 +103,6 @@ impl Params {
         let named: Vec<String> = unknown.iter().map(|name| format!("[{name}]{}", did_you_mean(name, meant()))).collect();
         Err(Error::illegal_argument(format!("request [{path}] contains unrecognized parameter{plural}: {}", named.join(", "))))
     }
-}
-
-/// Splits at commas; empty parts are left out.
-pub(crate) fn split_list(text: &str) -> Vec<String> {
-    text.split(',').inspect(|_| budget::tick()).map(str::trim).filter(|part| !part.is_empty()).map(str::to_owned).collect()
 }
 
 /// Suggests similar names. Two names are similar if their edit distance is less than half the length of the longer one.

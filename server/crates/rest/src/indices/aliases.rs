@@ -1,13 +1,13 @@
 //! Aliases: other names for indices.
 
 use crate::framework::call::{CLUSTER_MANAGER, INDICES, OPEN_AND_CLOSED};
-use crate::framework::params::split_list;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
 use serde_json::{Map, Value};
 use tandem_action::admin::aliases::{self, AliasAction};
+use tandem_common::settings::split_list;
 use tandem_common::{Action, Error, Result};
 use tandem_state::resolve::IndicesOptions;
 

@@ -7,7 +7,6 @@ pub(crate) mod templates;
 use super::{App, Call, replication};
 use crate::documents::document::CopiesJson;
 use crate::framework::call::{CLUSTER_MANAGER, INDICES, OPEN_AND_CLOSED, OPEN_AND_CLOSED_TO_CHANGE};
-use crate::framework::params::split_list;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
@@ -17,6 +16,7 @@ use tandem_action::admin::broadcast::{self, BroadcastAction};
 use tandem_action::admin::create_index::{self, CreateIndexRequest, CreateIndexResponse};
 use tandem_action::admin::get_index::{self, IndexDescription};
 use tandem_action::admin::{delete_index, open_close, put_mapping};
+use tandem_common::settings::split_list;
 use tandem_common::{Action, Context, Error, Result};
 use tandem_state::resolve::{IndexNames, IndicesOptions};
 

@@ -1,7 +1,6 @@
 //! Settings of indices: `_settings`.
 
 use crate::framework::call::{CLUSTER_MANAGER, INDICES, OPEN_AND_CLOSED_TO_CHANGE};
-use crate::framework::params::split_list;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
@@ -9,6 +8,7 @@ use http::Method;
 use serde_json::{Map, Value};
 use tandem_action::admin::{get_index, put_settings};
 use tandem_common::pattern::matches;
+use tandem_common::settings::split_list;
 use tandem_common::{Action, Result, Settings};
 use tandem_replication::synchronous;
 use tandem_state::resolve::IndicesOptions;

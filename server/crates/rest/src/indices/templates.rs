@@ -2,7 +2,6 @@
 
 use super::settings::shown;
 use crate::framework::call::CLUSTER_MANAGER;
-use crate::framework::params::split_list;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
@@ -11,6 +10,7 @@ use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use tandem_action::admin::template_body;
 use tandem_action::admin::templates::{self, Simulated, named};
+use tandem_common::settings::split_list;
 use tandem_common::{Action, Error, Result};
 use tandem_state::command::TemplateKind;
 use tandem_state::{AliasMetadata, ComponentTemplate, IndexTemplate, LegacyTemplate, TemplateParts};

@@ -3,12 +3,12 @@
 use super::{App, Call};
 use crate::framework::call::CLUSTER_MANAGER;
 use crate::framework::errors;
-use crate::framework::params::split_list;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
 use serde_json::{Map, Value, json};
 use tandem_action::ingest;
+use tandem_common::settings::split_list;
 use tandem_common::{Action, Error, Result};
 use tandem_ingest::grok_patterns;
 use tandem_ingest::simulate::{ProcessorResult, Simulated, Status};

@@ -3,7 +3,6 @@
 use super::node_stats::memory_json;
 use super::nodes::header_json;
 use super::{index_features, stats};
-use crate::framework::params::split_list;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::root::VERSION;
@@ -16,6 +15,7 @@ use tandem_action::monitor::node_stats::{self, NodeStats, NodeStatsResult};
 use tandem_action::monitor::nodes;
 use tandem_action::monitor::stats::{IndexStats, ShardCopy};
 use tandem_common::env::clock;
+use tandem_common::settings::split_list;
 use tandem_common::{Action, Error, Result};
 use tandem_state::ClusterState;
 

@@ -3,7 +3,6 @@
 use super::nodes::{attributes_json, responses_json};
 use super::stats::{self, StatsSelection};
 use super::thread_pools;
-use crate::framework::params::split_list;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
@@ -17,6 +16,7 @@ use tandem_action::monitor::stats::{IndexStats, ShardCopy, sum_on};
 use tandem_action::monitor::stores;
 use tandem_action::monitor::volume::DeviceStats;
 use tandem_action::read::replica_selection::ResponseStats;
+use tandem_common::settings::split_list;
 use tandem_common::units::format_bytes;
 use tandem_common::{Action, Error, Result};
 use tandem_security::access;

@@ -2,7 +2,7 @@
 
 use crate::documents::document::CopiesJson;
 use crate::framework::call::INDICES;
-use crate::framework::params::{did_you_mean, split_list};
+use crate::framework::params::did_you_mean;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
@@ -13,6 +13,7 @@ use std::time::Duration;
 use tandem_action::monitor::stats::{self, IndexStats, ShardCopy};
 use tandem_action::monitor::stores;
 use tandem_common::pattern::matches;
+use tandem_common::settings::split_list;
 use tandem_common::units::format_time;
 use tandem_common::{Action, Error, Result};
 use tandem_shard::{CommitStats, SearchTotals, ShardStats};

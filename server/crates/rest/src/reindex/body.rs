@@ -1,6 +1,5 @@
 //! Parses the body of `_reindex`, and the fields that the by-query calls share with it.
 
-use crate::framework::params::split_list;
 use serde_json::{Map, Value};
 use std::time::Duration;
 use tandem_action::read::search::SearchRequest;
@@ -8,6 +7,7 @@ use tandem_action::reindex::{ByScrollRequest, Destination, Operation, Remote, Ro
 use tandem_action::write::versioning::VersionType;
 use tandem_common::env::clock;
 use tandem_common::json::{self, Node, ObjectField};
+use tandem_common::settings::split_list;
 use tandem_common::{Error, Result, units};
 use tandem_mapping::field_types::date_math_names;
 use tandem_query::SearchSource;

@@ -3,7 +3,6 @@
 use super::GET_OR_POST;
 use super::response::{Rendered, ResponseFormat, millis, shards_json};
 use crate::framework::call::INDICES;
-use crate::framework::params::split_list;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
@@ -12,8 +11,12 @@ use serde_json::{Map, Value, json};
 use tandem_action::read::point_in_time::{self, CreatePitRequest};
 use tandem_action::read::scroll;
 use tandem_common::json::token_name;
+use tandem_common::settings::split_list;
 use tandem_common::{Action, Error, Result, budget, units};
 use tandem_state::resolve::IndicesOptions;
+
+/// The most scrolls or points in time that a request names. Each costs a round of messages, and a node keeps only hundreds open.
+const IDS_MAX: usize = 100_000;
 
 const SCROLL: &[&[&str]] = &[&["scroll", "scroll_id", "rest_total_hits_as_int"]];
 const CREATE_PIT: &[&[&str]] = &[INDICES, &["keep_alive", "routing", "preference", "allow_partial_pit_creation"]];
@@ -107,6 +110,9 @@ fn ids_in_body(call: &Call, name: &str) -> Result<Vec<String>> {
     for (key, value) in body_fields(call)? {
         ids = match value {
             _ if key != name => return Err(unknown_parameter(&key, &value)),
+            Value::Array(items) if items.len() > IDS_MAX => {
+                return Err(Error::illegal_argument(format!("a request may have at most [{IDS_MAX}] values of [{name}]")));
+            }
             Value::Array(items) => items.into_iter().map(|item| id(item, "array element")).collect::<Result<_>>()?,
             one => vec![id(one, "element")?],
         };

@@ -1,6 +1,6 @@
 //! `_plugins/_knn`: statistics, warming and clearing. There are no trained models.
 
-use crate::framework::params::{did_you_mean, split_list};
+use crate::framework::params::did_you_mean;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::monitor::nodes::responses_json;
@@ -9,6 +9,7 @@ use http::Method;
 use serde_json::{Map, Value, json};
 use tandem_action::monitor::node_stats::{self, NodeStats};
 use tandem_action::vectors::{self, VectorOrder};
+use tandem_common::settings::split_list;
 use tandem_common::{Action, Error, Result};
 use tandem_security::access;
 use tandem_state::resolve::IndicesOptions;

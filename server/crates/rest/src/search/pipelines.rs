@@ -1,12 +1,12 @@
 //! `_search/pipeline`: stores, returns and deletes search pipelines.
 
 use crate::framework::call::CLUSTER_MANAGER;
-use crate::framework::params::split_list;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
 use tandem_action::admin::search_pipelines;
+use tandem_common::settings::split_list;
 use tandem_common::{Action, Result};
 
 /// Returns the routes of this module.

@@ -2,11 +2,11 @@
 
 use crate::Call;
 use crate::framework::call::{INDICES, SOURCE};
-use crate::framework::params::{Params, split_list};
+use crate::framework::params::Params;
 use serde_json::{Map, Value, json};
 use std::time::Duration;
 use tandem_action::read::search::{SearchRequest, SearchType};
-use tandem_common::settings::parse_bool;
+use tandem_common::settings::{parse_bool, split_list};
 use tandem_common::{Error, Result};
 use tandem_query::{Awaited, SearchSource, TrackTotalHits};
 use tandem_state::resolve::IndicesOptions;

@@ -1,12 +1,11 @@
 //! Parses the request bodies of `_snapshot`. As in OpenSearch, only a restore refuses unknown keys.
 
 use crate::Call;
-use crate::framework::params::split_list;
 use serde_json::Value;
 use tandem_action::snapshots::create::{CreateSnapshotRequest, DEFAULT_OPTIONS};
 use tandem_action::snapshots::restore::RestoreRequest;
 use tandem_common::env::clock;
-use tandem_common::settings::parse_bool;
+use tandem_common::settings::{parse_bool, split_list};
 use tandem_common::{Error, Result, Settings};
 use tandem_mapping::field_types::date_math_names;
 use tandem_state::resolve::{IndexNames, IndicesOptions};

@@ -9,7 +9,6 @@ pub(crate) use render::{in_progress_json, repositories_json};
 
 use super::{App, Call};
 use crate::framework::call::CLUSTER_MANAGER;
-use crate::framework::params::split_list;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
@@ -17,6 +16,7 @@ use serde_json::{Map, Value, json};
 use tandem_action::snapshots::repositories::{self, Verification};
 use tandem_action::snapshots::status::{self, StatusRequest};
 use tandem_action::snapshots::{create, delete, get, restore, verify};
+use tandem_common::settings::split_list;
 use tandem_common::{Action, Result};
 use tandem_repository::integrity::Damage;
 

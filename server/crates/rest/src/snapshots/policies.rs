@@ -1,6 +1,5 @@
 //! `_plugins/_sm/policies`: snapshot management.
 
-use crate::framework::params::split_list;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::lifecycle::listing::{self, Listing, SortField};
@@ -9,6 +8,7 @@ use http::Method;
 use serde_json::{Value, json};
 use std::sync::Arc;
 use tandem_action::snapshots::policies;
+use tandem_common::settings::split_list;
 use tandem_common::{Action, Error, Result, pattern};
 use tandem_state::ClusterState;
 use tandem_state::command::lifecycle::Expected;

@@ -2,13 +2,13 @@
 
 use crate::documents::document::CopiesJson;
 use crate::framework::call::CLUSTER_MANAGER;
-use crate::framework::params::split_list;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::{App, Call};
 use http::Method;
 use serde_json::{Map, Value, json};
 use tandem_action::streams::{data_streams, stats};
+use tandem_common::settings::split_list;
 use tandem_common::{Action, Result, units};
 use tandem_state::ClusterState;
 use tandem_state::health::{self, Health};

@@ -3,7 +3,6 @@
 //! Every search runs in the default group. Resources are not measured per group, and group limits never reject or cancel a search.
 
 use crate::framework::call::CLUSTER_MANAGER;
-use crate::framework::params::split_list;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::monitor::nodes::header_json;
@@ -14,6 +13,7 @@ use tandem_action::admin::workload;
 use tandem_action::monitor::node_stats::{self, NodeStats};
 use tandem_action::monitor::nodes;
 use tandem_common::escape::escaped;
+use tandem_common::settings::split_list;
 use tandem_common::{Action, Error, Result};
 use tandem_state::workload::WorkloadGroup;
 

@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use tandem_common::env::fs;
+use tandem_common::settings::split_list;
 use tandem_common::{Result, blocking};
 
 /// The sign-in configuration.
@@ -246,7 +247,7 @@ impl<'a> Section<'a> {
 
     /// Like [`Self::list`], and splits at commas.
     pub(super) fn split_list(self, path: &str) -> Vec<String> {
-        self.list(path).iter().flat_map(|text| text.split(',')).map(str::trim).filter(|item| !item.is_empty()).map(str::to_owned).collect()
+        self.list(path).iter().flat_map(|text| split_list(text)).collect()
     }
 
     /// Compiles a list of patterns with `*` and `?`, or of the form `/regex/`.

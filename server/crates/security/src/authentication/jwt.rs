@@ -8,6 +8,7 @@ use jsonwebtoken::{Algorithm, DecodingKey, Validation};
 use serde_json::Value;
 use std::path::Path;
 use tandem_common::security::User;
+use tandem_common::settings::split_list;
 
 /// The maximum configurable clock skew.
 const CLOCK_SKEW_SECONDS_MAX: u64 = 3_600;
@@ -111,7 +112,7 @@ impl Issuer {
         let text = |claim: &Value| claim.as_str().map_or_else(|| claim.to_string(), str::to_owned);
         let name = Some(at(&self.subject)).filter(|name| name.is_string() || name.is_number()).map(|name| text(&name));
         let backend_roles = match at(&self.roles) {
-            Value::String(roles) => roles.split(',').map(str::trim).filter(|role| !role.is_empty()).map(str::to_owned).collect(),
+            Value::String(roles) => split_list(&roles).into_iter().collect(),
             Value::Array(roles) => roles.iter().map(text).collect(),
             _ => std::collections::BTreeSet::new(),
         };

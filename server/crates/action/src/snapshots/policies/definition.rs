@@ -8,8 +8,9 @@ use serde_json::{Map, Value, json};
 use std::time::Duration;
 use tandem_common::ids::random_text_id;
 use tandem_common::settings::parse_bool;
+use tandem_common::settings::split_list;
 use tandem_common::units::parse_time;
-use tandem_common::{Error, Result, budget};
+use tandem_common::{Error, Result};
 use tandem_mapping::field_types::{DateFormat, date_math_names, parse_zone};
 use tandem_state::resolve::{IndexNames, IndicesOptions};
 use tandem_state::snapshot_policies::Workflow;
@@ -93,13 +94,7 @@ impl Definition {
             repository: repository.to_owned(),
             date_format: DateFormat::new(text(config, "date_format")?.unwrap_or(DEFAULT_DATE_FORMAT))?,
             zone: zone.map_or(Ok(TimeZone::UTC), parse_zone)?,
-            indices: indices
-                .split(',')
-                .inspect(|_| budget::tick())
-                .map(str::trim)
-                .filter(|name| !name.is_empty())
-                .map(str::to_owned)
-                .collect(),
+            indices: split_list(&indices),
             ignore_unavailable: flag(config, "ignore_unavailable", false)?,
             include_global_state: flag(config, "include_global_state", true)?,
             partial: flag(config, "partial", false)?,

@@ -5,6 +5,7 @@ use crate::snapshots::SnapshotState;
 use crate::snapshots::get::SnapshotInfo;
 use serde_json::Value;
 use std::time::Duration;
+use tandem_common::settings::split_list;
 use tandem_common::{Error, Result, pattern};
 
 /// The `condition` of a policy's `deletion`.
@@ -28,8 +29,8 @@ impl Retention {
         if max_count.is_some_and(|most| most < min_count) {
             return Err(Error::illegal_argument("max_count should be bigger than min_count."));
         }
-        let patterns = text(deletion, "snapshot_pattern")?.into_iter().flat_map(|all| all.split(',')).map(|one| one.trim().to_owned());
-        Ok(Self { max_age, max_count, min_count, patterns: patterns.collect() })
+        let patterns = text(deletion, "snapshot_pattern")?.map(split_list).unwrap_or_default();
+        Ok(Self { max_age, max_count, min_count, patterns })
     }
 
     /// Returns the names of the expired ones among a repository's snapshots, which come oldest first. Only complete snapshots count towards
