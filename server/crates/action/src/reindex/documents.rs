@@ -7,11 +7,14 @@ use crate::write::{DocumentAction, DocumentWrite};
 use bytes::Bytes;
 use tandem_common::script::StoredScripts;
 use tandem_common::tasks::CancellationToken;
-use tandem_common::{Error, Result, json};
+use tandem_common::{Error, Result, budget, json};
 use tandem_script::{NoDocument, Runner, Value, contexts};
 
 /// The maximum size of one page after the script has run.
 const SCRIPTED_BYTES_MAX: usize = 512 << 20;
+
+/// How often a write's metadata may be copied on its way, and into an error that quotes it.
+const METADATA_COPIES: usize = 8;
 
 /// The value of `ctx._version` when versions were not read.
 const NO_VERSION: i64 = -1;
@@ -31,13 +34,13 @@ pub(super) fn writes(
     let (mut writes, mut bytes) = (Vec::with_capacity(documents.len()), 0);
     for found in documents.iter().take_while(|_| !cancelled.is_cancelled()) {
         let write = plain_write(&request.operation, found)?;
-        let Some(runner) = &mut runner else {
-            writes.push(Some(write));
-            continue;
+        let write = match &mut runner {
+            Some(runner) => scripted(runner, &request.operation, found, write)?,
+            None => Some(write),
         };
-        let write = scripted(runner, &request.operation, found, write)?;
+        budget::reserve(write.as_ref().map_or(0, DocumentWrite::metadata_bytes) * METADATA_COPIES);
         bytes += write.as_ref().map_or(0, source_bytes);
-        if bytes > SCRIPTED_BYTES_MAX {
+        if runner.is_some() && bytes > SCRIPTED_BYTES_MAX {
             return Err(Error::illegal_argument(format!("the script made more than [{SCRIPTED_BYTES_MAX}] bytes of one batch")));
         }
         writes.push(write);

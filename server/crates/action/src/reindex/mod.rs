@@ -27,6 +27,7 @@ use super::monitor::nodes;
 use super::monitor::tasks::{self, NodeTasks, TaskId};
 use super::task_manager::TaskGuard;
 use crate::requests::Rethrottle;
+use crate::write::failures::FailureLimit;
 use progress::SliceProgress;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -106,6 +107,7 @@ struct Job {
     context: Context,
     request: Arc<ByScrollRequest>,
     progress: Arc<SliceProgress>,
+    failures: FailureLimit,
     guard: TaskGuard,
 }
 
@@ -124,7 +126,7 @@ impl Job {
             Arc::new(SliceProgress::new(request.requests_per_second, request.search.source.slice.as_ref().map(|slice| slice.id)));
         let guard = manager.begin_with_progress(&context, Arc::<SliceProgress>::clone(&progress));
         manager.describe(context.task, || request.to_string());
-        Ok(Self { services: services.clone(), context, request: Arc::new(request), progress, guard })
+        Ok(Self { services: services.clone(), context, request: Arc::new(request), progress, failures: FailureLimit::new(services), guard })
     }
 
     #[tandem_common::boxed]

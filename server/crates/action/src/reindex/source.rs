@@ -10,6 +10,7 @@ use crate::write::versioning::VersionType;
 use bytes::Bytes;
 use serde_json::{Map, json};
 use std::time::Duration;
+use tandem_common::budget::{self, Budget};
 use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
 use tandem_common::{Action, Context, Error, Result, log};
@@ -47,7 +48,10 @@ pub(super) enum Source {
 impl Source {
     /// Prepares the scroll of one slice.
     pub(super) async fn new(services: &Services, request: &ByScrollRequest, (slice, slices): (u32, u32)) -> Result<Self> {
-        let mut search = request.search.clone();
+        // A task may have a thousand slices, and each has a copy of the search.
+        let copy = || (request.search.clone(), budget::require(0));
+        let (mut search, room) = Budget::new(services.background_limits()).enter(copy);
+        room?;
         let source = &mut search.source;
         match &request.operation {
             Operation::Reindex(destination) => source.version |= destination.version_type != VersionType::Internal,

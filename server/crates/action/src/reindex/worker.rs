@@ -155,7 +155,7 @@ impl<'a> Worker<'a> {
         self.count(|counts| counts.noops += writes.iter().filter(|write| write.is_none()).count() as u64);
         let (mut part, mut bytes) = (Vec::new(), 0);
         for write in writes.into_iter().flatten() {
-            bytes += documents::source_bytes(&write);
+            bytes += documents::source_bytes(&write) + write.metadata_bytes();
             part.push(write);
             if bytes >= BULK_BYTES {
                 self.write(std::mem::take(&mut part)).await?;
@@ -201,7 +201,7 @@ impl<'a> Worker<'a> {
         Ok(bulk::execute(services, &context, bulk).await?.items)
     }
 
-    fn record(&mut self, response: BulkItemResponse) {
+    fn record(&mut self, mut response: BulkItemResponse) {
         match response.outcome {
             Ok(written) => {
                 self.count(|counts| match written.result {
@@ -212,10 +212,11 @@ impl<'a> Worker<'a> {
                 });
                 self.ended.written.insert(written.index);
             }
-            Err(cause) => {
+            Err(mut cause) => {
                 let is_conflict = matches!(cause, Error::VersionConflict { .. });
                 self.count(|counts| counts.version_conflicts += u64::from(is_conflict));
                 if !(is_conflict && self.job.request.proceeds_on_conflict) {
+                    self.job.failures.admit(&mut response.index, &mut response.id, &mut cause);
                     self.ended.failures.push(Failure::Write { index: response.index, id: response.id, cause: Box::new(cause) });
                 }
             }

@@ -3,6 +3,7 @@
 //! Checks permissions, runs ingest pipelines, auto-creates each missing index once, and groups the items by shard in request order. The
 //! groups run concurrently. Results, including item failures, are returned in request order.
 
+use super::failures::FailureLimit;
 use super::permissions::Permissions;
 use super::shard_bulk::{Outcome, ShardBulk, ShardItem};
 use super::validation::validate;
@@ -15,10 +16,13 @@ use std::time::Duration;
 use tandem_common::context::ACKNOWLEDGE_TIMEOUT;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{APPEND_ONLY, AUTO_CREATE_INDEX};
-use tandem_common::{Context, Error, Result, budget, ids, pattern};
+use tandem_common::{Action, Context, Error, Result, budget, ids, pattern};
 use tandem_security::access;
 use tandem_shard::Condition;
 use tandem_state::{ClusterState, IndexMetadata, IndexState, REPLICATION_BLOCK, index_names, resolve};
+
+/// Each item that is written through an alias gets a copy of its routing. A longer one counts as indexing pressure.
+const UNCOUNTED_ROUTING_BYTES_MAX: usize = 512;
 
 /// A bulk request. Items for the same document apply in order.
 #[derive(Clone, Debug, Default)]
@@ -95,7 +99,8 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
     if !services.cluster.state().groups.is_empty() {
         forward::prepare(services, context, &mut batch).await;
     }
-    let ingested = pipelines::run(services, context, &mut batch, origin).await;
+    let failures = FailureLimit::new(services);
+    let ingested = pipelines::run(services, context, &mut batch, origin, &failures).await;
     let ingest_took = ingested.as_ref().map(|ingested| ingested.took);
     if ingested.is_some() {
         // A pipeline may have chosen another index.
@@ -107,14 +112,22 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
     let state = services.cluster.state();
     let mut items: Vec<BulkItemResponse> = Vec::with_capacity(batch.writes.len());
     let mut groups: BTreeMap<(String, u32), ShardBulk> = BTreeMap::new();
+    let mut routing_memory = None;
     for (position, (write, condition)) in batch.writes.into_iter().zip(batch.conditions).enumerate() {
         let action = write.action.name();
         if let Some(outcome) = batch.settled.remove(&position) {
             items.push(BulkItemResponse { action, index: write.index, id: write.id, outcome });
             continue;
         }
-        let asked = (write.index.clone(), write.id.clone());
-        let routed = route_item(&state, &missing, write, condition);
+        let mut asked = (write.index.clone(), write.id.clone());
+        let routing_bytes = write.routing.as_ref().map_or(0, String::len);
+        let routed = route_item(&state, &missing, write, condition).and_then(|routed| {
+            let added = routed.2.routing.as_ref().map_or(0, String::len).saturating_sub(routing_bytes);
+            if added > UNCOUNTED_ROUTING_BYTES_MAX {
+                routing_memory.get_or_insert_with(|| services.enter(Action("indices:data/write/bulk"))).grow(added as u64)?;
+            }
+            Ok(routed)
+        });
         match routed.and_then(|routed| permissions.check_restrictions(&routed.0, &routed.2.action).map(|()| routed)) {
             Ok((index, shard, item)) => {
                 items.push(BulkItemResponse {
@@ -131,7 +144,10 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
                 group.fixed_mapping |= !permissions.may_add_fields(&asked.0);
                 group.items.push((position, item));
             }
-            Err(error) => items.push(BulkItemResponse { action, index: asked.0, id: asked.1, outcome: Err(error) }),
+            Err(mut error) => {
+                failures.admit(&mut asked.0, &mut asked.1, &mut error);
+                items.push(BulkItemResponse { action, index: asked.0, id: asked.1, outcome: Err(error) });
+            }
         }
     }
     let wanted = request.wait_for_active_shards.as_deref();
@@ -139,6 +155,9 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
     for (position, outcome) in futures::future::join_all(running).await.into_iter().flatten() {
         if let Some(item) = items.get_mut(position) {
             item.outcome = outcome.map_err(|error| permissions.explain(&item.index, error));
+            if let Err(error) = &mut item.outcome {
+                failures.admit(&mut item.index, &mut item.id, error);
+            }
         }
     }
     services.requests.count_writes(&items);

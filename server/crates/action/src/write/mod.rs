@@ -1,6 +1,7 @@
 //! Writing documents: one path for bulk, single documents and updates.
 
 pub mod bulk;
+pub(crate) mod failures;
 pub(crate) mod followers;
 pub mod forward;
 mod partial_document;
@@ -80,6 +81,13 @@ pub struct DocumentWrite {
     pub require_alias: bool,
     /// The ingest pipeline to run instead of the default of the index; `_none` for none.
     pub pipeline: Option<String>,
+}
+
+impl DocumentWrite {
+    /// Returns the length of its index, id, routing and pipeline.
+    pub(crate) fn metadata_bytes(&self) -> usize {
+        self.index.len() + [&self.id, &self.routing, &self.pipeline].into_iter().flatten().map(String::len).sum::<usize>()
+    }
 }
 
 /// The response to a document write.

@@ -4,6 +4,7 @@
 //! runs. An update cannot be redirected, so pipelines change only its source.
 
 use super::bulk::{Batch, Origin};
+use super::failures::FailureLimit;
 use super::validation::validate_again;
 use super::versioning::{VersionType, Versioning};
 use super::{ANY_VERSION, CREATE_VERSION, DocumentAction, DocumentWrite, WriteResponse, update_body};
@@ -29,11 +30,13 @@ const NONE: &str = "_none";
 const CHUNK_DOCUMENTS: usize = 128;
 /// How many chunks of one request run concurrently.
 const CHUNKS_RUNNING_MAX: usize = 4;
+/// No index has a longer name, and a pipeline may make up one of megabytes for each document.
+const CACHED_NAME_BYTES_MAX: usize = 255;
 
 /// The cost of running the pipelines of a request.
 pub(super) struct Ingested {
     pub(super) took: Duration,
-    /// The memory of the new sources.
+    /// The memory of the new sources and metadata.
     _memory: Permit,
 }
 
@@ -81,7 +84,11 @@ impl Plans {
         if let Some(known) = self.0.get(name) {
             return known.clone();
         }
-        self.0.entry(name.to_owned()).or_insert_with(|| Plan::of_name(state, name)).clone()
+        let plan = Plan::of_name(state, name);
+        if name.len() <= CACHED_NAME_BYTES_MAX {
+            self.0.insert(name.to_owned(), plan.clone());
+        }
+        plan
     }
 }
 
@@ -93,7 +100,13 @@ struct Job {
 }
 
 /// Applies the pipelines to the writes, and records the outcomes of those that fail or are dropped. Returns `None` if no write has one.
-pub(super) async fn run(services: &Services, context: &Context, batch: &mut Batch, origin: Origin) -> Option<Ingested> {
+pub(super) async fn run(
+    services: &Services,
+    context: &Context,
+    batch: &mut Batch,
+    origin: Origin,
+    failures: &FailureLimit,
+) -> Option<Ingested> {
     let (state, began) = (services.cluster.state(), clock::now());
     let chunks = chunks(&state, batch, origin);
     if chunks.is_empty() {
@@ -103,14 +116,14 @@ pub(super) async fn run(services: &Services, context: &Context, batch: &mut Batc
     let mut memory = services.enter(Action("indices:data/write/bulk"));
     let mut work = Vec::with_capacity(chunks.len());
     for chunk in chunks {
-        work.push(run_chunk(Arc::clone(&services.ingest), Arc::clone(&state), chunk, memory.split(), deadline));
+        work.push(run_chunk(Arc::clone(&services.ingest), Arc::clone(&state), chunk, memory.split(), failures.clone(), deadline));
     }
     let mut finished = futures::stream::iter(work).buffer_unordered(CHUNKS_RUNNING_MAX);
     while let Some((positions, outcome)) = finished.next().await {
         match outcome {
             Ok((done, part)) => {
                 memory.join(part);
-                done.into_iter().for_each(|(job, verdict)| settle(&state, batch, job, verdict));
+                done.into_iter().for_each(|(job, verdict)| settle(&state, batch, failures, job, verdict));
             }
             Err(error) => batch.settled.extend(positions.into_iter().map(|position| (position, Err(error.clone())))),
         }
@@ -158,6 +171,7 @@ async fn run_chunk(
     state: Arc<ClusterState>,
     jobs: Vec<Job>,
     mut memory: Permit,
+    failures: FailureLimit,
     deadline: Instant,
 ) -> (Vec<usize>, Result<Done>) {
     let positions: Vec<usize> = jobs.iter().map(|job| job.position).collect();
@@ -166,11 +180,15 @@ async fn run_chunk(
         let mut worker = Worker { execution: Execution::new(&shared, &state), state: &state, plans: Plans::default() };
         let mut done = Vec::with_capacity(jobs.len());
         for mut job in jobs {
-            let verdict = if clock::now() < deadline {
+            let mut verdict = if clock::now() < deadline {
                 worker.run(&mut job, &mut memory)
             } else {
                 Err(Error::Rejected { reason: "the request timed out before the pipelines of the document ran".to_owned() })
             };
+            if let Err(error) = &mut verdict {
+                job.write.routing = None;
+                failures.admit(&mut job.write.index, &mut job.write.id, error);
+            }
             done.push((job, verdict));
         }
         Ok((done, memory))
@@ -178,10 +196,19 @@ async fn run_chunk(
     (positions, service.in_turn(work).await)
 }
 
-fn settle(state: &ClusterState, batch: &mut Batch, job: Job, verdict: Result<Verdict>) {
-    let Job { position, write, .. } = job;
+fn settle(state: &ClusterState, batch: &mut Batch, failures: &FailureLimit, job: Job, verdict: Result<Verdict>) {
+    let Job { position, mut write, .. } = job;
     let outcome = match verdict {
-        Ok(Verdict::Keep) => validate_again(state, &write).map(|condition| batch.conditions[position] = condition).err().map(Err),
+        Ok(Verdict::Keep) => match validate_again(state, &write) {
+            Ok(condition) => {
+                batch.conditions[position] = condition;
+                None
+            }
+            Err(mut error) => {
+                failures.admit(&mut write.index, &mut write.id, &mut error);
+                Some(Err(error))
+            }
+        },
         Ok(Verdict::Drop) => Some(Ok(WriteResponse::dropped(&write.index, write.id.as_deref(), unset_version(&write)))),
         Err(error) => Some(Err(error)),
     };
@@ -203,6 +230,7 @@ struct Worker<'a> {
 impl Worker<'_> {
     fn run(&mut self, job: &mut Job, memory: &mut Permit) -> Result<Verdict> {
         let write = &mut job.write;
+        let metadata_bytes = write.metadata_bytes();
         let metadata = Metadata {
             index: write.index.clone(),
             id: write.id.clone(),
@@ -216,8 +244,9 @@ impl Worker<'_> {
             DocumentAction::Update(body) => self.upsert(upsert_key(write).unwrap_or_default(), &job.plan, &metadata, &body.body)?,
             DocumentAction::Delete => return Ok(Verdict::Keep),
         };
+        let added_metadata = write.metadata_bytes().saturating_sub(metadata_bytes);
+        memory.grow((changed.as_ref().map_or(0, Bytes::len) + added_metadata) as u64)?;
         let Some(changed) = changed else { return Ok(Verdict::Drop) };
-        memory.grow(changed.len() as u64)?;
         match &mut write.action {
             DocumentAction::Index { source } | DocumentAction::Create { source } => *source = changed,
             DocumentAction::Update(body) => body.body = changed,

@@ -14,6 +14,7 @@ use crate::read::get::{FoundDocument, GetResponse};
 use crate::{RefreshPolicy, Services, ShardsHeader};
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use tandem_cluster::ClusterService;
 use tandem_common::budget::{self, Budget, Limits};
 use tandem_common::env::clock;
@@ -110,6 +111,7 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
         scripts: UpdateScripts::new(services.cluster.state(), context.deadline),
         highest: SeqNo::NONE,
         rests_on: SeqNo::NONE,
+        shown_bytes: AtomicU64::new(0),
         done: Vec::new(),
     };
     let is_update = |item: &ShardItem| matches!(item.action, DocumentAction::Update(_));
@@ -196,6 +198,8 @@ struct Writer<'a> {
     /// The highest operation that an outcome depends on: the write itself, an earlier one with the same operation id, or the one that
     /// caused a conflict or a noop.
     rests_on: SeqNo,
+    /// The sources that updates return. The response holds them a second time.
+    shown_bytes: AtomicU64,
     done: Vec<Outcome>,
 }
 
@@ -251,7 +255,7 @@ impl Writer<'_> {
         let found = self.shard.get(&item.id, true, self.context.deadline).await.map_err(failed)?;
         let planner = Planner { index: &self.index, shard: self.number, item: &item, scripts: &self.scripts };
         let planned = budget::guard(Box::pin(planner.plan(body, found))).await;
-        match planned.map_err(failed)? {
+        match planned.and_then(|planned| self.require_room_to_show(&planned).map(|()| planned)).map_err(failed)? {
             Planned::Noop { found, shown } => Err(Box::new((position, Ok(self.noop(&item, found, shown))))),
             Planned::Write { mut kind, condition, routing, shown } => {
                 if let (true, WriteKind::Index { source } | WriteKind::Create { source }) = (self.pipes_updates, &mut kind) {
@@ -264,6 +268,15 @@ impl Writer<'_> {
                 Ok(Ready { position, operation, update: Some(Box::new(PlannedUpdate { shown, again })) })
             }
         }
+    }
+
+    /// Refuses an update whose source would not fit into the response, while that is still possible.
+    fn require_room_to_show(&self, planned: &Planned) -> Result<()> {
+        let (Planned::Noop { shown: Some(source), .. } | Planned::Write { shown: Some((_, source)), .. }) = planned else { return Ok(()) };
+        let bytes = source.len() as u64;
+        budget::require(self.shown_bytes.load(Ordering::Relaxed) + bytes)?;
+        self.shown_bytes.fetch_add(bytes, Ordering::Relaxed);
+        Ok(())
     }
 
     fn noop(&self, item: &ShardItem, found: FoundDocument, shown: Option<bytes::Bytes>) -> WriteResponse {

@@ -17,13 +17,15 @@ use tandem_action::write::versioning::{VersionType, Versioning};
 use tandem_action::write::{DocumentAction, DocumentWrite, UpdateBody};
 use tandem_common::env::clock;
 use tandem_common::json::{NodeValue, parse_partial, token_name};
-use tandem_common::{Action, Error, Result};
+use tandem_common::{Action, Error, Result, budget};
 use tandem_mapping::field_types::date_math_names;
 use tandem_query::SourceFilter;
 
 const BULK: &[&[&str]] =
     &[SOURCE, &["refresh", "routing", "pipeline", "require_alias", "timeout", "wait_for_active_shards", "wait_for_followers"]];
 const ACTIONS: [&str; 4] = ["create", "delete", "index", "update"];
+/// serde_json reads the parameters of an unusual action line, and cannot be stopped.
+const PARAMETERS_BYTES_MAX: usize = 4 << 20;
 
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
@@ -37,8 +39,6 @@ const ITEM_BYTES: u64 = 512;
 
 async fn bulk(app: App, mut call: Call) -> Result<Response> {
     let body = call.required_body()?;
-    // An item has two lines, or one for a delete. Tiny items need far more memory than their size in the body.
-    call.permit.grow(memchr::memchr_iter(b'\n', &body).count() as u64 / 2 * ITEM_BYTES)?;
     let defaults = Defaults {
         index: Some(call.value("index").to_owned()).filter(|index| !index.is_empty()),
         routing: call.params.owned("routing"),
@@ -46,6 +46,8 @@ async fn bulk(app: App, mut call: Call) -> Result<Response> {
         require_alias: call.params.bool("require_alias", false)?,
         source_filter: call.source_filter()?,
     };
+    // An item has two lines, or one for a delete. Tiny items need far more memory than their size in the body.
+    call.permit.grow(memchr::memchr_iter(b'\n', &body).count() as u64 / 2 * defaults.name_bytes().max(ITEM_BYTES))?;
     let mut request =
         BulkRequest { items: parse(&body, &defaults)?, refresh: call.refresh()?, wait_for_active_shards: call.active_shards()? };
     tenants::redirect(&app.services, &call.context, request.items.iter_mut().map(|item| &mut item.index))?;
@@ -120,6 +122,13 @@ struct Defaults {
     source_filter: Option<SourceFilter>,
 }
 
+impl Defaults {
+    /// Returns the length of the names that each item gets a copy of.
+    fn name_bytes(&self) -> u64 {
+        [&self.index, &self.routing, &self.pipeline].into_iter().flatten().map(|name| name.len() as u64).sum()
+    }
+}
+
 /// Parses a bulk body. The sources are slices of `body`.
 ///
 /// # Errors
@@ -134,6 +143,7 @@ fn parse(body: &Bytes, defaults: &Defaults) -> Result<Vec<DocumentWrite>> {
     let mut items = Vec::new();
     let mut lines = Lines { body, at: 0, number: 0 };
     while let Some(line) = lines.next()? {
+        budget::tick();
         if line.iter().all(u8::is_ascii_whitespace) {
             continue;
         }
@@ -231,9 +241,10 @@ fn metadata(line: &[u8], number: usize) -> Result<Option<Metadata>> {
     let mut fields = Fields::default();
     let (written, _) = parse_partial(line.get(colon + 1..).unwrap_or_default());
     for (name, value) in values {
-        let value = match written.get(&name).map(|node| &node.value) {
-            // A numeric id keeps the exact text that the client sent.
-            Some(NodeValue::Number(text)) if name != "_source" => Value::from(*text),
+        // A numeric id keeps the exact text that the client sent. Nulls are not looked up: any number of unknown names may have one.
+        let number_node = (value.is_number() && name != "_source").then(|| written.get(&name)).flatten();
+        let value = match number_node.map(|node| &node.value) {
+            Some(NodeValue::Number(text)) => Value::from(*text),
             _ => value,
         };
         field(&mut fields, &name, value, number)?;
@@ -372,9 +383,13 @@ fn skip_blanks(line: &[u8], from: usize) -> usize {
 /// Parses one JSON value, and returns it with its end offset.
 fn read_value(line: &[u8], from: usize) -> Result<(Value, usize)> {
     let rest = line.get(from..).unwrap_or_default();
-    let mut values = serde_json::Deserializer::from_slice(rest).into_iter::<Value>();
+    let head = rest.get(..PARAMETERS_BYTES_MAX).unwrap_or(rest);
+    let mut values = serde_json::Deserializer::from_slice(head).into_iter::<Value>();
     match values.next() {
         Some(Ok(value)) => Ok((value, from + values.byte_offset())),
+        Some(Err(error)) if error.is_eof() && head.len() < rest.len() => Err(Error::illegal_argument(format!(
+            "the parameters of an action/metadata line may have at most [{PARAMETERS_BYTES_MAX}] bytes"
+        ))),
         Some(Err(error)) if error.is_eof() => Err(Error::JsonEof { reason: error.to_string() }),
         Some(Err(error)) => Err(Error::JsonParse { reason: error.to_string() }),
         None => Err(Error::JsonEof { reason: "Unexpected end-of-input".to_owned() }),
@@ -422,6 +437,13 @@ mod tests {
         }
         assert_eq!(parsed("\n{\"index\":{}}\n", Some("i")), Ok(Vec::new()));
         assert!(matches!(parsed("not json\n{}\n", Some("i")), Err(Error::JsonParse { .. })));
+    }
+
+    #[test]
+    fn the_parameters_of_an_action_have_a_limit() {
+        let line = |bytes: usize| format!("{{\"delete\":{{\"_id\":1,\"routing\":\"{}\"}}}}\n", "r".repeat(bytes));
+        assert_eq!(parsed(&line(PARAMETERS_BYTES_MAX - 100), Some("i")).unwrap().len(), 1);
+        assert_eq!(refusal(&line(PARAMETERS_BYTES_MAX)), "the parameters of an action/metadata line may have at most [4194304] bytes");
     }
 
     #[test]

@@ -1,0 +1,83 @@
+//! Bounds the memory that the failed items of a write request take until it is answered.
+//!
+//! A request that has begun to write cannot be stopped, and each of its items may fail with a text that it did not bring: a name from the
+//! URL, the message of a processor, what a script has thrown.
+
+use crate::Services;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use tandem_common::Error;
+
+/// The failures may take this part of a request's memory. Rendering copies them several times.
+const PART_OF_REQUEST: u64 = 16;
+/// What remains of a reason or a name beyond that. No valid name or id is longer.
+const SHORT_BYTES: usize = 512;
+
+/// The room for the failures of one request. Clones share it.
+#[derive(Clone, Debug)]
+pub(crate) struct FailureLimit {
+    bytes_max: u64,
+    used: Arc<AtomicU64>,
+}
+
+impl FailureLimit {
+    pub(crate) fn new(services: &Services) -> Self {
+        Self { bytes_max: services.background_limits().request / PART_OF_REQUEST, used: Arc::default() }
+    }
+
+    /// Counts a failure. Beyond the limit, long texts are cut, and a long error keeps only its type, status and reason.
+    pub(crate) fn admit(&self, index: &mut String, id: &mut Option<String>, error: &mut Error) {
+        let error_bytes = text_bytes(error);
+        let bytes = (index.len() + id.as_ref().map_or(0, String::len) + error_bytes) as u64;
+        if self.used.fetch_add(bytes, Ordering::Relaxed) + bytes <= self.bytes_max {
+            return;
+        }
+        std::iter::once(index).chain(id).for_each(cut);
+        // Callers tell conflicts from other failures, and a conflict quotes only valid names.
+        if error_bytes > SHORT_BYTES && !matches!(error, Error::VersionConflict { .. }) {
+            let mut reason = error.to_string();
+            cut(&mut reason);
+            *error = Error::named(error.type_name(), error.status(), reason);
+        }
+    }
+}
+
+/// Returns the length of the reasons and details of an error and its causes.
+fn text_bytes(error: &Error) -> usize {
+    let own = |error: &Error| {
+        error.to_string().len() + error.details().iter().filter_map(|(_, value)| value.as_str()).map(str::len).sum::<usize>()
+    };
+    std::iter::successors(Some(error), |error| error.cause()).map(own).sum()
+}
+
+fn cut(text: &mut String) {
+    if text.len() > SHORT_BYTES {
+        *text = format!("{}...", &text[..text.floor_char_boundary(SHORT_BYTES)]);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn failures_are_whole_up_to_the_limit_and_cut_beyond_it() {
+        let limit = FailureLimit { bytes_max: 10_000, used: Arc::default() };
+        let name = "é".repeat(1_000);
+        let admitted = |mut error: Error| {
+            let (mut index, mut id) = (name.clone(), Some("1".to_owned()));
+            limit.admit(&mut index, &mut id, &mut error);
+            (index, id, error)
+        };
+        let missing = Error::IndexNotFound { index: name.clone() };
+        assert_eq!(admitted(missing.clone()), (name.clone(), Some("1".to_owned()), missing.clone()));
+
+        let (index, id, error) = admitted(missing);
+        assert_eq!((index, id.as_deref()), (format!("{}...", "é".repeat(256)), Some("1")));
+        assert_eq!((error.type_name(), error.status()), ("index_not_found_exception", 404));
+        assert_eq!(error.to_string(), format!("no such index [{}...", "é".repeat(248)));
+
+        let short = Error::IndexNotFound { index: "i".to_owned() };
+        assert_eq!(admitted(short.clone()).2, short);
+    }
+}
