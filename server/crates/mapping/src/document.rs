@@ -81,6 +81,7 @@ impl Mapping {
         }
         if strict {
             self.check_timestamp(&reader.out).map_err(failed_to_parse)?;
+            reserve_for_copies(&reader.out, source);
         }
         if reader.additions.is_empty() {
             return Ok(reader.out);
@@ -388,8 +389,8 @@ impl<'m> Reader<'m> {
         let own = std::mem::replace(&mut self.out.values, self.around.pop().unwrap_or_default());
         read?;
         let mapping = self.mapping;
-        let included =
-            || own.iter().filter(|(number, _)| mapping.leaf(*number).is_some_and(|leaf| !leaf.field_type.is_single_valued())).cloned();
+        let is_included = |(number, _): &&(u32, FieldValue)| mapping.leaf(*number).is_some_and(|leaf| !leaf.field_type.is_single_valued());
+        let included = || own.iter().filter(is_included).inspect(|_| budget::tick()).cloned();
         if nested.include_in_parent {
             self.out.values.extend(included());
         }
@@ -413,6 +414,7 @@ impl<'m> Reader<'m> {
     }
 
     fn field(&mut self, field: &FieldNode, value: &Json<'_>, array_depth: usize) -> Result<()> {
+        budget::tick();
         let mapping = self.mapping;
         let Some(leaf) = mapping.leaf(field.leaf) else { return Ok(()) };
         if let NodeValue::Array(items) = &value.value
@@ -532,6 +534,23 @@ impl<'m> Reader<'m> {
         if !self.out.ignored.iter().any(|known| **known == *leaf.path) {
             self.out.ignored.push(leaf.path.to_string());
         }
+    }
+}
+
+/// Multi-fields, `copy_to`, `null_value`, flat objects and contexts can give a document far more text than its source has. Indexing
+/// copies that again, when the write can no longer be refused.
+fn reserve_for_copies(document: &ParsedDocument, source: &[u8]) {
+    const UNCOUNTED_BYTES_MAX: usize = 1 << 20;
+    const COPIES: usize = 2;
+    let values = document.nested.iter().flat_map(|nested| &nested.values).chain(&document.values);
+    let length = |(_, value): &(u32, FieldValue)| match value {
+        FieldValue::Text(text) | FieldValue::Flat(text) => text.len(),
+        FieldValue::Suggestion(suggestion) => suggestion.contexts.iter().map(String::len).sum(),
+        _ => 0,
+    };
+    let bytes: usize = values.map(length).sum();
+    if bytes > source.len() + UNCOUNTED_BYTES_MAX {
+        budget::reserve(COPIES * (bytes - source.len()));
     }
 }
 

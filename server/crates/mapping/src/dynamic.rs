@@ -7,7 +7,7 @@ use regex::Regex;
 use serde_json::{Map, Value, json};
 use tandem_common::error::{Error, Result};
 use tandem_common::json::{Node, NodeValue, is_whole};
-use tandem_common::pattern;
+use tandem_common::{budget, pattern};
 
 /// The date format that is detected besides the default one when a mapping has no `dynamic_date_formats`.
 const SLASH_FORMAT: &str = "yyyy/MM/dd HH:mm:ss||yyyy/MM/dd||epoch_millis";
@@ -195,6 +195,8 @@ fn template_fits(body: &Map<String, Value>, name: &str, path: &str, guess: Guess
 
 fn substitute(value: &Value, name: &str, guess: Guess) -> Value {
     let replace = |text: &str| {
+        // Each replacement makes a copy.
+        budget::reserve(3 * text.matches("{name}").count() * name.len());
         text.replace("{name}", name).replace("{dynamic_type}", guess.default_type()).replace("{dynamicType}", guess.default_type())
     };
     match value {

@@ -9,7 +9,7 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::pattern::{matches, overlap};
-use tandem_common::{Error, Result, Settings};
+use tandem_common::{Error, Result, Settings, budget};
 
 /// Every template, by name.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -141,6 +141,7 @@ impl Templates {
         let mut layers = Layers::default();
         let components = template.components().iter().filter_map(|name| self.components.get(name));
         for parts in components.map(|component| &component.template).chain(template.template.as_ref()) {
+            budget::tick();
             if let Some(settings) = &parts.settings {
                 layers.settings.apply(settings);
             }

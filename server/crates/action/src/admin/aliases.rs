@@ -5,7 +5,7 @@ use crate::Services;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_common::{Context, Error, Result, pattern};
+use tandem_common::{Context, Error, Result, budget, pattern};
 use tandem_query::Query;
 use tandem_security::access;
 use tandem_state::command::{AliasChange, Command, UpdateAliases};
@@ -14,6 +14,8 @@ use tandem_state::{AliasMetadata, ClusterState, IndexMetadata, index_names};
 
 /// The permission to change aliases, which is needed on the index and on the alias.
 pub(super) const ACTION: &str = "indices:admin/aliases";
+/// The estimated memory of one alias of one index once it is committed: in the Raft log, in the states and in a snapshot.
+const CHANGE_BYTES: usize = 2 << 10;
 
 /// One action of a request.
 #[derive(Clone, Debug)]
@@ -141,6 +143,7 @@ fn plan(state: &ClusterState, action: &AliasAction, changes: &mut Vec<AliasChang
                 index_names::validate_alias(alias)?;
                 let metadata = read(alias, body)?;
                 for index in concrete(state, indices)? {
+                    budget::reserve(changes.len() * CHANGE_BYTES);
                     changes.push(AliasChange::Add { uuid: index.uuid.clone(), alias: alias.clone(), metadata: metadata.clone() });
                 }
             }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use tandem_analysis::AnalyzerRegistry;
 use tandem_cluster::ClusterService;
 use tandem_common::settings::catalogue::{INDEX_HIDDEN, warnings};
-use tandem_common::{Context, Error, Result, Settings, pattern};
+use tandem_common::{Context, Error, Result, Settings, budget, pattern};
 use tandem_mapping::{Mapping, MappingRules, compose};
 use tandem_security::access;
 use tandem_state::command::{Command, DeleteTemplates, NewTemplate, PutTemplate, TemplateKind};
@@ -121,7 +121,11 @@ fn alias_names(present: &Templates, PutTemplate { name, template, .. }: &PutTemp
     };
     let (derived, mut names): (Vec<String>, Vec<String>) = aliases.into_iter().partition(|alias| alias.contains("{index}"));
     for alias in &derived {
-        names.extend(patterns.iter().map(|pattern| alias.replace("{index}", pattern)));
+        let places = alias.matches("{index}").count();
+        for pattern in &patterns {
+            budget::reserve(alias.len() + places * pattern.len());
+            names.push(alias.replace("{index}", pattern));
+        }
     }
     names
 }

@@ -3,6 +3,7 @@
 use super::Reader;
 use crate::field_types::{read_completion, read_contexts};
 use crate::{FieldType, FieldValue, LeafField, Mapping, Suggestion};
+use tandem_common::budget;
 use tandem_common::error::{Error, Result};
 use tandem_common::json::Node as Json;
 
@@ -18,6 +19,7 @@ impl Reader<'_> {
         let contexts = given.map(|given| read_contexts(given, leaf)).transpose()?.unwrap_or_default();
         check_entries(leaf, inputs.len() * contexts.len())?;
         for (input, weight) in inputs {
+            budget::tick();
             let suggestion = Suggestion { input, weight, contexts: contexts.clone(), ..Suggestion::default() };
             self.out.values.push((number, FieldValue::Suggestion(Box::new(suggestion))));
         }
@@ -59,6 +61,7 @@ fn add_path_contexts(mapping: &Mapping, values: &mut [(u32, FieldValue)]) -> Res
         check_entries(leaf, count * shared.len())?;
         for (_, value) in values.iter_mut().filter(|(of, _)| *of == number) {
             let FieldValue::Suggestion(suggestion) = value else { continue };
+            budget::tick();
             suggestion.contexts.extend_from_slice(&shared);
             if suggestion.contexts.is_empty() {
                 return Err(Error::illegal_argument(format!("Contexts are mandatory in context enabled completion field [{}]", leaf.path)));

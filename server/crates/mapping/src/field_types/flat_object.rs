@@ -1,6 +1,7 @@
 //! The values of `flat_object` fields. Each leaf of the object becomes one keyword entry, which contains its path and its value.
 
 use super::ValueError;
+use tandem_common::budget;
 use tandem_common::error::Error;
 use tandem_common::json::{Node, NodeValue};
 
@@ -38,15 +39,18 @@ pub(crate) fn read_flat_object(node: &Node<'_>, field: &str) -> Result<Vec<Strin
     // An explicit stack is used, because objects may nest too deep for recursion.
     let mut pending = vec![Pending { path: String::new(), node }];
     while let Some(Pending { path, node }) = pending.pop() {
+        budget::tick();
         match &node.value {
             NodeValue::Null | NodeValue::Broken(_) => {}
             NodeValue::Text(text) => entries.push(flat_entry(&path, text)),
             NodeValue::Number(text) => entries.push(flat_entry(&path, text)),
             NodeValue::Bool(flag) => entries.push(flat_entry(&path, if *flag { "true" } else { "false" })),
-            NodeValue::Array(items) => pending.extend(items.iter().rev().map(|node| Pending { path: path.clone(), node })),
+            NodeValue::Array(items) => {
+                pending.extend(items.iter().rev().inspect(|_| budget::tick()).map(|node| Pending { path: path.clone(), node }))
+            }
             NodeValue::Object(fields) => {
                 let below = |key: &str| if path.is_empty() { key.to_owned() } else { format!("{path}.{key}") };
-                pending.extend(fields.iter().rev().map(|(key, node)| Pending { path: below(key), node }));
+                pending.extend(fields.iter().rev().inspect(|_| budget::tick()).map(|(key, node)| Pending { path: below(key), node }));
             }
         }
     }

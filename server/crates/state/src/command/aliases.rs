@@ -3,8 +3,9 @@
 use super::DeleteIndex;
 use crate::{AliasMetadata, ClusterState, index_names};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::sync::Arc;
-use tandem_common::{Error, IndexUuid, Result};
+use tandem_common::{Error, IndexUuid, Result, budget};
 
 /// Changes aliases. The submitter has validated and expanded the names; the checks that depend on the state are made here.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -43,6 +44,7 @@ impl UpdateAliases {
     pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
         let mut changed = state.clone();
         for change in &self.changes {
+            budget::spend(1 + changed.indices.len() / 16);
             match change {
                 AliasChange::RemoveIndex { uuid } => DeleteIndex { uuids: vec![uuid.clone()] }.apply(&mut changed)?,
                 AliasChange::Add { uuid, alias, metadata } => {
@@ -60,8 +62,12 @@ impl UpdateAliases {
                 }
             }
         }
+        let mut checked = BTreeSet::new();
         for change in &self.changes {
-            if let AliasChange::Add { alias, .. } = change {
+            if let AliasChange::Add { alias, .. } = change
+                && checked.insert(alias)
+            {
+                budget::spend(changed.indices.len());
                 check(&changed, alias)?;
             }
         }
