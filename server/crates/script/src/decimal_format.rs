@@ -1,6 +1,6 @@
 //! Java's `DecimalFormat` patterns: `0.00`, `#,##0.###`, `$0`, `0%`, `0.##E0`.
 
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 
 const NUMBER_BYTES_MAX: usize = 1_000;
 
@@ -102,6 +102,7 @@ impl DecimalFormat {
 
     /// Prints a number; halves are rounded to the even neighbour.
     pub fn print(&self, value: f64) -> String {
+        budget::tick();
         if value.is_nan() {
             return "NaN".to_owned();
         }

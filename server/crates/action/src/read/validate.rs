@@ -5,7 +5,7 @@ use super::{lookups, permission, shards};
 use crate::{Services, ShardsHeader};
 use serde::{Deserialize, Serialize};
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, Result, Settings};
+use tandem_common::{Context, Error, Result, Settings, budget};
 use tandem_index::searcher::ShardSearcher;
 use tandem_query::{SearchSource, describe_query};
 use tandem_security::access;
@@ -61,6 +61,7 @@ pub async fn execute(services: &Services, context: &Context, mut request: Valida
     }
     let now_millis = clock::wall_millis();
     let running = targets.into_iter().map(|target| async move {
+        budget::tick();
         let read = Validate { source: SearchSource::clone(&target.source), now_millis };
         let answer = shard_read::execute(services, context, (&target.index, target.shard), None, &read).await;
         (target.index.name.clone(), target.shard, answer)

@@ -2,6 +2,7 @@
 
 use super::date_pattern::{Pattern, Piece};
 use super::date_zones::long_name;
+use tandem_common::budget;
 use tandem_common::civil::{DAY_MILLIS, civil_from_days, days_from_civil, weekday};
 use tandem_common::locale::{Names, TextStyle, Week};
 
@@ -56,6 +57,7 @@ impl Zone<'_> {
 impl Pattern {
     /// Formats epoch milliseconds and the remaining nanoseconds.
     pub fn print(&self, millis: i64, nanos: u32, zone: &Zone<'_>) -> String {
+        budget::spend(self.pieces.len());
         let mut out = String::new();
         let local = millis.saturating_add(i64::from(zone.offset_seconds) * 1_000);
         write(&self.pieces, (local, nanos), (self, zone), &mut out);

@@ -488,6 +488,8 @@ impl Tree {
     /// # Errors
     /// Too many buckets, or a pipeline aggregation has invalid input.
     pub(super) fn finish(&self, partials: Vec<Partial>, reducing: &Reducing) -> Result<Vec<AggregationResult>> {
+        // This is called for each bucket, also for one without sub-aggregations.
+        budget::tick();
         let mut answers = Vec::with_capacity(self.entries.len() + self.pipelines.len());
         // A node returns no results for aggregations that it does not know. Treat those as empty.
         let partials = partials.into_iter().chain(std::iter::repeat(Partial::Empty));

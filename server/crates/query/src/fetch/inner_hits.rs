@@ -12,7 +12,7 @@ use crate::sort::key_reader::KeyReader;
 use crate::top_docs::collect::{Best, Candidate};
 use crate::{SortValue, TopDoc, TotalRelation};
 use std::collections::hash_map::{Entry, HashMap};
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 use tandem_index::columns::seq_no_of;
 use tantivy::{DocAddress, Score};
 
@@ -96,6 +96,7 @@ impl<'s> InnerHitsFetcher<'s> {
         let all: Vec<TopDoc> = found.iter().flat_map(|found| &found.top_docs).cloned().collect();
         let mut loaded = self.fetcher.fetch_within(&all, budget)?.into_iter();
         for (outer, Found { total, max_score, top_docs }) in hits.iter_mut().zip(found) {
+            budget::tick();
             let identified = |hit: Hit| if hit.nested.is_some() { Hit { id: outer.id.clone(), ..hit } } else { hit };
             let hits = loaded.by_ref().take(top_docs.len()).map(|hit| (String::new(), identified(hit))).collect();
             outer.inner_hits.push(InnerHits {

@@ -13,6 +13,7 @@ use crate::filter;
 use std::cmp::Ordering;
 use std::net::Ipv6Addr;
 use std::sync::Arc;
+use tandem_common::budget;
 use tandem_index::columns::{BLOCK, BlockBits, BlockValues, NumberColumn, set_bits};
 use tandem_index::field_data::FieldData;
 use tandem_mapping::field_types::{round_to_float, split_flat_entry};
@@ -235,11 +236,11 @@ impl KeyReader {
                     let text = texts.ord_to_str(ord, &mut text).ok()?.then_some(text)?;
                     Some(if entries.is_some() { split_flat_entry(&text).1.to_owned() } else { text })
                 });
-                found.or_else(|| missing.text.clone()).map_or(SortValue::Null, SortValue::Text)
+                found.or_else(|| missing.text.clone().inspect(|_| budget::tick())).map_or(SortValue::Null, SortValue::Text)
             }
             KeyReader::Words { data, mode, missing } => {
                 let found = word_ord(data, *mode, docs).and_then(|ord| data.word(ord));
-                found.or_else(|| missing.text.clone()).map_or(SortValue::Null, SortValue::Text)
+                found.or_else(|| missing.text.clone().inspect(|_| budget::tick())).map_or(SortValue::Null, SortValue::Text)
             }
             KeyReader::Ip { column, mode, .. } => {
                 let address = column.as_ref().and_then(|column| {

@@ -9,7 +9,7 @@ use crate::source::text_of;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tandem_common::json::{Node, ObjectField};
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 
 pub(super) const SIZE_DEFAULT: usize = 5;
 
@@ -84,6 +84,7 @@ impl SuggestRequest {
             }
         }
         for request in &mut requests {
+            budget::tick();
             request.text = request.text.take().or_else(|| global_text.clone());
         }
         requests.sort_by(|a, b| a.name.cmp(&b.name));
@@ -111,6 +112,7 @@ impl SuggestRequest {
 
     /// Returns the entry that [`SuggestRequest::read`] parses into this request.
     pub(crate) fn to_json(&self) -> (String, Value) {
+        budget::tick();
         let text = self.text.as_deref().map(|text| (if self.is_regex { "regex" } else { "text" }, Value::from(text)));
         (self.name.clone(), text.into_iter().chain([(self.type_name(), self.json.clone())]).collect())
     }

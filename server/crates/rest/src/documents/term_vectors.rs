@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use tandem_action::read::get::GetRequest;
 use tandem_action::read::term_vectors::{self, TermVectorsRequest, TermVectorsResponse};
 use tandem_action::write::versioning::VersionType;
-use tandem_common::{Action, Error, Result};
+use tandem_common::{Action, Error, Result, budget};
 use tandem_query::{TermFilter, TermVectorOptions};
 
 const METHODS: &[Method] = &[Method::GET, Method::POST];
@@ -48,7 +48,7 @@ async fn multiple(app: App, call: Call) -> Result<Response> {
     check(reasons)?;
     let asked: Vec<(String, String)> = requests.iter().map(|request| (request.get.index.clone(), request.get.id.clone())).collect();
     let results = term_vectors::execute_many(&app.services, &call.context, requests).await;
-    let docs = results.into_iter().zip(asked).map(|(result, (index, id))| match result {
+    let docs = results.into_iter().zip(asked).inspect(|_| budget::tick()).map(|(result, (index, id))| match result {
         Ok(response) => render(&id, response),
         Err(error) => json!({"_index": index, "_id": id, "error": errors::body(&error, false)["error"]}),
     });
@@ -124,6 +124,7 @@ fn read_many(call: &Call) -> Result<Vec<TermVectorsRequest>> {
         match (key.as_str(), value) {
             ("docs", Value::Array(docs)) => {
                 for doc in docs {
+                    budget::tick();
                     let mut request = template.clone();
                     read_body(&mut request, doc)?;
                     requests.push(request);
@@ -137,6 +138,7 @@ fn read_many(call: &Call) -> Result<Vec<TermVectorsRequest>> {
         }
     }
     for id in ids {
+        budget::tick();
         template.get.id = id;
         requests.push(template.clone());
     }

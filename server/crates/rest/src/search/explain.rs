@@ -14,7 +14,7 @@ use serde_json::{Map, Value, json};
 use tandem_action::read::explain::{self, ExplainRequest};
 use tandem_action::read::get::{FoundDocument, GetResponse};
 use tandem_action::read::validate::{self, ValidateRequest, Validation};
-use tandem_common::{Action, Error, Result};
+use tandem_common::{Action, Error, Result, budget};
 use tandem_query::SearchSource;
 use tandem_state::resolve::IndicesOptions;
 
@@ -116,6 +116,7 @@ async fn validate(app: App, call: Call) -> Result<Response> {
     }
     if is_detailed && !validations.is_empty() {
         let shown = |Validation { shard, outcome }: &Validation| {
+            budget::tick();
             let fields = [
                 ("index", shard.as_ref().map(|(index, _)| json!(index))),
                 ("shard", shard.as_ref().filter(|_| all_shards).map(|(_, number)| json!(number))),

@@ -40,7 +40,7 @@ fn details_json(rated: &RatedHits) -> Value {
         unrated.extend(rating.is_none().then(|| shown.clone()));
         // Widening through the decimal text keeps the digits that a search shows.
         shown["_score"] = hit.score.and_then(|score| score.to_string().parse::<f64>().ok()).into();
-        if let Some(source) = hit.source.as_ref().and_then(|source| serde_json::from_str(source.get()).ok()) {
+        if let Some(source) = hit.source.as_ref().and_then(|source| tandem_common::json::parse(source.get().as_bytes()).ok()) {
             shown["_source"] = source;
         }
         if let Some(fields) = &hit.fields {

@@ -10,7 +10,7 @@ use super::search::SearchRequest;
 use crate::Services;
 use bytes::Bytes;
 use tandem_common::blocking::{self, Lane};
-use tandem_common::{Context, Result};
+use tandem_common::{Context, Result, budget};
 use tandem_query::Hit;
 
 /// A ranking evaluation.
@@ -48,8 +48,12 @@ pub struct RatedHits {
 pub async fn execute(services: &Services, context: &Context, request: RankEvalRequest) -> Result<RankEvalResponse> {
     let (RankEvalRequest { search, body }, state) = (request, services.cluster.state());
     let spec = blocking::run_stoppable(Lane::Short, move || body::parse(&body, &state.scripts)).await?;
-    let searches =
-        spec.requests.iter().map(|rated| rated.source.clone().map(|source| SearchRequest { source, ..search.clone() })).collect();
+    let searches = spec
+        .requests
+        .iter()
+        .inspect(|_| budget::tick())
+        .map(|rated| rated.source.clone().map(|source| SearchRequest { source, ..search.clone() }))
+        .collect();
     let responses = msearch::execute(services, context, searches, Some(spec.concurrent_max)).await;
     let mut requests = Vec::new();
     for (rated, response) in spec.requests.into_iter().zip(responses) {

@@ -10,7 +10,7 @@ use crate::filter::SegmentContext;
 use crate::query::{Query, failed_at};
 use serde_json::Map;
 use tandem_common::json::Params;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 
 /// `index.max_adjacency_matrix_filters`, which supports only its default.
 const FILTERS_MAX: usize = 100;
@@ -56,6 +56,7 @@ impl AdjacencyMatrixAggregation {
 
     /// Returns the key of a bucket: one filter name, or two joined by the separator.
     fn name(&self, number: usize) -> Option<String> {
+        budget::tick();
         let (first, _) = self.filters.get(number / self.filters.len())?;
         let (second, _) = self.filters.get(number % self.filters.len())?;
         Some(if first == second { first.clone() } else { format!("{first}{}{second}", self.separator) })

@@ -21,7 +21,7 @@ use serde_json::Value;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use tandem_analysis::AnalyzerRegistry;
-use tandem_common::json::{Params, text_of};
+use tandem_common::json::{self, Params, text_of};
 use tandem_common::{Error, Result};
 use tandem_mapping::{FieldType, LeafField};
 use tantivy::DocAddress;
@@ -137,7 +137,7 @@ impl SignificantTextCollector<'_> {
         let shard = self.context.shard;
         let source = shard.stored(DocAddress::new(self.segment, doc))?.into_bytes(shard.schema.source());
         let (mut texts, mut words) = (Vec::new(), Vec::new());
-        if let Ok(source) = serde_json::from_slice::<Value>(&source) {
+        if let Ok(source) = json::parse(&source) {
             self.asked.source_fields.iter().for_each(|path| texts_at(&source, path, &mut texts));
         }
         let tokenizers = shard.searcher.index().tokenizers();

@@ -6,12 +6,14 @@ use crate::aggregations::bucketing::calendar_interval;
 use crate::aggregations::format::number;
 use crate::aggregations::tree::{Entry, Reducing, Tree};
 use serde_json::Value;
+use tandem_common::budget;
 use tandem_common::json::Params;
 use tandem_common::{Error, Result, units};
 use tandem_mapping::field_types::DateInterval;
 use tandem_script::DecimalFormat;
 
 pub(super) fn add(row: &mut Row, name: &str, meta: Option<&Value>, metric: Metric) {
+    budget::tick();
     row.subs.push(AggregationResult { name: name.to_owned(), meta: meta.cloned(), body: Body::Metric(metric) });
 }
 
