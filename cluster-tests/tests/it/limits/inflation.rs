@@ -1,11 +1,17 @@
 //! Sends the sample requests of the scenarios to a node of 1 GB, each with one string, array, number, key or nesting level inflated.
 //!
 //! A check runs a fixed share of the cases. Whether a case is in it depends only on its name, so a new route or scenario adds cases and
-//! displaces none. `TANDEM_INFLATION_ONE_IN` and `TANDEM_INFLATION_SEED` choose another share, `TANDEM_INFLATION_ONLY` the cases whose names
-//! contain a text, `TANDEM_INFLATION_BYTES` another size, and `TANDEM_INFLATION_PROGRAM` another build of the node.
+//! displaces none. Variables that begin with `TANDEM_INFLATION_` change the run:
+//!
+//! | variable | chooses |
+//! |---|---|
+//! | `ONE_IN`, `SEED`, `PART` | another share; the parts from 0 to `ONE_IN` less one make up all cases |
+//! | `ONLY` | the cases whose names contain one of its lines |
+//! | `BYTES`, `PROGRAM` | another size, and another build of the node |
+//! | `SCALE` | a screening: the size, a request's memory limit and what a case may use are all divided by it |
 
 use super::samples::{Case, Sample, samples};
-use super::{cpu_time, limits_for, peak_bytes};
+use super::{cpu_time, forget_peak, limits_for, peak_bytes};
 use crate::NODE;
 use std::str::FromStr;
 use std::sync::mpsc;
@@ -28,6 +34,10 @@ fn variable<T: FromStr>(name: &str, default: T) -> T {
     std::env::var(format!("TANDEM_INFLATION_{name}")).ok().and_then(|text| text.parse().ok()).unwrap_or(default)
 }
 
+fn scale() -> u32 {
+    variable("SCALE", 1)
+}
+
 /// FNV-1a, which unlike the standard library's hash is the same in every release.
 fn hash(text: &str) -> u64 {
     text.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)) >> 16
@@ -38,7 +48,9 @@ struct Nodes([TestNode; 2]);
 
 impl Nodes {
     fn start() -> Self {
-        let limits = limits_for(MEGABYTES);
+        let is_for_one_request = |limit: &String| limit.starts_with("indices.breaker.single_request.limit");
+        let scaled = limits_for(MEGABYTES / u64::from(scale())).into_iter().filter(is_for_one_request);
+        let limits: Vec<String> = limits_for(MEGABYTES).into_iter().filter(|limit| !is_for_one_request(limit)).chain(scaled).collect();
         let limits: Vec<&str> = limits.iter().map(String::as_str).collect();
         let program = variable("PROGRAM", NODE.to_owned());
         Nodes(["inflated-leader", "inflated-follower"].map(|name| TestNode::start_with(&program, name, &limits)))
@@ -79,14 +91,28 @@ fn judge(node: &TestNode, name: &str, request: Request) -> Result<Response, Stri
     if peak_bytes(node) >> 20 > MEGABYTES { Err("it takes too much memory".to_owned()) } else { Ok(answer) }
 }
 
+/// Like [`judge`], and names the case if it would come near a limit at full size. Fixed costs are multiplied too, so that is no verdict.
+fn screen(node: &TestNode, name: &str, request: Request) -> Result<Response, String> {
+    forget_peak(node);
+    let (time_before, bytes_before) = (cpu_time(node), peak_bytes(node));
+    let response = judge(node, name, request)?;
+    let time = (cpu_time(node) - time_before) * scale();
+    let megabytes = (peak_bytes(node).saturating_sub(bytes_before) * u64::from(scale())) >> 20;
+    if time > CPU_TIME_MAX / 2 || megabytes > MEGABYTES * 2 / 3 {
+        eprintln!("suspect\t{name}\t{time:.1?}\t{megabytes} MB\t{}", response.status);
+    }
+    Ok(response)
+}
+
 /// Runs the next cases of a sample on one run of its scenario, until one has changed something. Returns how many were sent, and a fault.
 fn run_some(nodes: &mut Nodes, sample: &Sample<'_>, cases: &mut Vec<Case>) -> (usize, Option<String>) {
-    let (mut sent, mut fault, bytes) = (0, None, variable("BYTES", BYTES));
+    let (mut sent, mut fault, bytes) = (0, None, variable("BYTES", BYTES) / scale() as usize);
+    let send = if scale() > 1 { screen } else { judge };
     let replayed = nodes.runner().interrupt(sample.file, sample.scenario, sample.position, |request| {
         while let Some(case) = cases.pop() {
             let Some(inflated) = case.apply(sample.step, &request, bytes) else { continue };
             sent += 1;
-            match judge(&nodes.0[usize::from(sample.step.on_follower)], &case.name, inflated) {
+            match send(&nodes.0[usize::from(sample.step.on_follower)], &case.name, inflated) {
                 Ok(response) if sample.is_read || response.status >= 400 => {}
                 Ok(_) => return,
                 Err(what) => {
@@ -114,7 +140,9 @@ fn no_inflated_request_ends_a_node_or_keeps_it_busy() {
     let root = crate_path("scenarios");
     let files = load_all(&root, &root).unwrap();
     let (seed, one_in, only) = (variable("SEED", 0_u64), variable("ONE_IN", ONE_IN), variable("ONLY", String::new()));
-    let is_chosen = |case: &&Case| case.name.contains(&only) && hash(&format!("{seed} {}", case.name)).is_multiple_of(one_in);
+    let part = variable("PART", 0_u64);
+    let is_named = |name: &str| only.is_empty() || only.lines().any(|line| name.contains(line));
+    let is_chosen = |case: &&Case| is_named(&case.name) && hash(&format!("{seed} {}", case.name)) % one_in == part;
     let (mut nodes, mut sent, mut faults) = (Nodes::start(), 0, Vec::new());
     let samples = samples(&files);
     for sample in &samples {

@@ -18,13 +18,13 @@ const MEGABYTES: u64 = 200;
 const PEAK_MEGABYTES_MAX: u64 = 300;
 const REQUEST_LIMIT: &str = "[indices.breaker.single_request.limit]";
 
-fn small_node(name: &str) -> TestNode {
+pub(super) fn small_node(name: &str) -> TestNode {
     let limits = limits_for(MEGABYTES);
     let settings: Vec<&str> = limits.iter().map(String::as_str).chain(["http.max_validation_time=-1"]).collect();
     TestNode::start_with(NODE, name, &settings)
 }
 
-fn assert_within_memory(node: &TestNode, what: &str) {
+pub(super) fn assert_within_memory(node: &TestNode, what: &str) {
     let peak = peak_bytes(node) >> 20;
     assert!(peak < PEAK_MEGABYTES_MAX, "{what}: the node has taken {peak} MB");
 }
@@ -43,7 +43,7 @@ fn assert_refused_afresh(node: &mut TestNode, what: &str, request: &Request) {
 }
 
 /// Creates the index `big` of one shard, with a document of 880 kB.
-fn index_big_document(node: &TestNode) {
+pub(super) fn index_big_document(node: &TestNode) {
     let mappings = json!({"enabled": false});
     node.must(200, "PUT", "/big", Some(&json!({"settings": {"number_of_replicas": 0}, "mappings": mappings})));
     node.must(201, "PUT", "/big/_doc/1?refresh=true", Some(&json!({"t": "x".repeat(880_000)})));

@@ -1,6 +1,7 @@
 //! No request ends a node or keeps it busy. Work is measured in CPU time, so that a loaded machine does not change a verdict.
 
 mod inflation;
+mod items;
 mod memory;
 mod samples;
 mod stopping;
@@ -33,6 +34,11 @@ fn peak_bytes(node: &TestNode) -> u64 {
         line.trim().trim_end_matches(" kB").trim().parse::<u64>().unwrap() << 10
     };
     bytes("VmHWM:").saturating_sub(bytes("RssFile:"))
+}
+
+/// Lets [`peak_bytes`] begin anew, from what the node has now.
+fn forget_peak(node: &TestNode) {
+    std::fs::write(format!("/proc/{}/clear_refs", node.process_id().unwrap()), "5").unwrap();
 }
 
 /// Returns the memory limits that a node has by default on a machine of this size.
