@@ -13,12 +13,13 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import bench_features
+import bench_requests
 import bench_search
 import bench_shard
 from lib import Failure, processes
 from lib.client import PROBLEMS, Connection
 
-PARTS = ["start", "idle", "size", "bulk", "search", "features", "vectors", *bench_shard.PARTS]
+PARTS = ["start", "idle", "size", "bulk", "requests", "search", "features", "vectors", *bench_shard.PARTS]
 CORPORA = ["httplogs", "packages"]
 TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
 QUIET_LIMIT_SECONDS = 120
@@ -175,6 +176,11 @@ def measure_bulk(options, folder, table):
             table.add(f"bulk, {corpus}, {documents:,} docs: docs/s", show("tandem", 0), show("rival", 0))
             table.add(f"bulk, {corpus}: docs per CPU-second", show("tandem", 1), show("rival", 1))
             table.add(f"bulk, {corpus}: bytes of the index per document after a force merge", show("tandem", 2), show("rival", 2))
+
+
+def measure_requests(options, folder, table):
+    with Node(options.tandem, folder, "requests") as node:
+        bench_requests.measure(servers_of(options, node), options.warm_up, options.rounds, table.add)
 
 
 def measure_search(options, folder, table):
@@ -392,8 +398,8 @@ def main():
     parser.add_argument("--only", default=",".join(PARTS), help=f"some of {','.join(PARTS)}")
     parser.add_argument("--starts", type=int, default=20)
     parser.add_argument("--limit", type=int, default=200_000, help="documents per corpus, 0 for all (200000)")
-    parser.add_argument("--rounds", type=int, default=3, help="counted rounds of bulk (3)")
-    parser.add_argument("--warm-up", type=int, default=1, help="rounds of bulk before those (1)")
+    parser.add_argument("--rounds", type=int, default=3, help="counted rounds of bulk and requests (3)")
+    parser.add_argument("--warm-up", type=int, default=1, help="rounds before those (1)")
     options, parts = read_options(parser, PARTS)
 
     def measure(part, folder, table):

@@ -6,7 +6,7 @@
 #   scripts/bench/bench.sh --tandem target/release/tandem
 #   scripts/bench/bench.sh --tandem target/release/tandem --corpora /tmp/corpora --rival http://127.0.0.1:9400 --rival-pid 4711
 #
-# The parts are start, idle, size, bulk, search, features, vectors (needs numpy and hnswlib), and what single operations cost:
+# The parts are start, idle, size, bulk, requests, search, features, vectors (needs numpy and hnswlib), and what single operations cost:
 # refresh, fields, idle_indices, writers, get, replay.
 # DIR holds httplogs.ndjson and packages.ndjson, with one document per line. Next to each are an optional NAME.index.json (the body that
 # creates its index) and NAME.queries.ndjson, with one search per line as {"name": …, "body": …}. --rival adds another server with the same
