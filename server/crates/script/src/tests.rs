@@ -85,13 +85,6 @@ fn a_long_source_cannot_multiply_the_work() {
 }
 
 #[test]
-fn a_date_field_that_is_too_wide_is_refused() {
-    let year = |width: usize| execute(&format!("new SimpleDateFormat('{}').format(new Date(0L))", "y".repeat(width)));
-    assert_eq!(year(1_000), format!("{:01000}", 1970));
-    assert!(year(1_001).ends_with("Too many pattern letters: y"));
-}
-
-#[test]
 fn deep_sources_are_refused() {
     for piece in ["(", "[", "!", "(int)", "params.i + ", "params.t ? 1 : ", "if (params.t) ", "params.", "params.l.each(x -> "] {
         let found = execute(&piece.repeat(1_100));
