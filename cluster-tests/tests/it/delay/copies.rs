@@ -52,3 +52,21 @@ fn new_primaries_and_rebuilt_replicas_keep_the_delay_and_all_copies_are_truncate
         rows.len() == 4 && rows.iter().filter_map(|row| row["docs"].as_str()?.parse::<u64>().ok()).sum::<u64>() == 2 * 210
     });
 }
+
+#[test]
+#[ignore = "long: scripts/check.sh runs a share"]
+fn a_promotion_to_a_moment_waits_for_a_replica_to_become_primary() {
+    let mut regions = Regions::start("1h", 3, "");
+    write(&regions.east, "shop-orders", 0..20, "good");
+    let target = json!({"moment": regions.moment_with(20)["moment"]});
+    write(&regions.east, "shop-orders", 20..30, "wrong");
+    regions.wait_until_held("held_operations", &json!(30));
+    regions.east.kill();
+
+    let manager = regions.west.manager();
+    let primaries = [("shop-orders", 0), ("shop-orders", 1), ("shop-users", 0)].map(|(index, shard)| regions.west.primary_of(index, shard));
+    let lost = primaries.into_iter().find(|node| *node != manager).expect("the primaries of an index are spread over the nodes");
+    regions.west.nodes[lost].kill();
+    regions.west().must(200, "POST", &format!("{GROUP}/_promote"), Some(&target));
+    assert_eq!(settled_count(regions.west(), "shop-orders"), 20);
+}

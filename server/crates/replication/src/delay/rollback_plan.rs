@@ -11,12 +11,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::units::iso_time;
-use tandem_common::{Context, Error, IndexUuid, Result, SeqNo};
+use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, poll_until};
 use tandem_shard::ShardStats;
 use tandem_state::command::delay::PromotionTarget;
 use tandem_state::groups::{Group, Moment};
 use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry, ReplicationState};
 
+/// How often primaries that did not answer are asked again.
+const PRIMARY_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a request waits for a moment that shows a deletion. The leader may have acknowledged the deletion only just now.
 const DELETION_WAIT: Duration = Duration::from_secs(3);
 /// If the moment for a deletion, or for a time of a lost leader, cannot be opened, one that is at most this much older is taken instead.
@@ -73,9 +75,16 @@ impl Plan {
 /// # Errors
 /// 400 if the group has no delay, or the target is released already, has not arrived or is a time at which the leader was not
 /// heard; 404 for an unknown group, index, moment or
-/// deletion; 503 if a primary is not active.
+/// deletion; 503 if a primary is still not active after `primary_wait`.
 #[tandem_common::boxed]
-pub async fn plan(services: &CcrServices, context: &Context, group: &str, target: &Target, indices: &[String]) -> Result<Plan> {
+pub async fn plan(
+    services: &CcrServices,
+    context: &Context,
+    group: &str,
+    target: &Target,
+    indices: &[String],
+    primary_wait: Duration,
+) -> Result<Plan> {
     if let Target::BeforeDeletionOf(index) = target {
         let waiting = Context::with_timeout(context.subject.clone(), context.action, DELETION_WAIT);
         let is_open = |state: &ClusterState| {
@@ -84,15 +93,20 @@ pub async fn plan(services: &CcrServices, context: &Context, group: &str, target
         };
         services.cluster.wait_for(&waiting, |state| (!is_open(state)).then_some(())).await;
     }
-    let (contact, state) = match target {
+    let mut contact = Contact::default();
+    if let Target::At(millis) = target {
+        contact = coverage::wait_for_time(services, group, *millis).await;
         // The cluster manager may have stored a moment that this node has not applied yet.
-        Target::At(millis) => (coverage::wait_for_time(services, group, *millis).await, services.cluster.read_index(context).await?),
-        _ => (Contact::default(), services.cluster.state()),
+        services.cluster.read_index(context).await?;
+    }
+    let attempt = || async {
+        let state = services.cluster.state();
+        let group = state.followed_group(group)?;
+        let uuids = state.followers_of(group).into_iter().map(|(_, entry)| entry.follower_uuid.clone()).collect();
+        let primaries = primaries(services, context, &state, uuids).await;
+        Planner { state: &state, group, primaries: &primaries, asked: indices, contact: contact.clone() }.plan(target)
     };
-    let group = state.followed_group(group)?;
-    let uuids = state.followers_of(group).into_iter().map(|(_, entry)| entry.follower_uuid.clone()).collect();
-    let primaries = primaries(services, context, &state, uuids).await;
-    Planner { state: &state, group, primaries: &primaries, asked: indices, contact }.plan(target)
+    poll_until(PRIMARY_POLL_INTERVAL, primary_wait, attempt, |plan| !matches!(plan, Err(Error::UnavailableShards { .. }))).await
 }
 
 /// A deletion that a group holds back. The least one is the one that a request means.

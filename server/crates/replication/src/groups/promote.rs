@@ -11,7 +11,7 @@ use serde_json::Value;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::requests::copy_stats;
-use tandem_common::{Context, Error, PrimaryTerm, Result, log, planted, poll_until};
+use tandem_common::{Context, Error, PrimaryTerm, Result, log, planted};
 use tandem_state::command::groups::{GroupCommand, OpenedIndex, PromoteGroup};
 use tandem_state::retired::RetiredReason;
 use tandem_state::{ClusterState, IndexMetadata, resolve};
@@ -20,9 +20,8 @@ use tandem_state::{ClusterState, IndexMetadata, resolve};
 const ATTEMPTS: usize = 3;
 /// How many members are reported on, or release their retention leases, at once.
 const AT_ONCE: usize = 64;
-/// How long a promotion to a target waits for a primary to report its checkpoints, as after the failure of a node, and how often it asks.
-const PRIMARY_WAIT_MAX: Duration = Duration::from_secs(5);
-const PRIMARY_POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// How long a promotion to a target waits for a primary to report its checkpoints, as after the failure of a node.
+const PRIMARY_WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// The parsed request of `_group/{name}/_promote`.
 #[derive(Clone, Debug, Default)]
@@ -193,9 +192,7 @@ async fn plan(services: &CcrServices, context: &Context, name: &str, request: &G
         (target, _) => {
             let target = target.as_ref().unwrap_or(&Target::Received);
             let limit = if request.dry_run { Duration::ZERO } else { PRIMARY_WAIT_MAX.min(context.remaining()) };
-            let plan_cut = || delay::plan(services, context, name, target, &request.indices);
-            let has_primaries = |cut: &Result<_>| !matches!(cut, Err(Error::UnavailableShards { .. }));
-            Some(poll_until(PRIMARY_POLL_INTERVAL, limit, plan_cut, has_primaries).await?)
+            Some(delay::plan(services, context, name, target, &request.indices, limit).await?)
         }
     };
     let is_opened = |index: &IndexMetadata| cut.as_ref().map_or(before.can_be_promoted(index), |cut| cut.indices.contains(&index.name));
