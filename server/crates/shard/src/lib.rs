@@ -172,7 +172,7 @@ struct Inner {
     /// The checkpoint of the durable commit.
     durable: AtomicI64,
     counters: Counters,
-    request_cache: RequestCache,
+    request_cache: Arc<RequestCache>,
     merges: Arc<stats::MergeCounts>,
     work: Work,
     /// The lock on the folder, released when the shard is closed.

@@ -421,6 +421,8 @@ const GROUPS_MAX: usize = 32;
 
 /// New groups are ignored beyond this many, because clients choose the names.
 const GROUPS_KEPT_MAX: usize = 1_000;
+/// The same for the length of all names.
+const GROUP_NAMES_BYTES_MAX: usize = 64 << 10;
 
 impl Counters {
     pub(crate) fn activity(&self) -> Activity {
@@ -441,7 +443,9 @@ impl Counters {
         }
         let mut kept = self.search_groups.lock();
         for group in groups.iter().take(GROUPS_MAX) {
-            if kept.contains_key(group) || kept.len() < GROUPS_KEPT_MAX {
+            let has_room =
+                || kept.len() < GROUPS_KEPT_MAX && kept.keys().chain([group]).map(String::len).sum::<usize>() <= GROUP_NAMES_BYTES_MAX;
+            if kept.contains_key(group) || has_room() {
                 add(kept.entry(group.clone()).or_default());
             }
         }

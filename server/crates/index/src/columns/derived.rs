@@ -44,7 +44,7 @@ impl Derived {
     pub fn keep<T: Any + Send + Sync>(&self, key: &str, value: &Arc<T>, bytes: usize) {
         let mut all = self.0.lock();
         all.retain(|entry| *entry.key != *key);
-        if let Some(memory) = Reserved::new(bytes) {
+        if let Some(memory) = Reserved::new(key.len() + bytes) {
             if all.len() >= KEPT {
                 all.remove(0);
             }

@@ -3,8 +3,8 @@
 use super::numbers::BlockBits;
 use parking_lot::Mutex;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, LazyLock};
 use tandem_common::env::memory;
 
 /// How many filters a segment remembers.
@@ -16,6 +16,7 @@ const MEMORY_PART: u64 = 10;
 
 /// The bytes that the filter caches of this process use.
 static USED: AtomicU64 = AtomicU64::new(0);
+static BYTES_MAX: LazyLock<u64> = LazyLock::new(|| memory::total() / MEMORY_PART);
 
 /// A reservation of cache memory, released on drop.
 pub(super) struct Reserved(u64);
@@ -25,7 +26,7 @@ impl Reserved {
     pub(super) fn new(bytes: usize) -> Option<Self> {
         let reserved = Reserved(bytes as u64);
         let used = USED.fetch_add(reserved.0, Ordering::Relaxed) + reserved.0;
-        (used <= memory::total() / MEMORY_PART).then_some(reserved)
+        (used <= *BYTES_MAX).then_some(reserved)
     }
 }
 
@@ -65,6 +66,8 @@ pub enum CacheLookup {
 struct Remembered {
     hash: u64,
     key: Box<str>,
+    /// A key has the values of its filter, which can be megabytes.
+    _key_memory: Reserved,
     lookups: u32,
     matches: Option<Arc<CachedMatches>>,
 }
@@ -84,7 +87,16 @@ impl FilterCache {
         let mut all = self.0.lock();
         let mut found = match all.iter().rposition(|one| one.hash == hash && *one.key == *key) {
             Some(at) => all.remove(at),
-            None => Remembered { hash, key: key.into(), lookups: 0, matches: None },
+            None => {
+                let Some(memory) = Reserved::new(key.len()) else {
+                    // The next filter may find the room that the oldest one had.
+                    if !all.is_empty() {
+                        all.remove(0);
+                    }
+                    return CacheLookup::Seldom;
+                };
+                Remembered { hash, key: key.into(), _key_memory: memory, lookups: 0, matches: None }
+            }
         };
         found.lookups = found.lookups.saturating_add(1);
         let asked = match &found.matches {

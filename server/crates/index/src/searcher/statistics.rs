@@ -16,6 +16,8 @@ use tantivy::{DocId, InvertedIndexReader, Searcher, SegmentReader, Term};
 
 /// The number of document frequencies that a restricted searcher caches.
 const TERMS_MAX: usize = 1_024;
+/// A longer term is not cached.
+const TERM_BYTES_MAX: usize = 256;
 
 /// The counts of a searcher that hides documents.
 pub struct VisibleCounts {
@@ -40,6 +42,9 @@ impl VisibleCounts {
             if let Some(info) = index.get_term_info(term)? {
                 sum += read_postings(&index, &info, IndexRecordOption::Basic, &|doc| !segment.is_deleted(doc))?.documents;
             }
+        }
+        if term.serialized_value_bytes().len() > TERM_BYTES_MAX {
+            return Ok(sum);
         }
         let mut frequencies = self.frequencies.lock();
         frequencies.push(term.clone(), sum);

@@ -268,7 +268,7 @@ impl Collector for RangeCollector<'_> {
             && let Some(column) = whole_column(self.values.field(), leaf, &docs)
         {
             let key = format!("documents of {column} in {:?}", self.bounds);
-            let counts = leaf.view.derived.get(&key, |counts: &Vec<u64>| key.len() + size_of_val(&counts[..]), || self.count_all(docs))?;
+            let counts = leaf.view.derived.get(&key, |counts: &Vec<u64>| size_of_val(&counts[..]), || self.count_all(docs))?;
             return (0..).zip(counts.iter()).try_for_each(|(number, count)| self.count(owning, number, *count));
         }
         each_stretch(self, docs, Self::ranges_of_block, |this, docs, ranges| match ranges {
