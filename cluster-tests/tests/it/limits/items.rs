@@ -33,6 +33,7 @@ fn failures_are_cut_once_they_take_too_much_memory() {
         let items = outcomes(&response, "index");
         assert_eq!((status, items.len()), (200, 2_000));
         assert!(items.iter().all(|item| item["status"].as_u64() >= Some(400) && item["error"]["type"].is_string()));
+        assert!(items[1_999].to_string().len() < 2_000);
     }
 }
 
@@ -179,4 +180,61 @@ fn templates_that_multiply_are_refused() {
     node.must(200, "PUT", "/_component_template/c", Some(&component));
     node.must(429, "PUT", "/_index_template/t", Some(&json!({"index_patterns": ["t*"], "composed_of": vec!["c"; 3_000]})));
     assert_within_memory(&node, "components");
+}
+
+#[test]
+fn a_value_counts_for_each_bucket_sort_and_clause() {
+    let mut node = small_node("values");
+    let properties = json!({"k": {"type": "keyword"}, "v": {"type": "long"}, "t": {"type": "text"}, "f": {"type": "flat_object"}});
+    node.must(200, "PUT", "/i", Some(&json!({"settings": {"number_of_replicas": 0}, "mappings": {"properties": properties}})));
+    let document = json!({"k": "a".repeat(32_000), "v": (0..20_000).collect::<Vec<_>>(), "t": "ab ac ad ae"});
+    node.must(201, "POST", "/i/_doc?refresh", Some(&document));
+    let (tag, generator) = ("a".repeat(500_000), json!({"field": "t", "min_word_length": 1, "prefix_length": 0}));
+    let phrase = json!({"field": "t", "size": 1_000, "max_errors": 9, "confidence": 0, "direct_generator": [generator],
+        "highlight": {"pre_tag": tag, "post_tag": tag}});
+    let sources = json!([{"k": {"terms": {"field": "k"}}}, {"v": {"terms": {"field": "v"}}}]);
+    let boosted: Vec<String> = (1..1_000).map(|boost| format!("k^{boost}")).collect();
+    for search in [
+        json!({"aggs": {"a": {"composite": {"size": 20_000, "sources": sources}}}}),
+        json!({"sort": vec!["k"; 20_000]}),
+        json!({"suggest": {"s": {"text": "aa ".repeat(9), "phrase": phrase}}}),
+        json!({"query": {"terms": {format!("f.{}", "a".repeat(40_000)): (0..20_000).collect::<Vec<_>>()}}}),
+        // This query fits, but not with its clones.
+        json!({"query": {"multi_match": {"query": "a".repeat(65_000), "fields": boosted}}}),
+    ] {
+        node.kill();
+        node.restart();
+        node.must(200, "GET", "/_cluster/health/i?wait_for_status=green", None);
+        node.must(429, "POST", "/i/_search", Some(&search));
+        assert_within_memory(&node, &search.to_string()[..40]);
+    }
+}
+
+#[test]
+fn one_long_cell_counts_for_each_line_of_a_table() {
+    let node = small_node("table");
+    let mut aliases: Map<String, Value> = (0..1_000).map(|number| (format!("a{number}"), json!({}))).collect();
+    aliases.insert("long".to_owned(), json!({"routing": "r".repeat(200_000)}));
+    node.must(200, "PUT", "/i", Some(&json!({"aliases": aliases})));
+    node.must(429, "GET", "/_cat/aliases", None);
+    assert_within_memory(&node, "a table");
+    assert_eq!(node.must(200, "GET", "/_cat/aliases?format=json", None).as_array().map(Vec::len), Some(1_001));
+}
+
+#[test]
+fn the_children_of_a_relation_share_the_name_of_their_parent() {
+    let node = small_node("relations");
+    let children: Vec<String> = (0..10_000).map(|number| format!("c{number}")).collect();
+    let join = json!({"type": "join", "relations": {"p".repeat(40_000): children}});
+    node.must(200, "PUT", "/i", Some(&json!({"mappings": {"properties": {"j": join}}})));
+    assert_within_memory(&node, "relations");
+}
+
+#[test]
+fn a_shard_keeps_no_long_names_of_search_groups() {
+    let node = node_with_index("groups");
+    node.must(200, "POST", "/i/_search", Some(&json!({"stats": ["a".repeat(100_000), "short"]})));
+    let stats = node.must(200, "GET", "/i/_stats/search?groups=*", None);
+    let names: Vec<usize> = stats["_all"]["total"]["search"]["groups"].as_object().unwrap().keys().map(String::len).collect();
+    assert_eq!(names, ["short".len()]);
 }

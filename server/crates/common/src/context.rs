@@ -12,6 +12,11 @@ use std::time::Duration;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Action(pub &'static str);
 
+impl Action {
+    /// The action of a bulk, and of all that writes documents through one.
+    pub const BULK: Self = Self("indices:data/write/bulk");
+}
+
 /// On whose behalf a call runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Subject {

@@ -1,4 +1,9 @@
-//! Escapes text that users have chosen, so that it cannot forge a line, move the cursor or send commands to a terminal.
+//! Makes text that users have chosen safe to show: it cannot forge a line, move the cursor, send commands to a terminal or fill the memory.
+
+/// Cuts a text after `bytes_max`, and marks the cut.
+pub fn cut(text: String, bytes_max: usize) -> String {
+    if text.len() <= bytes_max { text } else { format!("{}...", &text[..text.floor_char_boundary(bytes_max)]) }
+}
 
 /// Replaces control characters and bidirectional formatting characters with JSON escapes, except those in `kept`.
 pub fn escaped(text: &str, kept: &[char]) -> String {

@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 use std::collections::BTreeSet;
 use tandem_common::json::Options;
 use tandem_common::script::StoredScripts;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 use tandem_script::{Script, contexts};
 
 /// The maximum nesting depth of processors, both in a definition and at run time, where nested pipelines add to the depth.
@@ -95,6 +95,7 @@ fn compile_list(items: &[Value], scripts: Option<&StoredScripts>, depth: usize) 
 }
 
 fn compile_processor(kind: &str, options: &Value, scripts: Option<&StoredScripts>, depth: usize) -> Result<Processor> {
+    budget::tick();
     let refuse = |reason: String| Error::InProcessor {
         error: Box::new(Error::parse(reason)),
         processor_type: Some(kind.to_owned()),

@@ -6,6 +6,9 @@ use std::sync::Arc;
 use tandem_common::pattern::matches;
 use tandem_common::{Error, Result};
 
+/// The longest name of an index or an alias.
+pub const NAME_BYTES_MAX: usize = 255;
+
 /// What an expression may match.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NameOptions {
@@ -243,8 +246,9 @@ pub fn validate_alias(name: &str) -> Result<()> {
         "must not contain ':'"
     } else if name.starts_with(['_', '-', '+']) {
         "must not start with '_', '-', or '+'"
-    } else if name.len() > 255 {
-        return Err(Error::InvalidAliasName { name: name.to_owned(), detail: format!("index name is too long, ({} > 255)", name.len()) });
+    } else if name.len() > NAME_BYTES_MAX {
+        let detail = format!("index name is too long, ({} > {NAME_BYTES_MAX})", name.len());
+        return Err(Error::InvalidAliasName { name: name.to_owned(), detail });
     } else if name == "." || name == ".." {
         "must not be '.' or '..'"
     } else {

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::{RawValue, to_raw_value};
 use std::sync::Arc;
 use tandem_common::blocking::{self, Lane};
-use tandem_common::{Context, Error, IndexUuid, Result, Settings, feature_level};
+use tandem_common::{Context, Error, IndexUuid, Result, Settings, budget, feature_level};
 use tandem_index::searcher::ShardSearcher;
 use tandem_query::Restriction;
 use tandem_state::IndexMetadata;
@@ -47,6 +47,7 @@ const fn entry<R: ShardRead>() -> (&'static str, Handler) {
 }
 
 fn encode(value: &impl Serialize) -> Result<Box<RawValue>> {
+    budget::tick();
     to_raw_value(value).map_err(|error| Error::internal(error.to_string()))
 }
 

@@ -39,6 +39,7 @@ pub(super) fn targets_for(
     let mut targets = Vec::new();
     let shared = Arc::new(source.clone());
     for index in resolve::indices(&state, names, purpose)? {
+        budget::tick();
         resolve::refuse_blocked(&index.name, state.read_blocks(&index))?;
         let source = match alias_filter(&state, names, &index) {
             Some(filter) => Arc::new(filtered(source, &Query::parse(&filter)?)?),

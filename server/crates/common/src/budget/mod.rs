@@ -279,6 +279,18 @@ pub fn reserve(bytes: usize) {
     }
 }
 
+/// Runs `make`, and reserves room for this many copies of what it has allocated. It is for a value that later steps clone in one piece.
+pub fn with_room_for_copies<T>(copies: usize, make: impl FnOnce() -> T) -> T {
+    const UNCOUNTED_BYTES_MAX: usize = 1 << 20;
+    let before = heap::of_thread();
+    let made = make();
+    let bytes = usize::try_from(heap::of_thread().wrapping_sub(before)).unwrap_or(0);
+    if bytes > UNCOUNTED_BYTES_MAX {
+        reserve(copies * bytes);
+    }
+    made
+}
+
 /// Charges a response from another node. The task of the connection has allocated it, and the request will free it.
 pub fn adopt(bytes: usize) {
     with_account(|account| account.add(bytes.cast_signed()));

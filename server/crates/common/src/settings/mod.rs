@@ -85,9 +85,8 @@ impl Settings {
         let mut settings = Self::new();
         match body {
             Value::Object(fields) => {
-                for (key, value) in fields {
-                    settings.flatten(key.clone(), value);
-                }
+                // Each key repeats the names of the objects around it, and settings are copied whenever they are merged.
+                budget::with_room_for_copies(3, || fields.iter().for_each(|(key, value)| settings.flatten(key.clone(), value)));
                 // Null is exempt, so that such a key of an earlier release can be removed.
                 let is_too_deep = |key: &str| key.split('.').nth(KEY_PARTS_MAX).is_some();
                 if settings.iter().any(|(key, value)| *value != SettingValue::Null && is_too_deep(key)) {

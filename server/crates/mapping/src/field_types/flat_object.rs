@@ -10,6 +10,7 @@ const SEPARATOR: char = '\u{0}';
 
 /// Encodes a value and its path as an entry. The path is relative to the field, such as `a.b`.
 pub fn flat_entry(path: &str, value: &str) -> String {
+    budget::tick();
     format!("{path}{SEPARATOR}{value}")
 }
 

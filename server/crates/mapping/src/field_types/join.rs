@@ -6,6 +6,8 @@
 use crate::definition::{java_class, java_value, word_list};
 use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use tandem_common::budget;
 use tandem_common::error::{Error, Result};
 use tandem_common::json::{Node, NodeValue};
 
@@ -17,8 +19,8 @@ pub fn parent_id_path(field: &str, parent: &str) -> String {
 /// The `relations` of a join field.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Relations {
-    parents: BTreeSet<String>,
-    parent_by_child: BTreeMap<String, String>,
+    parents: BTreeSet<Arc<str>>,
+    parent_by_child: BTreeMap<String, Arc<str>>,
 }
 
 impl Relations {
@@ -26,15 +28,16 @@ impl Relations {
     pub(crate) fn of(parameters: &Map<String, Value>) -> Self {
         let mut relations = Relations::default();
         for (parent, children) in parameters.get("relations").and_then(Value::as_object).into_iter().flatten() {
-            relations.parents.insert(parent.clone());
-            relations.parent_by_child.extend(word_list(children).into_iter().map(|child| (child, parent.clone())));
+            let parent = Arc::<str>::from(parent.as_str());
+            relations.parents.insert(Arc::clone(&parent));
+            relations.parent_by_child.extend(word_list(children).into_iter().map(|child| (child, Arc::clone(&parent))));
         }
         relations
     }
 
     /// The parent relation of a child relation.
     pub fn parent_of(&self, child: &str) -> Option<&str> {
-        self.parent_by_child.get(child).map(String::as_str)
+        self.parent_by_child.get(child).map(|parent| &**parent)
     }
 
     /// Whether the relation has child relations.
@@ -44,12 +47,12 @@ impl Relations {
 
     /// The parent relations.
     pub fn parents(&self) -> impl Iterator<Item = &str> {
-        self.parents.iter().map(String::as_str)
+        self.parents.iter().map(|parent| &**parent)
     }
 
     /// The child relations of a parent relation.
     pub fn children_of<'a>(&'a self, parent: &'a str) -> impl Iterator<Item = &'a str> {
-        self.parent_by_child.iter().filter(move |(_, known)| *known == parent).map(|(child, _)| child.as_str())
+        self.parent_by_child.iter().filter(move |(_, known)| &***known == parent).map(|(child, _)| child.as_str())
     }
 
     /// Returns the conflicts that forbid updating these relations to `new`. Existing documents would lack the parent ids for such a change.
@@ -61,7 +64,8 @@ impl Relations {
                 continue;
             }
             let removed = self.children_of(parent).filter(|child| new.parent_of(child) != Some(parent));
-            conflicts.extend(removed.map(|child| format!("cannot remove child [{child}] in join field [{field}]")));
+            conflicts
+                .extend(removed.inspect(|_| budget::tick()).map(|child| format!("cannot remove child [{child}] in join field [{field}]")));
             if self.parent_of(parent).is_none() && new.parent_of(parent).is_some() {
                 conflicts.push(format!("cannot create child [{parent}] from an existing parent"));
             }

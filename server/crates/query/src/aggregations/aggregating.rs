@@ -77,8 +77,8 @@ impl<'s> Aggregating<'s> {
             self.doc_counts = leaf.view.numbers(leaf.segment, DOC_COUNT)?;
         }
         self.is_within_batch = true;
-        let mut asked = self.collectors.iter_mut().filter(|(_, is_global)| *is_global == all);
-        asked.try_for_each(|(collector, _)| collector.open(leaf))?;
+        let asked = self.collectors.iter_mut().filter(|(_, is_global)| *is_global == all);
+        asked.inspect(|_| budget::tick()).try_for_each(|(collector, _)| collector.open(leaf))?;
         self.is_within_batch = false;
         Ok(())
     }

@@ -19,7 +19,7 @@ use std::ops::Range;
 use std::rc::Rc;
 use std::sync::Arc;
 use tandem_common::hash::{mix64, murmur3};
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 use tandem_index::columns::NumberColumn;
 use tantivy::DocId;
 
@@ -292,6 +292,7 @@ impl Keys {
     }
 
     fn own_key(&self, code: u64) -> Key {
+        budget::tick();
         match &self.source {
             Source::Long(_) => Key::Long((code ^ SIGN) as i64),
             Source::Unsigned(_) => Key::Unsigned(code),

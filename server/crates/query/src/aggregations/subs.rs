@@ -106,6 +106,6 @@ impl<'s> Subs<'s> {
     /// Takes the results for one owning bucket.
     pub(super) fn take(&mut self, owning: u32) -> Result<Vec<Partial>> {
         let owning = self.survivors.as_mut().map_or(owning, |survivors| survivors.number(owning));
-        self.collectors.iter_mut().map(|collector| collector.take(owning)).collect()
+        self.collectors.iter_mut().inspect(|_| budget::tick()).map(|collector| collector.take(owning)).collect()
     }
 }

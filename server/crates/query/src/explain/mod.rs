@@ -74,6 +74,7 @@ fn explainable(query: &dyn IndexQuery) -> Option<&dyn Explain> {
 
 /// Returns a query as Lucene prints it, or the name of its type if it does not implement [`Explain`].
 pub(crate) fn describe(shard: &ShardSearcher, query: &dyn IndexQuery) -> String {
+    budget::tick();
     match explainable(query) {
         Some(query) => query.describe(shard),
         None => format!("{query:?}").chars().take_while(|letter| letter.is_alphanumeric()).collect(),

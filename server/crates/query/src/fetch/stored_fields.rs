@@ -11,7 +11,7 @@ use std::sync::Arc;
 use tandem_analysis::AnalyzerRegistry;
 use tandem_common::json::{Node, NodeValue};
 use tandem_common::pattern::matches;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 use tandem_index::schema::count_words;
 use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::field_types::print_ip;
@@ -78,6 +78,7 @@ impl<'m> StoredValues<'m> {
         let mut fields = Vec::new();
         if let Some(StoredFields::Named(names)) = asked {
             for name in names {
+                budget::tick();
                 if name.contains('*') {
                     let fitting = mapping.leaves().iter().map(|leaf| &*leaf.path).filter(|path| matches(name, path));
                     fields.extend(fitting.filter_map(|path| Some((stored(mapping, path)?, path.to_owned()))));

@@ -66,6 +66,7 @@ impl<'h> FieldHighlighter<'h> {
         }
         let matched = matched.into_iter().filter_map(|name| mapping.field(name)).filter(|_| !is_hidden);
         let matchers = matched.filter(|(_, leaf)| kind != Kind::Fvh || fvh::can_highlight(leaf)).map(|(number, leaf)| {
+            budget::tick();
             let field = shard.schema.leaf_field(number);
             let leaves = sought.iter().filter(|sought| !options.require_field_match || Some(sought.field) == field);
             Matcher::new(context, leaf, leaves.cloned().collect())

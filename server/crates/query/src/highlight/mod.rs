@@ -23,6 +23,7 @@ use super::SourceFilter;
 use super::query::{Query, QueryContext};
 use field::FieldHighlighter;
 use serde_json::{Map, Value};
+use std::collections::BTreeMap;
 use tandem_common::{Result, pattern};
 use tandem_mapping::{FieldType, LeafField};
 use values::Document;
@@ -42,23 +43,30 @@ impl<'h> Highlighter<'h> {
     pub(crate) fn new(context: &QueryContext<'h>, request: &Highlight, query: Option<&Query>) -> Result<Self> {
         let mapping = context.shard.schema.mapping();
         let of_search = query.map(|query| query.sought(context)).transpose()?.unwrap_or_default();
-        let mut fields: Vec<FieldHighlighter<'h>> = Vec::new();
-        for (requested, options) in &request.fields {
-            let own = options.query.as_ref().map(|query| query.sought(context)).transpose()?;
+        let (mut own, mut chosen) = (Vec::new(), BTreeMap::new());
+        for (entry, (requested, options)) in request.fields.iter().enumerate() {
+            own.push(options.query.as_ref().map(|query| query.sought(context)).transpose()?);
             let fits_pattern = |leaf: &LeafField| {
                 matches!(leaf.field_type, FieldType::Text | FieldType::Keyword | FieldType::MatchOnlyText)
                     && !leaf.is_collated()
                     && (options.highlighter != "fvh" || fvh::can_highlight(leaf))
             };
-            for name in mapping.leaves().iter().map(|leaf| &*leaf.path).filter(|name| pattern::matches(requested, name)) {
+            for (position, name) in
+                mapping.leaves().iter().map(|leaf| &*leaf.path).filter(|name| pattern::matches(requested, name)).enumerate()
+            {
                 let Some((_, leaf)) = mapping.field(name).filter(|(_, leaf)| !requested.contains('*') || fits_pattern(leaf)) else {
                     continue;
                 };
                 // The last entry that names a field decides its options.
-                fields.retain(|field| field.name != name);
-                fields.push(FieldHighlighter::new(context, name, leaf, options, own.as_ref().unwrap_or(&of_search))?);
+                chosen.insert(name, (entry, position, leaf));
             }
         }
+        let mut chosen = Vec::from_iter(chosen);
+        chosen.sort_by_key(|(_, (entry, position, _))| (*entry, *position));
+        let fields = chosen.into_iter().map(|(name, (entry, _, leaf))| {
+            FieldHighlighter::new(context, name, leaf, &request.fields[entry].1, own[entry].as_ref().unwrap_or(&of_search))
+        });
+        let fields = fields.collect::<Result<_>>()?;
         Ok(Highlighter { fields, kept: SourceFilter::of_mapping(mapping) })
     }
 

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::sync::Arc;
 use tandem_common::json::{Node, ObjectField, parse_tree};
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 
 /// The `highlight` section of a search. It is serialized as the JSON that it was parsed from.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -141,7 +141,7 @@ fn read_fields(node: &Node<'_>, global: &Options) -> Result<Vec<(String, Arc<Opt
         Ok(options) => Ok((field.key.to_owned(), Arc::new(options))),
         Err(cause) => Err(field.failed(cause)),
     };
-    named.into_iter().map(read).collect()
+    named.into_iter().inspect(|_| budget::tick()).map(read).collect()
 }
 
 fn read_field(node: &Node<'_>, mut options: Options) -> Result<Options> {

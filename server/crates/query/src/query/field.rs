@@ -8,7 +8,7 @@ use super::transparent::Between;
 use super::{Built, QueryBuilder, QueryContext, boosted, constant, everything, flag_of, nothing, text_of};
 use serde_json::Value;
 use std::ops::Bound;
-use tandem_common::{Error, Result, pattern};
+use tandem_common::{Error, Result, budget, pattern};
 use tandem_mapping::field_types::{
     Moment, Rounding, number_of_query, parse_cidr, parse_date_math, parse_ip, query_number, query_unsigned, scaled,
 };
@@ -106,6 +106,7 @@ pub(super) fn bool_of(value: &Value) -> Result<bool> {
 
 /// Returns the indexed term for a value, or `None` if the field is not indexed or the value is not a single term.
 pub(super) fn exact_term(context: &QueryContext<'_>, number: u32, leaf: &LeafField, value: &Value) -> Result<Option<Term>> {
+    budget::tick();
     let Some(field) = context.shard.schema.leaf_field(number) else { return Ok(None) };
     if !context.shard.schema.tantivy().get_field_entry(field).is_indexed() {
         return Ok(None);
@@ -246,6 +247,7 @@ pub(super) fn word_query(context: &QueryContext<'_>, leaf: &LeafField, term: &Te
 
 /// Builds a term query that reads frequencies, for scoring.
 pub(super) fn text_term(term: &Term) -> Built {
+    budget::tick();
     Box::new(TermQuery::new(term.clone(), IndexRecordOption::WithFreqs))
 }
 

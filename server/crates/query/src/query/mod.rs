@@ -400,7 +400,8 @@ impl Query {
 
     /// As [`Query::build`], with errors as a shard reports them.
     pub(crate) fn build_on_shard(&self, context: &QueryContext<'_>) -> Result<Built> {
-        self.build(context).map_err(|cause| match cause {
+        // Weights and filters clone the query, and its terms.
+        budget::with_room_for_copies(2, || self.build(context)).map_err(|cause| match cause {
             // OpenSearch reports an unparsable date in a range before it creates the query, so that error is not wrapped.
             Error::Parse { .. } | Error::Parsing { .. } | Error::QueryShard { .. } | Error::TooManyNestedClauses { .. } => cause,
             cause => context.failed_to_create(cause),

@@ -10,7 +10,7 @@ use crate::{SearchSource, SortOrder, SortSpec};
 use serde_json::Value;
 use smallvec::SmallVec;
 use std::sync::LazyLock;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 use tantivy::{DocId, Score, SegmentReader};
 
 static BY_SCORE: LazyLock<SortSpec> = LazyLock::new(|| SortSpec::by("_score"));
@@ -32,7 +32,7 @@ impl<'c> Ranking<'c> {
     pub(crate) fn new(context: &QueryContext<'c>, source: &'c SearchSource) -> Result<Self> {
         let by_score = source.is_by_score();
         let specs: &[SortSpec] = if by_score { std::slice::from_ref(&*BY_SCORE) } else { &source.sort };
-        let keys = specs.iter().map(|spec| SortKey::resolve(context, spec)).collect::<Result<Vec<_>>>()?;
+        let keys = specs.iter().inspect(|_| budget::tick()).map(|spec| SortKey::resolve(context, spec)).collect::<Result<Vec<_>>>()?;
         if let Some(after) = &source.search_after {
             if source.sort.is_empty() {
                 return Err(Error::illegal_argument("Sort must contain at least one field."));

@@ -220,6 +220,7 @@ impl KeyReader {
     }
 
     fn value_of(&self, docs: &[DocId], (doc, score): (DocId, Score)) -> SortValue {
+        budget::tick();
         match self {
             KeyReader::Nested(..) => SortValue::Null,
             KeyReader::Score => SortValue::Float(score),
@@ -236,11 +237,11 @@ impl KeyReader {
                     let text = texts.ord_to_str(ord, &mut text).ok()?.then_some(text)?;
                     Some(if entries.is_some() { split_flat_entry(&text).1.to_owned() } else { text })
                 });
-                found.or_else(|| missing.text.clone().inspect(|_| budget::tick())).map_or(SortValue::Null, SortValue::Text)
+                found.or_else(|| missing.text.clone()).map_or(SortValue::Null, SortValue::Text)
             }
             KeyReader::Words { data, mode, missing } => {
                 let found = word_ord(data, *mode, docs).and_then(|ord| data.word(ord));
-                found.or_else(|| missing.text.clone().inspect(|_| budget::tick())).map_or(SortValue::Null, SortValue::Text)
+                found.or_else(|| missing.text.clone()).map_or(SortValue::Null, SortValue::Text)
             }
             KeyReader::Ip { column, mode, .. } => {
                 let address = column.as_ref().and_then(|column| {

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::time::Duration;
 use tandem_common::json::Node;
-use tandem_common::{Error, Result, units};
+use tandem_common::{Error, Result, budget, units};
 
 /// The position of a scroll on one shard.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -84,6 +84,7 @@ impl Slice {
     /// Returns the slice for the shard at `position` among the `count` searched shards of an index.
     #[must_use]
     pub fn for_shard(&self, position: u32, count: u32) -> Slice {
+        budget::tick();
         Slice { shard_position: position, shard_count: count, ..self.clone() }
     }
 

@@ -5,7 +5,7 @@ use crate::source::text_of;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use tandem_common::json::{Node, ObjectField, parse_tree};
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 use tandem_mapping::LeafField;
 use tandem_mapping::field_types::{CompletionContext, GeoPoint, geohash, split_completion_context};
 use tantivy::termdict::TermDictionary;
@@ -44,6 +44,7 @@ impl ContextFilter {
         for (start, boost) in boosts {
             let mut next = start.clone().into_bytes();
             loop {
+                budget::tick();
                 let mut terms = dictionary.range().ge(&next).lt(prefix_end(start.as_bytes())).into_stream()?;
                 let entry = terms.next().and_then(|(entry, _)| std::str::from_utf8(entry).ok());
                 let Some((whole, _, _)) = entry.and_then(split_completion_context) else { break };

@@ -44,6 +44,7 @@ impl Path {
         let terms: Vec<_> =
             self.candidates(slots).into_iter().zip(&self.choices).map(|(it, choice)| (it.term.as_str(), *choice > 0)).collect();
         let runs = terms.chunk_by(|a, b| a.1 == b.1).map(|run| {
+            budget::tick();
             let joined = run.iter().map(|(term, _)| *term).collect::<Vec<_>>().join(" ");
             if run.iter().any(|(_, is_changed)| *is_changed) { format!("{pre}{joined}{post}") } else { joined }
         });

@@ -9,7 +9,7 @@ use std::time::Duration;
 use tandem_common::escape::escaped;
 use tandem_common::pattern::matches;
 use tandem_common::units::{format_bytes, format_time};
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 
 /// One column.
 #[derive(Clone, Copy, Debug)]
@@ -210,6 +210,8 @@ impl Table {
         lines.extend(self.rows.iter().map(|row| shown.iter().map(|(at, _)| cell(&row[*at])).collect()));
         let width = |column: usize| lines.iter().map(|line: &Vec<String>| line[column].chars().count()).max().unwrap_or(0);
         let widths: Vec<usize> = (0..shown.len()).map(width).collect();
+        // One long cell widens every line.
+        budget::reserve(2 * lines.len() * widths.iter().sum::<usize>());
         let mut text = String::new();
         for (number, line) in lines.iter().enumerate() {
             for (column, value) in line.iter().enumerate() {

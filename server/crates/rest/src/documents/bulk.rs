@@ -29,7 +29,7 @@ const PARAMETERS_BYTES_MAX: usize = 4 << 20;
 
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
-    let action = Action("indices:data/write/bulk");
+    let action = Action::BULK;
     let methods: &[Method] = &[Method::POST, Method::PUT];
     vec![Route::new(methods, "/_bulk", action, BULK, bulk), Route::new(methods, "/{index}/_bulk", action, BULK, bulk)]
 }

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value, json};
 use tandem_common::error::ShardFailure;
-use tandem_common::{Error, NodeId};
+use tandem_common::{Error, NodeId, budget, escape};
 
 /// A reason or the name of an index may quote a whole body, and a response repeats it for each cause and shard.
 const TEXT_BYTES_MAX: usize = 1 << 20;
@@ -27,6 +27,7 @@ pub(crate) fn shard_failure(failure: &ShardFailure) -> Value {
 }
 
 fn describe(error: &Error, with_cause: bool, with_trace: bool) -> Map<String, Value> {
+    budget::tick();
     let mut fields = Map::new();
     fields.insert("type".into(), error.type_name().into());
     let has_reason = !matches!(error, Error::Thrown { reason, .. } if reason.is_empty());
@@ -69,7 +70,7 @@ fn describe(error: &Error, with_cause: bool, with_trace: bool) -> Map<String, Va
 
 /// Cuts a text of an error to [`TEXT_BYTES_MAX`].
 pub(crate) fn cut(text: String) -> String {
-    if text.len() <= TEXT_BYTES_MAX { text } else { format!("{}...", &text[..text.floor_char_boundary(TEXT_BYTES_MAX)]) }
+    escape::cut(text, TEXT_BYTES_MAX)
 }
 
 /// Returns the cause of a failure, unless the failure is its own root cause.

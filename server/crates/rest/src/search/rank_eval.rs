@@ -9,7 +9,7 @@ use crate::{App, Call};
 use bytes::Bytes;
 use serde_json::{Value, json};
 use tandem_action::read::rank_eval::{self, RankEvalRequest, RatedHits};
-use tandem_common::{Action, Result};
+use tandem_common::{Action, Result, budget};
 
 const PARAMS: &[&[&str]] = &[INDICES, &["search_type"]];
 
@@ -36,6 +36,7 @@ async fn evaluate(app: App, call: Call) -> Result<Response> {
 fn details_json(rated: &RatedHits) -> Value {
     let (mut unrated, mut hits) = (Vec::new(), Vec::new());
     for (index, hit, rating) in &rated.hits {
+        budget::tick();
         let mut shown = json!({"_index": index, "_id": hit.id});
         unrated.extend(rating.is_none().then(|| shown.clone()));
         // Widening through the decimal text keeps the digits that a search shows.

@@ -1,6 +1,7 @@
 //! Joins completions with their documents, which are fetched together with the hits.
 
 use std::collections::BTreeMap;
+use tandem_common::budget;
 use tandem_query::{CorrectionEntry, Hit, SuggestRequest, Suggested, Suggestion, TopDoc};
 
 /// The result of one entry of `suggest`.
@@ -63,6 +64,7 @@ pub(super) fn entries(
 ) -> Vec<SuggestionEntry> {
     let mut entries = Vec::with_capacity(requests.len());
     for (request, suggestions) in requests.iter().zip(suggested) {
+        budget::tick();
         let option = |(suggestion, document): (Suggestion, Option<(String, Hit)>)| {
             let (index, hit) = document?;
             Some(SuggestedOption { text: suggestion.text, index, hit, contexts: suggestion.contexts })

@@ -17,7 +17,7 @@ use crate::filter::SegmentContext;
 use serde_json::{Map, Value};
 use std::collections::HashSet;
 use tandem_common::json::Params;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 
 /// `multi_terms` with its parameters.
 #[derive(Debug)]
@@ -97,6 +97,7 @@ impl Aggregation for MultiTermsAggregation {
 }
 
 fn row(printers: &[Printer], bucket: &Bucket) -> Row {
+    budget::tick();
     let keys = if let Key::Several(keys) = &bucket.key { keys.as_slice() } else { &[] };
     let pairs = || keys.iter().zip(printers);
     let shown = |(key, printer): (&Key, &Printer)| match printer {

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::sync::Arc;
 use tandem_common::json::{Node, NodeValue, Params, text_of};
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 
 /// The statistics of several fields over the documents that have all of them.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -146,6 +146,7 @@ impl Matrix {
             Value::Object(order.iter().map(|(other, field)| (field.name.clone(), number(of(*other)))).collect())
         };
         let shown = order.iter().map(|(position, field)| {
+            budget::tick();
             json!({
                 "name": field.name,
                 "count": self.count,

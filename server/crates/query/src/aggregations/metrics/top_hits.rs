@@ -19,7 +19,7 @@ use serde_json::Value;
 use std::cmp::Ordering;
 use std::sync::Arc;
 use tandem_common::json::Params;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 use tandem_index::columns::{BLOCK, NumberColumn, seq_no_of};
 use tandem_index::searcher::ShardSearcher;
 
@@ -230,6 +230,7 @@ impl TopHitsCollector<'_> {
     }
 
     fn render(&self, mut hit: Hit) -> Result<String> {
+        budget::tick();
         hit.score = hit.score.filter(|_| self.asked.shows_scores());
         if self.asked.source.is_by_score() {
             hit.sort.clear();

@@ -1,7 +1,7 @@
 //! `moving_avg`: a moving average over the buckets of a histogram, by one of several models, with predictions.
 
-use super::{GapPolicy, Pipeline, format, lacking, not_in_histogram, simple};
-use crate::aggregations::answer::{AggregationResult, Body, BucketList, Row};
+use super::{GapPolicy, Pipeline, format, lacking, not_in_histogram, parents, simple};
+use crate::aggregations::answer::{BucketList, Row};
 use crate::aggregations::format::number;
 use crate::aggregations::partial::Key;
 use crate::aggregations::tree::{Entry, Reducing, Tree};
@@ -168,10 +168,7 @@ impl Pipeline for MovingAverage {
     }
 
     fn within(&self, name: &str, meta: Option<&Value>, buckets: &mut BucketList, reducing: &Reducing) -> Result<()> {
-        let add = |row: &mut Row, value: f64| {
-            let body = Body::Metric(simple("simple_value", value, self.format.as_ref()));
-            row.subs.push(AggregationResult { name: name.to_owned(), meta: meta.cloned(), body });
-        };
+        let add = |row: &mut Row, value: f64| parents::add(row, name, meta, simple("simple_value", value, self.format.as_ref()));
         let found = buckets
             .rows
             .iter()

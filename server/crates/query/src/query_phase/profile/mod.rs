@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 use serde_json::{Map, Value, json};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use tandem_common::budget;
 use tandem_common::env::clock;
 
 /// The keys of a query's `breakdown`. tantivy's scorers have no counterpart of the last four, which stay 0.
@@ -77,6 +78,7 @@ impl ProfileNode {
     }
 
     fn to_json(&self, stages: &[&str]) -> Value {
+        budget::tick();
         let (timers, mut breakdown) = (self.timers.lock(), Map::new());
         for stage in stages {
             let timer = timers.iter().find(|(name, _)| name == stage).map(|(_, timer)| timer);
