@@ -2,6 +2,7 @@
 
 use crate::NODE;
 use serde_json::{Value, json};
+use tandem_cluster_tests::cluster::TestCluster;
 use tandem_cluster_tests::process::TestNode;
 
 const LEVELS: usize = 200_000;
@@ -57,4 +58,18 @@ fn a_deeply_nested_ldap_filter_is_refused() {
     let config = json!({"dynamic": {"authc": {"ldap": domain}}});
     let refused = node.must(400, "PUT", "/_plugins/_security/api/securityconfig/config", Some(&config));
     assert!(refused.to_string().contains("nested at most"), "{refused}");
+}
+
+#[test]
+fn a_deep_query_reaches_the_shards_of_other_nodes() {
+    let cluster = TestCluster::start(NODE, "deep-query", 2);
+    let node = cluster.any();
+    node.must(200, "PUT", "/i", Some(&json!({"settings": {"number_of_shards": 2, "number_of_replicas": 0}})));
+    cluster.wait_for_green();
+    node.must(201, "PUT", "/i/_doc/1?refresh", Some(&json!({"t": "a"})));
+    let query = (0..90).fold(json!({"term": {"t": "a"}}), |inner, _| json!({"bool": {"must": [inner]}}));
+    let body = json!({"query": query});
+    let found = node.must(200, "POST", "/i/_search", Some(&body));
+    assert_eq!((&found["_shards"]["failed"], &found["hits"]["total"]["value"]), (&json!(0), &json!(1)));
+    assert_eq!(node.must(200, "POST", "/i/_explain/1?filter_path=matched", Some(&body))["matched"], true);
 }

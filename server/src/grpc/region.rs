@@ -38,7 +38,7 @@ impl Region for RegionHandlers {
     }
 
     async fn forward(&self, request: Request<wire::ForwardRequest>) -> RpcResult<wire::ForwardResponse> {
-        let context = context_of(&request, Action("indices:data/write/bulk"))?;
+        let context = context_of(&request, Action::BULK)?;
         answer(forward::answer(&self.services, &context, request.into_inner()).await)
     }
 

@@ -181,6 +181,25 @@ fn the_shards_of_an_index_share_their_analyzers() {
 }
 
 #[test]
+fn the_shards_of_a_bulk_share_the_room_for_their_responses() {
+    let limits = limits_for(MEGABYTES);
+    let cluster = TestCluster::start_with(NODE, "responses", 2, &limits.iter().map(String::as_str).collect::<Vec<_>>());
+    let node = &cluster.nodes[0];
+    let settings = json!({"number_of_shards": 12, "number_of_replicas": 0});
+    node.must(200, "PUT", "/i", Some(&json!({"settings": settings, "mappings": {"enabled": false}})));
+    cluster.wait_for_green();
+    for id in 0..40 {
+        node.must(201, "PUT", &format!("/i/_doc/{id}"), Some(&json!({"t": "x".repeat(300_000)})));
+    }
+    let update = |number: usize| format!("{{\"update\":{{\"_id\":\"{}\"}}}}\n{{\"doc\":{{}},\"_source\":true}}\n", number % 40);
+    let items = node.bulk("i", &(0..1_200).map(update).collect::<String>()).unwrap();
+    let shown = items.iter().filter(|item| item["update"]["get"].is_object()).count();
+    assert!((40..200).contains(&shown), "{shown} sources were returned");
+    assert_eq!(items.iter().filter(|item| item["update"]["status"] == 429).count(), items.len() - shown);
+    cluster.nodes.iter().for_each(|node| assert_within_memory(node, "sources"));
+}
+
+#[test]
 fn a_document_whose_tokens_do_not_fit_fails_alone_and_on_every_copy() {
     let limits = limits_for(MEGABYTES);
     let cluster = TestCluster::start_with(NODE, "tokens", 2, &limits.iter().map(String::as_str).collect::<Vec<_>>());

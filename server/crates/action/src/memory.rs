@@ -299,7 +299,7 @@ pub fn require_room_for_metadata(json: &[u8]) -> Result<()> {
 mod tests {
     use super::*;
 
-    const WRITE: Action = Action("indices:data/write/bulk");
+    const WRITE: Action = Action::BULK;
     const READ: Action = Action("indices:data/read/search");
 
     fn account(in_flight: &str, writes: &str) -> RequestMemory {

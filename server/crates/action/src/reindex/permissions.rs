@@ -9,7 +9,7 @@ use tandem_state::index_names;
 
 pub(super) const SEARCH: &str = "indices:data/read/search";
 pub(super) const SCROLL: &str = "indices:data/read/scroll";
-pub(super) const BULK: &str = "indices:data/write/bulk";
+const BULK: &str = tandem_common::Action::BULK.0;
 const INDEX: &str = "indices:data/write/index";
 const DELETE: &str = "indices:data/write/delete";
 

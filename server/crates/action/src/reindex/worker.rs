@@ -1,6 +1,6 @@
 //! One slice of a task: a loop that reads a page, writes it, and waits for the throttle.
 
-use super::permissions::{self, BULK};
+use super::permissions;
 use super::source::{Found, Page, Source};
 use super::{Counts, Failure, Job, documents};
 use crate::RefreshPolicy;
@@ -193,10 +193,10 @@ impl<'a> Worker<'a> {
 
     async fn bulk(&self, items: Vec<DocumentWrite>) -> Result<Vec<BulkItemResponse>> {
         let Job { services, context, request, .. } = self.job;
-        let mut permit = services.enter(Action(BULK));
+        let mut permit = services.enter(Action::BULK);
         permit.grow(items.iter().map(documents::source_bytes).sum::<usize>() as u64)?;
         // The request's `timeout` limits the wait for shards, not the writing.
-        let context = Context { action: Action(BULK), deadline: clock::now() + context.timeout.max(DEFAULT_TIMEOUT), ..context.clone() };
+        let context = Context { action: Action::BULK, deadline: clock::now() + context.timeout.max(DEFAULT_TIMEOUT), ..context.clone() };
         let bulk = BulkRequest { items, refresh: RefreshPolicy::None, wait_for_active_shards: request.wait_for_active_shards.clone() };
         Ok(bulk::execute(services, &context, bulk).await?.items)
     }

@@ -124,7 +124,7 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
         let routed = route_item(&state, &missing, write, condition).and_then(|routed| {
             let added = routed.2.routing.as_ref().map_or(0, String::len).saturating_sub(routing_bytes);
             if added > UNCOUNTED_ROUTING_BYTES_MAX {
-                routing_memory.get_or_insert_with(|| services.enter(Action("indices:data/write/bulk"))).grow(added as u64)?;
+                routing_memory.get_or_insert_with(|| services.enter(Action::BULK)).grow(added as u64)?;
             }
             Ok(routed)
         });
@@ -151,7 +151,8 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
         }
     }
     let wanted = request.wait_for_active_shards.as_deref();
-    let running = groups.into_values().map(|group| write_shard(services, context, &state, group, wanted));
+    let shard_bulks = u32::try_from(groups.len()).unwrap_or(u32::MAX);
+    let running = groups.into_values().map(|group| write_shard(services, context, &state, ShardBulk { shard_bulks, ..group }, wanted));
     for (position, outcome) in futures::future::join_all(running).await.into_iter().flatten() {
         if let Some(item) = items.get_mut(position) {
             item.outcome = outcome.map_err(|error| permissions.explain(&item.index, error));

@@ -7,6 +7,7 @@ use crate::Services;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use tandem_common::Error;
+use tandem_common::escape::cut;
 
 /// The failures may take this part of a request's memory. Rendering copies them several times.
 const PART_OF_REQUEST: u64 = 16;
@@ -22,22 +23,28 @@ pub(crate) struct FailureLimit {
 
 impl FailureLimit {
     pub(crate) fn new(services: &Services) -> Self {
-        Self { bytes_max: services.background_limits().request / PART_OF_REQUEST, used: Arc::default() }
+        Self::share(services, 1)
+    }
+
+    /// Returns the room for one of this many equal parts of a request.
+    pub(crate) fn share(services: &Services, parts: u32) -> Self {
+        Self { bytes_max: services.background_limits().request / PART_OF_REQUEST / u64::from(parts), used: Arc::default() }
     }
 
     /// Counts a failure. Beyond the limit, long texts are cut, and a long error keeps only its type, status and reason.
     pub(crate) fn admit(&self, index: &mut String, id: &mut Option<String>, error: &mut Error) {
+        // Callers tell conflicts from other failures, and a conflict quotes only valid names.
+        if matches!(error, Error::VersionConflict { .. }) {
+            return;
+        }
         let error_bytes = text_bytes(error);
         let bytes = (index.len() + id.as_ref().map_or(0, String::len) + error_bytes) as u64;
         if self.used.fetch_add(bytes, Ordering::Relaxed) + bytes <= self.bytes_max {
             return;
         }
-        std::iter::once(index).chain(id).for_each(cut);
-        // Callers tell conflicts from other failures, and a conflict quotes only valid names.
-        if error_bytes > SHORT_BYTES && !matches!(error, Error::VersionConflict { .. }) {
-            let mut reason = error.to_string();
-            cut(&mut reason);
-            *error = Error::named(error.type_name(), error.status(), reason);
+        std::iter::once(index).chain(id).for_each(|name| *name = cut(std::mem::take(name), SHORT_BYTES));
+        if error_bytes > SHORT_BYTES {
+            *error = Error::named(error.type_name(), error.status(), cut(error.to_string(), SHORT_BYTES));
         }
     }
 }
@@ -48,12 +55,6 @@ fn text_bytes(error: &Error) -> usize {
         error.to_string().len() + error.details().iter().filter_map(|(_, value)| value.as_str()).map(str::len).sum::<usize>()
     };
     std::iter::successors(Some(error), |error| error.cause()).map(own).sum()
-}
-
-fn cut(text: &mut String) {
-    if text.len() > SHORT_BYTES {
-        *text = format!("{}...", &text[..text.floor_char_boundary(SHORT_BYTES)]);
-    }
 }
 
 #[cfg(test)]

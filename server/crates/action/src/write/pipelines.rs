@@ -30,8 +30,6 @@ const NONE: &str = "_none";
 const CHUNK_DOCUMENTS: usize = 128;
 /// How many chunks of one request run concurrently.
 const CHUNKS_RUNNING_MAX: usize = 4;
-/// No index has a longer name, and a pipeline may make up one of megabytes for each document.
-const CACHED_NAME_BYTES_MAX: usize = 255;
 
 /// The cost of running the pipelines of a request.
 pub(super) struct Ingested {
@@ -85,7 +83,8 @@ impl Plans {
             return known.clone();
         }
         let plan = Plan::of_name(state, name);
-        if name.len() <= CACHED_NAME_BYTES_MAX {
+        // A pipeline may make up a name of megabytes for each document.
+        if name.len() <= index_names::NAME_BYTES_MAX {
             self.0.insert(name.to_owned(), plan.clone());
         }
         plan
@@ -113,7 +112,7 @@ pub(super) async fn run(
         return None;
     }
     let deadline = context.deadline.max(began + DEFAULT_TIMEOUT);
-    let mut memory = services.enter(Action("indices:data/write/bulk"));
+    let mut memory = services.enter(Action::BULK);
     let mut work = Vec::with_capacity(chunks.len());
     for chunk in chunks {
         work.push(run_chunk(Arc::clone(&services.ingest), Arc::clone(&state), chunk, memory.split(), failures.clone(), deadline));

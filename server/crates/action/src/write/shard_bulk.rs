@@ -4,6 +4,7 @@
 //! Items apply in order, in batches called runs. A run is sequenced together and waits for one translog sync. An update reads its document
 //! first, so it starts a new run if the current run already writes that document.
 
+use super::failures::FailureLimit;
 use super::followers::FollowerWait;
 use super::update::{Planned, Planner};
 use super::update_script::UpdateScripts;
@@ -45,6 +46,8 @@ pub(super) struct ShardBulk {
     pub(super) fixed_mapping: bool,
     /// The results of updates go through the pipelines of the index.
     pub(super) pipes_updates: bool,
+    /// How many shard bulks the request has, this one included. The coordinating node holds all their responses at once.
+    pub(super) shard_bulks: u32,
     /// (position in the request, document).
     pub(super) items: Vec<(usize, ShardItem)>,
 }
@@ -63,7 +66,7 @@ pub(super) type Outcome = (usize, Result<WriteResponse>);
 
 impl ShardBulk {
     pub(super) fn new(index: Arc<IndexMetadata>, shard: u32, refresh: RefreshPolicy) -> Self {
-        Self { index, shard, refresh, first_operation_id: 0, fixed_mapping: false, pipes_updates: false, items: Vec::new() }
+        Self { index, shard, refresh, first_operation_id: 0, fixed_mapping: false, pipes_updates: false, shard_bulks: 1, items: Vec::new() }
     }
 }
 
@@ -108,6 +111,7 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
         first_operation_id: bulk.first_operation_id,
         fixed_mapping: bulk.fixed_mapping,
         pipes_updates: bulk.pipes_updates,
+        shard_bulks: bulk.shard_bulks,
         scripts: UpdateScripts::new(services.cluster.state(), context.deadline),
         highest: SeqNo::NONE,
         rests_on: SeqNo::NONE,
@@ -130,7 +134,12 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
         run.push((position, item));
     }
     writer.run(run).await;
-    writer.finish(bulk.refresh, followers).await
+    let mut outcomes = writer.finish(bulk.refresh, followers).await;
+    let failures = FailureLimit::share(services, bulk.shard_bulks);
+    for error in outcomes.iter_mut().filter_map(|(_, outcome)| outcome.as_mut().err()) {
+        failures.admit(&mut String::new(), &mut None, error);
+    }
+    outcomes
 }
 
 /// Fails if there are fewer in-sync copies than `index.write.min_in_sync_copies`. Checked before sequencing and again before acknowledging,
@@ -193,6 +202,7 @@ struct Writer<'a> {
     first_operation_id: u64,
     fixed_mapping: bool,
     pipes_updates: bool,
+    shard_bulks: u32,
     scripts: UpdateScripts,
     highest: SeqNo,
     /// The highest operation that an outcome depends on: the write itself, an earlier one with the same operation id, or the one that
@@ -274,7 +284,10 @@ impl Writer<'_> {
     fn require_room_to_show(&self, planned: &Planned) -> Result<()> {
         let (Planned::Noop { shown: Some(source), .. } | Planned::Write { shown: Some((_, source)), .. }) = planned else { return Ok(()) };
         let bytes = source.len() as u64;
-        budget::require(self.shown_bytes.load(Ordering::Relaxed) + bytes)?;
+        let before = self.shown_bytes.load(Ordering::Relaxed);
+        // The other shard bulks may return as much, and the response copies it all. Only this one's sources are on this account for sure.
+        let copies = if before == 0 { 1 } else { 2 * u64::from(self.shard_bulks) - 1 };
+        budget::require(copies.saturating_mul(before + bytes))?;
         self.shown_bytes.fetch_add(bytes, Ordering::Relaxed);
         Ok(())
     }

@@ -7,12 +7,16 @@ use super::update_body::{self, Update};
 use super::update_script::{Decision, UpdateScripts};
 use crate::read::get::FoundDocument;
 use bytes::Bytes;
+use tandem_common::blocking::{self, Lane};
 use tandem_common::json::{self, Fields, Node, NodeValue, to_bytes};
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo};
 use tandem_index::stored_document::GetResult;
 use tandem_query::SourceFilter;
 use tandem_shard::{Condition, WriteKind};
 use tandem_state::IndexMetadata;
+
+/// A larger document is merged on the blocking pool. On a network thread, a bulk of them would make the node miss its checks.
+const INLINE_BYTES_MAX: usize = 32 << 10;
 
 /// What a noop reports if there is no document.
 const ABSENT: FoundDocument =
@@ -54,7 +58,7 @@ impl Planner<'_> {
         let mut update = update_body::parse(&body.body, self.item.condition != Condition::None)?;
         update.source_filter = body.source_filter.clone().or(update.source_filter).filter(|filter| !filter.is_off());
         match found {
-            Some(found) => self.change(update, found).await,
+            Some(found) => self.change(&body.body, update, found).await,
             None => self.create(update).await,
         }
     }
@@ -74,15 +78,17 @@ impl Planner<'_> {
         Ok(Planned::Write { kind: WriteKind::Create { source }, condition: Condition::None, routing: item.routing.clone(), shown })
     }
 
-    async fn change(&self, update: Update<'_>, found: GetResult) -> Result<Planned> {
+    async fn change(&self, body: &Bytes, update: Update<'_>, found: GetResult) -> Result<Planned> {
         self.check(update.condition.unwrap_or(self.item.condition), &found)?;
         let decision = match update.script {
             Some(script) => self.scripts.update(script, &self.index.name, &self.item.id, &found).await?,
+            None if found.source.len() <= INLINE_BYTES_MAX => merged(&found.source, update.doc, update.detect_noop)?,
             None => {
-                let NodeValue::Object(mut document) = json::parse_tree(&found.source)?.value else {
-                    return Err(Error::internal("a stored document is no object"));
-                };
-                if merge(&mut document, update.doc) || !update.detect_noop { Decision::Write(source_of(document)?) } else { Decision::Noop }
+                let (source, body, has_condition) = (found.source.clone(), body.clone(), self.item.condition != Condition::None);
+                // The parsed body borrows, so it cannot move to the pool.
+                let merge =
+                    move || update_body::parse(&body, has_condition).and_then(|update| merged(&source, update.doc, update.detect_noop));
+                blocking::run_stoppable(Lane::Short, merge).await?
             }
         };
         let GetResult { version, seq_no, op_term: primary_term, routing, source, .. } = found;
@@ -121,6 +127,13 @@ impl Planner<'_> {
         }
         Ok(())
     }
+}
+
+fn merged<'a>(source: &'a [u8], changes: Fields<'a>, detect_noop: bool) -> Result<Decision> {
+    let NodeValue::Object(mut document) = json::parse_tree(source)?.value else {
+        return Err(Error::internal("a stored document is no object"));
+    };
+    Ok(if merge(&mut document, changes) || !detect_noop { Decision::Write(source_of(document)?) } else { Decision::Noop })
 }
 
 fn source_of(document: Fields<'_>) -> Result<Bytes> {

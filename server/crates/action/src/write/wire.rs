@@ -6,7 +6,7 @@ use crate::read::get::{FoundDocument, GetResponse};
 use crate::{RefreshPolicy, ShardsHeader};
 use bytes::Bytes;
 use std::sync::Arc;
-use tandem_common::json::to_bytes;
+use tandem_common::json::{parse_tree, to_bytes};
 use tandem_common::{Context, Error, HistoryId, PrimaryTerm, Result, SeqNo};
 use tandem_proto::shard as wire;
 use tandem_shard::Condition;
@@ -18,7 +18,16 @@ fn malformed_message(what: &str) -> Error {
 
 /// Parses a JSON value received from another node.
 pub(crate) fn decode<T: serde::de::DeserializeOwned>(bytes: &[u8]) -> Result<T> {
-    serde_json::from_slice(bytes).map_err(|error| malformed_message(&error.to_string()))
+    let read = match serde_json::from_slice(bytes) {
+        // `serde_json` stops at 128 levels, which a query of 43 nested `bool` has. Our parser has the limit of requests.
+        Err(error) if error.is_syntax() && parse_tree(bytes).is_ok() => {
+            let mut reader = serde_json::Deserializer::from_slice(bytes);
+            reader.disable_recursion_limit();
+            T::deserialize(&mut reader)
+        }
+        read => read,
+    };
+    read.map_err(|error| malformed_message(&error.to_string()))
 }
 
 pub(super) fn bulk_to_wire(context: &Context, bulk: &ShardBulk, wait_for: Option<&str>) -> Result<wire::WriteRequest> {
@@ -31,6 +40,7 @@ pub(super) fn bulk_to_wire(context: &Context, bulk: &ShardBulk, wait_for: Option
         first_operation_id: bulk.first_operation_id,
         fixed_mapping: bulk.fixed_mapping,
         pipes_updates: bulk.pipes_updates,
+        shard_bulks: bulk.shard_bulks,
         wait_for_followers: context.followers.writes.clone(),
     })
 }
@@ -51,6 +61,7 @@ pub(super) fn bulk_from_wire(
         first_operation_id: request.first_operation_id,
         fixed_mapping: request.fixed_mapping,
         pipes_updates: request.pipes_updates,
+        shard_bulks: request.shard_bulks.max(1),
         items: request.items.into_iter().map(item_from_wire).collect::<Result<_>>()?,
     };
     Ok((context, bulk, request.wait_for_active_shards))
