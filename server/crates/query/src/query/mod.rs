@@ -201,10 +201,13 @@ impl<'c> QueryContext<'c> {
     /// Adds `count` leaf clauses, and fails once the whole query exceeds the clause limit.
     fn count_leaves(&self, count: usize) -> Result<()> {
         budget::tick();
-        let leaves = self.leaves.count.get() + count;
-        self.leaves.count.set(leaves);
+        self.leaves.count.set(self.leaves.count.get() + count);
+        if self.has_too_many_leaves() { Err(Error::TooManyNestedClauses { limit: self.clauses_max }) } else { Ok(()) }
+    }
+
+    fn has_too_many_leaves(&self) -> bool {
         // Lucene checks before it increments, so it allows one clause more than the limit.
-        if leaves > self.clauses_max + 1 { Err(Error::TooManyNestedClauses { limit: self.clauses_max }) } else { Ok(()) }
+        self.leaves.count.get() > self.clauses_max + 1
     }
 
     /// Counts each term not seen before as a leaf clause.

@@ -240,7 +240,8 @@ pub(super) fn over_fields(
     build: impl Fn(&str) -> Result<Option<Built>>,
 ) -> Result<Option<Built>> {
     let mut mapped = fields.iter().filter(|(field, _)| is_mapped(context, field)).peekable();
-    if mapped.peek().is_none() {
+    // Beyond the clause limit the whole query fails in the end. A lenient one would first try each of its words on each field.
+    if mapped.peek().is_none() || context.has_too_many_leaves() {
         return Ok(Some(nothing()));
     }
     let mut built = Vec::new();

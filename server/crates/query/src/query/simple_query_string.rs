@@ -103,7 +103,9 @@ impl QueryBuilder for SimpleQueryStringQuery {
         let asked = if every { &[] } else { fields.as_slice() };
         let (fields, has_patterns) = expanded(context, asked)?;
         let builder = Builder { context, query: self, lenient: self.lenient.unwrap_or(every), has_patterns, fields };
-        let Some(part) = parse_simple(&self.text, self.flags, usual, &|token| builder.token(&token))? else { return Ok(nothing()) };
+        let Some(part) = parse_simple(&self.text, self.flags, usual, context.clauses_max, &|token| builder.token(&token))? else {
+            return Ok(nothing());
+        };
         let built = builder.part(part)?;
         match &self.minimum_should_match {
             Some(minimum) => minimum.apply(built),
@@ -149,7 +151,6 @@ impl Builder<'_> {
             Part::Leaf(built) => return Ok(built),
             Part::Not(inner) => vec![(Occur::MustNot, excluded(self.part(*inner)?)), (Occur::Should, constant(everything()))],
             Part::Group(parts, _) => {
-                self.context.check_clauses(parts.len())?;
                 let mut clauses = Vec::with_capacity(parts.len());
                 for (join, part) in parts {
                     clauses.push((if join == Join::All { Occur::Must } else { Occur::Should }, self.part(part)?));

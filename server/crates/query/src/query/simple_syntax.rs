@@ -113,12 +113,12 @@ type MakeLeaf<'m, L> = &'m dyn Fn(Token) -> Result<Option<L>>;
 /// Parses a text. Returns `None` if it has no terms.
 ///
 /// # Errors
-/// Parentheses or operators nest too deep, or `leaf` fails.
-pub(super) fn parse_simple<L>(text: &str, flags: Flags, usual: Join, leaf: MakeLeaf<'_, L>) -> Result<Option<Part<L>>> {
+/// Parentheses or operators nest too deep, a group has more than `clauses_max` parts, or `leaf` fails.
+pub(super) fn parse_simple<L>(text: &str, flags: Flags, usual: Join, clauses_max: usize, leaf: MakeLeaf<'_, L>) -> Result<Option<Part<L>>> {
     budget::reserve(text.len() * (size_of::<char>() + size_of::<Option<usize>>()));
     let letters: Vec<char> = text.chars().collect();
     let closing = closing(&letters, flags);
-    let reader = Reader { letters: &letters, closing: &closing, flags, usual, leaf };
+    let reader = Reader { letters: &letters, closing: &closing, flags, usual, clauses_max, leaf };
     reader.read(0, letters.len(), 0)
 }
 
@@ -152,6 +152,7 @@ struct Reader<'r, L> {
     closing: &'r [Option<usize>],
     flags: Flags,
     usual: Join,
+    clauses_max: usize,
     leaf: MakeLeaf<'r, L>,
 }
 
@@ -212,6 +213,9 @@ impl<L> Reader<'_, L> {
                 _ => self.add(Self::token, &mut level)?,
             }
             level.negations = 0;
+            if matches!(&level.top, Some(Part::Group(parts, _)) if parts.len() > self.clauses_max) {
+                return Err(Error::TooManyClauses { limit: self.clauses_max });
+            }
             if level.top.as_ref().is_some_and(|top| top.levels() > LEVELS_MAX) {
                 return Err(Error::illegal_argument(format!("[simple_query_string] operators nest more than [{LEVELS_MAX}] levels deep")));
             }
@@ -383,7 +387,7 @@ mod tests {
 
     fn read(text: &str, flags: Flags, usual: Join) -> String {
         let leaf = |token| Ok(Some(token).filter(|token| *token != Token::Words("the".to_owned())));
-        parse_simple(text, flags, usual, &leaf).unwrap().map_or("nothing".to_owned(), |part| shown(&part))
+        parse_simple(text, flags, usual, usize::MAX, &leaf).unwrap().map_or("nothing".to_owned(), |part| shown(&part))
     }
 
     #[test]
@@ -443,7 +447,9 @@ mod tests {
 
     #[test]
     fn deep_nesting_is_rejected_and_unclosed_parentheses_are_scanned_once() {
-        assert!(parse_simple(&format!("{}a{}", "(".repeat(60), ")".repeat(60)), Flags::ALL, Join::Any, &|token| Ok(Some(token))).is_err());
+        assert!(
+            parse_simple(&format!("{}a{}", "(".repeat(60), ")".repeat(60)), Flags::ALL, Join::Any, 9, &|token| Ok(Some(token))).is_err()
+        );
         assert_eq!(read(&format!("{}a", "(".repeat(100_000)), Flags::ALL, Join::Any), "a");
     }
 }
