@@ -18,9 +18,10 @@ use super::{Built, QueryBuilder, QueryContext, any_of, boosted, nothing};
 use crate::term_vectors::{DocumentTerms, TermFilter, has_terms, tf_idf};
 use crate::{Lookup, index_error};
 use request::{Examples, Item};
+use serde_json::Value;
 use std::collections::{BTreeMap, HashSet};
 use tandem_common::settings::catalogue::QUERY_DEFAULT_FIELD;
-use tandem_common::{Error, Result, pattern};
+use tandem_common::{Error, Result, budget, pattern};
 use tandem_mapping::{FieldType, LeafField};
 use tantivy::Term;
 use tantivy::query::{BooleanQuery, Occur};
@@ -120,21 +121,37 @@ impl MoreLikeThis {
     }
 
     fn of_items(&self, context: &QueryContext<'_>, items: &[Item], names: &[String]) -> Result<Frequencies> {
-        let mut frequencies = Frequencies::new();
+        // A document that is named many times is parsed once, and each of its fields is analyzed once with each analyzer.
+        let mut documents: BTreeMap<*const Value, (&Value, Vec<&Item>)> = BTreeMap::new();
         for item in items {
+            budget::spend(64);
             let looked_up = item.lookup.as_ref().map(|lookup| context.resolved.document(lookup)).transpose()?.flatten();
             let Some(source) = item.artificial.as_ref().or(looked_up) else { continue };
-            // The query's `fields` do not limit an artificial document.
-            let wanted = item.fields.as_deref().or((self.fields.is_some() && item.artificial.is_none()).then_some(names));
-            let is_wanted = |leaf: &LeafField| wanted.is_none_or(|names| names.iter().any(|name| pattern::matches(name, &leaf.path)));
+            documents.entry(source).or_insert((source, Vec::new())).1.push(item);
+        }
+        let mut frequencies = Frequencies::new();
+        for (source, items) in documents.into_values() {
             let document = DocumentTerms::new(context.shard, source.to_string().as_bytes());
-            for (number, leaf) in document.fields().filter(|(_, leaf)| is_wanted(leaf)) {
-                for (term, occurrences) in document.terms(number, leaf, item.per_field_analyzer[&*leaf.path].as_str()) {
-                    *frequencies.entry(number).or_default().entry(term).or_default() += occurrences.len();
+            for (number, leaf) in document.fields() {
+                let mut analyzers: BTreeMap<Option<&str>, usize> = BTreeMap::new();
+                for item in items.iter().filter(|item| self.is_wanted(item, leaf, names)) {
+                    *analyzers.entry(item.per_field_analyzer[&*leaf.path].as_str()).or_default() += 1;
+                }
+                for (analyzer, times) in analyzers {
+                    for (term, occurrences) in document.terms(number, leaf, analyzer) {
+                        *frequencies.entry(number).or_default().entry(term).or_default() += times * occurrences.len();
+                    }
                 }
             }
         }
         Ok(frequencies)
+    }
+
+    /// Whether the terms of `leaf` count for `item`. The query's `fields` do not limit an artificial document.
+    fn is_wanted(&self, item: &Item, leaf: &LeafField, names: &[String]) -> bool {
+        budget::tick();
+        let wanted = item.fields.as_deref().or((self.fields.is_some() && item.artificial.is_none()).then_some(names));
+        wanted.is_none_or(|names| names.iter().any(|name| pattern::matches(name, &leaf.path)))
     }
 
     /// Builds the queries for the best terms. Each uses the leaf among `numbers` in which the term has the highest document frequency.
