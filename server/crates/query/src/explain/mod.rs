@@ -18,6 +18,7 @@ pub use requests::{describe_query, explain_document};
 
 use super::index_error;
 use super::query::{self, QueryContext};
+use std::fmt;
 use tandem_common::{Error, Result, budget};
 use tandem_index::searcher::ShardSearcher;
 use tantivy::query::{self as library, Bm25StatisticsProvider, EnableScoring, Query as IndexQuery};
@@ -77,8 +78,24 @@ pub(crate) fn describe(shard: &ShardSearcher, query: &dyn IndexQuery) -> String 
     budget::tick();
     match explainable(query) {
         Some(query) => query.describe(shard),
-        None => format!("{query:?}").chars().take_while(|letter| letter.is_alphanumeric()).collect(),
+        None => type_name(query),
     }
+}
+
+/// Returns the first word of a query's `Debug` text, without printing its terms and clauses.
+pub(crate) fn type_name(query: &dyn IndexQuery) -> String {
+    struct FirstWord(String);
+    impl fmt::Write for FirstWord {
+        fn write_str(&mut self, text: &str) -> fmt::Result {
+            let end = text.find(|letter: char| !letter.is_alphanumeric());
+            self.0.push_str(text.split_at(end.unwrap_or(text.len())).0);
+            if end.is_some() { Err(fmt::Error) } else { Ok(()) }
+        }
+    }
+    let mut word = FirstWord(String::new());
+    // The error ends the printing after that word.
+    let _ = fmt::write(&mut word, format_args!("{query:?}"));
+    word.0
 }
 
 /// Explains the score of one document.
@@ -165,4 +182,30 @@ pub(crate) fn score_only(weight: &dyn library::Weight, segment: &SegmentReader, 
         return Err(tantivy::TantivyError::InvalidArgument(format!("document [{doc}] does not match")));
     }
     Ok(library::Explanation::new("score", scorer.score()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[derive(Clone)]
+    struct Endless;
+
+    impl fmt::Debug for Endless {
+        fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+            ["End", "less(", "term"].iter().try_for_each(|part| out.write_str(part))?;
+            panic!("the whole query is printed")
+        }
+    }
+
+    impl IndexQuery for Endless {
+        fn weight(&self, _: EnableScoring<'_>) -> tantivy::Result<Box<dyn library::Weight>> {
+            Ok(Box::new(library::EmptyWeight))
+        }
+    }
+
+    #[test]
+    fn a_query_is_not_printed_to_name_its_type() {
+        assert_eq!(type_name(&Endless), "Endless");
+    }
 }

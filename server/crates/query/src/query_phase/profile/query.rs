@@ -1,7 +1,7 @@
 //! Times a query and its clauses. A wrapped query is opaque, so it runs on tantivy's scorers and none of the shortcuts applies.
 
 use super::{ProfileNode, Timer};
-use crate::explain::describe;
+use crate::explain::{describe, type_name};
 use crate::query::{Boosted, Built, Constant, DisMax, matching};
 use std::sync::Arc;
 use tandem_index::searcher::ShardSearcher;
@@ -14,9 +14,7 @@ const DEPTH_MAX: usize = 40;
 /// Returns `query` with timers, which report to a new child of `parent`.
 pub(crate) fn profiled(shard: &ShardSearcher, query: &dyn IndexQuery, parent: &ProfileNode, depth: usize) -> Built {
     let is_wrapper = query.is::<Constant>() || query.is::<Boosted>();
-    let printed = format!("{:?}", if is_wrapper { query } else { matching(query) });
-    let type_name = printed.split(|letter: char| !letter.is_alphanumeric()).next().unwrap_or_default();
-    let node = parent.add_child(type_name, &describe(shard, query));
+    let node = parent.add_child(&type_name(if is_wrapper { query } else { matching(query) }), &describe(shard, query));
     // tantivy scores a clause differently if it can see that it matches everything.
     let clause = |inner: &dyn IndexQuery| match inner.is::<AllQuery>() || depth == DEPTH_MAX {
         true => inner.box_clone(),
