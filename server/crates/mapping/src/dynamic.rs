@@ -194,10 +194,17 @@ fn template_fits(body: &Map<String, Value>, name: &str, path: &str, guess: Guess
 }
 
 fn substitute(value: &Value, name: &str, guess: Guess) -> Value {
+    let variables = [("name}", name), ("dynamic_type}", guess.default_type()), ("dynamicType}", guess.default_type())];
     let replace = |text: &str| {
-        // Each replacement makes a copy.
-        budget::reserve(3 * text.matches("{name}").count() * name.len());
-        text.replace("{name}", name).replace("{dynamic_type}", guess.default_type()).replace("{dynamicType}", guess.default_type())
+        // The mapping of the field is copied twice more.
+        budget::reserve(3 * text.split('{').filter(|part| part.starts_with("name}")).count() * name.len());
+        let mut parts = text.split('{');
+        let mut replaced = parts.next().unwrap_or_default().to_owned();
+        for part in parts {
+            let variable = variables.iter().find_map(|(variable, value)| Some([*value, part.strip_prefix(variable)?]));
+            replaced.extend(variable.unwrap_or(["{", part]));
+        }
+        replaced
     };
     match value {
         Value::String(text) => replace(text).into(),
@@ -287,6 +294,12 @@ mod tests {
         assert_eq!(mapped(r#""2020-01-02""#), json!({"type": "date", "index": false}));
         let slashes = json!({"type": "date", "index": false, "format": SLASH_FORMAT, "print_format": "yyyy/MM/dd HH:mm:ss"});
         assert_eq!(mapped(r#""2020/01/02""#), slashes);
+    }
+
+    #[test]
+    fn variables_are_replaced_and_other_braces_stay() {
+        let mapping = json!({"{name}": ["{{name}}{dynamicType}", "a{name{dynamic_type}{", "{other}"]});
+        assert_eq!(substitute(&mapping, "f", Guess::Double), json!({"f": ["{f}float", "a{namefloat{", "{other}"]}));
     }
 
     #[test]
