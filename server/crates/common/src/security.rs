@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
+use std::sync::{Arc, OnceLock};
 
 /// The prefix of the attributes that the security document gives a user.
 pub const INTERNAL_ATTRIBUTES: &str = "attr.internal.";
@@ -54,11 +55,45 @@ pub enum UserKind {
     Injected,
 }
 
+/// A query of document-level security. Each get and each shard of a search needs it, so what is known of it is worked out once.
+#[derive(Debug, Deserialize)]
+#[serde(from = "Value")]
+pub struct DlsQuery {
+    /// The query.
+    pub json: Value,
+    /// The same, printed.
+    pub text: String,
+    /// Whether `now` occurs in it as a word.
+    pub mentions_now: bool,
+    /// Whether it is valid and refers to no document or stored script. The first reader who can parse queries sets it.
+    pub is_self_contained: OnceLock<bool>,
+}
+
+impl From<Value> for DlsQuery {
+    fn from(json: Value) -> Self {
+        let text = json.to_string();
+        let mentions_now = text.split(|letter: char| !letter.is_alphanumeric()).any(|word| word == "now");
+        Self { json, text, mentions_now, is_self_contained: OnceLock::new() }
+    }
+}
+
+impl Serialize for DlsQuery {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.json.serialize(serializer)
+    }
+}
+
+impl PartialEq for DlsQuery {
+    fn eq(&self, other: &Self) -> bool {
+        self.json == other.json
+    }
+}
+
 /// The restrictions that a user's roles put on one index.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Restrictions {
     /// Document-level security: queries with the user's attributes filled in. A visible document matches one of them. Empty: all documents.
-    pub dls: Vec<Value>,
+    pub dls: Vec<Arc<DlsQuery>>,
     /// Field-level security: the merged `fls` lists of the roles. Empty: all fields.
     pub fls: Vec<String>,
     /// The merged `masked_fields` lists of the roles.

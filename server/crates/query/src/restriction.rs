@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::sync::Arc;
 use tandem_common::env::clock;
-use tandem_common::security::Restrictions;
+use tandem_common::security::{DlsQuery, Restrictions};
 use tandem_common::{Error, Result, Settings, log};
 use tandem_index::columns::BLOCK;
 use tandem_index::searcher::{FieldRules, ShardSearcher, Shown};
@@ -33,10 +33,18 @@ impl Restriction {
     pub fn search_of(rules: &Restrictions) -> Result<SearchSource> {
         let query = match rules.dls.as_slice() {
             [] => Query::match_all(),
-            [only] => Query::parse(only)?,
+            [only] => Query::parse(&only.json)?,
             several => Query::parse(&json!({"bool": {"should": several}}))?,
         };
         Ok(SearchSource { query: Some(query), ..SearchSource::default() })
+    }
+
+    /// Returns a search that refers to the same documents and stored scripts as the rules. Most refer to none, and are not parsed again.
+    ///
+    /// # Errors
+    /// A query cannot be parsed.
+    pub fn references_of(rules: &Restrictions) -> Result<SearchSource> {
+        if rules.dls.iter().all(|query| is_self_contained(query)) { Ok(SearchSource::default()) } else { Self::search_of(rules) }
     }
 
     /// Returns the error for rules that cannot be applied. The cause is only logged, because it may quote a rule or a hidden value.
@@ -58,7 +66,10 @@ impl Restriction {
 
     /// Returns a cache key that is equal for equivalent restrictions.
     pub fn key(&self) -> String {
-        json!(self).to_string()
+        let Restrictions { dls, fls, masked_fields, salt } = &*self.rules;
+        let mut key = json!([dls.len(), fls, masked_fields, salt, self.resolved]).to_string();
+        key.extend(dls.iter().map(|query| query.text.as_str()));
+        key
     }
 
     /// Returns a searcher on `shard` that exposes only what the rules allow. Blocking.
@@ -70,7 +81,7 @@ impl Restriction {
         shard.aliases.iter().for_each(|alias| key.extend([",", alias.as_str()]));
         // A rule may name a derived field, whose definition changes without a refresh.
         key.push_str(&serde_json::json!(shard.derived).to_string());
-        if self.rules.dls.iter().any(|query| mentions_now(&query.to_string())) {
+        if self.rules.dls.iter().any(|query| query.mentions_now) {
             key.push_str(&(now_millis / 1_000).to_string());
         }
         shard.restrict(&key, &|| self.shown(shard, settings, now_millis)).map_err(Self::failed)
@@ -105,9 +116,19 @@ impl Restriction {
     }
 }
 
-/// Whether `now` occurs as a word.
-fn mentions_now(text: &str) -> bool {
-    text.split(|letter: char| !letter.is_alphanumeric()).any(|word| word == "now")
+fn is_self_contained(query: &DlsQuery) -> bool {
+    /// A query without these words runs no script, and none of the queries that a request does not show.
+    const REFERRING: [&str; 3] = ["script", "wrapper", "percolate"];
+    if let Some(known) = query.is_self_contained.get() {
+        return *known;
+    }
+    let has_no_lookups = |parsed| {
+        let mut has_none = true;
+        SearchSource { query: Some(parsed), ..SearchSource::default() }.visit_queries(&mut |query| has_none &= query.lookups().is_empty());
+        has_none
+    };
+    let found = !REFERRING.iter().any(|word| query.text.contains(word)) && Query::parse(&query.json).is_ok_and(has_no_lookups);
+    *query.is_self_contained.get_or_init(|| found)
 }
 
 /// Returns a bit for each root document that matches, and for its nested documents outside `hidden_paths`.
@@ -136,4 +157,34 @@ fn live_documents(filter: &Filter, leaf: SegmentContext<'_>, hidden_paths: &[Str
         (first, root) = (root + 1, roots.next(root + 1));
     }
     Ok(words)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::Value;
+
+    fn rules(queries: &[Value]) -> Restrictions {
+        Restrictions { dls: queries.iter().map(|query| Arc::new(query.clone().into())).collect(), ..Restrictions::default() }
+    }
+
+    #[test]
+    fn only_rules_that_refer_to_something_are_parsed_for_each_read() {
+        let plain = json!({"terms": {"k": ["a"]}});
+        let lookup = json!({"bool": {"must_not": {"terms": {"k": {"index": "i", "id": "1", "path": "k"}}}}});
+        let is_parsed = |queries: &[Value]| Restriction::references_of(&rules(queries)).unwrap().query.is_some();
+        assert!(!is_parsed(std::slice::from_ref(&plain)));
+        assert!(is_parsed(&[plain, lookup]));
+        assert!(is_parsed(&[json!({"script": {"script": {"id": "s"}}})]));
+        assert!(Restriction::references_of(&rules(&[json!({"unknown": {}})])).is_err());
+    }
+
+    #[test]
+    fn rules_travel_as_plain_queries_and_keep_their_key() {
+        let restriction = |value: &str| Restriction { rules: Arc::new(rules(&[json!({"term": {"k": value}})])), resolved: Arc::default() };
+        let sent = json!(restriction("a"));
+        assert_eq!(sent["rules"]["dls"], json!([{"term": {"k": "a"}}]));
+        assert_eq!(serde_json::from_value::<Restriction>(sent).unwrap().key(), restriction("a").key());
+        assert_ne!(restriction("a").key(), restriction("b").key());
+    }
 }

@@ -34,7 +34,7 @@ pub(super) async fn admit(services: &Services, context: &Context, action: &str, 
 async fn resolved(services: &Services, context: &Context, index: &IndexMetadata, rules: Arc<Restrictions>) -> Result<Arc<Restriction>> {
     // An older node would ignore the restriction, and show everything.
     services.cluster.state().require_feature_level(feature_level::SECURITY, "document- and field-level security")?;
-    let mut search = Restriction::search_of(&rules).map_err(Restriction::failed)?;
+    let mut search = Restriction::references_of(&rules).map_err(Restriction::failed)?;
     if !rules.dls.is_empty() {
         let as_node = Context { subject: Subject::Node, ..context.clone() };
         lookups::resolve_in(services, &as_node, &[&index.name], &[], &mut search).await.map_err(Restriction::failed)?;

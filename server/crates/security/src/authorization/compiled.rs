@@ -163,7 +163,8 @@ impl Entry {
                 Err(name) => lacking = Some(name),
             }
         }
-        let dls = self.source.dls.as_deref().filter(|text| !text.trim().is_empty()).map(|template| attributes.query(template));
+        let dls = self.source.dls.as_deref().filter(|text| !text.trim().is_empty());
+        let dls = dls.map(|template| attributes.query(template).map(|query| Arc::new(query.into())));
         Grant { actions: Arc::clone(&self.actions), indices, lacking, dls, source: Arc::clone(&self.source) }
     }
 }

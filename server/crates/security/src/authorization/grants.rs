@@ -2,11 +2,10 @@
 
 use super::pattern::Patterns;
 use super::tenants::Tenants;
-use serde_json::Value;
 use std::collections::BTreeSet;
 use std::ops::Bound;
 use std::sync::Arc;
-use tandem_common::security::Restrictions;
+use tandem_common::security::{DlsQuery, Restrictions};
 use tandem_common::{Error, Result, log};
 use tandem_state::index_names::write_index;
 use tandem_state::security::IndexPermission;
@@ -43,7 +42,7 @@ pub(super) struct Grant {
     /// An attribute that an index pattern names and the user lacks.
     pub(super) lacking: Option<String>,
     /// The query of document-level security, or why it could not be made.
-    pub(super) dls: Option<Result<Value, String>>,
+    pub(super) dls: Option<Result<Arc<DlsQuery>, String>>,
     pub(super) source: Arc<IndexPermission>,
 }
 
