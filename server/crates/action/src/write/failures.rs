@@ -31,21 +31,28 @@ impl FailureLimit {
         Self { bytes_max: services.background_limits().request / PART_OF_REQUEST / u64::from(parts), used: Arc::default() }
     }
 
-    /// Counts a failure. Beyond the limit, long texts are cut, and a long error keeps only its type, status and reason.
+    /// Counts a failure with the names of its item. Beyond the limit, long ones are cut.
     pub(crate) fn admit(&self, index: &mut String, id: &mut Option<String>, error: &mut Error) {
+        self.admit_error(error);
+        if !self.has_room_for(index.len() + id.as_ref().map_or(0, String::len)) {
+            std::iter::once(index).chain(id).for_each(|name| *name = cut(std::mem::take(name), SHORT_BYTES));
+        }
+    }
+
+    /// Counts an error. Beyond the limit, a long one keeps only its type, its status and the start of its reason.
+    pub(crate) fn admit_error(&self, error: &mut Error) {
         // Callers tell conflicts from other failures, and a conflict quotes only valid names.
         if matches!(error, Error::VersionConflict { .. }) {
             return;
         }
-        let error_bytes = text_bytes(error);
-        let bytes = (index.len() + id.as_ref().map_or(0, String::len) + error_bytes) as u64;
-        if self.used.fetch_add(bytes, Ordering::Relaxed) + bytes <= self.bytes_max {
-            return;
-        }
-        std::iter::once(index).chain(id).for_each(|name| *name = cut(std::mem::take(name), SHORT_BYTES));
-        if error_bytes > SHORT_BYTES {
+        let bytes = text_bytes(error);
+        if !self.has_room_for(bytes) && bytes > SHORT_BYTES {
             *error = Error::named(error.type_name(), error.status(), cut(error.to_string(), SHORT_BYTES));
         }
+    }
+
+    fn has_room_for(&self, bytes: usize) -> bool {
+        self.used.fetch_add(bytes as u64, Ordering::Relaxed) + bytes as u64 <= self.bytes_max
     }
 }
 

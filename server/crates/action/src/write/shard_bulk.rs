@@ -13,6 +13,7 @@ use crate::admin::{block, put_mapping};
 use crate::monitor::slow_log::SlowWrites;
 use crate::read::get::{FoundDocument, GetResponse};
 use crate::{RefreshPolicy, Services, ShardsHeader};
+use futures::StreamExt as _;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -21,6 +22,7 @@ use tandem_common::budget::{self, Budget, Limits};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{MIN_IN_SYNC_COPIES, WAIT_FOR_ACTIVE_SHARDS};
 use tandem_common::{Context, Error, Result, SeqNo, blocking, log, planted, units};
+use tandem_index::stored_document::GetResult;
 use tandem_mapping::FieldType;
 use tandem_query::SourceFilter;
 use tandem_query::query::StoredQueryCheck;
@@ -33,6 +35,10 @@ const PARSE_INLINE_MAX: usize = 8;
 const PARSE_INLINE_BYTES_MAX: usize = 256 << 10;
 /// The maximum rounds of dynamic mapping updates before a document fails. Concurrent mapping changes can require several.
 const MAPPING_ROUNDS_MAX: usize = 8;
+/// The documents of this many updates are read in one job of the blocking pool. A change of threads costs as much as a read.
+const GETS_PER_BATCH: usize = 32;
+/// How many of those batches are under way at a time.
+const BATCHES_MAX: usize = 4;
 
 /// The documents of one shard.
 #[derive(Clone)]
@@ -136,9 +142,7 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
     writer.run(run).await;
     let mut outcomes = writer.finish(bulk.refresh, followers).await;
     let failures = FailureLimit::share(services, bulk.shard_bulks);
-    for error in outcomes.iter_mut().filter_map(|(_, outcome)| outcome.as_mut().err()) {
-        failures.admit(&mut String::new(), &mut None, error);
-    }
+    outcomes.iter_mut().filter_map(|(_, outcome)| outcome.as_mut().err()).for_each(|error| failures.admit_error(error));
     outcomes
 }
 
@@ -213,6 +217,9 @@ struct Writer<'a> {
     done: Vec<Outcome>,
 }
 
+/// An item with its position, and how often it has met a version conflict.
+type Waiting = (usize, ShardItem, u32);
+
 /// An item that is ready to be sequenced.
 struct Ready {
     position: usize,
@@ -231,17 +238,17 @@ struct PlannedUpdate {
 impl Writer<'_> {
     /// Writes one run. Updates that hit a version conflict are retried in a run of their own.
     async fn run(&mut self, items: Vec<(usize, ShardItem)>) {
-        let mut waiting: Vec<(usize, ShardItem, u32)> = items.into_iter().map(|(position, item)| (position, item, 0)).collect();
+        let mut waiting: Vec<Waiting> = items.into_iter().map(|(position, item)| (position, item, 0)).collect();
         while !waiting.is_empty() {
             let mut ready = Vec::with_capacity(waiting.len());
             let (mut updates, mut done) = (Vec::new(), Vec::new());
             for (position, item, tried) in waiting.drain(..) {
                 match plan(position, item) {
                     Ok(planned) => ready.push(planned),
-                    Err(update) => updates.push(self.plan_update(position, *update, tried)),
+                    Err(update) => updates.push((position, *update, tried)),
                 }
             }
-            for planned in futures::future::join_all(updates).await {
+            for planned in self.plan_updates(updates).await {
                 match planned {
                     Ok(planned) => ready.push(planned),
                     Err(outcome) => done.push(*outcome),
@@ -257,12 +264,24 @@ impl Writer<'_> {
         }
     }
 
-    async fn plan_update(&self, position: usize, item: ShardItem, tried: u32) -> Result<Ready, Box<Outcome>> {
+    /// Reads the documents of the updates in batches, and plans each write. The results are in any order.
+    async fn plan_updates(&self, updates: Vec<Waiting>) -> Vec<Result<Ready, Box<Outcome>>> {
+        if updates.is_empty() {
+            return Vec::new();
+        }
+        let batches = futures::stream::iter(updates).chunks(GETS_PER_BATCH).map(|batch| async move {
+            let found = self.shard.get_many(batch.iter().map(|(_, item, _)| item.id.clone()).collect(), self.context.deadline).await;
+            futures::future::join_all(batch.into_iter().zip(found).map(|(update, found)| self.plan_update(update, found))).await
+        });
+        batches.buffer_unordered(BATCHES_MAX).boxed().concat().await
+    }
+
+    async fn plan_update(&self, (position, item, tried): Waiting, found: Result<Option<GetResult>>) -> Result<Ready, Box<Outcome>> {
         let DocumentAction::Update(body) = &item.action else {
             return Err(Box::new((position, Err(Error::internal("what is no update was planned as one")))));
         };
         let failed = |error| Box::new((position, Err(error)));
-        let found = self.shard.get(&item.id, true, self.context.deadline).await.map_err(failed)?;
+        let found = found.map_err(failed)?;
         let planner = Planner { index: &self.index, shard: self.number, item: &item, scripts: &self.scripts };
         let planned = budget::guard(Box::pin(planner.plan(body, found))).await;
         match planned.and_then(|planned| self.require_room_to_show(&planned).map(|()| planned)).map_err(failed)? {
@@ -325,7 +344,7 @@ impl Writer<'_> {
     }
 
     /// Writes the items and records their outcomes. Returns the updates to retry.
-    async fn write(&mut self, ready: Vec<Ready>) -> Vec<(usize, ShardItem, u32)> {
+    async fn write(&mut self, ready: Vec<Ready>) -> Vec<Waiting> {
         let (mut rest, mut operations) = (Vec::new(), Vec::new());
         for item in ready {
             // A retried update can reuse its operation id, because the earlier attempt was rejected.

@@ -64,8 +64,13 @@ impl Model {
 }
 
 async fn check(shard: &IndexShard, model: &Model, realtime: bool) {
-    for id in (0..6u8).map(|id| id.to_string()) {
+    let ids: Vec<String> = (0..6u8).map(|id| id.to_string()).collect();
+    let mut together = if realtime { shard.get_many(ids.clone(), soon()).await } else { Vec::new() }.into_iter();
+    for id in ids {
         let found = shard.get(&id, realtime, soon()).await.unwrap();
+        if realtime {
+            assert_eq!(together.next().unwrap().unwrap(), found, "document {id} among others");
+        }
         let found = found.map(|found| (found.version, found.seq_no.0, found.op_term.0, found.source));
         let expected = model.live(&id).map(|document| {
             let value = document.value.as_deref().unwrap_or_default();
