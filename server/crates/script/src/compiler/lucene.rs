@@ -31,6 +31,9 @@ impl<'s> Compiler<'s> {
 
     /// Converts a number, a boolean or a date to a double.
     fn converted(&mut self, node: Node) -> Flow<Expression> {
+        if matches!(node, Node::Math(..) | Node::Math2(..) | Node::Score) {
+            return self.double(node);
+        }
         let value = self.node(node, Type::Def, self.mark)?;
         self.double(Node::AsDouble(value.into()))
     }
