@@ -1,7 +1,7 @@
 //! What a request, a pipeline or a mapping has once does not exhaust a node when each item, field or index gets a copy of it.
 
-use super::memory::{assert_within_memory, index_big_document, small_node};
-use super::{cpu_time, post};
+use super::memory::{assert_refused_afresh, assert_within_memory, index_big_document, small_node};
+use super::{cpu_time, post, post_json};
 use serde_json::{Map, Value, json};
 use std::time::Duration;
 use tandem_cluster_tests::process::TestNode;
@@ -93,6 +93,33 @@ fn many_parameters_and_ids_take_little_time() {
 }
 
 #[test]
+fn a_lenient_query_is_not_built_beyond_the_clause_limit() {
+    let node = node_with_index("clauses");
+    let document: Map<String, Value> = (0..400).map(|number| (format!("f{number}"), json!("a"))).collect();
+    node.must(201, "POST", "/i/_doc?refresh", Some(&document.into()));
+    for (query, error) in
+        [("a ".repeat(20_000), "too_many_clauses"), (format!("({})", "a ".repeat(1_000)).repeat(20), "too_many_nested_clauses")]
+    {
+        let response = node.client().send(&post_json("/i/_search", &json!({"query": {"simple_query_string": {"query": query}}})));
+        assert!(response.unwrap().text().contains(error), "{error}");
+    }
+    assert!(cpu_time(&node) < Duration::from_secs(10));
+}
+
+#[test]
+fn more_like_this_analyzes_a_repeated_document_once_and_counts_it_each_time() {
+    let node = node_with_index("like");
+    node.must(201, "PUT", "/i/_doc/1", Some(&json!({"t": format!("once {}", "ab cd ".repeat(10_000))})));
+    node.must(201, "PUT", "/i/_doc/2?refresh", Some(&json!({"t": "once"})));
+    for (times, hits) in [(1, 0), (3_000, 1)] {
+        let query = json!({"like": vec![json!({"_id": "1"}); times], "min_term_freq": 3_000, "min_doc_freq": 1});
+        let response = node.must(200, "POST", "/i/_search", Some(&json!({"query": {"more_like_this": query}})));
+        assert_eq!(response["hits"]["total"]["value"], hits);
+    }
+    assert!(cpu_time(&node) < Duration::from_secs(10));
+}
+
+#[test]
 fn the_routing_of_an_alias_counts_for_each_item() {
     let node = node_with_index("routing");
     node.must(200, "PUT", "/i/_alias/a", Some(&json!({"index_routing": "r".repeat(200_000)})));
@@ -160,11 +187,7 @@ fn a_name_counts_for_each_hit_and_bucket() {
         json!({"size": 1_000, "sort": {"k": {"missing": long}}}),
         json!({"size": 1_000, "query": {"nested": {"path": "n", "query": {"match_all": {}}, "inner_hits": {"name": long}}}}),
     ] {
-        node.kill();
-        node.restart();
-        node.must(200, "GET", "/_cluster/health/i?wait_for_status=green", None);
-        node.must(429, "POST", "/i/_search", Some(&search));
-        assert_within_memory(&node, &search.to_string()[..40]);
+        assert_refused_afresh(&mut node, &search.to_string()[..40], &post_json("/i/_search", &search));
     }
 }
 
@@ -202,11 +225,7 @@ fn a_value_counts_for_each_bucket_sort_and_clause() {
         // This query fits, but not with its clones.
         json!({"query": {"multi_match": {"query": "a".repeat(65_000), "fields": boosted}}}),
     ] {
-        node.kill();
-        node.restart();
-        node.must(200, "GET", "/_cluster/health/i?wait_for_status=green", None);
-        node.must(429, "POST", "/i/_search", Some(&search));
-        assert_within_memory(&node, &search.to_string()[..40]);
+        assert_refused_afresh(&mut node, &search.to_string()[..40], &post_json("/i/_search", &search));
     }
 }
 

@@ -24,6 +24,10 @@ pub(super) fn small_node(name: &str) -> TestNode {
     TestNode::start_with(NODE, name, &settings)
 }
 
+fn two_small_nodes(name: &str) -> TestCluster {
+    TestCluster::start_with(NODE, name, 2, &limits_for(MEGABYTES).iter().map(String::as_str).collect::<Vec<_>>())
+}
+
 pub(super) fn assert_within_memory(node: &TestNode, what: &str) {
     let peak = peak_bytes(node) >> 20;
     assert!(peak < PEAK_MEGABYTES_MAX, "{what}: the node has taken {peak} MB");
@@ -36,9 +40,14 @@ fn assert_refused(node: &TestNode, what: &str, request: &Request) {
 }
 
 /// The C library keeps freed memory for the thread that had it, so each peak is measured in a new process.
-fn assert_refused_afresh(node: &mut TestNode, what: &str, request: &Request) {
+fn restart(node: &mut TestNode) {
     node.kill();
     node.restart();
+    node.must(200, "GET", "/_cluster/health?wait_for_status=yellow&wait_for_no_initializing_shards=true", None);
+}
+
+pub(super) fn assert_refused_afresh(node: &mut TestNode, what: &str, request: &Request) {
+    restart(node);
     assert_refused(node, what, request);
 }
 
@@ -152,9 +161,7 @@ fn a_text_of_many_parts_is_refused_while_it_is_parsed() {
     ] {
         let what = format!("{target} {body}");
         let body = body.to_string().replace('@', &part.repeat((megabytes << 20) / part.len()));
-        node.kill();
-        node.restart();
-        node.must(200, "GET", "/_cluster/health/i?wait_for_status=green", None);
+        restart(&mut node);
         let response = node.client().send(&post(target, "application/json", body)).unwrap();
         assert_eq!(response.status, status, "{what}");
         assert_within_memory(&node, &what);
@@ -182,8 +189,7 @@ fn the_shards_of_an_index_share_their_analyzers() {
 
 #[test]
 fn the_shards_of_a_bulk_share_the_room_for_their_responses() {
-    let limits = limits_for(MEGABYTES);
-    let cluster = TestCluster::start_with(NODE, "responses", 2, &limits.iter().map(String::as_str).collect::<Vec<_>>());
+    let cluster = two_small_nodes("responses");
     let node = &cluster.nodes[0];
     let settings = json!({"number_of_shards": 12, "number_of_replicas": 0});
     node.must(200, "PUT", "/i", Some(&json!({"settings": settings, "mappings": {"enabled": false}})));
@@ -201,8 +207,7 @@ fn the_shards_of_a_bulk_share_the_room_for_their_responses() {
 
 #[test]
 fn a_document_whose_tokens_do_not_fit_fails_alone_and_on_every_copy() {
-    let limits = limits_for(MEGABYTES);
-    let cluster = TestCluster::start_with(NODE, "tokens", 2, &limits.iter().map(String::as_str).collect::<Vec<_>>());
+    let cluster = two_small_nodes("tokens");
     let analysis = json!({"analyzer": {"paths": {"tokenizer": "path_hierarchy"}}});
     let index = json!({"settings": {"analysis": analysis}, "mappings": {"properties": {"p": {"type": "text", "analyzer": "paths"}}}});
     cluster.nodes[0].must(200, "PUT", "/paths", Some(&index));
