@@ -2,6 +2,7 @@
 
 use super::matcher::{Matcher, NO_BLOCK, Same, count};
 use crate::query::Accepts;
+use std::ops::Range;
 use std::sync::Arc;
 use tandem_common::{Result, budget};
 use tandem_index::columns::{BLOCK, BlockBits, BlockValues, GROUP, NumberColumn, StepReader, Steps, set_bits};
@@ -47,16 +48,17 @@ impl InColumn {
             read_numbers: Box::new([0; BLOCK]),
             read_values: BlockValues::default(),
         };
-        let blocks = matcher.candidates(0).count();
+        let blocks = matcher.candidates(0..matcher.blocks).count();
         matcher.most = matcher.column.rows().min(documents).min(u32::try_from(blocks * BLOCK).unwrap_or(u32::MAX));
         matcher
     }
 
-    /// Returns the blocks from `first` on that may have a match. Skips whole groups of blocks that are outside the range.
-    fn candidates(&self, first: usize) -> impl Iterator<Item = usize> {
+    /// Returns those of `blocks` that may have a match. Skips whole groups of blocks that are outside the range.
+    fn candidates(&self, blocks: Range<usize>) -> impl Iterator<Item = usize> {
+        let (first, end) = (blocks.start, blocks.end.min(self.blocks));
         let overlaps = |group: &usize| self.column.group_bounds(*group).0.is_some_and(|(low, high)| high >= self.low && low <= self.high);
-        let groups = (first / GROUP..self.blocks.div_ceil(GROUP)).filter(overlaps);
-        let blocks = groups.flat_map(move |group| first.max(group * GROUP)..self.blocks.min((group + 1) * GROUP));
+        let groups = (first / GROUP..end.div_ceil(GROUP)).filter(overlaps);
+        let blocks = groups.flat_map(move |group| first.max(group * GROUP)..end.min((group + 1) * GROUP));
         blocks.filter(|block| self.check_bounds(*block) != Some(false))
     }
 
@@ -146,7 +148,11 @@ impl Matcher for InColumn {
     }
 
     fn next(&mut self, block: usize) -> usize {
-        self.candidates(block).next().unwrap_or(NO_BLOCK)
+        self.candidates(block..self.blocks).next().unwrap_or(NO_BLOCK)
+    }
+
+    fn rules_out(&self, blocks: Range<usize>) -> bool {
+        self.candidates(blocks).next().is_none()
     }
 
     fn most(&self) -> u32 {
@@ -183,6 +189,10 @@ impl Matcher for Accepted {
 
     fn next(&mut self, block: usize) -> usize {
         self.within.next(block)
+    }
+
+    fn rules_out(&self, blocks: Range<usize>) -> bool {
+        self.within.rules_out(blocks)
     }
 
     fn most(&self) -> u32 {

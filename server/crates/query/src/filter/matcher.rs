@@ -1,6 +1,7 @@
 //! Matchers, which find the matching documents of one segment, a block at a time.
 
 use crate::sort::keys::index_error;
+use std::ops::Range;
 use std::sync::Arc;
 use tandem_common::{Result, budget};
 use tandem_index::columns::{BLOCK, BlockBits, CachedMatches};
@@ -18,6 +19,11 @@ pub(super) trait Matcher {
     /// The first block from `block` on that may have a match, or [`NO_BLOCK`].
     fn next(&mut self, block: usize) -> usize {
         block
+    }
+
+    /// Whether it is known without reading anything that these blocks have no match. Unlike [`Matcher::next`], it is cheap in any order.
+    fn rules_out(&self, _blocks: Range<usize>) -> bool {
+        false
     }
 
     /// An approximate upper bound on the number of matches.
@@ -58,6 +64,10 @@ impl Matcher for Found {
         next.map_or(NO_BLOCK, |further| block + further)
     }
 
+    fn rules_out(&self, blocks: Range<usize>) -> bool {
+        are_empty(&self.blocks, blocks)
+    }
+
     fn most(&self) -> u32 {
         self.count
     }
@@ -82,6 +92,10 @@ impl Matcher for Cached {
         next.map_or(NO_BLOCK, |further| block + further)
     }
 
+    fn rules_out(&self, blocks: Range<usize>) -> bool {
+        are_empty(&self.0.blocks, blocks)
+    }
+
     fn most(&self) -> u32 {
         self.0.count
     }
@@ -104,6 +118,10 @@ pub(super) fn is_empty(bits: &BlockBits) -> bool {
     bits.iter().all(|word| *word == 0)
 }
 
+fn are_empty(matches: &[BlockBits], blocks: Range<usize>) -> bool {
+    matches.iter().take(blocks.end).skip(blocks.start).all(is_empty)
+}
+
 pub(super) fn count(bits: &BlockBits) -> u32 {
     bits.iter().map(|word| word.count_ones()).sum()
 }
@@ -124,6 +142,10 @@ impl Matcher for Same {
 
     fn next(&mut self, block: usize) -> usize {
         if self.matches { block } else { NO_BLOCK }
+    }
+
+    fn rules_out(&self, _blocks: Range<usize>) -> bool {
+        !self.matches
     }
 
     fn most(&self) -> u32 {
@@ -167,6 +189,10 @@ impl Matcher for Every<'_> {
         }
     }
 
+    fn rules_out(&self, blocks: Range<usize>) -> bool {
+        self.0.iter().any(|part| part.rules_out(blocks.clone()))
+    }
+
     fn most(&self) -> u32 {
         self.0.iter().map(|part| part.most()).min().unwrap_or(0)
     }
@@ -193,6 +219,10 @@ impl Matcher for Any<'_> {
 
     fn next(&mut self, block: usize) -> usize {
         self.0.iter_mut().map(|part| part.next(block)).min().unwrap_or(NO_BLOCK)
+    }
+
+    fn rules_out(&self, blocks: Range<usize>) -> bool {
+        self.0.iter().all(|part| part.rules_out(blocks.clone()))
     }
 
     fn most(&self) -> u32 {
@@ -228,7 +258,7 @@ pub(super) struct Scanned {
     scorer: Box<dyn Scorer>,
     buffer: [DocId; COLLECT_BLOCK_BUFFER_LEN],
     /// The range of the buffer that has not been consumed yet.
-    pending: std::ops::Range<usize>,
+    pending: Range<usize>,
     found: Vec<BlockBits>,
     most: u32,
 }

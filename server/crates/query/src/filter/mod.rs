@@ -5,25 +5,26 @@
 
 mod column;
 mod matcher;
+mod matches;
 mod postings;
 mod scorer;
 
 pub(crate) use column::keep_between;
 pub(crate) use matcher::NO_BLOCK;
+pub(crate) use matches::{Matches, Segment, are_rare, count_matches};
 pub(crate) use scorer::ColumnRange;
 
-use super::deadline::Deadline;
 use super::query::{Between, ColumnPredicate, ColumnRanges, DisMax, Fitting, Glob, matching};
 use crate::sort::columns::{OrdinalLookup, spot_of_address};
 use crate::sort::keys::index_error;
 use column::{Accepted, AmongTexts, InColumn};
-use matcher::{Any, Cached, Every, Found, Matcher, Not, Same, count, is_empty, scan};
+use matcher::{Any, Cached, Every, Found, Matcher, Not, Same, scan};
 use postings::Postings;
 use std::net::Ipv6Addr;
 use std::ops::Bound;
 use std::sync::Arc;
-use tandem_common::{Result, budget};
-use tandem_index::columns::{BLOCK, BlockBits, CacheLookup, CachedMatches, LiveDocs, NumberColumn, SegmentView, first_bits};
+use tandem_common::Result;
+use tandem_index::columns::{BLOCK, CacheLookup, CachedMatches, NumberColumn, SegmentView};
 use tandem_index::searcher::ShardSearcher;
 use tantivy::columnar::Cardinality;
 use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, EnableScoring, Occur, Query as IndexQuery, TermQuery, TermSetQuery, Weight};
@@ -249,7 +250,7 @@ impl Filter {
             CacheLookup::Seldom => Ok(None),
             CacheLookup::Cached(matches) => Ok(Some(matches)),
             CacheLookup::Often => {
-                let mut matches = Matches { live_docs: None, deleted: 0, ..self.open(leaf, Order::Ascending)? };
+                let mut matches = self.open(leaf, Order::Ascending)?.with_deleted();
                 let blocks = (0..matches.blocks()).map(|block| matches.block(block)).collect::<Result<_>>()?;
                 let matches = CachedMatches::new(blocks);
                 matches.iter().for_each(|matches| leaf.view.filters.keep(key, matches));
@@ -330,13 +331,7 @@ impl Filter {
     /// # Errors
     /// The index cannot be read.
     pub(crate) fn open<'s>(&self, leaf: SegmentContext<'s>, order: Order) -> Result<Matches<'s>> {
-        Ok(Matches {
-            matcher: self.matcher(leaf, order)?,
-            live_docs: leaf.shard.live_docs(leaf.ord),
-            deleted: leaf.segment.num_deleted_docs(),
-            documents: leaf.segment.max_doc(),
-            counted: Vec::new(),
-        })
+        Ok(Matches::new(self.matcher(leaf, order)?, leaf))
     }
 
     fn matcher<'s>(&self, leaf: SegmentContext<'s>, order: Order) -> Result<Box<dyn Matcher + 's>> {
@@ -401,6 +396,7 @@ impl Filter {
                 None => same(false),
             },
             Filter::Fitting(path, glob, query) => self.fitting((path, glob, query), leaf),
+            Filter::Recurring(inner, _) if inner.is_rare_term(leaf)? => inner.matcher(leaf, order),
             Filter::Recurring(inner, key) => match inner.kept(key, leaf, order)? {
                 Some(matches) => Ok(Box::new(Cached(matches))),
                 None => inner.matcher(leaf, order),
@@ -410,6 +406,13 @@ impl Filter {
             Filter::Not(inner) => Ok(Box::new(Not { inner: inner.matcher(leaf, order)?, documents })),
             Filter::Library(weight) => scan(&**weight, leaf.segment),
         }
+    }
+
+    /// Whether this is a term that is in fewer documents than the segment has blocks. Its postings are read faster than a cached bitset.
+    fn is_rare_term(&self, leaf: SegmentContext<'_>) -> Result<bool> {
+        let Filter::Term(term) = self else { return Ok(false) };
+        let documents = leaf.segment.max_doc();
+        Ok(documents >= LARGE && leaf.segment.inverted_index(term.field()).map_err(index_error)?.doc_freq(term)? < documents / BLOCK as u32)
     }
 
     /// Switches a conjunction's frequent terms from postings to doc values, which are faster when a rare clause leaves few candidates.
@@ -462,144 +465,4 @@ impl Filter {
 
 fn scan_query(query: &dyn IndexQuery, leaf: SegmentContext<'_>) -> Result<Box<dyn Matcher>> {
     scan(&*query.weight(EnableScoring::disabled_from_searcher(&leaf.shard.searcher)).map_err(index_error)?, leaf.segment)
-}
-
-/// A segment whose matches are opened lazily.
-pub(crate) struct Segment<'s> {
-    pub(crate) leaf: SegmentContext<'s>,
-    filter: &'s Filter,
-    order: Order,
-    matches: Option<Matches<'s>>,
-}
-
-impl<'s> Segment<'s> {
-    pub(crate) fn new(leaf: SegmentContext<'s>, filter: &'s Filter, order: Order) -> Self {
-        Segment { leaf, filter, order, matches: None }
-    }
-
-    /// Returns the segment's matches, opening them on first use.
-    ///
-    /// # Errors
-    /// The index cannot be read.
-    pub(crate) fn matches(&mut self) -> Result<&mut Matches<'s>> {
-        match &mut self.matches {
-            Some(matches) => Ok(matches),
-            none => Ok(none.insert(self.filter.open(self.leaf, self.order)?)),
-        }
-    }
-}
-
-/// Counts the matches in all segments. A count above `limit` may be inexact.
-///
-/// # Errors
-/// The index cannot be read.
-pub(crate) fn count_matches(segments: &mut [Segment<'_>], limit: u64, deadline: &Deadline) -> Result<u64> {
-    let mut by_size: Vec<&mut Segment<'_>> = segments.iter_mut().collect();
-    // Largest segment first: it usually exceeds the limit on its own.
-    by_size.sort_by_key(|segment| std::cmp::Reverse(segment.leaf.segment.max_doc()));
-    let mut total = 0;
-    for segment in by_size {
-        if total > limit || deadline.ends() {
-            break;
-        }
-        total += deadline.attempt(|| segment.matches()?.count(limit - total, deadline))?.unwrap_or(0);
-    }
-    Ok(total)
-}
-
-/// Returns whether fewer than one in `one_in` documents match. `total` is the exact number of matches, if known.
-///
-/// # Errors
-/// The index cannot be read.
-pub(crate) fn are_rare(segments: &mut [Segment<'_>], total: Option<u64>, one_in: u64) -> Result<bool> {
-    let (mut most, mut documents) = (0, 0);
-    for segment in segments {
-        most += u64::from(segment.matches()?.most());
-        documents += u64::from(segment.leaf.segment.max_doc());
-    }
-    Ok(total.unwrap_or(most) < documents / one_in)
-}
-
-/// The matching documents of one segment.
-pub(crate) struct Matches<'s> {
-    matcher: Box<dyn Matcher + 's>,
-    live_docs: Option<&'s LiveDocs>,
-    deleted: u32,
-    documents: u32,
-    /// The matches of the leading blocks, cached by `count`.
-    counted: Vec<BlockBits>,
-}
-
-impl Matches<'_> {
-    /// Returns the number of blocks in the segment.
-    fn blocks(&self) -> usize {
-        (self.documents as usize).div_ceil(BLOCK)
-    }
-
-    /// Returns the first block from `block` on that may have a match, or [`NO_BLOCK`].
-    pub(crate) fn next(&mut self, block: usize) -> usize {
-        if let Some(found) = self.counted.iter().skip(block).position(|bits| !is_empty(bits)) {
-            return block + found;
-        }
-        let next = self.matcher.next(block.max(self.counted.len()));
-        if next < self.blocks() { next } else { NO_BLOCK }
-    }
-
-    /// Returns the matches in a block.
-    ///
-    /// # Errors
-    /// The index cannot be read.
-    pub(crate) fn block(&mut self, block: usize) -> Result<BlockBits> {
-        self.among(block, first_bits((self.documents as usize).saturating_sub(block * BLOCK).min(BLOCK)))
-    }
-
-    /// Returns the matches in a block among the candidates in `bits`.
-    ///
-    /// # Errors
-    /// The index cannot be read.
-    pub(crate) fn among(&mut self, block: usize, mut bits: BlockBits) -> Result<BlockBits> {
-        budget::spend(32);
-        if let Some(known) = self.counted.get(block) {
-            bits.iter_mut().zip(known).for_each(|(bits, known)| *bits &= known);
-            return Ok(bits);
-        }
-        self.matcher.keep(block, &mut bits)?;
-        if let Some(live_docs) = self.live_docs {
-            live_docs.keep(block, &mut bits);
-        }
-        Ok(bits)
-    }
-
-    /// Returns an approximate upper bound on the number of matches.
-    pub(crate) fn most(&self) -> u32 {
-        self.matcher.most()
-    }
-
-    /// Returns a lower bound on the number of matches.
-    pub(crate) fn least(&self) -> u32 {
-        self.matcher.least().saturating_sub(self.deleted)
-    }
-
-    /// Counts the matches. A count above `limit` may be inexact.
-    ///
-    /// # Errors
-    /// The index cannot be read.
-    fn count(&mut self, limit: u64, deadline: &Deadline) -> Result<u64> {
-        let least = u64::from(self.least());
-        if least > limit || (self.live_docs.is_none() && self.matcher.least() == self.matcher.most()) {
-            return Ok(least);
-        }
-        let mut total = 0;
-        let mut block = self.next(0);
-        while block != NO_BLOCK && total <= limit && !deadline.ends() {
-            let found = self.block(block)?;
-            total += u64::from(count(&found));
-            if block >= self.counted.len() {
-                self.counted.resize(block, [0; BLOCK / 64]);
-                self.counted.push(found);
-            }
-            block = self.next(block + 1);
-        }
-        Ok(total)
-    }
 }

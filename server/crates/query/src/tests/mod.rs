@@ -5,3 +5,4 @@ pub(crate) mod field_types;
 pub(crate) mod paging;
 pub(crate) mod pruning;
 pub(crate) mod searches;
+mod skipping;

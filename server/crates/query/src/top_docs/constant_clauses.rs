@@ -170,7 +170,8 @@ impl Needed {
                 let any = clauses.iter_mut().map(|clause| clause.next(block)).min().unwrap_or(NO_BLOCK);
                 if any == NO_BLOCK { any } else { matches.next(any) }
             }
-            _ if self.required.len() > 1 => block,
+            // Several required clauses leave so few candidates that the filter is asked only where it skips for free.
+            _ if self.required.len() > 1 && !matches.rules_out(block..block + 1) => block,
             _ => matches.next(block),
         }
     }

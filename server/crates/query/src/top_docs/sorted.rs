@@ -14,6 +14,7 @@ use serde_json::Value;
 use smallvec::SmallVec;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
+use std::ops::Range;
 use std::sync::Arc;
 use tandem_common::Result;
 use tandem_index::columns::{BLOCK, GROUP, NumberColumn, first_bits, set_bits};
@@ -22,8 +23,8 @@ use tantivy::DocId;
 /// If fewer than one in this many documents match, nearly every block is competitive but has at most one match.
 const RARE: u64 = 100;
 
-/// If the search has not ended after this many blocks, the block bounds are too loose to help. The remaining blocks are visited in doc id
-/// order, which is the order of the postings.
+/// If the search has not ended this many blocks after it had enough top docs, the block bounds are too loose to help. The remaining blocks
+/// are visited in doc id order, which is the order of the postings.
 const BEST_FIRST_BLOCKS: usize = if cfg!(test) { 1 } else { 64 };
 
 /// One segment that is searched.
@@ -59,6 +60,14 @@ struct PendingBlock {
     segment: u32,
     block: u32,
     level: Level,
+}
+
+impl PendingBlock {
+    /// Those of the last group may lie beyond the segment.
+    fn blocks(&self) -> Range<usize> {
+        let first = self.block as usize;
+        first..first + if self.level == Level::Group { GROUP } else { 1 }
+    }
 }
 
 /// The sort of a search.
@@ -169,6 +178,8 @@ impl Sorting<'_, '_> {
             }
             let Some(segment) = segments.get_mut(promise.segment as usize) else { continue };
             match promise.level {
+                // A range on the sorted field often leaves out just the blocks with the best keys.
+                _ if segment.found.matches()?.rules_out(promise.blocks()) => {}
                 Level::Group => {
                     let blocks = (promise.block..segment.block_count()).take(GROUP);
                     let promises = self.pending_blocks(segment, promise.segment, Level::Block, blocks);
@@ -176,10 +187,10 @@ impl Sorting<'_, '_> {
                 }
                 Level::Block => {
                     self.visit_block(segment, &promise, &mut keys, best)?;
-                    visited += 1;
+                    visited += usize::from(best.worst_key() < u64::MAX);
                 }
             }
-            if visited >= BEST_FIRST_BLOCKS && best.worst_key() < u64::MAX {
+            if visited >= BEST_FIRST_BLOCKS {
                 return self.in_doc_order(segments, queue.into_vec(), &mut keys, best, deadline);
             }
         }
@@ -198,7 +209,10 @@ impl Sorting<'_, '_> {
         queued.sort_unstable_by_key(|Reverse(promise)| (promise.segment, promise.block));
         for Reverse(promise) in queued {
             let Some(segment) = segments.get_mut(promise.segment as usize) else { continue };
-            let blocks = (promise.block..segment.block_count()).take(if promise.level == Level::Group { GROUP } else { 1 });
+            if segment.found.matches()?.rules_out(promise.blocks()) {
+                continue;
+            }
+            let blocks = (promise.block..segment.block_count()).take(promise.blocks().len());
             for Reverse(block) in self.pending_blocks(segment, promise.segment, Level::Block, blocks).collect::<Vec<_>>() {
                 if deadline.ends() {
                     return Ok(());

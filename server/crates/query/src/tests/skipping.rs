@@ -1,0 +1,64 @@
+//! Checks searches that skip the blocks outside a range against a plain scan, on a segment that is large enough for the filter cache.
+
+use super::fast_paths::{Random, search, with};
+use super::searches::{index_document, open};
+use crate::filter::{Filter, Order, SegmentContext};
+use serde_json::{Value, json};
+use tandem_index::columns::BLOCK;
+use tandem_index::searcher::ShardSearcher;
+use tandem_mapping::{Mapping, MappingRules};
+use tantivy::i64_to_u64;
+
+const DOCUMENTS: u64 = 24 * BLOCK as u64;
+
+/// One segment in which `time` roughly rises, and each value of `rare` is in about twelve documents.
+fn shard(random: &mut Random) -> ShardSearcher {
+    let mapping = json!({"properties": {"time": {"type": "long"}, "rare": {"type": "keyword"}, "tags": {"type": "keyword"}}});
+    open(Mapping::parse(&mapping, &MappingRules::default()).unwrap(), |schema, writer| {
+        for number in 0..DOCUMENTS {
+            let tags: Vec<&str> = ["a", "b", "c"].into_iter().filter(|_| random.below(3) == 0).collect();
+            let document = json!({"time": number + random.below(100), "rare": random.below(1_000).to_string(), "tags": tags});
+            index_document(schema, writer, number as usize, &document);
+        }
+        writer.commit().unwrap();
+    })
+}
+
+#[test]
+fn a_range_rules_out_the_blocks_outside_it() {
+    let shard = shard(&mut Random(0));
+    let at = |block: usize| i64_to_u64((block * BLOCK + 200) as i64);
+    let range = |first, last| Filter::Numbers("time".to_owned(), (at(first), at(last)));
+    let possible = |filter: Filter| {
+        let matches = filter.open(SegmentContext::at(&shard, 0), Order::Any).unwrap();
+        let blocks: Vec<usize> = (0..24).filter(|block| !matches.rules_out(*block..block + 1)).collect();
+        assert!(matches.rules_out(0..blocks[0]) && !matches.rules_out(0..100));
+        blocks
+    };
+    assert_eq!(possible(range(3, 5)), [3, 4, 5]);
+    assert_eq!(possible(Filter::Every(vec![range(3, 5), range(5, 9)])), [5]);
+    assert_eq!(possible(Filter::Any(vec![range(3, 4), range(9, 9)])), [3, 4, 9]);
+}
+
+#[test]
+fn searches_under_a_range_find_what_a_plain_scan_finds() {
+    let random = &mut Random(1);
+    let shard = shard(random);
+    let tags = ["a", "b", "c"].map(|tag| json!({"term": {"tags": tag}}));
+    for _ in 0..12 {
+        let from = random.below(DOCUMENTS);
+        let range = json!({"range": {"time": {"gte": from, "lte": from + random.below(DOCUMENTS / 2)}}});
+        let rare = json!({"term": {"rare": random.below(1_000).to_string()}});
+        // The range recurs, so the later searches find it in the cache.
+        for query in [json!({"match_all": {}}), rare, json!({"bool": {"should": tags}})] {
+            for sort in [json!(["_score"]), json!([{"time": "asc"}]), json!([{"time": "desc"}])] {
+                let body = json!({"query": {"bool": {"must": query, "filter": range}}, "sort": sort});
+                let outcome = |body: &Value| {
+                    let found = search(&shard, body);
+                    (found.total, found.top_docs.iter().map(|top| top.seq_no).collect::<Vec<_>>())
+                };
+                assert_eq!(outcome(&body), outcome(&with(&body, json!({"terminate_after": 1_000_000}))), "{body}");
+            }
+        }
+    }
+}
