@@ -23,8 +23,8 @@ use super::SourceFilter;
 use super::query::{Query, QueryContext};
 use field::FieldHighlighter;
 use serde_json::{Map, Value};
-use std::collections::BTreeMap;
-use tandem_common::{Result, pattern};
+use std::cell::LazyCell;
+use tandem_common::{Result, budget, pattern};
 use tandem_mapping::{FieldType, LeafField};
 use values::Document;
 
@@ -43,27 +43,21 @@ impl<'h> Highlighter<'h> {
     pub(crate) fn new(context: &QueryContext<'h>, request: &Highlight, query: Option<&Query>) -> Result<Self> {
         let mapping = context.shard.schema.mapping();
         let of_search = query.map(|query| query.sought(context)).transpose()?.unwrap_or_default();
-        let (mut own, mut chosen) = (Vec::new(), BTreeMap::new());
-        for (entry, (requested, options)) in request.fields.iter().enumerate() {
-            own.push(options.query.as_ref().map(|query| query.sought(context)).transpose()?);
-            let fits_pattern = |leaf: &LeafField| {
-                matches!(leaf.field_type, FieldType::Text | FieldType::Keyword | FieldType::MatchOnlyText)
-                    && !leaf.is_collated()
-                    && (options.highlighter != "fvh" || fvh::can_highlight(leaf))
-            };
-            for (position, name) in
-                mapping.leaves().iter().map(|leaf| &*leaf.path).filter(|name| pattern::matches(requested, name)).enumerate()
-            {
-                let Some((_, leaf)) = mapping.field(name).filter(|(_, leaf)| !requested.contains('*') || fits_pattern(leaf)) else {
-                    continue;
-                };
-                // The last entry that names a field decides its options.
-                chosen.insert(name, (entry, position, leaf));
-            }
+        let own = request.fields.iter().map(|(_, options)| options.query.as_ref().map(|query| query.sought(context)).transpose());
+        let own = own.collect::<Result<Vec<_>>>()?;
+        let mut chosen = Vec::new();
+        for name in mapping.leaves().iter().map(|leaf| &*leaf.path) {
+            let resolved = LazyCell::new(|| mapping.field(name).map(|(_, leaf)| leaf));
+            // The last entry that names a field decides its options.
+            let entry = request.fields.iter().rposition(|(requested, options)| {
+                budget::tick();
+                pattern::matches(requested, name)
+                    && resolved.is_some_and(|leaf| !requested.contains('*') || fits_pattern(leaf, &options.highlighter))
+            });
+            chosen.extend(entry.and_then(|entry| Some((entry, name, (*resolved)?))));
         }
-        let mut chosen = Vec::from_iter(chosen);
-        chosen.sort_by_key(|(_, (entry, position, _))| (*entry, *position));
-        let fields = chosen.into_iter().map(|(name, (entry, _, leaf))| {
+        chosen.sort_by_key(|(entry, ..)| *entry);
+        let fields = chosen.into_iter().map(|(entry, name, leaf)| {
             FieldHighlighter::new(context, name, leaf, &request.fields[entry].1, own[entry].as_ref().unwrap_or(&of_search))
         });
         let fields = fields.collect::<Result<_>>()?;
@@ -86,4 +80,11 @@ impl<'h> Highlighter<'h> {
         }
         Ok(Some(highlights).filter(|highlights| !highlights.is_empty()))
     }
+}
+
+/// Whether a pattern selects this field for the highlighter of that name.
+fn fits_pattern(leaf: &LeafField, highlighter: &str) -> bool {
+    matches!(leaf.field_type, FieldType::Text | FieldType::Keyword | FieldType::MatchOnlyText)
+        && !leaf.is_collated()
+        && (highlighter != "fvh" || fvh::can_highlight(leaf))
 }
