@@ -2,6 +2,7 @@
 
 use super::memory::{assert_refused_afresh, assert_within_memory, index_big_document, small_node};
 use super::{cpu_time, post, post_json};
+use crate::NODE;
 use serde_json::{Map, Value, json};
 use std::time::Duration;
 use tandem_cluster_tests::process::TestNode;
@@ -116,6 +117,34 @@ fn more_like_this_analyzes_a_repeated_document_once_and_counts_it_each_time() {
         let response = node.must(200, "POST", "/i/_search", Some(&json!({"query": {"more_like_this": query}})));
         assert_eq!(response["hits"]["total"]["value"], hits);
     }
+    assert!(cpu_time(&node) < Duration::from_secs(10));
+}
+
+#[test]
+fn a_profile_does_not_repeat_a_long_description_on_every_level() {
+    let node = TestNode::start(NODE, "profile");
+    node.must(201, "POST", "/i/_doc?refresh", Some(&json!({"k": "a"})));
+    let levels = |values: usize| {
+        let terms = json!({"terms": {"k.keyword": (0..values).map(|number| format!("{number:01000}")).collect::<Vec<_>>()}});
+        let query = (0..10).fold(terms, |inner, _| json!({"bool": {"must": [inner, {"exists": {"field": "k"}}]}}));
+        let response = node.must(200, "POST", "/i/_search", Some(&json!({"profile": true, "query": query})));
+        let root = &response["profile"]["shards"][0]["searches"][0]["query"][0];
+        std::iter::successors(Some(root), |level| level["children"].get(0)).count()
+    };
+    assert!(levels(2) > 10);
+    assert_eq!(levels(3_000), 3);
+}
+
+#[test]
+fn the_last_of_many_highlight_patterns_decides() {
+    let node = node_with_index("patterns");
+    let document: Map<String, Value> = (0..400).map(|number| (format!("f{number}"), json!("a"))).collect();
+    node.must(201, "POST", "/i/_doc?refresh", Some(&document.into()));
+    let mut fields = vec![json!({"*": {}}); 10_000];
+    fields.push(json!({"f1*": {"pre_tags": ["["], "post_tags": ["]"]}}));
+    let search = json!({"query": {"multi_match": {"query": "a", "fields": ["f1", "f2"]}}, "highlight": {"fields": fields}});
+    let response = node.must(200, "POST", "/i/_search", Some(&search));
+    assert_eq!(response["hits"]["hits"][0]["highlight"], json!({"f1": ["[a]"], "f2": ["<em>a</em>"]}));
     assert!(cpu_time(&node) < Duration::from_secs(10));
 }
 

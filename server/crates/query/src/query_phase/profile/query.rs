@@ -10,13 +10,17 @@ use tantivy::{DocId, DocSet, Score, SegmentReader};
 
 /// Clauses below this depth count as part of their parent, so that the profile stays within the nesting limit of JSON parsers.
 const DEPTH_MAX: usize = 40;
+/// So do those of a query whose description takes more bytes than this, counted once for each level that repeats it.
+const PATH_BYTES_MAX: usize = 8 << 20;
 
 /// Returns `query` with timers, which report to a new child of `parent`.
 pub(crate) fn profiled(shard: &ShardSearcher, query: &dyn IndexQuery, parent: &ProfileNode, depth: usize) -> Built {
     let is_wrapper = query.is::<Constant>() || query.is::<Boosted>();
-    let node = parent.add_child(&type_name(if is_wrapper { query } else { matching(query) }), &describe(shard, query));
+    let description = describe(shard, query);
+    let is_last = depth == DEPTH_MAX || (depth + 1) * description.len() > PATH_BYTES_MAX;
+    let node = parent.add_child(&type_name(if is_wrapper { query } else { matching(query) }), &description);
     // tantivy scores a clause differently if it can see that it matches everything.
-    let clause = |inner: &dyn IndexQuery| match inner.is::<AllQuery>() || depth == DEPTH_MAX {
+    let clause = |inner: &dyn IndexQuery| match inner.is::<AllQuery>() || is_last {
         true => inner.box_clone(),
         false => profiled(shard, inner, &node, depth + 1),
     };
