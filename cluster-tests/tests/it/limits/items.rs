@@ -99,7 +99,7 @@ fn a_lenient_query_is_not_built_beyond_the_clause_limit() {
     let document: Map<String, Value> = (0..400).map(|number| (format!("f{number}"), json!("a"))).collect();
     node.must(201, "POST", "/i/_doc?refresh", Some(&document.into()));
     for (query, error) in
-        [("a ".repeat(20_000), "too_many_clauses"), (format!("({})", "a ".repeat(1_000)).repeat(20), "too_many_nested_clauses")]
+        [("a ".repeat(20_000), "too_many_clauses"), (format!("({})", "a ".repeat(1_000)).repeat(2), "too_many_nested_clauses")]
     {
         let response = node.client().send(&post_json("/i/_search", &json!({"query": {"simple_query_string": {"query": query}}})));
         assert!(response.unwrap().text().contains(error), "{error}");
