@@ -63,6 +63,7 @@ def measure(servers: Sequence[tuple[str, str, Process | None]], warm_up: int, ro
     """Sends the same seeded requests to the servers in turn. Their CPU time is counted until they are idle again."""
     known = [(Connection(url), process) for _, url, process in servers if process]
     for connection, process in known:
+        connection.close()
         bench_shard.create(connection, INDEX)
         bench_shard.load(connection, INDEX, DOCUMENTS, bench_shard.log_line, Failure)
         for step in ("_forcemerge?max_num_segments=1", "_refresh", "_flush"):
