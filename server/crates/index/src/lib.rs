@@ -8,7 +8,9 @@
 //! - *How it is tested*: unit and property tests against tantivy's own readers and writers; the tests of `shard` and `query`.
 #![warn(missing_docs)]
 
+mod block_cache;
 pub mod columns;
+mod doc_store;
 pub mod field_data;
 mod field_terms;
 pub mod index_document;

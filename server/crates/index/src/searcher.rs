@@ -30,6 +30,9 @@ use tantivy::columnar::Column;
 use tantivy::schema::IndexRecordOption;
 use tantivy::{DocAddress, DocSet as _, InvertedIndexReader, SegmentReader, TERMINATED, Term};
 
+/// The blocks that tantivy's own doc store reader caches for a segment. It is read only if a view of the segment lacks the file.
+pub const STORED_BLOCKS_CACHED: usize = 1;
+
 /// The number of searchers created in this process.
 static SEARCHERS: AtomicU64 = AtomicU64::new(0);
 

@@ -1,11 +1,16 @@
 //! The stored fields of a document: its strings and its source.
 
+use crate::vint::take_number;
 use bytes::Bytes;
 use tandem_common::{Error, PrimaryTerm, SeqNo};
 use tantivy::schema::Field;
 use tantivy::schema::document::{
     DeserializeError, DocumentDeserialize, DocumentDeserializer, ValueDeserialize, ValueDeserializer, ValueVisitor,
 };
+
+/// tantivy's codes for the types of stored values.
+const TEXT: u8 = 0;
+const BYTES: u8 = 4;
 
 /// The stored values of a document, in insertion order.
 #[derive(Debug, Default, PartialEq)]
@@ -18,6 +23,23 @@ enum StoredValue {
 }
 
 impl StoredDocument {
+    /// Reads the document at the start of `bytes`: the number of its values, and the field, type, length and bytes of each.
+    pub(crate) fn decode(mut bytes: &[u8]) -> Option<Self> {
+        let values = (0..take_number(&mut bytes)?).map(|_| {
+            let ([field @ .., kind], mut rest) = bytes.split_first_chunk::<5>()?;
+            let length = take_number(&mut rest)?.try_into().ok()?;
+            let content = rest.split_off(..length)?.to_vec();
+            bytes = rest;
+            let value = match *kind {
+                TEXT => StoredValue::Text(String::from_utf8(content).ok()?),
+                BYTES => StoredValue::Bytes(content),
+                _ => return None,
+            };
+            Some((Field::from_field_id(u32::from_le_bytes(*field)), value))
+        });
+        values.collect::<Option<_>>().map(StoredDocument)
+    }
+
     /// The string values of a field.
     pub fn texts(&self, field: Field) -> impl Iterator<Item = &str> {
         self.0.iter().filter(move |(of, _)| *of == field).filter_map(|(_, value)| match value {

@@ -6,6 +6,7 @@
 //! [`SegmentView::numbers`] returns a [`NumberColumn`]. It knows the minimum and maximum of each block of 512 rows without reading the
 //! block, and decodes a block at once. Code that visits many documents should work block by block.
 
+mod cursor;
 mod derived;
 mod files;
 mod filter_cache;
@@ -17,6 +18,7 @@ mod runs;
 #[cfg(test)]
 mod tests;
 
+pub use cursor::FirstValues;
 pub use derived::Derived;
 pub use filter_cache::CacheLookup;
 pub use filter_cache::CachedMatches;
@@ -34,6 +36,7 @@ pub use packed::BLOCK;
 pub use packed::Steps;
 pub use runs::Run;
 
+use super::doc_store::DocStore;
 use super::vectors::{SegmentVectors, usage};
 use files::SegmentFiles;
 use parking_lot::Mutex;
@@ -71,6 +74,7 @@ pub struct SegmentView {
     texts: Mutex<HashMap<Box<str>, Option<StrColumn>>>,
     runs: OnceLock<Option<Box<[Run]>>>,
     vectors: Mutex<Option<OpenVectors>>,
+    doc_store: Arc<OnceLock<DocStore>>,
     /// The matches of filters that came repeatedly.
     pub filters: FilterCache,
     /// Whatever else searches have computed from the segment.
@@ -82,9 +86,19 @@ pub struct SegmentView {
 }
 
 impl SegmentView {
-    /// Returns a view of the same segment that obeys these rules, and shares no cache with this one.
+    /// Returns a view of the same segment that obeys these rules, and shares no cache with this one but that of the doc store.
     pub(crate) fn under(&self, rules: HashMap<Box<str>, ColumnRule>) -> SegmentView {
-        SegmentView { files: self.files.clone(), rules, ..SegmentView::default() }
+        SegmentView { files: self.files.clone(), doc_store: Arc::clone(&self.doc_store), rules, ..SegmentView::default() }
+    }
+
+    /// Returns the doc store, or `None` if a merge deleted its file before this view could hold it. The first call blocks.
+    pub(crate) fn doc_store(&self) -> Result<Option<&DocStore>> {
+        if let Some(open) = self.doc_store.get() {
+            return Ok(Some(open));
+        }
+        let Ok(file) = self.files.open("store") else { return Ok(None) };
+        let opened = DocStore::open(file).map_err(failed)?;
+        Ok(Some(self.doc_store.get_or_init(|| opened)))
     }
 
     fn handles(&self, segment: &SegmentReader, path: &str) -> Result<Vec<DynamicColumnHandle>> {

@@ -113,6 +113,10 @@ proptest! {
                     prop_assert_eq!(all.of(at), column.values(doc).collect::<Vec<_>>());
                 }
             }
+            let (mut values, docs) = (super::FirstValues::new(column.into()), 0..documents.len() as u32);
+            for doc in docs.clone().chain(docs.clone().step_by(50)).chain(docs.rev()) {
+                prop_assert_eq!(values.get(doc), library.first(doc));
+            }
         }
     }
 }

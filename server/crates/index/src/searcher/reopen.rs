@@ -3,6 +3,7 @@
 //! tantivy builds a searcher only from a directory. The directory here serves the segments' own files from memory, together with a commit
 //! and delete files that exist only in memory.
 
+use super::STORED_BLOCKS_CACHED;
 use crate::columns::SegmentView;
 use serde_json::json;
 use std::collections::HashMap;
@@ -17,9 +18,6 @@ use tantivy::directory::{
 };
 use tantivy::schema::Schema;
 use tantivy::{HasLen, Index, IndexReader, ReloadPolicy, Searcher};
-
-/// The number of decompressed doc store blocks that are cached per segment.
-const STORED_BLOCKS_CACHED: usize = 2;
 
 /// Returns a searcher on the segments of `searcher`, in the same order. `live` has a bit for each document of each segment.
 pub(super) fn reopen(searcher: &Searcher, views: &[Arc<SegmentView>], live: &[Vec<u64>], schema: &Schema) -> tantivy::Result<Searcher> {

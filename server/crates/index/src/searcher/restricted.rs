@@ -153,7 +153,10 @@ impl ShardSearcher {
         if self.hides(self.searcher.segment_reader(address.segment_ord), address.doc_id) {
             return Err(Error::internal("a hidden document cannot be loaded"));
         }
-        let mut document: StoredDocument = self.searcher.doc(address).map_err(failed)?;
+        let mut document = match self.views[address.segment_ord as usize].doc_store()? {
+            Some(store) => store.get(address.doc_id).map_err(failed)?,
+            None => self.searcher.doc(address).map_err(failed)?,
+        };
         if let Some(rules) = self.field_rules() {
             document.retain_texts(self.schema.ignored(), &|path| rules.shows(path));
             document.rewrite(self.schema.source(), &|source| rules.filter_source(source))?;

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo};
 use tandem_index::searcher::ShardSearcher;
-use tandem_index::stored_document::StoredDocument;
 use tantivy::DocAddress;
 
 /// A pinned state of a shard. Dropping it releases the pin; the lease stays.
@@ -243,7 +242,7 @@ pub(crate) fn document_at(searcher: &ShardSearcher, seq_no: SeqNo, address: DocA
     let columns = segment.fast_fields();
     let version = columns.i64(searcher.name(searcher.schema.version())).map_err(failed)?.first(address.doc_id).ok_or_else(missing)?;
     let op_term = columns.u64(searcher.name(searcher.schema.op_term())).map_err(failed)?.first(address.doc_id).ok_or_else(missing)?;
-    let document: StoredDocument = searcher.searcher.doc(address).map_err(failed)?;
+    let document = searcher.stored(address)?;
     let id = document.text(searcher.schema.id()).map(str::to_owned).ok_or_else(missing)?;
     let routing = document.text(searcher.schema.routing()).map(str::to_owned);
     let source = document.into_bytes(searcher.schema.source());

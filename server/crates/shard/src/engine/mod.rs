@@ -46,7 +46,7 @@ use tandem_index::columns::SegmentViews;
 use tandem_index::field_data::FieldDataCache;
 use tandem_index::index_document::IndexDocument;
 use tandem_index::schema::ShardSchema;
-use tandem_index::searcher::ShardSearcher;
+use tandem_index::searcher::{STORED_BLOCKS_CACHED, ShardSearcher};
 use tandem_index::vectors::{self, VectorsPlugin};
 use tandem_mapping::Mapping;
 use tantivy::index::SegmentId;
@@ -55,9 +55,6 @@ use tantivy::merge_policy::NoMergePolicy;
 use tantivy::{FutureResult, Index, IndexReader, IndexWriter, ReloadPolicy, SegmentMeta};
 use tokio::sync::watch;
 use writers::Share;
-
-/// The number of decompressed doc store blocks that a searcher caches per segment.
-const STORED_BLOCKS_CACHED: usize = 8;
 
 /// The minimum memory budget of tantivy's writer, which indexes no documents here: see [`OpenSegment`].
 const WRITER_BYTES: usize = 15_000_000;
