@@ -1,6 +1,6 @@
 //! A script's access to the current document.
 
-use super::Value;
+use super::{Number, Value};
 use tandem_common::{Error, Result};
 
 /// The document that a script runs on. The defaults describe a document without fields.
@@ -26,6 +26,11 @@ pub trait Document {
     /// A value of a slot, in sorted order; `None` past the last.
     fn value(&mut self, _field: usize, _index: usize) -> Option<Value> {
         None
+    }
+
+    /// The first value of a slot, if that is a number or a boolean.
+    fn number(&mut self, field: usize) -> Option<Number> {
+        Number::of(&self.value(field, 0)?)
     }
 
     /// The latitude and longitude of the first value of a slot, if that is a geo point.

@@ -149,3 +149,39 @@ fn the_first_doc_value_is_the_same_however_it_is_read() {
     }
     assert_eq!(read("doc.n.get(1)", &[7, 8]), "8");
 }
+
+#[test]
+fn score_functions_give_the_same_as_formulas_and_in_the_interpreter() {
+    struct One(Option<Value>);
+    impl Document for One {
+        fn field(&mut self, _name: &str) -> Result<usize> {
+            Ok(0)
+        }
+
+        fn count(&mut self, _field: usize) -> usize {
+            self.0.iter().len()
+        }
+
+        fn value(&mut self, _field: usize, index: usize) -> Option<Value> {
+            self.0.clone().filter(|_| index == 0)
+        }
+    }
+    let mut calls = ["saturation(FIELD.value, 2)", "sigmoid(FIELD.value, 2, params.d)"].map(String::from).to_vec();
+    calls.extend(["FIELD.arcDistance(1, params.d)", "FIELD.planeDistance(params.i, 3)"].map(String::from));
+    for curve in ["Linear", "Exp", "Gauss"] {
+        calls.push(format!("decayNumeric{curve}(params.i, 9, 1, 0.3, FIELD.value)"));
+        calls.push(format!("decayGeo{curve}('1, 2', '900km', '1km', 0.3, FIELD.value)"));
+        calls.push(format!("decayDate{curve}('1970-01-02', '3d', '1h', 0.3, FIELD.value)"));
+    }
+    for call in calls {
+        let values = [Some(Value::Long(7)), Some(Value::Point(3.0, 4.5)), Some(Value::date_millis(9)), None];
+        // A field whose name is computed is no part of a formula.
+        let [fast, slow] = ["doc['field']", "doc['fi'+'eld']"].map(|field| {
+            let source = call.replace("FIELD", field);
+            let without_offset = |text: String| text.rsplit(": ").next().unwrap().to_owned();
+            values.clone().map(|value| without_offset(answer(&source, &contexts::SCORE, &mut One(value))))
+        });
+        assert_eq!(fast, slow, "{call}");
+        assert!(fast.iter().any(|text| text.parse::<f64>().is_ok_and(|score| score > 0.0)), "{call}: {fast:?}");
+    }
+}

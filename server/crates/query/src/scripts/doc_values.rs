@@ -9,13 +9,13 @@ use base64::Engine as _;
 use std::net::Ipv6Addr;
 use std::sync::Arc;
 use tandem_common::{Error, Result};
-use tandem_index::columns::NumberColumn;
+use tandem_index::columns::{FirstValues, NumberColumn};
 use tandem_index::schema::entries_name;
 use tandem_index::searcher::ShardSearcher;
 use tandem_index::vectors::SegmentVectors;
 use tandem_mapping::field_types::{GeoPoint, print_ip, split_flat_entry};
 use tandem_mapping::{FieldType, LeafField};
-use tandem_script::Value;
+use tandem_script::{Number, Value};
 use tantivy::columnar::Cardinality;
 use tantivy::schema::Field;
 use tantivy::{DocId, SegmentReader, TERMINATED, u64_to_f64, u64_to_i64};
@@ -26,8 +26,6 @@ pub(super) struct DocValues {
     /// The sorted codes of the document `loaded`.
     codes: Vec<u64>,
     loaded: DocId,
-    /// The last document that was read from a [`Source::Single`], and its code. Scripts often read a field twice.
-    last: (DocId, Option<u64>),
 }
 
 /// Where the codes of a document come from.
@@ -35,7 +33,7 @@ enum Source {
     Empty,
     Constant,
     /// A column with at most one value for each document.
-    Single(Arc<NumberColumn>),
+    Single(FirstValues),
     Multiple(Arc<NumberColumn>),
     Uninverted(Arc<Uninverted>),
     Vectors(Arc<SegmentVectors>),
@@ -44,6 +42,8 @@ enum Source {
 /// How a code is decoded to a value.
 enum Decoder {
     Constant(Value),
+    Long,
+    Double,
     Plain(fn(u64) -> Value),
     Scaled { inverse: f64 },
     Point,
@@ -52,8 +52,6 @@ enum Decoder {
     Binary(Dictionary),
     Flat(Dictionary, Entries),
 }
-
-const LONG: Decoder = Decoder::Plain(|code| Value::Long(u64_to_i64(code)));
 
 /// Whether `doc` has the key `name`.
 pub(super) fn is_mapped(shard: &ShardSearcher, name: &str) -> bool {
@@ -73,7 +71,7 @@ impl DocValues {
         match (name, mapping.field(name), mapping.flat_field(name)) {
             ("_id", ..) => Self::uninverted(shard, segment, shard.schema.id()),
             ("_index", ..) => Ok(Self::constant(&shard.shard.index)),
-            ("_seq_no" | "_version", ..) => Self::column(shard, segment, name, LONG),
+            ("_seq_no" | "_version", ..) => Self::column(shard, segment, name, Decoder::Long),
             (_, Some((number, leaf)), _) => Self::of_leaf(shard, segment, leaf, shard.schema.leaf_field(number)),
             (_, _, Some((_, leaf, path))) => {
                 let name = entries_name(&leaf.path);
@@ -90,7 +88,7 @@ impl DocValues {
         match (leaf.field_type, field) {
             (FieldType::ConstantKeyword, _) => return Ok(Self::constant(leaf.options().constant.as_deref().unwrap_or_default())),
             (FieldType::KnnVector, Some(field)) => {
-                return Ok(Self::new(view.vectors(field)?.map_or(Source::Empty, Source::Vectors), LONG));
+                return Ok(Self::new(view.vectors(field)?.map_or(Source::Empty, Source::Vectors), Decoder::Long));
             }
             (_, Some(field)) if has_words(leaf) => return Self::uninverted(shard, segment, field),
             (range, _) if range.is_range() => {
@@ -104,9 +102,9 @@ impl DocValues {
             (FieldType::DateNanos, _) => Decoder::Plain(|code| Value::date_nanos(u64_to_i64(code))),
             (FieldType::GeoPoint, _) => Decoder::Point,
             (FieldType::Binary, _) => Decoder::Binary(dictionary()?),
-            (_, ColumnType::Long) => LONG,
+            (_, ColumnType::Long) => Decoder::Long,
             (_, ColumnType::Unsigned) => Decoder::Plain(Value::unsigned),
-            (_, ColumnType::Double) => Decoder::Plain(|code| Value::Double(u64_to_f64(code))),
+            (_, ColumnType::Double) => Decoder::Double,
             (_, ColumnType::Bool) => Decoder::Plain(|code| Value::Bool(code > 0)),
             (_, ColumnType::Scaled) => Decoder::Scaled { inverse: 1.0 / leaf.options().scaling_factor },
             (_, ColumnType::Ip) => Decoder::Ip,
@@ -116,7 +114,7 @@ impl DocValues {
     }
 
     fn new(source: Source, decoder: Decoder) -> Self {
-        DocValues { source, decoder, codes: Vec::new(), loaded: TERMINATED, last: (TERMINATED, None) }
+        DocValues { source, decoder, codes: Vec::new(), loaded: TERMINATED }
     }
 
     fn constant(text: &str) -> Self {
@@ -129,7 +127,7 @@ impl DocValues {
             Some(column) if column.cardinality() == Cardinality::Multivalued || matches!(decoder, Decoder::Flat(..)) => {
                 Source::Multiple(column)
             }
-            Some(column) => Source::Single(column),
+            Some(column) => Source::Single(FirstValues::new(column)),
         };
         Ok(Self::new(source, decoder))
     }
@@ -140,8 +138,8 @@ impl DocValues {
 
     #[inline]
     pub(super) fn count(&mut self, doc: DocId) -> usize {
-        match &self.source {
-            Source::Single(column) => column.count(doc) as usize,
+        match &mut self.source {
+            Source::Single(values) => usize::from(values.get(doc).is_some()),
             Source::Vectors(vectors) => usize::from(vectors.of_doc(doc).is_some()),
             _ => self.load(doc).len(),
         }
@@ -149,14 +147,24 @@ impl DocValues {
 
     #[inline]
     fn code(&mut self, doc: DocId, index: usize) -> Option<u64> {
-        let (Source::Single(column), 0) = (&self.source, index) else { return self.load(doc).get(index).copied() };
-        if self.last.0 != doc {
-            self.last = (doc, column.first(doc));
+        match (&mut self.source, index) {
+            (Source::Single(values), 0) => values.get(doc),
+            _ => self.load(doc).get(index).copied(),
         }
-        self.last.1
+    }
+
+    /// Returns the first value of a numeric or boolean field.
+    #[inline]
+    pub(super) fn number(&mut self, doc: DocId) -> Option<Number> {
+        match self.decoder {
+            Decoder::Long => Number::long(u64_to_i64(self.code(doc, 0)?)),
+            Decoder::Double => Number::double(u64_to_f64(self.code(doc, 0)?)),
+            _ => Number::of(&self.value(doc, 0)?),
+        }
     }
 
     /// Returns the first value of a `geo_point` field.
+    #[inline]
     pub(super) fn point(&mut self, doc: DocId) -> Option<GeoPoint> {
         if matches!(self.decoder, Decoder::Point) { self.code(doc, 0).map(GeoPoint::decode) } else { None }
     }
@@ -167,6 +175,8 @@ impl DocValues {
         }
         let code = self.code(doc, index)?;
         Some(match &mut self.decoder {
+            Decoder::Long => Value::Long(u64_to_i64(code)),
+            Decoder::Double => Value::Double(u64_to_f64(code)),
             Decoder::Plain(decode) => decode(code),
             Decoder::Point => {
                 let point = GeoPoint::decode(code);
@@ -178,7 +188,11 @@ impl DocValues {
             Decoder::Binary(dictionary) => Value::bytes(&decode_base64(&dictionary.term(code)?)?),
             Decoder::Flat(dictionary, _) => split_flat_entry(&dictionary.term(code)?).1.into(),
             Decoder::Ip => {
-                let (Source::Single(column) | Source::Multiple(column)) = &self.source else { return None };
+                let column = match &self.source {
+                    Source::Single(values) => values.column(),
+                    Source::Multiple(column) => column,
+                    _ => return None,
+                };
                 print_ip(Ipv6Addr::from_bits(column.addresses()?.compact_to_u128(code as u32))).into()
             }
         })
@@ -202,7 +216,8 @@ impl DocValues {
         match &self.source {
             Source::Empty | Source::Vectors(_) => {}
             Source::Constant => self.codes.push(0),
-            Source::Single(column) | Source::Multiple(column) => self.codes.extend(column.values(doc)),
+            Source::Single(values) => self.codes.extend(values.column().first(doc)),
+            Source::Multiple(column) => self.codes.extend(column.values(doc)),
             Source::Uninverted(terms) => self.codes.extend(terms.ordinals(doc)),
         }
         if let Decoder::Flat(_, entries) = &self.decoder {
@@ -210,7 +225,7 @@ impl DocValues {
         }
         self.codes.sort_unstable();
         // Numbers keep their duplicates.
-        if !matches!(self.decoder, Decoder::Plain(_) | Decoder::Scaled { .. } | Decoder::Point) {
+        if !matches!(self.decoder, Decoder::Long | Decoder::Double | Decoder::Plain(_) | Decoder::Scaled { .. } | Decoder::Point) {
             self.codes.dedup();
         }
         &self.codes

@@ -9,7 +9,7 @@ use std::collections::hash_map::Entry;
 use tandem_common::json::parse_tree;
 use tandem_common::{Error, Result};
 use tandem_index::searcher::ShardSearcher;
-use tandem_script::{Document, Value};
+use tandem_script::{Document, Number, Value};
 use tantivy::postings::{Postings, SegmentPostings};
 use tantivy::schema::IndexRecordOption;
 use tantivy::{DocAddress, DocId, DocSet, Score, SegmentReader, Term};
@@ -129,6 +129,10 @@ impl Document for SegmentDocument {
 
     fn value(&mut self, field: usize, index: usize) -> Option<Value> {
         self.fields.get_mut(field)?.value(self.doc, index)
+    }
+
+    fn number(&mut self, field: usize) -> Option<Number> {
+        self.fields.get_mut(field)?.number(self.doc)
     }
 
     fn point(&mut self, field: usize) -> Option<(f64, f64)> {

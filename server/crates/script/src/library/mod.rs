@@ -14,6 +14,7 @@ mod date_formats;
 mod date_parsing;
 mod date_units;
 mod dates;
+pub(crate) mod decay;
 pub(crate) mod decimals;
 mod encodings;
 mod enums;
@@ -32,7 +33,7 @@ mod periods;
 mod printf;
 mod queues;
 mod regex;
-mod scores;
+pub(crate) mod scores;
 mod statistics;
 mod streams;
 mod strings;
@@ -228,7 +229,8 @@ pub(crate) fn constant(class: &str, name: &str) -> Option<Value> {
 #[derive(Debug, Default)]
 pub(crate) struct Memos {
     pub(crate) vector: vectors::QueryVector,
-    decays: Vec<scores::Decay>,
+    /// Each with the strings that it was parsed from.
+    decays: Vec<(Vec<Value>, decay::Decay)>,
     /// Each formatter with the class that it was made for.
     formats: Vec<(&'static str, Formatter)>,
 }

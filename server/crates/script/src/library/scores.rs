@@ -1,14 +1,12 @@
 //! The functions of the score context, and the distances of geo points.
 
-use super::dates::time;
+use super::decay::{Curve, Decay};
 use super::{Call, MEMOS_MAX, Members, Statics, void};
 use crate::fault::Flow;
 use crate::value::family::{DOC_VALUES, EXPLANATION, POINT};
 use crate::value::{ListKind, Primitive, Value};
-use tandem_common::env::clock;
-use tandem_common::units::parse_time;
-use tandem_mapping::distance::{distance, meters, plane_distance};
-use tandem_mapping::field_types::{DATE_FORMAT_DEFAULT, DateFormat, GeoPoint, Rounding, parse_date_math};
+use tandem_mapping::distance::{distance, plane_distance};
+use tandem_mapping::field_types::GeoPoint;
 
 pub(super) const MEMBERS: Members = &[
     (POINT | DOC_VALUES, "getLat/0 getLon/0", |call| coordinate(call.name, call.this)),
@@ -29,11 +27,8 @@ pub(super) const MEMBERS: Members = &[
 
 pub(super) const STATICS: Statics = &[
     ("derived_field", "emit/1 emit/2", |call| Ok(call.machine.document.emit(call.args).map(|()| Value::Null)?)),
-    ("score", "saturation/2", |call| Ok((call.double(0)? / (call.double(1)? + call.double(0)?)).into())),
-    ("score", "sigmoid/3", |call| {
-        let (value, pivot) = (call.double(0)?.powf(call.double(2)?), call.double(1)?.powf(call.double(2)?));
-        Ok((value / (pivot + value)).into())
-    }),
+    ("score", "saturation/2", |call| Ok(saturation(call.double(0)?, call.double(1)?).into())),
+    ("score", "sigmoid/3", |call| Ok(sigmoid(call.double(0)?, call.double(1)?, call.double(2)?).into())),
     ("score", "randomScore/1 randomScore/2", |call| {
         let (seed, field) = (call.int(0)?, call.args.get(1).map(Value::text).transpose()?);
         Ok(call.machine.document.random_score(seed, field)?.into())
@@ -43,7 +38,7 @@ pub(super) const STATICS: Statics = &[
         Ok(call.machine.document.term_statistic(call.name, field, term)?)
     }),
     ("score", "decayNumericLinear/5 decayNumericExp/5 decayNumericGauss/5", |call| {
-        curve(call, (call.double(4)? - call.double(0)?).abs(), call.double(1)?, call.double(2)?)
+        Ok(Curve::of(call.name).at((call.double(4)? - call.double(0)?).abs(), call.double(1)?, call.double(2)?, call.double(3)?).into())
     }),
     ("score", "decayGeoLinear/5 decayGeoExp/5 decayGeoGauss/5 decayDateLinear/5 decayDateExp/5 decayDateGauss/5", parsed_decay),
 ];
@@ -70,48 +65,23 @@ fn distance_to(call: &mut Call<'_, '_>) -> Flow<Value> {
     Ok(measure(point(call.this)?, other).into())
 }
 
-/// The string arguments of a geo or date decay function, and their parsed values in meters or milliseconds.
-#[derive(Debug)]
-pub(super) struct Decay {
-    arguments: Vec<Value>,
-    origin: Value,
-    scale: f64,
-    offset: f64,
+pub(crate) fn saturation(value: f64, pivot: f64) -> f64 {
+    value / (pivot + value)
 }
 
-impl Decay {
-    fn parse(call: &Call<'_, '_>) -> Flow<Decay> {
-        let (arguments, origin, scale, offset) = (call.args[..3].to_vec(), call.text(0)?, call.text(1)?, call.text(2)?);
-        if call.name.starts_with("decayGeo") {
-            let origin = GeoPoint::read(&origin.into(), false).map(|point| Value::Point(point.latitude, point.longitude))?;
-            return Ok(Decay { arguments, origin, scale: meters(scale, 1.0)?, offset: meters(offset, 1.0)? });
-        }
-        let millis = |text, name| parse_time(text, name).map(|time| time.unwrap_or_default().as_millis() as f64);
-        let origin = parse_date_math(origin, &DateFormat::new(DATE_FORMAT_DEFAULT)?, clock::wall_millis(), Rounding::Down, None)?.into();
-        Ok(Decay { arguments, origin, scale: millis(scale, "scale")?, offset: millis(offset, "offset")? })
-    }
+pub(crate) fn sigmoid(value: f64, pivot: f64, exponent: f64) -> f64 {
+    saturation(value.powf(exponent), pivot.powf(exponent))
 }
 
 fn parsed_decay(call: &mut Call<'_, '_>) -> Flow<Value> {
-    let is_same = |decay: &&Decay| decay.arguments.iter().zip(call.args).all(|(known, given)| known.is_same(given));
-    let Some(decay) = call.machine.state.memos.decays.iter().find(is_same) else {
-        let (decay, known) = (Decay::parse(call)?, &mut call.machine.state.memos.decays);
+    let is_same = |(arguments, _): &&(Vec<Value>, Decay)| arguments.iter().zip(call.args).all(|(known, given)| known.is_same(given));
+    let Some((_, decay)) = call.machine.state.memos.decays.iter().find(is_same) else {
+        let decay = Decay::parse(call.name, call.text(0)?, call.text(1)?, call.text(2)?)?;
+        let known = &mut call.machine.state.memos.decays;
         known.truncate(MEMOS_MAX - 1);
-        known.push(decay);
+        known.push((call.args[..3].to_vec(), decay));
         return parsed_decay(call);
     };
-    let away = match &decay.origin {
-        Value::Long(origin) => time(&call.args[4])?.millis()?.abs_diff(*origin) as f64,
-        origin => distance(point(origin)?, point(&call.args[4])?),
-    };
-    curve(call, away, decay.scale, decay.offset)
-}
-
-fn curve(call: &Call<'_, '_>, away: f64, scale: f64, offset: f64) -> Flow<Value> {
-    let (scales, decay) = ((away - offset).max(0.0) / scale, call.double(3)?);
-    Ok(Value::Double(match call.name {
-        name if name.ends_with("Linear") => (1.0 - scales * (1.0 - decay)).max(0.0),
-        name if name.ends_with("Exp") => decay.powf(scales),
-        _ => decay.powf(scales * scales),
-    }))
+    let away = decay.distance_to(&call.args[4])?;
+    Ok(Curve::of(call.name).at(away, decay.scale, decay.offset, call.double(3)?).into())
 }

@@ -1,9 +1,10 @@
 //! `doc[...]` and `params`, looked up once per runner.
 
 use super::Machine;
+use super::formula::is_fixed;
 use crate::fault::Flow;
 use crate::library::{point, vectors};
-use crate::program::{Expression, Field, FieldPart, Node};
+use crate::program::{Expression, Field, FieldPart};
 use crate::value::{Key, List, ListKind, Primitive, Value};
 
 impl Machine<'_> {
@@ -46,7 +47,7 @@ impl Machine<'_> {
     fn look_up_slot(&mut self, field: &Field) -> Flow<usize> {
         let name = self.evaluate(&field.name)?;
         let slot = name.text().and_then(|name| self.slot_named(name)).map_err(|fault| fault.at(field.name.start))?;
-        if matches!(field.name.node, Node::Constant(_) | Node::Param(..)) {
+        if is_fixed(&field.name) {
             self.state.field_sites[field.site] = (self.state.params.version(), slot);
         }
         Ok(slot)

@@ -3,12 +3,13 @@
 //! A [`Number`] is returned in two registers and has nothing to drop. A formula has no effects, so on anything unusual (a string, a
 //! missing value, a division by zero) the attempt is abandoned for good, and the general interpreter computes the result or the error.
 
-use super::Machine;
+use super::{Machine, score_formulas};
 use crate::program::{Expression, Field, FieldPart, Node, Place, Statement};
 use crate::value::{Cast, Comparison, Operator, Primitive, Type, Value};
 
-#[derive(Clone, Copy)]
-pub(crate) struct Number {
+/// A number or a boolean.
+#[derive(Clone, Copy, Debug)]
+pub struct Number {
     /// `Boolean`, `Int`, `Long` or `Double`.
     kind: Primitive,
     /// An integer, or the bits of a double.
@@ -16,18 +17,27 @@ pub(crate) struct Number {
 }
 
 impl Number {
+    /// Returns `None` for a value of another type, and for a `float`.
     #[inline]
-    fn of(value: &Value) -> Option<Number> {
+    pub fn of(value: &Value) -> Option<Number> {
         match *value {
             Value::Double(number) => Number::double(number),
-            Value::Long(bits) => Some(Number { kind: Primitive::Long, bits }),
+            Value::Long(number) => Number::long(number),
             Value::Int(number) => Number::int(number),
             Value::Bool(flag) => Number::boolean(flag),
             _ => None,
         }
     }
 
-    fn double(number: f64) -> Option<Number> {
+    /// A `long`.
+    #[inline]
+    pub fn long(number: i64) -> Option<Number> {
+        Some(Number { kind: Primitive::Long, bits: number })
+    }
+
+    /// A `double`.
+    #[inline]
+    pub fn double(number: f64) -> Option<Number> {
         Some(Number { kind: Primitive::Double, bits: number.to_bits() as i64 })
     }
 
@@ -59,6 +69,12 @@ impl Number {
             Primitive::Boolean => Value::Bool(self.is_true()),
             _ => Value::Int(self.bits as i32),
         }
+    }
+
+    /// Converts it to a double. A boolean is 0 or 1.
+    #[inline]
+    fn widened(self) -> Option<Number> {
+        Number::double(self.as_f64().unwrap_or(self.bits as f64))
     }
 
     #[inline(always)]
@@ -122,9 +138,18 @@ pub(crate) fn compute(node: &Node, kind: Type) -> Option<Compute> {
             let Node::Cast(cast, a) = &expression.node else { return None };
             run.number(a)?.cast(expression.kind.primitive()?, *cast)
         },
-        Node::AsDouble(a) if fits(a) => {
-            compute!(run, Node::AsDouble(a) => run.number(a).and_then(|a| Number::double(a.as_f64().unwrap_or(a.bits as f64))))
-        }
+        Node::AsDouble(a) if fits(a) => match fallback_read(a) {
+            Some((_, FieldPart::First)) => compute!(run, Node::AsDouble(a) => run.field_or(a, Machine::first)),
+            Some((_, FieldPart::Latitude)) => {
+                compute!(run, Node::AsDouble(a) => run.field_or(a, |run, field| Number::double(run.point(field)?.0)))
+            }
+            Some((_, FieldPart::Longitude)) => {
+                compute!(run, Node::AsDouble(a) => run.field_or(a, |run, field| Number::double(run.point(field)?.1)))
+            }
+            _ => compute!(run, Node::AsDouble(a) => run.number(a)?.widened()),
+        },
+        Node::Static(method, arguments) => return score_formulas::of_function(method, arguments),
+        Node::Invoke(receiver, invocation) => return score_formulas::of_distance(receiver, invocation),
         _ => return leaf(node),
     })
 }
@@ -137,6 +162,29 @@ fn is_fallback(test: &Expression, read: &Expression) -> bool {
         return false;
     };
     matches!((&tested.name.node, &field.name.node), (Node::Constant(Value::Text(one)), Node::Constant(Value::Text(other))) if one == other)
+}
+
+/// Returns what a conditional reads from a field that is not empty, if it is a [fallback](is_fallback).
+fn fallback_read(conditional: &Expression) -> Option<(&Field, FieldPart)> {
+    match &conditional.node {
+        Node::Conditional(test, _, read) if is_fallback(test, read) => field_of(read),
+        _ => None,
+    }
+}
+
+/// Returns the field that an expression reads, if its name is the same for all documents.
+#[inline]
+pub(super) fn field_of(expression: &Expression) -> Option<(&Field, FieldPart)> {
+    match &expression.node {
+        Node::Field(field, part) if is_fixed(&field.name) => Some((field, *part)),
+        _ => None,
+    }
+}
+
+/// Whether an expression changes only when `params` does.
+#[inline]
+pub(super) fn is_fixed(expression: &Expression) -> bool {
+    matches!(expression.node, Node::Constant(_) | Node::Param(..))
 }
 
 fn binary(operator: Operator) -> Compute {
@@ -157,7 +205,7 @@ fn leaf(node: &Node) -> Option<Compute> {
         Node::Variable(_) => compute!(run, Node::Variable(index) => Number::of(&run.state.variables[*index])),
         Node::Param(..) => compute!(run, Node::Param(site, key) => Number::of(run.param(*site, key))),
         Node::Score => |run, _| Number::double(run.document.score()),
-        Node::Field(field, part) if matches!(field.name.node, Node::Constant(_) | Node::Param(..)) => match part {
+        Node::Field(field, part) if is_fixed(&field.name) => match part {
             FieldPart::First => compute!(run, Node::Field(field, _) => run.first(field)),
             FieldPart::Size => compute!(run, Node::Field(field, _) => Number::int(run.count(field)?.try_into().ok()?)),
             FieldPart::IsEmpty => compute!(run, Node::Field(field, _) => Number::boolean(run.count(field)? == 0)),
@@ -209,7 +257,8 @@ impl Machine<'_> {
         expression.compute?(self, expression)
     }
 
-    fn double(&mut self, expression: &Expression) -> Option<f64> {
+    #[inline]
+    pub(super) fn double(&mut self, expression: &Expression) -> Option<f64> {
         self.number(expression)?.as_f64()
     }
 
@@ -217,16 +266,21 @@ impl Machine<'_> {
         self.number(condition).map(Number::is_true)
     }
 
-    fn first(&mut self, field: &Field) -> Option<Number> {
-        let slot = self.slot(field).ok()?;
-        let value = self.document.value(slot, 0);
-        let number = Number::of(value.as_ref()?)?;
-        // A number owns no memory, so this only saves the destructor call.
-        std::mem::forget(value);
-        Some(number)
+    /// Computes a [fallback](is_fallback) as a double. A field that has a value takes one call instead of three.
+    #[inline]
+    fn field_or(&mut self, conditional: &Expression, read: impl FnOnce(&mut Self, &Field) -> Option<Number>) -> Option<Number> {
+        let Node::Conditional(_, _, present) = &conditional.node else { return None };
+        read(self, field_of(present)?.0).or_else(|| self.number(conditional))?.widened()
     }
 
-    fn point(&mut self, field: &Field) -> Option<(f64, f64)> {
+    #[inline]
+    fn first(&mut self, field: &Field) -> Option<Number> {
+        let slot = self.slot(field).ok()?;
+        self.document.number(slot)
+    }
+
+    #[inline]
+    pub(super) fn point(&mut self, field: &Field) -> Option<(f64, f64)> {
         let slot = self.slot(field).ok()?;
         self.document.point(slot)
     }

@@ -4,11 +4,13 @@ mod access;
 mod calls;
 mod fields;
 pub(crate) mod formula;
+mod score_formulas;
 mod statements;
 
 pub(crate) use statements::thrown;
 
 use super::fault::{Flow, fault};
+use super::library::decay::Decay;
 use super::library::{Memos, lucene};
 use super::program::{Expression, Node, Program, Statement};
 use super::value::{ListKind, Map, Order, Type, Value};
@@ -27,6 +29,8 @@ pub(crate) struct State {
     /// The slot of each `doc[name]` whose name is a constant or a parameter, with the version of `params`.
     field_sites: Vec<(usize, usize)>,
     field_slots: HashMap<String, usize, foldhash::fast::RandomState>,
+    /// The parsed arguments of each decay function in a formula, by the id of its expression, with the version of `params`.
+    decay_sites: Vec<(usize, usize, Decay)>,
     /// Marks the formulas that have encountered a non-numeric value.
     failed_formulas: Vec<bool>,
     /// The frames of the running functions.
@@ -47,6 +51,7 @@ impl State {
             param_values: vec![(0, Value::Null); counts.params],
             field_sites: vec![(0, 0); counts.fields],
             field_slots: HashMap::default(),
+            decay_sites: Vec::new(),
             failed_formulas: vec![false; counts.expressions],
             result: Value::Null,
             source: None,

@@ -7,7 +7,9 @@ use crate::query::{QueryContext, number, parsing_at, text};
 use crate::scripts::Evaluate;
 use tandem_common::json::{Node, java_double};
 use tandem_common::{Error, Result};
+use tandem_index::columns::FirstValues;
 use tandem_index::searcher::ShardSearcher;
+use tantivy::columnar::Cardinality;
 use tantivy::{Score, SegmentReader};
 
 type Modifier = (&'static str, fn(f64) -> f64);
@@ -101,8 +103,13 @@ impl Function for FieldValueFactor {
     fn open(&self, shard: &ShardSearcher, segment: &SegmentReader) -> Result<Evaluate> {
         let (path, numeric) = self.column(shard)?;
         let (column, function) = (shard.view(segment).numbers(segment, path)?, self.clone());
+        let mut values = column.map(FirstValues::new);
         Ok(Box::new(move |doc, _| {
-            function.apply(column.as_ref().and_then(|column| column.values(doc).min()).map(|code| numeric.decode(code)))
+            let least = values.as_mut().and_then(|values| match values.column().cardinality() {
+                Cardinality::Multivalued => values.column().values(doc).min(),
+                _ => values.get(doc),
+            });
+            function.apply(least.map(|code| numeric.decode(code)))
         }))
     }
 
