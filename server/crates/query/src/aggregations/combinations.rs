@@ -3,7 +3,7 @@
 use super::buckets::BucketTable;
 use super::cells::Cells;
 use super::collector::{Batch, Owning};
-use super::date_intervals::DateIntervals;
+use super::date_intervals::{DateIntervals, NumberCounts};
 use super::keys::{Keys, code_of_interval, interval_of_code};
 use super::memory::Memory;
 use super::partial::Key;
@@ -157,6 +157,25 @@ impl Combinations {
             read.values.extend(numbers.iter().map(|number| u64::from(*number)));
         }
         Ok(())
+    }
+
+    /// Counts the documents of each combination without numbering each document. Returns `None` unless the only field has dates, and those
+    /// of this block are in a few intervals.
+    ///
+    /// # Errors
+    /// The memory limit is exceeded.
+    pub(super) fn count_dates(&mut self, batch: &Batch<'_>, block: usize) -> Result<Option<NumberCounts>> {
+        let [Level { field: Field { part: Part::Dates(dates, intervals), .. }, table, owners }] = self.levels.as_mut_slice() else {
+            return Ok(None);
+        };
+        let Some(bounds) = dates.block_bounds(block).filter(|bounds| intervals.can_count(*bounds)) else { return Ok(None) };
+        dates.read(batch)?;
+        let Some(mut counts) = intervals.count(&dates.read.values, bounds) else { return Ok(None) };
+        for (number, _) in &mut counts {
+            *number = table.ordinal(0, (*number).into())?;
+        }
+        owners.resize(table.len(), 0);
+        Ok(Some(counts))
     }
 
     /// The number of combinations so far, and so that of the next new one.

@@ -23,6 +23,9 @@ const PASSES_MAX: i64 = 12;
 /// The starts of intervals with their doc counts.
 pub(super) type DocCounts = Vec<(i64, u64)>;
 
+/// A few numbers, of intervals or of combinations, with their doc counts.
+pub(super) type NumberCounts = SmallVec<[(u32, u64); 4]>;
+
 /// Two adjacent intervals, `start..border` and `border..end`. Either may be empty.
 #[derive(Clone, Copy, Default)]
 struct Pair {
@@ -67,10 +70,15 @@ impl DateIntervals {
         (high.saturating_sub(low) >> self.shift < 4).then(|| self.number(low)).filter(|number| *number == self.number(high))
     }
 
+    /// Whether dates with these bounds are close enough for [`Self::count`].
+    pub(super) fn can_count(&self, (low, high): (i64, i64)) -> bool {
+        high.checked_sub(low).is_some_and(|span| span >> self.shift < PASSES_MAX)
+    }
+
     /// Counts dates by interval with one pass for each, if their bounds are at most a few intervals apart. Returns the intervals' numbers
     /// with their counts.
-    pub(super) fn count(&mut self, dates: &[i64], (low, high): (i64, i64)) -> Option<SmallVec<[(u32, u64); 4]>> {
-        (high.checked_sub(low)? >> self.shift < PASSES_MAX).then_some(())?;
+    pub(super) fn count(&mut self, dates: &[i64], (low, high): (i64, i64)) -> Option<NumberCounts> {
+        self.can_count((low, high)).then_some(())?;
         let (mut counts, mut from, mut counted) = (SmallVec::new(), low, 0);
         while counted < dates.len() as u64 {
             let number = self.number(from);

@@ -297,6 +297,30 @@ fn a_composite_page_of_multi_valued_fields_is_the_beginning_of_all_keys() {
 }
 
 #[test]
+fn the_pages_of_a_composite_of_dates_count_every_document() {
+    let (shard, documents) = shard(&mut Random(4), 3_000);
+    for (field, interval, order) in [("rising", 200, "asc"), ("rising", 90, "desc"), ("rising", 9, "asc"), ("size", 700, "desc")] {
+        let filter = Between("size", -400, 5_000);
+        let mut expected = BTreeMap::<i64, u64>::new();
+        for document in documents.iter().filter(|document| filter.has(document)) {
+            *expected.entry(document[field][0].div_euclid(interval) * interval).or_default() += 1;
+        }
+        let source = json!({"a": {"date_histogram": {"field": field, "fixed_interval": format!("{interval}ms"), "order": order}}});
+        let (mut composite, mut found) = (json!({"size": 600 / interval + 1, "sources": [source]}), BTreeMap::new());
+        loop {
+            let body = json!({"size": 0, "query": filter.to_json(), "aggs": {"a": {"composite": composite}}});
+            let page = aggregate(&shard, &body, u64::MAX).unwrap();
+            for bucket in page["buckets"].as_array().unwrap() {
+                assert_eq!(found.insert(bucket["key"]["a"].as_i64().unwrap(), bucket["doc_count"].as_u64().unwrap()), None);
+            }
+            let Some(after) = page.get("after_key") else { break };
+            composite["after"] = after.clone();
+        }
+        assert_eq!(found, expected, "{field} by {interval}");
+    }
+}
+
+#[test]
 fn a_few_fractions_in_a_bucket_are_summed_with_compensation() {
     let mapping = Mapping::parse(&json!({"properties": {"n": {"type": "double"}}}), &MappingRules::default()).unwrap();
     let shard = open(mapping, |schema, writer| (0..100).for_each(|number| index_document(schema, writer, number, &json!({"n": 0.1}))));

@@ -6,7 +6,7 @@ use crate::Query;
 use crate::aggregations::answer::{Body, BucketList, Row};
 use crate::aggregations::buckets::BucketTable;
 use crate::aggregations::cells::Cells;
-use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext};
+use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Owning};
 use crate::aggregations::combinations::{Combinations, Field, Part};
 use crate::aggregations::date_intervals::DateIntervals;
 use crate::aggregations::format::{Format, Printer};
@@ -423,6 +423,15 @@ impl Collector for CompositeCollector<'_> {
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
+        if let (Owning::One(owning), true) = (batch.owning, self.subs.is_empty() && batch.weights.is_empty())
+            && let Some(block) = batch.block().filter(|block| !self.bounds.excludes_block(*block))
+            && let Some(counts) = self.combinations.count_dates(batch, block)?
+        {
+            for (number, documents) in counts {
+                self.table.count_key(owning, number.into(), documents)?;
+            }
+            return self.narrow();
+        }
         let batch = &match self.bounds.excluded(batch.docs) {
             None => *batch,
             Some(excluded) => {
