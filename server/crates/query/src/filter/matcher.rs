@@ -40,32 +40,54 @@ pub(super) trait Matcher {
     }
 }
 
-/// Matches that were computed all at once.
+/// Matches that are all known: found for this search, or cached by earlier ones.
 pub(super) struct Found {
-    blocks: Vec<BlockBits>,
+    source: Bits,
     count: u32,
+    /// The blocks without a match that [`Matcher::next`] has last passed over. A match or the end follows them.
+    gap: Range<usize>,
+}
+
+enum Bits {
+    Own(Vec<BlockBits>),
+    Cached(Arc<CachedMatches>),
 }
 
 impl Found {
     pub(super) fn new(blocks: Vec<BlockBits>) -> Self {
-        Found { count: blocks.iter().map(count).sum(), blocks }
+        Found { count: blocks.iter().map(count).sum(), source: Bits::Own(blocks), gap: 0..0 }
+    }
+
+    pub(super) fn cached(matches: Arc<CachedMatches>) -> Self {
+        Found { count: matches.count, source: Bits::Cached(matches), gap: 0..0 }
+    }
+
+    fn blocks(&self) -> &[BlockBits] {
+        match &self.source {
+            Bits::Own(blocks) => blocks,
+            Bits::Cached(matches) => &matches.blocks,
+        }
     }
 }
 
 impl Matcher for Found {
     fn keep(&mut self, block: usize, bits: &mut BlockBits) -> Result<()> {
-        let found = self.blocks.get(block).copied().unwrap_or_default();
+        let found = self.blocks().get(block).copied().unwrap_or_default();
         bits.iter_mut().zip(found).for_each(|(bits, found)| *bits &= found);
         Ok(())
     }
 
     fn next(&mut self, block: usize) -> usize {
-        let next = self.blocks.iter().skip(block).position(|bits| !is_empty(bits));
-        next.map_or(NO_BLOCK, |further| block + further)
+        if self.gap.contains(&block) {
+            return self.gap.end;
+        }
+        let next = self.blocks().iter().skip(block).position(|bits| !is_empty(bits)).map_or(NO_BLOCK, |further| block + further);
+        self.gap = block..next;
+        next
     }
 
     fn rules_out(&self, blocks: Range<usize>) -> bool {
-        are_empty(&self.blocks, blocks)
+        self.blocks().iter().take(blocks.end).skip(blocks.start).all(is_empty)
     }
 
     fn most(&self) -> u32 {
@@ -74,38 +96,10 @@ impl Matcher for Found {
 
     fn least(&self) -> u32 {
         self.count
-    }
-}
-
-/// Matches that were cached by earlier searches.
-pub(super) struct Cached(pub(super) Arc<CachedMatches>);
-
-impl Matcher for Cached {
-    fn keep(&mut self, block: usize, bits: &mut BlockBits) -> Result<()> {
-        let found = self.0.blocks.get(block).copied().unwrap_or_default();
-        bits.iter_mut().zip(found).for_each(|(bits, found)| *bits &= found);
-        Ok(())
-    }
-
-    fn next(&mut self, block: usize) -> usize {
-        let next = self.0.blocks.iter().skip(block).position(|bits| !is_empty(bits));
-        next.map_or(NO_BLOCK, |further| block + further)
-    }
-
-    fn rules_out(&self, blocks: Range<usize>) -> bool {
-        are_empty(&self.0.blocks, blocks)
-    }
-
-    fn most(&self) -> u32 {
-        self.0.count
-    }
-
-    fn least(&self) -> u32 {
-        self.0.count
     }
 
     fn is_kept(&self) -> bool {
-        true
+        matches!(self.source, Bits::Cached(_))
     }
 }
 
@@ -116,10 +110,6 @@ pub(super) fn block_of(doc: DocId) -> usize {
 
 pub(super) fn is_empty(bits: &BlockBits) -> bool {
     bits.iter().all(|word| *word == 0)
-}
-
-fn are_empty(matches: &[BlockBits], blocks: Range<usize>) -> bool {
-    matches.iter().take(blocks.end).skip(blocks.start).all(is_empty)
 }
 
 pub(super) fn count(bits: &BlockBits) -> u32 {

@@ -18,7 +18,7 @@ use super::query::{Between, ColumnPredicate, ColumnRanges, DisMax, Fitting, Glob
 use crate::sort::columns::{OrdinalLookup, spot_of_address};
 use crate::sort::keys::index_error;
 use column::{Accepted, AmongTexts, InColumn};
-use matcher::{Any, Cached, Every, Found, Matcher, Not, Same, scan};
+use matcher::{Any, Every, Found, Matcher, Not, Same, scan};
 use postings::Postings;
 use std::net::Ipv6Addr;
 use std::ops::Bound;
@@ -398,7 +398,7 @@ impl Filter {
             Filter::Fitting(path, glob, query) => self.fitting((path, glob, query), leaf),
             Filter::Recurring(inner, _) if inner.is_rare_term(leaf)? => inner.matcher(leaf, order),
             Filter::Recurring(inner, key) => match inner.kept(key, leaf, order)? {
-                Some(matches) => Ok(Box::new(Cached(matches))),
+                Some(matches) => Ok(Box::new(Found::cached(matches))),
                 None => inner.matcher(leaf, order),
             },
             Filter::Every(parts) => Ok(Box::new(Every::new(Self::cheapest(parts, all(parts)?, leaf)?))),
