@@ -18,6 +18,10 @@ const MERGED_DOCS_MAX: usize = 5_000_000;
 /// A level is merged earlier when a segment in it has more than this share of deleted documents.
 const DELETED_RATIO_MAX: f32 = 0.3;
 
+/// A merge must grow its largest segment by this factor, as in Lucene. Otherwise the lowest level would rewrite thousands of documents
+/// for every few that are added.
+const MERGE_GROWTH_MIN: f32 = 1.5;
+
 /// A log merge policy that counts the merges it selects.
 #[derive(Debug)]
 pub(super) struct CountingMergePolicy {
@@ -39,9 +43,23 @@ impl CountingMergePolicy {
 impl CountingMergePolicy {
     /// Returns the merges to start now, and counts them.
     pub(super) fn due(&self, segments: &[SegmentMeta]) -> Vec<MergeCandidate> {
-        let candidates = self.inner.compute_merge_candidates(segments);
+        let mut candidates = self.inner.compute_merge_candidates(segments);
+        candidates.iter_mut().for_each(|candidate| leave_out_largest(candidate, segments));
         candidates.iter().for_each(|candidate| self.started.add(live_docs(segments, &candidate.0)));
         candidates
+    }
+}
+
+/// Takes the largest segments out of a merge that would hardly grow them, unless it would reclaim many deleted documents or be left with
+/// fewer than half of a level.
+fn leave_out_largest(candidate: &mut MergeCandidate, segments: &[SegmentMeta]) {
+    while candidate.0.len() > SEGMENTS_PER_LEVEL / 2
+        && let Some(largest) =
+            segments.iter().filter(|segment| candidate.0.contains(&segment.id())).max_by_key(|segment| segment.num_docs())
+        && (live_docs(segments, &candidate.0) as f32) < largest.num_docs() as f32 * MERGE_GROWTH_MIN
+        && largest.num_deleted_docs() as f32 <= largest.max_doc() as f32 * DELETED_RATIO_MAX
+    {
+        candidate.0.retain(|id| *id != largest.id());
     }
 }
 
@@ -55,5 +73,30 @@ impl MergePolicy for CountingMergePolicy {
     /// merges of [`Self::due`] synchronously.
     fn compute_merge_candidates(&self, segments: &[SegmentMeta]) -> Vec<MergeCandidate> {
         if simulation::is_active() { Vec::new() } else { self.due(segments) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tantivy::Index;
+    use tantivy::schema::Schema;
+
+    #[test]
+    fn frequent_small_refreshes_rewrite_a_document_only_a_few_times() {
+        let (index, policy) = (Index::create_in_ram(Schema::builder().build()), CountingMergePolicy::new(Arc::default()));
+        let segment = |documents| index.new_segment_meta(SegmentId::generate_random(), documents);
+        let (mut segments, mut rewritten) = (Vec::new(), 0);
+        for _ in 0..900 {
+            segments.push(segment(10));
+            for MergeCandidate(chosen) in policy.due(&segments) {
+                let documents = live_docs(&segments, &chosen);
+                rewritten += documents;
+                segments.retain(|segment| !chosen.contains(&segment.id()));
+                segments.push(segment(documents as u32));
+            }
+            assert!(segments.len() < SEGMENTS_PER_LEVEL);
+        }
+        assert!(rewritten < 12 * 9_000, "{rewritten}");
     }
 }

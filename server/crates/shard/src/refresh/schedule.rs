@@ -8,6 +8,8 @@ use tandem_common::env::clock::Instant;
 
 /// The adaptive refresh interval while the shard is searched. It can be short: most of the cost of a refresh is per document.
 const SEARCHED_PAUSE: RangeInclusive<Duration> = Duration::from_millis(20)..=Duration::from_millis(100);
+/// This long after the last search, the interval is the longest of [`SEARCHED_PAUSE`].
+const SEARCH_LULL: Duration = Duration::from_secs(1);
 /// The minimum interval while the shard is search-idle. Each refresh makes a segment to merge, and the first search refreshes anyway.
 const SEARCH_IDLE_PAUSE: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(5);
 
@@ -96,7 +98,8 @@ pub(super) fn next_step(situation: Situation, now: Instant) -> Step {
         RefreshInterval::Adaptive => {
             let pause = if searched { SEARCHED_PAUSE } else { SEARCH_IDLE_PAUSE };
             let affordable = times.refresh_cost.saturating_mul(REFRESH_COST_FACTOR).saturating_mul(refreshing.max(1));
-            let at = times.refreshed + affordable.clamp(*pause.start(), *pause.end());
+            let is_lull = searched && times.searched.is_some_and(|at| at + SEARCH_LULL <= now);
+            let at = times.refreshed + if is_lull { *pause.end() } else { affordable.clamp(*pause.start(), *pause.end()) };
             let idle_at = (times.written + SEARCH_IDLE_QUIET).min(times.refreshed + SEARCH_IDLE_PAUSE_MAX);
             Some(if searched || exceeds_refresh_threshold { at } else { at.max(idle_at) })
         }
@@ -156,6 +159,17 @@ mod tests {
         let start = news.times.refreshed;
         assert_eq!(next_step(news, start), Step::WaitUntil(start + millis(20)));
         assert_eq!(next_step(news, start + millis(20)), Step::Refresh);
+    }
+
+    #[test]
+    fn a_second_after_the_last_search_the_pause_is_the_longest() {
+        let mut news = Situation { unrefreshed: true, searched: true, ..situation() };
+        news.times.searched = Some(news.times.refreshed);
+        for (since_search, pause) in [(900, 20), (1_000, 100)] {
+            let now = news.times.written + millis(since_search);
+            news.times.refreshed = now;
+            assert_eq!(next_step(news, now), Step::WaitUntil(now + millis(pause)));
+        }
     }
 
     #[test]
