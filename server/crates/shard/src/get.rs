@@ -23,12 +23,14 @@ impl IndexShard {
         let _running = self.running_get();
         let inner = &self.inner;
         inner.check()?;
-        if realtime {
+        let latest = if realtime {
             inner.wait_promoted(deadline).await?;
+            inner.locate(id, deadline).await
         } else {
             self.begin_search().await;
-        }
-        let found = match if realtime { inner.locate(id, deadline).await } else { Ok(Latest::Refreshed) } {
+            Ok(Latest::Refreshed)
+        };
+        let found = match latest {
             Ok(Latest::Refreshed) => inner.get_refreshed(id).await,
             Ok(Latest::Logged(found)) => Ok(found),
             Err(error) => Err(error),
