@@ -23,6 +23,9 @@ const REFRESH_THRESHOLD_BYTES: usize = 8 << 20;
 /// Up to this size, unapplied operations use far less memory than the buffers of an open segment would.
 const SMALL_BYTES: usize = 512 << 10;
 
+/// Up to this size, handing operations to the indexing thread is a large part of the cost of indexing them.
+const FEW_BYTES: usize = 64 << 10;
+
 /// The minimum buffer size if it is set as a percentage (OpenSearch's `indices.memory.min_index_buffer_size`).
 const NODE_BYTES_MIN: usize = 48 << 20;
 
@@ -220,6 +223,11 @@ impl Backlog {
     /// Whether the backlog is non-empty, but small enough to leave unapplied.
     pub(crate) fn is_small(&self) -> bool {
         (1..=SMALL_BYTES).contains(&self.bytes) && !self.buffer.above(1)
+    }
+
+    /// Whether there are unapplied operations, but so few that they should wait for more.
+    pub(crate) fn has_few_unapplied(&self) -> bool {
+        (1..=FEW_BYTES).contains(&self.bytes.saturating_sub(self.applied_bytes)) && !self.buffer.above(1)
     }
 
     /// Whether writes should wait for indexing. This throttles a closed-loop client long before its writes would be rejected.

@@ -211,19 +211,21 @@ impl Inner {
             Err(_) => (progress.refreshed, true, false),
         };
         let durable = SeqNo(self.durable.load(Ordering::Acquire));
-        let (needs_refresh_now, exceeds_refresh_threshold, small, holds) = {
+        let (needs_refresh_now, exceeds_refresh_threshold, small, few, holds) = {
             let mut sequencer = self.sequencer.lock();
             sequencer.backlog.note_applied(applied);
             // After a disk-full error, a commit tests whether space is available again.
             let full = applied >= progress.global && self.work.index_full.load(Ordering::Acquire);
             let backlog = &sequencer.backlog;
-            (backlog.needs_refresh_now() || full, backlog.exceeds_refresh_threshold(), backlog.is_small(), sequencer.held_from.is_some())
+            let (small, few) = (backlog.is_small(), backlog.has_few_unapplied());
+            (backlog.needs_refresh_now() || full, backlog.exceeds_refresh_threshold(), small, few, sequencer.held_from.is_some())
         };
         // A flush cannot trim held operations from the translog.
         let held_bytes = if holds { self.log.bytes_after(applied) } else { 0 };
         let behind = applied < self.applicable(progress.global);
         // Operations from before this copy was promoted may already have been searchable on the old primary.
         let owed = !behind && progress.refreshed < progress.promoted;
+        let may_wait = progress.refreshed >= progress.promoted && !self.work.index_full.load(Ordering::Acquire);
         let times = *self.work.times.lock();
         Situation {
             stopped: self.stopped() || progress.failed.is_some(),
@@ -231,7 +233,8 @@ impl Inner {
             unrefreshed,
             needs_refresh_now: needs_refresh_now || owed,
             exceeds_refresh_threshold,
-            small: small && progress.refreshed >= progress.promoted && !self.work.index_full.load(Ordering::Acquire),
+            small: small && may_wait,
+            few_unapplied: few && may_wait && !holds,
             has_writer,
             flush_due: applied > durable
                 && !self.work.flushing.load(Ordering::Acquire)
@@ -261,6 +264,7 @@ async fn run_index(inner: Arc<Inner>) {
                 inner.with_engine(move |inner, engine| inner.apply_up_to(engine, target, APPLY_STEP_BYTES)).await
             }
             Step::Refresh => inner.with_engine(Inner::refresh).await,
+            Step::ApplyAndRefresh => inner.refresh_up_to(inner.global()).await,
             Step::RefreshDeferred => {
                 let _turn = clock::timeout(TURN_WAIT, inner.buffer.deferred_refresh_turn()).await;
                 inner.refresh_up_to(inner.global()).await

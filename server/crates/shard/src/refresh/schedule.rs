@@ -34,7 +34,8 @@ const IDLE_AFTER: Duration = Duration::from_secs(30);
 pub(super) enum Step {
     Apply,
     Refresh,
-    /// Apply the deferred operations, then refresh.
+    ApplyAndRefresh,
+    /// The same for a search-idle shard, in turn with the others.
     RefreshDeferred,
     Flush,
     WaitUntil(Instant),
@@ -55,6 +56,8 @@ pub(super) struct Situation {
     pub(super) exceeds_refresh_threshold: bool,
     /// The backlog is too small to keep a segment open for.
     pub(super) small: bool,
+    /// The unapplied operations are too few to wake the indexing thread for.
+    pub(super) few_unapplied: bool,
     /// There is a writer, and no merge is known to need it.
     pub(super) has_writer: bool,
     pub(super) flush_due: bool,
@@ -77,6 +80,7 @@ pub(super) fn next_step(situation: Situation, now: Instant) -> Step {
         needs_refresh_now,
         exceeds_refresh_threshold,
         small,
+        few_unapplied,
         has_writer,
         flush_due,
         merging,
@@ -90,8 +94,10 @@ pub(super) fn next_step(situation: Situation, now: Instant) -> Step {
     }
     // Even a nearly empty open segment takes megabytes, so a search-idle shard defers a small backlog until just before the refresh.
     let deferred = behind && small && !searched && interval == RefreshInterval::Adaptive;
+    // Single writes are applied in batches, at the latest with the refresh that shows them.
+    let batched = behind && few_unapplied && !deferred && interval == RefreshInterval::Adaptive;
     let refresh_at = match interval {
-        _ if !unrefreshed && !deferred => None,
+        _ if !unrefreshed && !deferred && !batched => None,
         _ if needs_refresh_now => Some(now),
         RefreshInterval::Never => None,
         RefreshInterval::Every(pause) => Some(times.refreshed + pause),
@@ -105,15 +111,19 @@ pub(super) fn next_step(situation: Situation, now: Instant) -> Step {
         }
     };
     if refresh_at.is_some_and(|at| at <= now) {
-        return if deferred { Step::RefreshDeferred } else { Step::Refresh };
+        return match (deferred, batched) {
+            (true, _) => Step::RefreshDeferred,
+            (_, true) => Step::ApplyAndRefresh,
+            _ => Step::Refresh,
+        };
     }
     if flush_due {
         return Step::Flush;
     }
-    if behind && !deferred {
+    if behind && !deferred && !batched {
         return Step::Apply;
     }
-    if has_writer && !unrefreshed && !merging {
+    if has_writer && !unrefreshed && !batched && !merging {
         let at = times.refreshed + if searched { SEARCHED_WRITER_IDLE_AFTER } else { WRITER_IDLE_AFTER };
         return if at <= now { Step::ReleaseWriter } else { Step::WaitUntil(at) };
     }
@@ -139,6 +149,7 @@ mod tests {
             needs_refresh_now: false,
             exceeds_refresh_threshold: false,
             small: false,
+            few_unapplied: false,
             has_writer: false,
             flush_due: false,
             merging: false,
@@ -224,6 +235,18 @@ mod tests {
         assert_eq!(next_step(Situation { needs_refresh_now: true, ..few }, now), Step::RefreshDeferred);
         for urgent in [Situation { searched: true, ..few }, Situation { small: false, ..few }] {
             assert_eq!(next_step(urgent, now), Step::Apply);
+        }
+    }
+
+    #[test]
+    fn single_writes_wait_for_more_until_the_refresh_is_due() {
+        let few = Situation { behind: true, few_unapplied: true, searched: true, has_writer: true, ..situation() };
+        let start = few.times.refreshed;
+        assert_eq!(next_step(few, start), Step::WaitUntil(start + millis(20)));
+        assert_eq!(next_step(few, start + millis(20)), Step::ApplyAndRefresh);
+        assert_eq!(next_step(Situation { needs_refresh_now: true, ..few }, start), Step::ApplyAndRefresh);
+        for urgent in [Situation { few_unapplied: false, ..few }, Situation { interval: RefreshInterval::Never, ..few }] {
+            assert_eq!(next_step(urgent, start), Step::Apply);
         }
     }
 
