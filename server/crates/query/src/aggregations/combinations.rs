@@ -11,8 +11,10 @@ use super::reading::{Doubles, Longs, Points, Read};
 use crate::filter::SegmentContext;
 use smallvec::SmallVec;
 use std::cmp::Ordering;
+use std::ops::Range;
 use std::sync::Arc;
 use tandem_common::{Result, budget};
+use tantivy::DocId;
 
 /// The values of one field, raw or rounded.
 pub(super) enum Part {
@@ -164,13 +166,37 @@ impl Combinations {
     ///
     /// # Errors
     /// The memory limit is exceeded.
-    pub(super) fn count_dates(&mut self, batch: &Batch<'_>, block: usize) -> Result<Option<NumberCounts>> {
-        let [Level { field: Field { part: Part::Dates(dates, intervals), .. }, table, owners }] = self.levels.as_mut_slice() else {
+    pub(super) fn count_block(&mut self, batch: &Batch<'_>, block: usize) -> Result<Option<NumberCounts>> {
+        self.count_dates(|dates, intervals| {
+            let Some(bounds) = dates.block_bounds(block).filter(|bounds| intervals.can_count(*bounds)) else { return Ok(None) };
+            dates.read(batch)?;
+            Ok(intervals.count(&dates.read.values, bounds))
+        })
+    }
+
+    /// Like [`Self::count_block`], from the counts that are cached if `docs` is a whole segment.
+    ///
+    /// # Errors
+    /// The memory limit is exceeded, or the index cannot be read.
+    pub(super) fn count_segment(&mut self, leaf: SegmentContext<'_>, docs: &Range<DocId>) -> Result<Option<NumberCounts>> {
+        self.count_dates(|dates, intervals| {
+            // Only a single-valued column has block bounds. The cached counts leave out the repeats of a document.
+            let counts = if dates.block_bounds(0).is_some() { intervals.of_segment(dates, leaf, docs)? } else { None };
+            Ok(counts.map(|counts| counts.iter().map(|(start, documents)| (intervals.number_of_start(*start), *documents)).collect()))
+        })
+    }
+
+    /// Turns the counts of intervals into those of combinations, if the only field has dates.
+    fn count_dates(
+        &mut self,
+        count: impl FnOnce(&mut Longs, &mut DateIntervals) -> Result<Option<NumberCounts>>,
+    ) -> Result<Option<NumberCounts>> {
+        let [Level { field: Field { part: Part::Dates(dates, intervals), with_missing: false, .. }, table, owners }] =
+            self.levels.as_mut_slice()
+        else {
             return Ok(None);
         };
-        let Some(bounds) = dates.block_bounds(block).filter(|bounds| intervals.can_count(*bounds)) else { return Ok(None) };
-        dates.read(batch)?;
-        let Some(mut counts) = intervals.count(&dates.read.values, bounds) else { return Ok(None) };
+        let Some(mut counts) = count(dates, intervals)? else { return Ok(None) };
         for (number, _) in &mut counts {
             *number = table.ordinal(0, (*number).into())?;
         }

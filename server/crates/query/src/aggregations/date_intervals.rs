@@ -23,7 +23,7 @@ const PASSES_MAX: i64 = 12;
 /// The starts of intervals with their doc counts.
 pub(super) type DocCounts = Vec<(i64, u64)>;
 
-/// A few numbers, of intervals or of combinations, with their doc counts.
+/// The numbers of intervals or of combinations, with their doc counts.
 pub(super) type NumberCounts = SmallVec<[(u32, u64); 4]>;
 
 /// Two adjacent intervals, `start..border` and `border..end`. Either may be empty.

@@ -298,9 +298,12 @@ fn a_composite_page_of_multi_valued_fields_is_the_beginning_of_all_keys() {
 
 #[test]
 fn the_pages_of_a_composite_of_dates_count_every_document() {
-    let (shard, documents) = shard(&mut Random(4), 3_000);
-    for (field, interval, order) in [("rising", 200, "asc"), ("rising", 90, "desc"), ("rising", 9, "asc"), ("size", 700, "desc")] {
-        let filter = Between("size", -400, 5_000);
+    let sources = [("rising", 200, "asc"), ("rising", 90, "desc"), ("rising", 9, "asc"), ("size", 700, "desc")];
+    let shards = [0, 1, 2, 3].map(|seed| shard(&mut Random(seed), 3_000));
+    assert!(shards.iter().any(|(_, documents)| documents.len() == 3_000), "only a segment without deletes is cached");
+    for case in 0..32 {
+        let ((shard, documents), (field, interval, order)) = (&shards[case % 4], sources[case / 4 % 4]);
+        let filter = Between("size", if case < 16 { -400 } else { -500 }, 5_000);
         let mut expected = BTreeMap::<i64, u64>::new();
         for document in documents.iter().filter(|document| filter.has(document)) {
             *expected.entry(document[field][0].div_euclid(interval) * interval).or_default() += 1;
@@ -309,7 +312,7 @@ fn the_pages_of_a_composite_of_dates_count_every_document() {
         let (mut composite, mut found) = (json!({"size": 600 / interval + 1, "sources": [source]}), BTreeMap::new());
         loop {
             let body = json!({"size": 0, "query": filter.to_json(), "aggs": {"a": {"composite": composite}}});
-            let page = aggregate(&shard, &body, u64::MAX).unwrap();
+            let page = aggregate(shard, &body, u64::MAX).unwrap();
             for bucket in page["buckets"].as_array().unwrap() {
                 assert_eq!(found.insert(bucket["key"]["a"].as_i64().unwrap(), bucket["doc_count"].as_u64().unwrap()), None);
             }

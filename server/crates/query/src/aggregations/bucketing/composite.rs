@@ -8,7 +8,7 @@ use crate::aggregations::buckets::BucketTable;
 use crate::aggregations::cells::Cells;
 use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Owning};
 use crate::aggregations::combinations::{Combinations, Field, Part};
-use crate::aggregations::date_intervals::DateIntervals;
+use crate::aggregations::date_intervals::{DateIntervals, NumberCounts};
 use crate::aggregations::format::{Format, Printer};
 use crate::aggregations::keys::Keys;
 use crate::aggregations::order::by_key;
@@ -26,6 +26,7 @@ use std::ops::Range;
 use tandem_common::json::{Node, Params, text_of};
 use tandem_common::{Error, Result, budget, units};
 use tandem_index::columns::{BLOCK, GROUP};
+use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::field_types::{DateRounding, Rounding, parse_date_math, parse_zone};
 use tantivy::DocId;
 
@@ -312,6 +313,8 @@ impl Aggregation for CompositeAggregation {
         let after = self.after.as_ref().map(|_| Key::Several(after));
         Ok(Box::new(CompositeCollector {
             asked: self,
+            shard: building.query.shard,
+            leaf: None,
             combinations: Combinations::new(fields, &building.memory),
             format: Format::Several(formats),
             bounds: PageBounds::new(ordered, after.as_ref()),
@@ -387,6 +390,8 @@ fn check_readable(printers: &[Printer], key: &Key) -> Result<()> {
 
 struct CompositeCollector<'s> {
     asked: &'s CompositeAggregation,
+    shard: &'s ShardSearcher,
+    leaf: Option<SegmentContext<'s>>,
     combinations: Combinations,
     format: Format,
     after: Option<Key>,
@@ -400,6 +405,13 @@ struct CompositeCollector<'s> {
 }
 
 impl CompositeCollector<'_> {
+    fn add_counts(&mut self, owning: u32, counts: NumberCounts) -> Result<()> {
+        for (number, documents) in counts {
+            self.table.count_key(owning, number.into(), documents)?;
+        }
+        self.narrow()
+    }
+
     /// Moves the end of the page forward, when the page is first full and then whenever a quarter more keys have come.
     fn narrow(&mut self) -> Result<()> {
         let (asked, had) = (self.asked, self.best.len());
@@ -417,6 +429,7 @@ impl CompositeCollector<'_> {
 
 impl Collector for CompositeCollector<'_> {
     fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
+        self.leaf = Some(SegmentContext::at(self.shard, leaf.ord));
         self.combinations.open(leaf)?;
         self.bounds.open(leaf)?;
         self.subs.open(leaf)
@@ -425,12 +438,9 @@ impl Collector for CompositeCollector<'_> {
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         if let (Owning::One(owning), true) = (batch.owning, self.subs.is_empty() && batch.weights.is_empty())
             && let Some(block) = batch.block().filter(|block| !self.bounds.excludes_block(*block))
-            && let Some(counts) = self.combinations.count_dates(batch, block)?
+            && let Some(counts) = self.combinations.count_block(batch, block)?
         {
-            for (number, documents) in counts {
-                self.table.count_key(owning, number.into(), documents)?;
-            }
-            return self.narrow();
+            return self.add_counts(owning, counts);
         }
         let batch = &match self.bounds.excluded(batch.docs) {
             None => *batch,
@@ -448,6 +458,11 @@ impl Collector for CompositeCollector<'_> {
     }
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
+        if let Some(leaf) = self.leaf.filter(|_| self.subs.is_empty())
+            && let Some(counts) = self.combinations.count_segment(leaf, &docs)?
+        {
+            return self.add_counts(owning, counts);
+        }
         let mut from = docs.start;
         while from < docs.end {
             budget::tick();
@@ -469,6 +484,12 @@ impl Collector for CompositeCollector<'_> {
             self.narrow()?;
         }
         Ok(())
+    }
+
+    /// A key on the page of all documents is on the page of each slice that has it. Other sources than dates may have too many keys to keep
+    /// for each slice.
+    fn is_sliceable(&self) -> bool {
+        self.asked.sources.iter().all(|source| matches!(source.kind, SourceKind::Dates(_))) && self.subs.are_sliceable()
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {
