@@ -198,6 +198,19 @@ async fn asynchronous_durability_answers_before_the_sync_and_shows_nothing_befor
 }
 
 #[tokio::test]
+async fn a_throttled_write_does_not_wait_for_the_sync_interval() {
+    let store = TestStore::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
+    let shard = store.primary().await;
+    shard.one(index("0", "a")).await.unwrap();
+    shard.one(index("1", "a")).await.unwrap();
+    let unsynced = shard.inner.log.max_seq_no();
+    shard.inner.sequencer.lock().backlog.add(unsynced, 200 << 20);
+    let written = clock::timeout(Duration::from_secs(9), shard.one(index("2", "a"))).await;
+    assert!(matches!(written, Some(Ok(_))));
+    assert!(shard.inner.global() >= unsynced);
+}
+
+#[tokio::test]
 async fn an_inactive_copy_rejects_writes() {
     let store = TestStore::new();
     let shard = IndexShard::create(store.open_shard(), HistoryId("h".into())).await.unwrap();
