@@ -1,17 +1,29 @@
-//! Generated messages and services; the `.proto` files beside it are the documentation.
+//! The messages and services between nodes and clusters. The `.proto` files are their source and their documentation.
+//!
+//! `src/generated` is committed, so that a build needs no compiler for them. `tests/generated.rs` writes and checks it.
+//!
+//! tonic's own stubs instantiate its whole call path for each method, on both sides. Here a unary call goes through tonic with its messages
+//! type-erased, so that path is compiled once.
+
+mod client;
+mod codec;
+mod server;
+mod service;
+
+pub use server::{Dispatch, ResponseStream, Server};
 
 pub mod history {
-    tonic::include_proto!("tandem.history");
+    include!("generated/tandem.history.rs");
 }
 
 pub mod cluster {
-    tonic::include_proto!("tandem.cluster");
+    include!("generated/tandem.cluster.rs");
 }
 
 pub mod shard {
-    tonic::include_proto!("tandem.shard");
+    include!("generated/tandem.shard.rs");
 }
 
 pub mod region {
-    tonic::include_proto!("tandem.region");
+    include!("generated/tandem.region.rs");
 }

@@ -4,7 +4,7 @@ use crate::NODE;
 use serde_json::json;
 use std::time::Duration;
 use tandem_cluster_tests::process::{TestNode, assert_same, follow, level};
-use tandem_proto::history::history_client::HistoryClient;
+use tandem_proto::history::HistoryClient;
 use tandem_proto::history::read_delta_request::Part;
 use tandem_proto::history::*;
 
@@ -18,7 +18,7 @@ macro_rules! ask {
     ($client:expr, $call:ident, $request:expr) => {{
         let request = $request;
         let told = format!("{request:?}");
-        let answer = tokio::time::timeout(LIMIT, $client.$call(request)).await.unwrap_or_else(|_| panic!("no answer to {told}"));
+        let answer = tokio::time::timeout(LIMIT, $client.$call(tonic::Request::new(request))).await.unwrap_or_else(|_| panic!("no answer to {told}"));
         answer.map(|answer| answer.into_inner())
     }};
 }

@@ -1,15 +1,14 @@
 //! The `Cluster` service: discovery, joining, Raft, node leases and fault detection.
 
 use super::{answer, context_of};
-use std::pin::Pin;
 use tandem_cluster::ClusterService;
 use tandem_common::Action;
 use tandem_common::env::clock;
 use tandem_common::tasks::CancellationToken;
+use tandem_proto::ResponseStream;
 use tandem_proto::cluster as wire;
-use tandem_proto::cluster::cluster_server::Cluster;
+use tandem_proto::cluster::Cluster;
 use tandem_replication::CcrServices;
-use tokio_stream::Stream;
 use tonic::{Request, Response, Status};
 
 /// Serves the cluster coordination requests to this node.
@@ -48,9 +47,7 @@ impl Cluster for ClusterHandlers {
         answer(self.services.cluster.answer_lease(&context, &request.into_inner()).await)
     }
 
-    type WatchStream = Pin<Box<dyn Stream<Item = Result<wire::Beat, Status>> + Send>>;
-
-    async fn watch(&self, request: Request<wire::WatchRequest>) -> RpcResult<Self::WatchStream> {
+    async fn watch(&self, request: Request<wire::WatchRequest>) -> RpcResult<ResponseStream<wire::Beat>> {
         let _context = context_of(&request, Action("internal:coordination/fault_detection/follower_check"))?;
         let beats = futures::stream::unfold(self.stopping.clone(), async |stopping| {
             tokio::select! {

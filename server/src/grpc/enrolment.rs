@@ -8,7 +8,7 @@ use std::sync::Arc;
 use tandem_action::certificates::{self, pairing};
 use tandem_common::Action;
 use tandem_proto::cluster as wire;
-use tandem_proto::cluster::enrolment_server::Enrolment;
+use tandem_proto::cluster::Enrolment;
 use tandem_replication::CcrServices;
 use tandem_security::audit;
 use tonic::{Request, Response, Status};

@@ -4,14 +4,14 @@ use super::gate::{Gate, OpenTo};
 use super::{answer, context_of};
 use crate::identity::Peer;
 use futures::StreamExt as _;
-use futures::stream::BoxStream;
 use std::sync::Arc;
 use tandem_cluster::transport::status;
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Action, Error};
 use tandem_indices::history::{deltas, digests, files, leases, operations, stream};
+use tandem_proto::ResponseStream;
 use tandem_proto::history as wire;
-use tandem_proto::history::history_server::History;
+use tandem_proto::history::History;
 use tandem_replication::{CcrServices, leader, synchronous};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Extensions, Request, Response, Status, Streaming};
@@ -61,9 +61,10 @@ impl History for HistoryHandlers {
         }
     }
 
-    type FollowOperationsStream = BoxStream<'static, Result<wire::ReadOperationsResponse, Status>>;
-
-    async fn follow_operations(&self, request: Request<Streaming<wire::FollowRequest>>) -> RpcResult<Self::FollowOperationsStream> {
+    async fn follow_operations(
+        &self,
+        request: Request<Streaming<wire::FollowRequest>>,
+    ) -> RpcResult<ResponseStream<wire::ReadOperationsResponse>> {
         let context = context_of(&request, Action("indices:data/read/plugins/replication/changes"))?;
         let (metadata, extensions, requests) = request.into_parts();
         let peer = extensions.get::<Arc<Peer>>().cloned().ok_or_else(|| Status::unauthenticated("the connection has no peer"))?;

@@ -4,7 +4,7 @@ use super::{answer, context_of};
 use tandem_action::write::forward;
 use tandem_common::Action;
 use tandem_proto::region as wire;
-use tandem_proto::region::region_server::Region;
+use tandem_proto::region::Region;
 use tandem_replication::{CcrServices, groups, lead, operations};
 use tonic::{Request, Response, Status};
 

@@ -3,7 +3,7 @@
 use super::{answer_within, budget_of, context_of};
 use tandem_action::read::contexts;
 use tandem_common::Action;
-use tandem_proto::shard::remote_search_server::RemoteSearch;
+use tandem_proto::shard::RemoteSearch;
 use tandem_proto::shard::{AskRequest, AskResponse};
 use tandem_replication::CcrServices;
 use tonic::{Request, Response, Status};

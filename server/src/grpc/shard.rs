@@ -9,7 +9,7 @@ use tandem_action::{Services, ask, requests};
 use tandem_common::Action;
 use tandem_indices::{copies, recovery};
 use tandem_proto::shard as wire;
-use tandem_proto::shard::shard_server::Shard;
+use tandem_proto::shard::Shard;
 use tandem_replication::CcrServices;
 use tonic::{Request, Response, Status};
 

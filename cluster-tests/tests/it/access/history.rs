@@ -7,7 +7,7 @@ use serde_json::json;
 use tandem_cluster::transport::CLUSTER_UUID_KEY;
 use tandem_cluster_tests::process::{TestNode, pair, set_remote_roles};
 use tandem_common::env::clock::wall_millis;
-use tandem_proto::history::history_client::HistoryClient;
+use tandem_proto::history::HistoryClient;
 use tandem_proto::history::*;
 use tonic::{Code, Request};
 

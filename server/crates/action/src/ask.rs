@@ -28,7 +28,7 @@ pub trait Request: Serialize + DeserializeOwned + Send + 'static {
     /// The services that a node needs to handle it.
     type Services: Borrow<Services> + Sync;
     /// Its response.
-    type Response: Serialize + DeserializeOwned;
+    type Response: Serialize + DeserializeOwned + Send;
     /// The gRPC method.
     const RPC: Rpc;
     /// The tags of the request and of its response, outermost first, with `/` between them. Empty if it has the method to itself.

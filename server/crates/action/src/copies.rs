@@ -46,7 +46,7 @@ pub(crate) async fn tell_copies<R: Request<Services = Services, Response = ()>>(
         }
     }
     let mut header = ShardsHeader { total, ..ShardsHeader::default() };
-    for ((index, shard, node), outcome) in copies.into_iter().zip(futures::future::join_all(asked).await) {
+    for ((index, shard, node), outcome) in copies.into_iter().zip(tandem_common::join_all(asked).await) {
         header.count(index, shard, node, &outcome);
     }
     header

@@ -162,7 +162,7 @@ pub async fn copy_stats(services: &Services, context: &Context, uuids: Vec<Index
     let nodes = nodes_of(&services.cluster, &uuids);
     let asked = nodes.iter().map(|node| ask(services, context, node, GetCopyStats(uuids.clone()), STATS_TIMEOUT));
     let mut found = BTreeMap::new();
-    for (node, response) in nodes.iter().zip(futures::future::join_all(asked).await) {
+    for (node, response) in nodes.iter().zip(tandem_common::join_all(asked).await) {
         match response {
             Ok(copies) => found.extend(copies.into_iter().map(|copy| ((node.clone(), (copy.uuid.clone(), copy.shard)), copy))),
             Err(error) => log::debug!(%node, %error, "a node did not send its statistics"),

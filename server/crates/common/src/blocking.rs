@@ -94,7 +94,10 @@ where
     let slot = Arc::clone(&outcome);
     let ended = start(lane, budgeted(lane, waiting.as_ref(), Box::new(move || *slot.lock() = Some(work())))).await;
     let outcome = outcome.lock().take();
-    outcome.unwrap_or_else(|| Err(waiting.and_then(|waiting| waiting.stopped.get().cloned()).unwrap_or_else(|| without_outcome(ended))))
+    match outcome {
+        Some(outcome) => outcome,
+        None => Err(without_outcome(waiting, ended)),
+    }
 }
 
 /// The caller of stoppable work. Dropping it stops the work.
@@ -168,7 +171,10 @@ fn start(lane: Lane, work: Work) -> JoinHandle<()> {
     }
 }
 
-fn without_outcome(ended: std::result::Result<(), JoinError>) -> Error {
+fn without_outcome(waiting: Option<Waiting>, ended: std::result::Result<(), JoinError>) -> Error {
+    if let Some(reason) = waiting.and_then(|waiting| waiting.stopped.get().cloned()) {
+        return reason;
+    }
     if let Err(error) = ended {
         log::error!(%error, "blocking work panicked");
     }

@@ -20,6 +20,7 @@ pub mod feature_level;
 pub mod hash;
 pub mod ids;
 pub mod interner;
+mod join;
 pub mod json;
 pub mod locale;
 pub mod log;
@@ -41,6 +42,7 @@ pub use error::{Error, Result};
 pub use error_kinds::ErrorKind;
 pub use ids::{AllocationId, Checkpoint, HistoryId, IndexUuid, NodeId, PrimaryTerm, SeqNo, SessionId, ShardId};
 pub use interner::Interner;
+pub use join::join_all;
 pub use reconciler::Reconciler;
 pub use settings::{Setting, SettingScope, Settings};
 /// Boxes the future of an `async fn`, for one allocation per call. An unboxed body is compiled again by every crate that awaits it, and

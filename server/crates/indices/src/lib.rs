@@ -405,7 +405,7 @@ impl IndicesService {
             })
             .collect();
         let closing = shards.iter().map(|shard| shard.close());
-        for error in futures::future::join_all(closing).await.into_iter().filter_map(Result::err) {
+        for error in tandem_common::join_all(closing).await.into_iter().filter_map(Result::err) {
             log::warn!(%error, "a shard did not close cleanly");
         }
     }

@@ -351,7 +351,7 @@ async fn release_leases(services: &CcrServices, state: &ClusterState, entry: &Re
         response.unwrap_or_else(|| Err(Error::Timeout { reason: format!("[{}] does not answer", entry.leader_alias) }))
     });
     let mut all = true;
-    for error in futures::future::join_all(released).await.into_iter().filter_map(Result::err) {
+    for error in tandem_common::join_all(released).await.into_iter().filter_map(Result::err) {
         log::warn!(index = follower.name, %error, "a retention lease stays on the leader until it expires");
         all = false;
     }

@@ -220,7 +220,7 @@ async fn refusals(services: &CcrServices, state: &ClusterState, order: &Order, n
             }
             (known, _) => (name.clone(), known),
         });
-        found.extend(futures::future::join_all(each).await);
+        found.extend(tandem_common::join_all(each).await);
     }
     found
 }
@@ -297,7 +297,7 @@ async fn run(services: &CcrServices, order: &Order, todo: &[String], task: &Bulk
                 Err(error) => task.failed(name, error.to_string()),
             }
         });
-        futures::future::join_all(each).await;
+        tandem_common::join_all(each).await;
     }
 }
 

@@ -99,7 +99,7 @@ pub async fn promote(services: &CcrServices, context: &Context, request: Promote
     let mut responses = Vec::with_capacity(chosen.len());
     for some in chosen.chunks(AT_ONCE) {
         let each = some.iter().map(|index| promote_one(services, context, index, &request));
-        responses.extend(futures::future::join_all(each).await);
+        responses.extend(tandem_common::join_all(each).await);
     }
     Ok(responses)
 }
@@ -206,7 +206,7 @@ async fn update_checkpoints(services: &CcrServices, context: &Context, before: &
         let leader = ask_leader(services, before, entry, number, shared).await;
         (format!("[{}][{number}]", promoted.index), fork.last.0, leader.map(|leader| leader.global_checkpoint))
     });
-    let found = futures::future::join_all(asked).await;
+    let found = tandem_common::join_all(asked).await;
     promoted.leader_answered = found.len() == shards && found.iter().all(|(.., leader)| leader.is_some());
     for (shard_id, fork, leader) in found {
         let seen = promoted.shards.iter().position(|shard| shard.shard_id == shard_id);

@@ -217,7 +217,7 @@ async fn everywhere(services: &CcrServices, context: &Context) -> Vec<Replicatio
         let response = ask(services, context, node, GetStats, STATS_TIMEOUT).await;
         response.inspect_err(|error| log::debug!(%node, %error, "a node did not send its statistics")).ok()
     });
-    futures::future::join_all(asked).await.into_iter().flatten().collect()
+    tandem_common::join_all(asked).await.into_iter().flatten().collect()
 }
 
 fn by_index<F: AddAssign + Copy + Default>(parts: impl Iterator<Item = (String, F)>) -> BTreeMap<String, F> {

@@ -230,7 +230,7 @@ pub(crate) async fn progress(services: &CcrServices, context: &Context, index: &
         details.rest_leader = Some(crate::bridge::follower::summary_json(&shards));
     } else {
         let asked = (0..follower.number_of_shards()).map(|shard| ask_status(services, context, &state, follower, shard));
-        details.shards = futures::future::join_all(asked).await.into_iter().flatten().collect();
+        details.shards = tandem_common::join_all(asked).await.into_iter().flatten().collect();
     }
     let status = match details.shards.first() {
         Some(_) if is_copying => FollowerState::Bootstrapping,

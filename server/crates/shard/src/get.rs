@@ -72,7 +72,7 @@ impl Inner {
     async fn get_many(self: &Arc<Self>, ids: Vec<String>, deadline: Instant) -> Result<Vec<Result<Option<GetResult>>>> {
         self.check()?;
         self.wait_promoted(deadline).await?;
-        let located = futures::future::join_all(ids.iter().map(|id| self.locate(id, deadline))).await;
+        let located = tandem_common::join_all(ids.iter().map(|id| self.locate(id, deadline))).await;
         let needs_searcher = located.iter().any(|latest| matches!(latest, Ok(Latest::Refreshed)));
         let searcher = self.searcher.load_full();
         let read_all = move || {

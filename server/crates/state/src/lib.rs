@@ -13,6 +13,7 @@ pub mod command;
 pub mod delay;
 mod disk;
 pub mod document_routing;
+pub mod encoding;
 pub mod facts;
 pub mod groups;
 pub mod health;

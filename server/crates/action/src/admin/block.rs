@@ -68,7 +68,7 @@ pub async fn drain(services: &Services, context: &Context, state: &ClusterState,
             asked.push(ask(services, context, node, request, context.remaining()));
         }
     }
-    futures::future::join_all(asked).await.into_iter().collect()
+    tandem_common::join_all(asked).await.into_iter().collect()
 }
 
 pub(crate) async fn drain_here(services: &Services, context: &Context, key: &ShardKey, version: u64) -> Result<()> {

@@ -54,7 +54,7 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
             }
         }
     }
-    for outcome in futures::future::join_all(running).await {
+    for outcome in tandem_common::join_all(running).await {
         match outcome {
             Ok(()) => header.successful += 1,
             Err(failure) => {

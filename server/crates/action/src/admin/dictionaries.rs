@@ -26,5 +26,5 @@ pub async fn check(services: &Services, context: &Context, settings: &Settings, 
             _ => Ok(()),
         }
     });
-    futures::future::join_all(asked).await.into_iter().collect()
+    tandem_common::join_all(asked).await.into_iter().collect()
 }

@@ -14,6 +14,6 @@ pub async fn publish(services: &Services, context: &Context, command: Command) -
     let state = services.cluster.submit(context, command).await?;
     let asked: Vec<_> =
         state.nodes.keys().map(|node| ask(services, context, node, AwaitApplied(state.version), context.remaining())).collect();
-    let responses = futures::future::join_all(asked).await;
+    let responses = tandem_common::join_all(asked).await;
     Ok(Acknowledged { acknowledged: responses.iter().all(|response| matches!(response, Ok(true))) })
 }

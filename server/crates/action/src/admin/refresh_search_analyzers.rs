@@ -28,7 +28,7 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
     for index in resolve::indices(&state, &indices, Purpose::Open)? {
         let nodes = nodes_of(&services.cluster, std::slice::from_ref(&index.uuid));
         let asked = nodes.iter().map(|node| ask(services, context, node, ReloadAnalyzers(index.uuid.clone()), context.remaining()));
-        let responses = futures::future::join_all(asked).await;
+        let responses = tandem_common::join_all(asked).await;
         let (header, mut names, mut is_whole) = (&mut refreshed.shards, BTreeSet::new(), true);
         for (shard, copies) in (0u32..).zip(state.shards(&index.uuid)) {
             for copy in copies.iter().filter(|copy| !copy.is_target()) {

@@ -47,7 +47,7 @@ pub fn local(cluster: &ClusterService) -> NodeCertificates {
 pub async fn list(services: &Services, context: &Context, nodes: &[NodeId]) -> Result<Vec<Result<NodeCertificates>>> {
     services.cluster.state().require_feature_level(feature_level::SECURITY, "asking other nodes for their certificates")?;
     let asked: Vec<_> = nodes.iter().map(|node| ask(services, context, node, GetCertificates, STATS_TIMEOUT)).collect();
-    Ok(futures::future::join_all(asked).await)
+    Ok(tandem_common::join_all(asked).await)
 }
 
 /// Makes this node read the files of `port` again, or issue a new certificate for it.

@@ -28,7 +28,7 @@ pub async fn execute(
         let threads = ask(services, context, &node.id, GetHotThreads(interval), STATS_TIMEOUT + interval).await;
         (node, threads)
     });
-    futures::future::join_all(asked).await
+    tandem_common::join_all(asked).await
 }
 
 /// Samples the threads of this node.

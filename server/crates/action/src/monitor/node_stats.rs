@@ -142,7 +142,7 @@ pub(crate) async fn collect_from_nodes(services: &Services, context: &Context, n
         let stats = ask(services, context, &node.id, GetNodeStats, STATS_TIMEOUT).await;
         (node, stats)
     });
-    futures::future::join_all(asked).await
+    tandem_common::join_all(asked).await
 }
 
 /// Returns the statistics of this node.

@@ -149,7 +149,7 @@ async fn numbers(services: &Services, context: &Context, uuids: Vec<IndexUuid>) 
         (node.clone(), response)
     });
     let mut found = BTreeMap::new();
-    for (node, response) in futures::future::join_all(asked).await {
+    for (node, response) in tandem_common::join_all(asked).await {
         match response {
             Ok(numbers) => found.extend(numbers.into_iter().map(|(key, numbers)| ((node.clone(), key), numbers))),
             Err(error) => log::debug!(%node, %error, "a node did not tell how its copies get on"),

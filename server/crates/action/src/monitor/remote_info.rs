@@ -41,5 +41,5 @@ pub async fn execute(services: &Services, _context: &Context) -> Result<Vec<Remo
             contact,
         }
     });
-    Ok(futures::future::join_all(asked).await)
+    Ok(tandem_common::join_all(asked).await)
 }

@@ -36,7 +36,7 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
     let nodes = nodes_of(&services.cluster, &uuids);
     let asked = nodes.iter().map(|node| ask(services, context, node, GetSegments(uuids.clone()), context.remaining()));
     let mut responses: BTreeMap<(&NodeId, ShardKey), Vec<SegmentStats>> = BTreeMap::new();
-    for (node, response) in nodes.iter().zip(futures::future::join_all(asked).await) {
+    for (node, response) in nodes.iter().zip(tandem_common::join_all(asked).await) {
         responses.extend(response?.into_iter().map(|copy| ((node, (copy.uuid, copy.shard)), copy.segments)));
     }
     let mut all = Vec::new();

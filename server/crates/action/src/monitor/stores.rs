@@ -28,7 +28,7 @@ pub async fn describe(services: &Services, context: &Context, indices: &mut [Ind
     let nodes: BTreeSet<NodeId> = answering.filter_map(|copy| copy.node.clone()).collect();
     let asked = nodes.iter().map(|node| ask(services, context, node, GetStores(uuids.clone()), STATS_TIMEOUT));
     let mut found = BTreeMap::new();
-    for (node, response) in nodes.iter().zip(futures::future::join_all(asked).await) {
+    for (node, response) in nodes.iter().zip(tandem_common::join_all(asked).await) {
         if let Ok(stores) = response {
             found.extend(stores.into_iter().map(|(key, store)| ((node.clone(), key), store)));
         }

@@ -95,7 +95,7 @@ async fn send_to_nodes(services: &Services, context: &Context, request: TasksReq
         let tasks = send_to_node(services, context, &node.id, &order).await;
         NodeTasks { node: Ok(node), tasks }
     });
-    futures::future::join_all(asked).await
+    tandem_common::join_all(asked).await
 }
 
 /// Cancels one task.

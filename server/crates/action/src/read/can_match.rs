@@ -9,11 +9,10 @@ use super::shards::{self, Target};
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
 use crate::requests::CanMatch;
-use futures::future::join_all;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::blocking::{self, Lane};
-use tandem_common::{NodeId, Result, budget, log};
+use tandem_common::{NodeId, Result, budget, join_all, log};
 use tandem_indices::ShardKey;
 use tandem_query::{Aggregations, Query, SearchSource};
 

@@ -27,7 +27,7 @@ pub async fn execute(services: &Services, context: &Context, id: String, keep_al
     let began = clock::now();
     let readers = readers_of(&id)?;
     let asked = readers.iter().map(|reader| query_reader(services, context, reader, Step::Scroll { keep_alive }));
-    let outcomes = futures::future::join_all(asked).await;
+    let outcomes = tandem_common::join_all(asked).await;
     let source = outcomes.iter().flatten().next().map(|shard| Arc::clone(&shard.source)).unwrap_or_default();
     let merge = Merge { services, context, source: &source, now_millis: clock::wall_millis(), allow_partial_results: true };
     let mut response = merge.run(outcomes).await?.finish()?;

@@ -66,7 +66,7 @@ pub async fn execute(services: &Services, context: &Context, mut request: Valida
         let answer = shard_read::execute(services, context, (&target.index, target.shard), None, &read).await;
         (target.index.name.clone(), target.shard, answer)
     });
-    for (index, shard, answer) in futures::future::join_all(running).await {
+    for (index, shard, answer) in tandem_common::join_all(running).await {
         response.shards.total += 1;
         match answer {
             Ok(outcome) => {

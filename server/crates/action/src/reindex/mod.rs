@@ -136,7 +136,7 @@ impl Job {
         self.progress.divide(slices);
         let workers = (0..slices).map(|slice| Worker::new(self, slice, slices).run());
         let (mut timed_out, mut failures, mut written, mut error) = (false, Vec::new(), BTreeSet::new(), None);
-        for Ended { timed_out: late, failures: failed, written: indices, error: stopped } in futures::future::join_all(workers).await {
+        for Ended { timed_out: late, failures: failed, written: indices, error: stopped } in tandem_common::join_all(workers).await {
             timed_out |= late;
             failures.extend(failed);
             written.extend(indices);

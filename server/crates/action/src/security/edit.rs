@@ -91,7 +91,7 @@ pub(super) async fn edit(services: &Services, context: &Context, mode: Mode, edi
                 drop(editing);
                 let applied = AwaitApplied(state.version);
                 let asked: Vec<_> = state.nodes.keys().map(|node| ask(services, context, node, applied.clone(), APPLY_WAIT)).collect();
-                futures::future::join_all(asked).await;
+                tandem_common::join_all(asked).await;
                 return Ok(edited);
             }
             Err(error) if error.is_version_conflict() => {}

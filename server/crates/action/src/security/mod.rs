@@ -101,7 +101,7 @@ pub async fn flush_cache(services: &Services, context: &Context, user: Option<St
     state.require_feature_level(feature_level::SECURITY, "security")?;
     let request = FlushCredentials(user);
     let asked: Vec<_> = state.nodes.keys().map(|node| ask(services, context, node, request.clone(), STATS_TIMEOUT)).collect();
-    futures::future::join_all(asked).await.into_iter().collect()
+    tandem_common::join_all(asked).await.into_iter().collect()
 }
 
 /// Starts the background tasks, once the node has joined its cluster.

@@ -218,7 +218,7 @@ pub(super) async fn discard(services: &Services, uuid: &str) -> Result<()> {
     log::warn!(repository, snapshot = name, why = ?snapshot.stopped, "snapshot is discarded");
     let waiting = with_time(&context(), STOP_WAIT);
     let asked: Vec<_> = state.nodes.keys().map(|node| ask(services, &waiting, node, AwaitApplied(state.version), STOP_WAIT)).collect();
-    futures::future::join_all(asked).await;
+    tandem_common::join_all(asked).await;
     if let Err(error) = remove(services, &state, repository, &BTreeSet::from([uuid.to_owned()])).await {
         log::warn!(repository, snapshot = name, %error, "the files of a discarded snapshot stay until a later cleanup");
     }

@@ -139,7 +139,7 @@ async fn verify_on_nodes(services: &Services, context: &Context, name: &str, met
     let asking = with_time(context, VERIFY_LIMIT);
     let request = VerifyRepository(name.to_owned(), metadata.clone(), probe.clone());
     let asked: Vec<_> = nodes.iter().map(|node| ask(services, &asking, &node.id, request.clone(), VERIFY_LIMIT)).collect();
-    let responses = futures::future::join_all(asked).await;
+    let responses = tandem_common::join_all(asked).await;
     if let Some(key) = &probe {
         repository.remove(key).await.map_err(|error| failed(error.to_string()))?;
     }

@@ -162,7 +162,7 @@ fn keep_indices(repository: &str, info: &mut SnapshotInfo, request: &StatusReque
 async fn copies(services: &Services, context: &Context, state: &ClusterState) -> Copies {
     let nodes: Vec<&NodeId> = state.nodes.values().filter(|node| node.is_data()).map(|node| &node.id).collect();
     let asked: Vec<_> = nodes.iter().map(|node| ask(services, context, node, GetProgress, STATS_TIMEOUT)).collect();
-    let responses = futures::future::join_all(asked).await;
+    let responses = tandem_common::join_all(asked).await;
     let mut found = Copies::new();
     for (node, response) in nodes.into_iter().zip(responses) {
         if let Ok(copies) = response {

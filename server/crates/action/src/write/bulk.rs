@@ -153,7 +153,7 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
     let wanted = request.wait_for_active_shards.as_deref();
     let shard_bulks = u32::try_from(groups.len()).unwrap_or(u32::MAX);
     let running = groups.into_values().map(|group| write_shard(services, context, &state, ShardBulk { shard_bulks, ..group }, wanted));
-    for (position, outcome) in futures::future::join_all(running).await.into_iter().flatten() {
+    for (position, outcome) in tandem_common::join_all(running).await.into_iter().flatten() {
         if let Some(item) = items.get_mut(position) {
             item.outcome = outcome.map_err(|error| permissions.explain(&item.index, error));
             if let Err(error) = &mut item.outcome {

@@ -40,7 +40,7 @@ pub(super) async fn everywhere(
         outcome.map(|_| ()).or_else(|error| if serves { Err(error) } else { Ok(()) })
     });
     let here = one(shard, context, at_least, wait);
-    let (here, elsewhere) = tokio::join!(here, futures::future::join_all(elsewhere));
+    let (here, elsewhere) = tokio::join!(here, tandem_common::join_all(elsewhere));
     here?;
     for outcome in elsewhere {
         outcome?;
@@ -76,7 +76,7 @@ pub(super) async fn on_follower(
     if asked.is_empty() {
         return Err(Error::NoShardAvailable { reason: format!("[{}][{number}] has no started copy", index.name) });
     }
-    futures::future::join_all(asked).await.into_iter().collect()
+    tandem_common::join_all(asked).await.into_iter().collect()
 }
 
 /// Makes operations up to `at_least` searchable on one copy. With `wait`, waits for a refresh instead of forcing one.

@@ -271,7 +271,7 @@ impl Writer<'_> {
         }
         let batches = futures::stream::iter(updates).chunks(GETS_PER_BATCH).map(|batch| async move {
             let found = self.shard.get_many(batch.iter().map(|(_, item, _)| item.id.clone()).collect(), self.context.deadline).await;
-            futures::future::join_all(batch.into_iter().zip(found).map(|(update, found)| self.plan_update(update, found))).await
+            tandem_common::join_all(batch.into_iter().zip(found).map(|(update, found)| self.plan_update(update, found))).await
         });
         batches.buffer_unordered(BATCHES_MAX).boxed().concat().await
     }

@@ -5,11 +5,10 @@ use super::copy_to::{self, Unfilled};
 use crate::answer::{entries, items, number, text};
 use crate::api::{Api, segment};
 use crate::replication::{Group, Overview, call_new};
-use futures::future::join_all;
 use serde_json::{Map, Value, json};
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, join_all};
 
 /// The maximum number of indices whose allocation is explained. Red ones come first.
 const EXPLAINED_MAX: usize = 10;

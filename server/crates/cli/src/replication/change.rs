@@ -9,11 +9,10 @@ use crate::output::{Output, Page, Tone, failure_if};
 use crate::plan::{Consent, Plan};
 use crate::progress::{Progress, Unit};
 use crate::words::{counted, listed, parse_name, quoted};
-use futures::future::join_all;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::process::ExitCode;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, join_all};
 
 /// How many indices are changed at once.
 const AT_ONCE: usize = 8;

@@ -5,9 +5,9 @@ use crate::answer::{entries, items, number, reason, text, texts};
 use crate::api::{Api, segment};
 use crate::output::{Page, Tone};
 use crate::words::{counted, listed, seconds};
-use futures::future::join_all;
 use serde_json::Value;
 use tandem_common::Result;
+use tandem_common::join_all;
 
 /// One group that this cluster follows or leads.
 #[derive(Clone, Debug)]

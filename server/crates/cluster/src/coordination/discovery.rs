@@ -210,7 +210,7 @@ async fn initial_nodes(config: &DiscoveryConfig, me: &Found, found: &[Found]) ->
         let is_host = has_unnamed && nodes().all(|node| node.name != *entry);
         entries.push(async move { InitialNode::new(entry, if is_host { look_up(&with_port(entry)).await } else { Vec::new() }) });
     }
-    futures::future::join_all(entries).await
+    tandem_common::join_all(entries).await
 }
 
 /// Returns the other nodes at the seed hosts, each with the seed nodes that it reports.
@@ -271,7 +271,7 @@ pub(super) fn probe_all<'a>(service: &'a ClusterService, config: &DiscoveryConfi
     };
     let asked = FuturesUnordered::new();
     for host in hosts {
-        asked.push(async move { futures::future::join_all(expand(host).await.into_iter().map(probe)).await }.boxed());
+        asked.push(async move { tandem_common::join_all(expand(host).await.into_iter().map(probe)).await }.boxed());
     }
     asked.map(futures::stream::iter).flatten().filter_map(std::future::ready).boxed()
 }

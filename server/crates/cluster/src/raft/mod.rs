@@ -40,6 +40,7 @@ pub(crate) use participation::LogPosition;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Submission {
     pub(crate) id: u64,
+    #[serde(with = "tandem_state::encoding")]
     pub(crate) command: Command,
 }
 

@@ -29,6 +29,7 @@ use tokio::sync::watch;
 struct Applied {
     last: Option<LogId<u64>>,
     membership: StoredMembership<u64, BasicNode>,
+    #[serde(with = "tandem_state::encoding")]
     state: ClusterState,
     /// The outcomes of recent submissions, which make retries idempotent.
     #[serde(default)]
@@ -42,10 +43,7 @@ struct Applied {
 
 impl Applied {
     fn decode(snapshot: &[u8]) -> Result<Self> {
-        let mut reader = serde_json::Deserializer::from_slice(snapshot);
-        // A mapping can nest deeper than the commands that made it: dots in field names become objects.
-        reader.disable_recursion_limit();
-        Self::deserialize(&mut reader)
+        serde_json::from_slice(snapshot)
             .map_err(|error| Error::Corrupt { reason: format!("a snapshot of the cluster state cannot be read: {error}") })
     }
 }

@@ -18,6 +18,7 @@ use tandem_proto::cluster as wire;
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
 use tandem_state::command::chunk::{CHUNK_BYTES, Chunk};
+use tandem_state::encoding::Encoded as _;
 use tandem_state::facts::Facts;
 use tokio::sync::{mpsc, oneshot};
 
@@ -83,7 +84,7 @@ impl ClusterService {
             self.wait_for_lead(context, index).await?;
         }
         let awaited = confirmed::Change::of(self.state(), context, &command);
-        let (command, json) = blocking::run_in(Lane::Express, move || to_bytes(&command).map(|json| (command, json))).await?;
+        let (command, json) = blocking::run_in(Lane::Express, move || command.encode().map(|json| (command, json))).await?;
         let is_rehearsed = json.len() >= REHEARSED_BYTES_MIN && budget::limits().is_some() && is_written_by_client(&command);
         let command = if is_rehearsed { rehearse(command, self.state()).await? } else { command };
         let applied = async {
@@ -255,7 +256,7 @@ async fn propose(service: &ClusterService, submissions: &[Submission]) -> Result
 async fn forward_to_manager(service: &ClusterService, address: &str, submissions: &[Submission]) -> Result<Vec<Result<u64>>> {
     let mut request = wire::SubmitRequest::default();
     for submission in submissions {
-        request.submissions.push(wire::Submission { id: submission.id, command: to_bytes(&submission.command)? });
+        request.submissions.push(wire::Submission { id: submission.id, command: submission.command.encode()? });
     }
     let response = service.peers.submit(address, request, HAND_OVER_LIMIT).await?;
     if response.outcomes.len() != submissions.len() {

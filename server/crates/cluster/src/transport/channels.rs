@@ -52,12 +52,12 @@ macro_rules! client {
         }
     };
 }
-client!(tandem_proto::history::history_client::HistoryClient<Channel>);
-client!(tandem_proto::cluster::cluster_client::ClusterClient<Channel>);
-client!(tandem_proto::cluster::enrolment_client::EnrolmentClient<Channel>);
-client!(tandem_proto::region::region_client::RegionClient<Channel>);
-client!(tandem_proto::shard::shard_client::ShardClient<Channel>);
-client!(tandem_proto::shard::remote_search_client::RemoteSearchClient<Channel>);
+client!(tandem_proto::history::HistoryClient);
+client!(tandem_proto::cluster::ClusterClient);
+client!(tandem_proto::cluster::EnrolmentClient);
+client!(tandem_proto::region::RegionClient);
+client!(tandem_proto::shard::ShardClient);
+client!(tandem_proto::shard::RemoteSearchClient);
 
 /// Makes one unary call.
 pub(super) async fn unary<C: Client, Q, A>(

@@ -4,14 +4,13 @@ use super::channels::{Identity, connect, unary};
 use std::time::Duration;
 use tandem_common::Result;
 use tandem_proto::cluster as wire;
-use tandem_proto::cluster::enrolment_client::EnrolmentClient;
+use tandem_proto::cluster::EnrolmentClient;
 use tandem_tls::{Authority, Dialer, Issued, JoinToken};
-use tonic::transport::Channel;
 
 /// The timeout of each call. A node closes the connection of an untrusted caller shortly after this.
 pub const LIMIT: Duration = Duration::from_secs(8);
 
-type Client = EnrolmentClient<Channel>;
+type Client = EnrolmentClient;
 
 /// Exchanges a join token for the cluster's certificate authority, at the node at `address`.
 ///

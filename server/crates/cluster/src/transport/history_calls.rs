@@ -12,8 +12,8 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result};
 use tandem_proto::history as wire;
-use tandem_proto::history::history_client::HistoryClient;
-use tandem_proto::shard::remote_search_client::RemoteSearchClient;
+use tandem_proto::history::HistoryClient;
+use tandem_proto::shard::RemoteSearchClient;
 use tandem_proto::shard::{AskRequest, AskResponse};
 use tonic::codec::CompressionEncoding;
 use tonic::transport::Channel;
@@ -32,7 +32,7 @@ pub struct HistoryCalls {
     pub(super) lanes: Option<Arc<Lanes>>,
 }
 
-type Client = HistoryClient<Channel>;
+type Client = HistoryClient;
 
 /// The request stream of a follower. It is a named type because, in generic code, the compiler cannot prove that a future holding a `dyn
 /// Stream` is `Send`.
@@ -229,7 +229,7 @@ impl HistoryCalls {
 
     /// Calls the `RemoteSearch` service of the same node, over the same connection.
     pub(super) async fn search(&self, alias: &str, request: AskRequest, limit: Duration) -> Result<AskResponse> {
-        let rpc = async |mut client: RemoteSearchClient<Channel>, request| {
+        let rpc = async |mut client: RemoteSearchClient, request| {
             if let Some(encoding) = self.encoding {
                 client = client.accept_compressed(encoding);
             }

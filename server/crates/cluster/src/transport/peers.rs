@@ -11,8 +11,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::{Result, SessionId};
-use tandem_proto::cluster::cluster_client::ClusterClient;
-use tandem_proto::shard::shard_client::ShardClient;
+use tandem_proto::cluster::ClusterClient;
+use tandem_proto::shard::ShardClient;
 use tandem_proto::{cluster as wire, shard as shard_wire};
 use tandem_state::ClusterState;
 use tandem_tls::{Dialer, Tls};
@@ -130,7 +130,7 @@ impl Peers {
         purpose: Purpose,
         limit: Duration,
         message: Q,
-        rpc: impl AsyncFnOnce(ClusterClient<Channel>, tonic::Request<Q>) -> Outcome<A>,
+        rpc: impl AsyncFnOnce(ClusterClient, tonic::Request<Q>) -> Outcome<A>,
     ) -> Result<A> {
         let (channel, identity) = self.channel(address, purpose)?;
         unary(channel, address, &identity, limit, message, rpc).await
@@ -199,7 +199,7 @@ macro_rules! shard_call {
         #[tandem_common::boxed]
         pub async fn $name(&self, request: shard_wire::$request, limit: Duration) -> Result<shard_wire::$response> {
             let (channel, identity) = self.peers.channel(&self.address, Purpose::Documents)?;
-            let rpc = async |mut client: ShardClient<Channel>, request| client.$name(request).await;
+            let rpc = async |mut client: ShardClient, request| client.$name(request).await;
             unary(channel, &self.address, &identity, limit, request, rpc).await
         }
     };

@@ -10,13 +10,12 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result};
 use tandem_proto::region as wire;
-use tandem_proto::region::region_client::RegionClient;
-use tonic::transport::Channel;
+use tandem_proto::region::RegionClient;
 
 /// The error type of a call to a cluster whose release has no `Region` service. Its status is 400.
 pub const REGION_UNSUPPORTED: &str = "unsupported_operation_exception";
 
-type Client = RegionClient<Channel>;
+type Client = RegionClient;
 
 impl RemoteCluster {
     /// Asks the leader of a group for a moment.

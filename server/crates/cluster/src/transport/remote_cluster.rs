@@ -222,7 +222,7 @@ impl RemoteCluster {
     async fn test(self) -> Result<()> {
         const TESTED_MAX: usize = 32;
         let (alias, addresses) = (&self.alias, &self.settings.addresses[..self.settings.addresses.len().min(TESTED_MAX)]);
-        let outcomes = futures::future::join_all(addresses.iter().map(|address| clock::timeout(TEST_LIMIT, self.open(address)))).await;
+        let outcomes = tandem_common::join_all(addresses.iter().map(|address| clock::timeout(TEST_LIMIT, self.open(address)))).await;
         let mut rest_ports = Vec::new();
         for (address, outcome) in addresses.iter().zip(outcomes) {
             let silent = || OpenFailure::Unavailable(Error::Timeout { reason: format!("[{address}] did not answer in time") });

@@ -152,7 +152,7 @@ pub async fn connection_info(services: &CcrServices) -> Vec<ConnectionInfo> {
         let version = answer.unwrap_or_else(|| Err(Error::Timeout { reason: format!("[{}] does not answer", connection.alias()) }));
         ConnectionInfo { alias: connection.alias().to_owned(), urls: connection.urls(), version }
     });
-    futures::future::join_all(probed.collect::<Vec<_>>()).await
+    tandem_common::join_all(probed.collect::<Vec<_>>()).await
 }
 
 /// Percent-encodes a path segment or the value of a parameter.

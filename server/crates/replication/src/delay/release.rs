@@ -40,7 +40,7 @@ pub fn start(services: &CcrServices) {
 async fn reconcile(services: &CcrServices, state: &ClusterState) -> bool {
     let context = Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT);
     let groups = state.groups.values().filter(|group| group.is_followed());
-    let mut outcomes = futures::future::join_all(groups.map(|group| reconcile_group(services, &context, state, group))).await;
+    let mut outcomes = tandem_common::join_all(groups.map(|group| reconcile_group(services, &context, state, group))).await;
     let mut commands = single_commands(state);
     commands.extend(level_commands(services, &context, state).await);
     for command in commands {

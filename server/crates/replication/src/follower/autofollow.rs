@@ -206,7 +206,7 @@ impl RuleTask {
                 continue;
             }
             let batch: Vec<(String, String)> = start.into_iter().take(free).collect();
-            futures::future::join_all(batch.iter().map(|(leader, follower)| self.start_one(leader, follower))).await;
+            tandem_common::join_all(batch.iter().map(|(leader, follower)| self.start_one(leader, follower))).await;
             copying.extend(batch.into_iter().map(|(_, follower)| follower));
         }
     }
@@ -241,7 +241,7 @@ impl RuleTask {
         taken.retain(|(leader, _)| !attempts.contains_key(leader));
         let context = Context::with_timeout(Subject::Node, ACTION, EXAMINE_LIMIT);
         for batch in taken.chunks(EXAMINED_AT_ONCE) {
-            futures::future::join_all(batch.iter().map(|(leader, follower)| self.report_one(&context, leader, follower))).await;
+            tandem_common::join_all(batch.iter().map(|(leader, follower)| self.report_one(&context, leader, follower))).await;
         }
     }
 

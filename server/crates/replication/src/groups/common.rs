@@ -34,7 +34,7 @@ pub(super) async fn confirmed(services: &CcrServices, context: &Context, state: 
         asked.push(ask(services, context, node, GetConfirmed(shards), ASK_LIMIT));
     }
     let mut confirmed = Confirmed::new();
-    for response in futures::future::join_all(asked).await {
+    for response in tandem_common::join_all(asked).await {
         let Ok(shards) = response else { continue };
         for ((follower, number), checkpoint) in shards {
             if let Some(leader) = leaders.get(&follower) {

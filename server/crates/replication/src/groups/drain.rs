@@ -64,7 +64,7 @@ async fn observe_members(services: &CcrServices, context: &Context, state: &Clus
     members.retain(|(name, _)| only.is_empty() || only.contains(name));
     let mut seen = Vec::new();
     for some in members.chunks(AT_ONCE) {
-        seen.extend(futures::future::join_all(some.iter().map(|(name, _)| observe(services, context, name))).await);
+        seen.extend(tandem_common::join_all(some.iter().map(|(name, _)| observe(services, context, name))).await);
     }
     seen
 }

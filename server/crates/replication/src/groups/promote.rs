@@ -104,7 +104,7 @@ pub(crate) async fn open(services: &CcrServices, context: &Context, name: &str, 
                 let Some(entry) = planned.before.replications.get(&index.name) else { continue };
                 stops.push(api::finish_stop(&services, &context, (&planned.before, &after), entry, index));
             }
-            futures::future::join_all(stops).await;
+            tandem_common::join_all(stops).await;
         }
     });
     Ok(())
@@ -124,11 +124,11 @@ async fn drain_and_open(services: &CcrServices, context: &Context, name: &str, r
     let mut indices = Vec::new();
     for some in planned.opened.chunks(AT_ONCE) {
         let each = some.iter().map(|index| report(services, context, (&planned.before, after.as_deref()), index, &seen));
-        indices.extend(futures::future::join_all(each).await);
+        indices.extend(tandem_common::join_all(each).await);
     }
     if request.pushes_back && !request.dry_run {
         for some in planned.opened.chunks(AT_ONCE) {
-            futures::future::join_all(some.iter().map(|index| push::begin_or_warn(services, context, &index.name))).await;
+            tandem_common::join_all(some.iter().map(|index| push::begin_or_warn(services, context, &index.name))).await;
         }
     }
     let mut not_promoted = left_out(&planned);
@@ -170,7 +170,7 @@ async fn prepare_pushes(services: &CcrServices, context: &Context, planned: &Pla
     let mut prepared = Vec::new();
     for some in planned.opened.chunks(AT_ONCE) {
         let each = some.iter().map(|index| push::prepare_back(services, context, &planned.before, &index.name, request.keeps_versions));
-        let outcomes = futures::future::join_all(each).await;
+        let outcomes = tandem_common::join_all(each).await;
         prepared.extend(some.iter().zip(&outcomes).filter(|(_, outcome)| outcome.is_ok()).map(|(index, _)| index.name.clone()));
         if let Some(error) = outcomes.into_iter().find_map(Result::err) {
             // The failure may have used up the time of the request.

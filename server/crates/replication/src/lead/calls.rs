@@ -110,7 +110,7 @@ pub(crate) async fn connection_to(services: &CcrServices, peer: &Peer, limit: Du
 /// Whether a cluster of the name of `peer` answers on a connection and `peer` on none, as after it was rebuilt from empty disks.
 pub(crate) async fn is_replaced(services: &CcrServices, peer: &Peer) -> bool {
     let remotes = services.remotes.list(&services.cluster.state());
-    let reached = futures::future::join_all(remotes.iter().map(|remote| identify(services, remote, STATUS_LIMIT))).await;
+    let reached = tandem_common::join_all(remotes.iter().map(|remote| identify(services, remote, STATUS_LIMIT))).await;
     let namesakes: Vec<Peer> = reached.into_iter().flatten().filter(|found| found.name == peer.name).collect();
     !namesakes.is_empty() && !namesakes.contains(peer)
 }

@@ -92,7 +92,7 @@ async fn is_known_to_all(services: &CcrServices, group: &str) -> bool {
     for node in state.nodes.keys() {
         asked.push(ask::<AwaitApplied>(services, &context, node, AwaitApplied(state.version), ASK_LIMIT));
     }
-    futures::future::join_all(asked).await.iter().all(|response| matches!(response, Ok(true)))
+    tandem_common::join_all(asked).await.iter().all(|response| matches!(response, Ok(true)))
 }
 
 /// On the cluster manager, returns how long a followed group may have been behind its leader: the age of its common checkpoint on the

@@ -92,7 +92,7 @@ async fn start_indices(services: &CcrServices, context: &Context, operation: &Op
     }
     let mut failure = None;
     for some in requests.chunks(AT_ONCE) {
-        let started = futures::future::join_all(some.iter().map(|request| api::start(services, context, request.clone()))).await;
+        let started = tandem_common::join_all(some.iter().map(|request| api::start(services, context, request.clone()))).await;
         failure = failure.or(started.into_iter().find_map(Result::err));
     }
     failure.map_or(Ok(()), Err)?;

@@ -137,7 +137,7 @@ pub(super) async fn check_replace(
         return Err(Error::Forbidden { reason });
     }
     let remotes = services.remotes.list(state);
-    let reached = futures::future::join_all(remotes.iter().map(|remote| lead::identify(services, remote, IDENTIFY_LIMIT))).await;
+    let reached = tandem_common::join_all(remotes.iter().map(|remote| lead::identify(services, remote, IDENTIFY_LIMIT))).await;
     let reached: Vec<(&str, Option<Peer>)> = remotes.iter().map(|remote| remote.alias()).zip(reached.into_iter().map(Result::ok)).collect();
     let is_lead_lost = state.seat(name).is_some_and(|seat| !seat.is_holder() || services.cluster.lead_left(seat).is_err());
     let doubt = if is_lead_lost && state.seat(name).is_some_and(|seat| state.enforces_lead(seat)) {

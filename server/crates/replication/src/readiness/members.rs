@@ -73,7 +73,7 @@ impl Members {
         }
         let (mut members, context) = (Members::default(), Context::background(ACTION));
         for some in names.chunks(AT_ONCE) {
-            let statuses = futures::future::join_all(some.iter().map(|name| status::progress(services, &context, name))).await;
+            let statuses = tandem_common::join_all(some.iter().map(|name| status::progress(services, &context, name))).await;
             for (name, status) in some.iter().zip(statuses) {
                 let details = status.details.unwrap_or_default();
                 members.lags.extend(details.lag.map(|lag| (name.clone(), lag)));

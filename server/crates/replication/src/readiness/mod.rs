@@ -137,7 +137,7 @@ async fn check_leaders(services: &CcrServices, context: &Context, lag_max: Durat
     for (alias, use_roles) in leaders {
         asked.push(check_leader(services, context, alias, use_roles, lag_max, source));
     }
-    futures::future::join_all(asked).await
+    tandem_common::join_all(asked).await
 }
 
 #[tandem_common::boxed]
@@ -197,7 +197,7 @@ async fn check_leader(
     for group in &followed {
         asked.push(check_group(services, context, group, &survey, lag_max, source));
     }
-    for (group, checked) in followed.iter().zip(futures::future::join_all(asked).await) {
+    for (group, checked) in followed.iter().zip(tandem_common::join_all(asked).await) {
         if is_shown(&group.local_pattern()) {
             groups.push(checked);
         } else if let Some(problem) = checked.findings.problems.first() {

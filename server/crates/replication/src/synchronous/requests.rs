@@ -81,7 +81,7 @@ pub(super) async fn reports(services: &CcrServices, context: &Context, state: &C
     for (node, goals) in &by_node {
         asked.push(ask(services, context, node, GetReports(state.version, goals.clone()), STATS_TIMEOUT));
     }
-    let responses = futures::future::join_all(asked).await;
+    let responses = tandem_common::join_all(asked).await;
     let mut found = Reports::new();
     for (node, response) in by_node.keys().zip(responses) {
         let Ok(reports) = response else { continue };
@@ -105,7 +105,7 @@ async fn local_reports(services: &CcrServices, version: u64, goals: &[(IndexUuid
             running.push(report(services, &state, uuid, shard, *goal));
         }
     }
-    Ok(futures::future::join_all(running).await.into_iter().flatten().collect())
+    Ok(tandem_common::join_all(running).await.into_iter().flatten().collect())
 }
 
 /// A write reads the synchronous followers after it is sequenced. So every write that did not wait as `state` requires is at or below

@@ -72,7 +72,7 @@ pub(crate) async fn render(services: &Services, context: &Context) -> Result<Str
     let (responses, indices, listings) = tokio::join!(
         node_stats::execute(services, context, ""),
         node_stats::all_indices(services, context),
-        futures::future::join_all(listings)
+        tandem_common::join_all(listings)
     );
     let (responses, indices, mut text) = (responses?, indices?, String::new());
     cluster(&mut text, &state);

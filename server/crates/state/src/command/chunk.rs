@@ -3,6 +3,7 @@
 //! This keeps log entries small, so writing one does not delay heartbeats, and urgent commands can be committed between chunks.
 
 use super::Command;
+use crate::encoding::Encoded as _;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;

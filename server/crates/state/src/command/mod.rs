@@ -185,12 +185,6 @@ pub enum Command {
 }
 
 impl Command {
-    /// Parses a command from JSON.
-    pub fn decode(json: &[u8]) -> Result<Self> {
-        serde_json::from_slice(json)
-            .map_err(|error| Error::illegal_argument(format!("a change of the cluster state cannot be read: {error}")))
-    }
-
     /// Returns the priority and source of the command in OpenSearch's wording. For display only.
     pub fn source(&self) -> (&'static str, String) {
         match self {

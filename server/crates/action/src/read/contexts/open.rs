@@ -10,12 +10,12 @@ use crate::read::copies::{self, Preference};
 use crate::read::replicated::{self, Unconfirmed};
 use crate::read::shards::{self, Target};
 use crate::read::{local_query, lookups};
-use futures::future::{OptionFuture, join, join_all};
+use futures::future::{OptionFuture, join};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::error::ShardFailure;
-use tandem_common::{Action, Context, IndexUuid, Result, Subject, feature_level};
+use tandem_common::{Action, Context, IndexUuid, Result, Subject, feature_level, join_all};
 use tandem_query::{Awaited, SearchSource, Slice};
 use tandem_state::resolve::IndexNames;
 

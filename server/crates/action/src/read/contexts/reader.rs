@@ -81,7 +81,7 @@ pub(crate) fn by_node(readers: &[Reader]) -> BTreeMap<&Host, Vec<u64>> {
 pub(crate) async fn free(services: &Services, context: &Context, readers: &[Reader]) -> Vec<Result<ContextResponse>> {
     let Some(first) = readers.first() else { return Vec::new() };
     let asked = by_node(readers).into_iter().map(|(host, ids)| host.ask(services, context, ContextRequest::Free(first.kind, ids)));
-    futures::future::join_all(asked).await
+    tandem_common::join_all(asked).await
 }
 
 /// The content of an id: for each (cluster, node, index), its (shard, context id) pairs. The cluster is `alias` or `alias:named`.

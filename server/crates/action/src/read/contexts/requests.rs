@@ -98,5 +98,5 @@ pub(crate) async fn ask_all(services: &Services, context: &Context, request: Con
     let state = services.cluster.state();
     let request = request.of_caller(services, context, "");
     let nodes = state.nodes.values().filter(|node| node.feature_level >= feature_level::SEARCH_CONTEXTS);
-    futures::future::join_all(nodes.map(|node| ask(services, context, &node.id, request.clone(), STATS_TIMEOUT))).await
+    tandem_common::join_all(nodes.map(|node| ask(services, context, &node.id, request.clone(), STATS_TIMEOUT))).await
 }

@@ -181,7 +181,7 @@ impl Merge<'_> {
             }
         }
         let mut failures = Vec::new();
-        for fetched in futures::future::join_all(running).await {
+        for fetched in tandem_common::join_all(running).await {
             match fetched {
                 Ok(found) => found.into_iter().for_each(|(rank, hit)| hits[rank] = Some(hit)),
                 Err(failure) => failures.push(failure),

@@ -10,13 +10,12 @@ use crate::read::phases::{self, Found, Keep, ShardRequestParams, Snapshot};
 use crate::read::replicated::Unconfirmed;
 use crate::read::shards::Target;
 use crate::read::{can_match, permission, shards};
-use futures::future::join_all;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
 use tandem_common::settings::catalogue::DEFAULT_ALLOW_PARTIAL_RESULTS;
-use tandem_common::{Context, NodeId, Result, log};
+use tandem_common::{Context, NodeId, Result, join_all, log};
 use tandem_query::{SearchSource, Statistics};
 use tandem_state::IndexMetadata;
 

@@ -7,7 +7,7 @@ pub(crate) mod shard;
 mod token;
 
 use crate::{CcrServices, primary_here};
-use futures::future::{join_all, select_all};
+use futures::future::select_all;
 use serde::{Deserialize, Serialize};
 use shard::{Limits, Page};
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use std::time::Duration;
 use tandem_action::ask::{Request, ask};
 use tandem_common::backoff::{Backoff, retry};
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, budget, feature_level};
+use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, budget, feature_level, join_all};
 use tandem_security::access::{self, Caller};
 use tandem_shard::IndexShard;
 use tandem_state::push::FeedPosition;

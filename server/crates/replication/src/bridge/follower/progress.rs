@@ -251,7 +251,7 @@ async fn collect(services: &CcrServices, context: &Context, index: &str, limit: 
             ..ShardProgress::unknown(number)
         })
     });
-    let mut shards = futures::future::join_all(asked).await;
+    let mut shards = tandem_common::join_all(asked).await;
     let ends = leader_ends(services, entry, shards.len()).await;
     for (shard, end) in shards.iter_mut().zip(ends) {
         shard.leader_max_seq_no = end.unwrap_or(shard.leader_max_seq_no);

@@ -6,14 +6,13 @@ use crate::api;
 use crate::bridge::follower::{self, Depth};
 use crate::bridge::push::{self, target};
 use crate::bridge::{Connection, Method, backing, encode};
-use futures::future::join_all;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_action::admin::aliases::{self, AliasAction};
 use tandem_action::admin::block;
 use tandem_common::settings::catalogue::BLOCKS_WRITE;
-use tandem_common::{Error, Result, poll_until};
+use tandem_common::{Error, Result, join_all, poll_until};
 use tandem_state::ReplicationState;
 use tandem_state::command::Command;
 use tandem_state::command::lifecycle::{Expected, LifecycleCommand};
@@ -32,7 +31,7 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(50);
 const AT_ONCE: usize = 16;
 
 /// Runs `work` for every index, and returns all results or the first error.
-pub(super) async fn for_each<T, F: Future<Output = Result<T>>>(names: Vec<String>, work: impl Fn(String) -> F) -> Result<Vec<T>> {
+pub(super) async fn for_each<T: Send, F: Future<Output = Result<T>> + Send>(names: Vec<String>, work: impl Fn(String) -> F) -> Result<Vec<T>> {
     let mut results = Vec::new();
     for some in names.chunks(AT_ONCE) {
         let working: Vec<F> = some.iter().cloned().map(&work).collect();

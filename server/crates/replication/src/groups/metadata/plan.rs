@@ -77,7 +77,7 @@ pub(super) async fn plan(
     }
     let planner = Planner { services, context, state, group, definitions: there.definitions.as_ref() };
     for some in found.wanted.chunks(AT_ONCE) {
-        for (wanted, step) in some.iter().zip(futures::future::join_all(some.iter().map(|wanted| planner.step(wanted))).await) {
+        for (wanted, step) in some.iter().zip(tandem_common::join_all(some.iter().map(|wanted| planner.step(wanted))).await) {
             match (step, &wanted.here) {
                 (Ok((step, retired)), _) => {
                     found.removed.extend(retired.map(|(uuid, reason)| (uuid, Some(reason))));
