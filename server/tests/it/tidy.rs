@@ -117,6 +117,35 @@ fn no_debug_code_is_left_over() {
 }
 
 #[test]
+fn no_limit_depends_on_being_tested() {
+    for (path, text) in sources(&crates()).into_iter().chain(sources(&server().join("src"))) {
+        assert!(!text.contains("cfg!(test)") && !text.contains("cfg(not(test))"), "{} should take its limits as values", path.display());
+    }
+}
+
+/// Cargo downloads the dev-dependencies only for a test, and their features would build the other crates again.
+#[test]
+fn cargo_run_fetches_all_that_the_tests_need() {
+    let root = server().join("..");
+    let members = ["proto", "server", "cluster-tests", "cluster-tests/fuzz"].map(|member| root.join(member));
+    let (mut built, mut tested) = (Vec::new(), Vec::new());
+    for member in members.into_iter().chain(CRATES.map(|name| crates().join(name))) {
+        for section in text_of(&member.join("Cargo.toml")).split("\n[") {
+            let (title, lines) = section.split_once('\n').unwrap_or_default();
+            let names = lines.lines().filter(|line| line.contains("workspace = true")).filter_map(|line| line.split(['.', ' ']).next());
+            match title {
+                "dependencies]" => built.extend(names.map(str::to_owned)),
+                "dev-dependencies]" => tested.extend(names.map(str::to_owned)),
+                _ => {}
+            }
+        }
+    }
+    assert!(tested.iter().any(|name| name == "proptest"), "the manifests are not understood");
+    tested.retain(|name| !built.contains(name));
+    assert!(tested.is_empty(), "add {tested:?} to the dependencies of cluster-tests");
+}
+
+#[test]
 fn decision_code_is_pure() {
     let mut wrong = Vec::new();
     for part in PURE {

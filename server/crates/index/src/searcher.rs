@@ -6,12 +6,14 @@ mod origins;
 mod reopen;
 mod restricted;
 mod statistics;
+mod thresholds;
 
 pub use field_rules::FieldRules;
 pub(crate) use mask::Mask;
 pub use origins::Origin;
 pub use restricted::Shown;
 pub use statistics::VisibleCounts;
+pub use thresholds::Thresholds;
 
 use super::columns::{Derived, LiveDocs, SegmentView, SegmentViews};
 use super::field_data::FieldDataCache;
@@ -63,6 +65,8 @@ pub struct ShardSearcher {
     pub number: u64,
     /// What searches have computed from several segments. Earlier and later searchers of the shard share it.
     pub across_segments: Arc<Derived>,
+    /// Where its searches change their method.
+    pub thresholds: &'static Thresholds,
     /// Indexed by segment ordinal.
     opened: Arc<[Opened]>,
     /// Indexed by segment ordinal.
@@ -138,6 +142,7 @@ impl ShardSearcher {
             field_data,
             number,
             across_segments,
+            thresholds: &Thresholds::DEFAULT,
             opened,
             views,
             restricted,

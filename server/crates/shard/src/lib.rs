@@ -24,6 +24,7 @@ mod refresh;
 mod replicate;
 mod request_cache;
 mod resize;
+mod retry_pause;
 pub mod seqno;
 mod settings;
 mod stats;
@@ -136,9 +137,6 @@ const FIRST_SEARCH_WAIT: Duration = Duration::from_secs(1);
 /// The name of this copy in its own tracker.
 const SELF: &str = "_self";
 
-/// The delay before failed background work is retried.
-const RETRY_PAUSE: Duration = if cfg!(test) { Duration::from_millis(5) } else { Duration::from_secs(1) };
-
 struct Inner {
     shard: ShardId,
     /// The folder of the copy.
@@ -197,6 +195,7 @@ struct Work {
     merging: AtomicUsize,
     /// Whether a flush started by the indexing loop is running.
     flushing: AtomicBool,
+    flush_pause: retry_pause::RetryPause,
     /// The times of the last write, search, refresh and sync, and the duration of that refresh.
     times: Mutex<Times>,
     /// Shared by the write requests in flight; see [`IndexShard::write_permit`].
@@ -227,6 +226,7 @@ impl Work {
             index_full: AtomicBool::new(false),
             merging: AtomicUsize::new(0),
             flushing: AtomicBool::new(false),
+            flush_pause: retry_pause::RetryPause::new(),
             times: Mutex::new(Times { written: now, searched: None, refreshed: now, refresh_cost: Duration::ZERO, synced: now }),
             permits: Arc::default(),
         }

@@ -16,8 +16,13 @@ use tantivy::directory::OwnedBytes;
 /// A bit for each document of a block.
 pub type BlockBits = [u64; BLOCK / 64];
 
-/// The number of blocks in a group, the upper level of a column's skip index. Low in tests, so that small segments have several groups.
-pub const GROUP: usize = if cfg!(debug_assertions) { 2 } else { 32 };
+/// Returns the number of blocks in a group, the upper level of the skip index of a segment with this many documents.
+#[inline]
+pub fn group_blocks(documents: DocId) -> usize {
+    const USUAL: usize = 32;
+    // A single group would rule out nothing.
+    if documents as usize > USUAL * BLOCK { USUAL } else { 2 }
+}
 
 /// A column of one segment. It has one row per value, in document order. If each document has exactly one value, row numbers equal doc ids.
 pub struct NumberColumn {
@@ -244,11 +249,17 @@ impl NumberColumn {
         bounds.get(block).map_or((None, false), |bounds| (bounds.ends, bounds.all_present))
     }
 
-    /// [`Self::document_bounds`] of a group of [`GROUP`] blocks.
+    /// Returns [`group_blocks`] of its segment.
+    #[inline]
+    pub fn group_blocks(&self) -> usize {
+        group_blocks(self.documents)
+    }
+
+    /// [`Self::document_bounds`] of a group of blocks.
     pub fn group_bounds(&self, group: usize) -> (Option<(u64, u64)>, bool) {
         let bounds = self.group_bounds.get_or_init(|| {
             let blocks: Vec<_> = (0..(self.documents as usize).div_ceil(BLOCK)).map(|block| self.document_bounds(block)).collect();
-            let groups = blocks.chunks(GROUP).map(|blocks| DocumentBounds {
+            let groups = blocks.chunks(self.group_blocks()).map(|blocks| DocumentBounds {
                 ends: blocks.iter().filter_map(|(ends, _)| *ends).reduce(|all, one| (all.0.min(one.0), all.1.max(one.1))),
                 all_present: blocks.iter().all(|(_, all_present)| *all_present),
             });

@@ -6,7 +6,7 @@ use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
 
 /// Each thread must have at least this many nodes to insert.
-const NODES_PER_THREAD: usize = if cfg!(test) { 100 } else { 5_000 };
+const NODES_PER_THREAD: usize = 5_000;
 const THREADS_MAX: usize = 8;
 /// The number of locks that the nodes share. Only writers of links take them.
 const LOCKS: usize = 4_096;
@@ -37,6 +37,16 @@ impl Base<'_> {
 
 /// Returns the words of the graph, or `None` if `is_wanted` became false. There must be at least one vector.
 pub(super) fn build(points: Points<'_>, base: Option<&Base<'_>>, is_wanted: &(dyn Fn() -> bool + Sync)) -> Option<Vec<u32>> {
+    build_in_parts(points, base, NODES_PER_THREAD, is_wanted)
+}
+
+/// Like [`build`], with a further thread for every `nodes_per_thread` nodes.
+pub(super) fn build_in_parts(
+    points: Points<'_>,
+    base: Option<&Base<'_>>,
+    nodes_per_thread: usize,
+    is_wanted: &(dyn Fn() -> bool + Sync),
+) -> Option<Vec<u32>> {
     super::usage::GRAPH_BUILDS.count();
     let (mut upper_starts, mut upper_lists, mut pending) = (vec![0], 0, Vec::new());
     for node in 0..points.count() as u32 {
@@ -50,7 +60,7 @@ pub(super) fn build(points: Points<'_>, base: Option<&Base<'_>>, is_wanted: &(dy
     base.inspect(|base| base.copy_into(&graph));
     let entry = Mutex::new(base.map_or_else(|| pending.remove(0), |base| base.first + base.entry));
     let builder = Builder { graph, entry, locks: (0..LOCKS).map(|_| Mutex::default()).collect() };
-    builder.insert_all(&pending, is_wanted);
+    builder.insert_all(&pending, pending.len() / nodes_per_thread, is_wanted);
     let entry = builder.entry.into_inner();
     let mut words: Vec<u32> = links.into_iter().map(AtomicU32::into_inner).collect();
     words.reserve_exact(upper_starts.len() + 1);
@@ -75,7 +85,7 @@ struct Builder<'g> {
 }
 
 impl Builder<'_> {
-    fn insert_all(&self, nodes: &[u32], is_wanted: &(dyn Fn() -> bool + Sync)) {
+    fn insert_all(&self, nodes: &[u32], threads: usize, is_wanted: &(dyn Fn() -> bool + Sync)) {
         let next = AtomicUsize::new(0);
         let work = || {
             let mut visited = Visited::new(self.graph.points.count());
@@ -85,7 +95,7 @@ impl Builder<'_> {
         };
         let processors = std::thread::available_parallelism().map_or(1, usize::from);
         std::thread::scope(|scope| {
-            for _ in 1..(nodes.len() / NODES_PER_THREAD).min(processors).min(THREADS_MAX) {
+            for _ in 1..threads.min(processors).min(THREADS_MAX) {
                 scope.spawn(work);
             }
             work();

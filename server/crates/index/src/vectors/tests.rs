@@ -1,6 +1,6 @@
 //! Graph searches against exact ones.
 
-use super::builder::{Base, build};
+use super::builder::{Base, build, build_in_parts};
 use super::file::FieldInfo;
 use super::graph::{Beam, Graph, Points, Visited};
 use super::space::distance;
@@ -35,7 +35,7 @@ fn a_graph_finds_the_nearest_accepted_vectors() {
     let floats = floats(0, 800);
     for space in [SpaceType::L2, SpaceType::Cosine] {
         let points = points(space, &floats);
-        let words = build(points, None, &|| true).unwrap();
+        let words = build_in_parts(points, None, 100, &|| true).unwrap();
         assert!(recall(points, &words, &|_| true) > 0.95, "{space:?}");
         assert!(recall(points, &words, &|node| node % 5 == 0) > 0.95, "{space:?}");
     }
@@ -47,14 +47,14 @@ fn a_merge_extends_the_graph_of_a_part() {
     let (all, part) = (points(SpaceType::L2, &floats), points(SpaceType::L2, &floats[100 * WIDTH..700 * WIDTH]));
     let words = build(part, None, &|| true).unwrap();
     let (graph, entry) = Graph::read(part, &words).unwrap();
-    assert!(recall(all, &build(all, Some(&Base { graph, entry, first: 100 }), &|| true).unwrap(), &|_| true) > 0.95);
+    assert!(recall(all, &build_in_parts(all, Some(&Base { graph, entry, first: 100 }), 100, &|| true).unwrap(), &|_| true) > 0.95);
 }
 
 #[test]
 fn duplicates_do_not_trap_a_search() {
     let floats = [vec![0.0; 300 * WIDTH], floats(0, 500)].concat();
     let points = points(SpaceType::L2, &floats);
-    assert!(recall(points, &build(points, None, &|| true).unwrap(), &|_| true) > 0.9);
+    assert!(recall(points, &build_in_parts(points, None, 100, &|| true).unwrap(), &|_| true) > 0.9);
 }
 
 #[test]

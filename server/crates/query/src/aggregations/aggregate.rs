@@ -54,7 +54,7 @@ pub(crate) fn aggregate(
             // The results of aggregations without sub-aggregations are mostly cached for a segment that matches as a whole.
             let are_cached = aggregations.tree.entries.iter().all(|entry| entry.subs.is_empty())
                 && segments.iter().any(|(leaf, matches)| matches.least() == leaf.segment.max_doc());
-            let slices = Slice::count_for(matches);
+            let slices = Slice::count_for(matches, context.shard.thresholds);
             if slices > 1 && !are_cached && !source.profile && filter.is_known() && aggregating.is_sliceable() {
                 sliced = Some(in_slices((context, source, aggregations), &filter, (slices, matches), &memory, deadline)?);
             } else {

@@ -19,9 +19,6 @@ const SINGLE_MAX: usize = 64;
 /// Reading one dictionary term costs as much as counting this many documents from doc values.
 const DOCUMENTS_PER_TERM: usize = 500;
 
-/// Results over smaller segments are not cached. Low in tests, so that they use the cache too.
-const CACHED_DOCUMENTS_MIN: DocId = if cfg!(test) { 600 } else { 10_000 };
-
 /// The values of a batch, as parallel arrays. Each document's values are adjacent and in ascending order.
 pub(super) struct Read<T> {
     /// For each value, the index of its document in the batch.
@@ -222,7 +219,7 @@ fn column_of(field: &ValuesField, leaf: SegmentContext<'_>) -> Result<Option<Arc
 /// Returns the name of a field's column if `docs` is all of a large segment, and the values are the column's own. Results over such
 /// documents are worth caching.
 pub(super) fn whole_column<'f>(field: &'f ValuesField, leaf: SegmentContext<'_>, docs: &Range<DocId>) -> Option<&'f str> {
-    let is_whole = *docs == (0..leaf.segment.max_doc()) && docs.end >= CACHED_DOCUMENTS_MIN;
+    let is_whole = *docs == (0..leaf.segment.max_doc()) && docs.end >= leaf.shard.thresholds.cached_documents_min;
     field.column.as_deref().filter(|_| is_whole && field.missing.is_none() && field.script.is_none())
 }
 

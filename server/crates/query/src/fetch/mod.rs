@@ -42,9 +42,6 @@ use tandem_common::{Error, Result, Settings, budget};
 use tandem_index::searcher::ShardSearcher;
 use tantivy::DocId;
 
-/// With at least this many hits, a second thread loads half of them. Low in tests, so that they use two threads too.
-const LARGE_PAGE: usize = if cfg!(test) { 4 } else { 500 };
-
 /// Loads the hits for `top_docs`, in the same order. `shard` and `now_millis` must be those used in the query phase. At the
 /// timeout of the search, only the first hits are returned.
 ///
@@ -67,7 +64,8 @@ pub fn fetch_phase(
     };
     let _searching = Searching::begin();
     let fetch_all = || -> Result<Vec<Hit>> {
-        let helper = if top_docs.len() >= LARGE_PAGE && source.has_light_fetch() { Searching::join() } else { None };
+        let helper =
+            if top_docs.len() >= shard.thresholds.parallel_hits_min && source.has_light_fetch() { Searching::join() } else { None };
         let Some(helper) = helper else { return fetch(top_docs) };
         let (mine, theirs) = top_docs.split_at(top_docs.len() / 2);
         let (mut hits, rest) = helper.beside(|| fetch(mine), || fetch(theirs))?;
@@ -174,7 +172,7 @@ impl<'s> Fetcher<'s> {
     fn fetch_until_timeout(&mut self, top_docs: &[TopDoc], rescore_windows: Windows) -> Result<Vec<Hit>> {
         self.rescore_windows = rescore_windows;
         let (mut hits, mut inner_hits) = (Vec::with_capacity(top_docs.len()), InnerHitsBudget::default());
-        let first_batch = if self.source.has_light_fetch() { LARGE_PAGE } else { 1 };
+        let first_batch = if self.source.has_light_fetch() { self.context.shard.thresholds.parallel_hits_min } else { 1 };
         let fetch = || -> Result<()> {
             while let Some(batch) = top_docs[hits.len()..].chunks(hits.len().max(first_batch)).next() {
                 hits.extend(self.fetch_within(batch, &mut inner_hits)?);

@@ -5,7 +5,7 @@ use crate::query::Accepts;
 use std::ops::Range;
 use std::sync::Arc;
 use tandem_common::{Result, budget};
-use tandem_index::columns::{BLOCK, BlockBits, BlockValues, GROUP, NumberColumn, StepReader, Steps, set_bits};
+use tandem_index::columns::{BLOCK, BlockBits, BlockValues, NumberColumn, StepReader, Steps, set_bits};
 use tantivy::columnar::Cardinality;
 
 /// Decoding a whole block costs as much as this many single-value lookups.
@@ -57,8 +57,9 @@ impl InColumn {
     fn candidates(&self, blocks: Range<usize>) -> impl Iterator<Item = usize> {
         let (first, end) = (blocks.start, blocks.end.min(self.blocks));
         let overlaps = |group: &usize| self.column.group_bounds(*group).0.is_some_and(|(low, high)| high >= self.low && low <= self.high);
-        let groups = (first / GROUP..end.div_ceil(GROUP)).filter(overlaps);
-        let blocks = groups.flat_map(move |group| first.max(group * GROUP)..end.min((group + 1) * GROUP));
+        let length = self.column.group_blocks();
+        let groups = (first / length..end.div_ceil(length)).filter(overlaps);
+        let blocks = groups.flat_map(move |group| first.max(group * length)..end.min((group + 1) * length));
         blocks.filter(|block| self.check_bounds(*block) != Some(false))
     }
 

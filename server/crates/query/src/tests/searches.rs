@@ -10,7 +10,7 @@ use tandem_analysis::AnalyzerRegistry;
 use tandem_common::{IndexUuid, PrimaryTerm, Result, SeqNo, Settings, ShardId};
 use tandem_index::index_document::IndexDocument;
 use tandem_index::schema::{DocumentMeta, ShardSchema};
-use tandem_index::searcher::ShardSearcher;
+use tandem_index::searcher::{ShardSearcher, Thresholds};
 use tandem_index::segment_writer::add_segment;
 use tandem_mapping::{Mapping, MappingRules, ParseMode};
 use tantivy::{Index, IndexWriter};
@@ -66,8 +66,24 @@ pub(crate) fn open(mapping: Mapping, fill: impl FnOnce(&ShardSchema, &mut IndexW
     let searcher = index.reader().unwrap().searcher();
     let checkpoint = SeqNo(searcher.num_docs() as i64 - 1);
     let shard = ShardId { index: "srch-s".to_owned(), index_uuid: IndexUuid("uuid".into()), shard: 0 };
-    ShardSearcher::new(shard, searcher, schema, checkpoint, Default::default())
+    let mut searcher = ShardSearcher::new(shard, searcher, schema, checkpoint, Default::default());
+    searcher.thresholds = &LOW_THRESHOLDS;
+    searcher
 }
+
+/// With these, a few thousand documents reach every method of searching.
+const LOW_THRESHOLDS: Thresholds = Thresholds {
+    frequent_ties: 2,
+    best_first_blocks: 1,
+    parallel_documents_min: 50,
+    parallel_hits_min: 4,
+    cached_documents_min: 600,
+    slice_matches_min: 600,
+    slices_max: Some(3),
+    stripe_blocks: 1,
+    background_lookups_max: 20,
+    documents_per_lookup: 2,
+};
 
 /// Indexes a document, preceded by its nested documents.
 pub(crate) fn index_document(schema: &ShardSchema, writer: &mut IndexWriter<IndexDocument>, number: usize, document: &Value) {

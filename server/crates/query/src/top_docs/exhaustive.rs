@@ -17,9 +17,6 @@ use tantivy::query::{BooleanQuery, EnableScoring, Occur, PhraseQuery, Query as I
 use tantivy::schema::IndexRecordOption;
 use tantivy::{DocId, DocSet, Score, SeekDangerResult, u64_to_i64};
 
-/// Below this document count a second thread costs more than it saves. Low in tests, so that they use two threads too.
-const LARGE: u32 = if cfg!(test) { 50 } else { 200_000 };
-
 /// A query whose matches only tantivy can determine.
 struct Unknown {
     weight: Box<dyn Weight>,
@@ -66,7 +63,7 @@ impl Scored {
 pub(crate) fn score_all(shard: &ShardSearcher, query: &dyn IndexQuery, limit: usize, deadline: &Deadline) -> Result<Scored> {
     let query = &Unknown::of(shard, query)?;
     let documents: u32 = SegmentContext::all(shard).map(|leaf| leaf.segment.max_doc()).sum();
-    let helper = if documents < LARGE { None } else { Searching::join() };
+    let helper = if documents < shard.thresholds.parallel_documents_min { None } else { Searching::join() };
     let (mut mine, mut theirs, mut before) = (Vec::new(), Vec::new(), 0);
     // This thread takes the first half of the documents. The split may fall inside a segment.
     let half = if helper.is_some() { documents / 2 } else { documents };

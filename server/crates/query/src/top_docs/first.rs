@@ -10,7 +10,7 @@ use smallvec::SmallVec;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use tandem_common::Result;
-use tandem_index::columns::{BLOCK, GROUP, Run, seq_no_of, set_bits};
+use tandem_index::columns::{BLOCK, Run, group_blocks, seq_no_of, set_bits};
 use tantivy::DocId;
 
 /// Returns the `limit` matches with the lowest sequence numbers, unordered.
@@ -77,8 +77,9 @@ pub(crate) fn sequenced_after(segments: &mut [Segment<'_>], after: i64, limit: u
     for (at, Segment { leaf, .. }) in segments.iter().enumerate() {
         let Some(column) = leaf.view.numbers(leaf.segment, "_seq_no")? else { continue };
         let blocks = (leaf.segment.max_doc() as usize).div_ceil(BLOCK);
-        let group = |first| Some(Reverse((lowest(column.group_bounds(first / GROUP))?, at, first, GROUP.min(blocks - first))));
-        queue.extend((0..blocks).step_by(GROUP).filter_map(group));
+        let length = group_blocks(leaf.segment.max_doc());
+        let group = |first| Some(Reverse((lowest(column.group_bounds(first / length))?, at, first, length.min(blocks - first))));
+        queue.extend((0..blocks).step_by(length).filter_map(group));
     }
     let mut best = Best::new(limit);
     while let Some(Reverse((low, at, first, length))) = queue.pop() {

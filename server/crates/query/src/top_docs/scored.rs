@@ -133,7 +133,7 @@ impl<'p> Scored<'p> {
         // Without exact maxima no block of ties can be skipped.
         let defers_ties = share == 1.0 && sequence.runs.is_some() && matching(&*self.split.scored).is::<TermQuery>();
         let at_first = best.score_wanted(sequence.lowest()).max(floor);
-        let (mut wanted, mut failed, mut ties) = (at_first, None, Ties::default());
+        let (mut wanted, mut failed, mut ties) = (at_first, None, Ties::new(leaf.shard.thresholds.frequent_ties));
         let mut callback = |doc: DocId, score: Score| {
             match if score > wanted { admitted.has(doc) } else { Ok(false) } {
                 Ok(true) => {

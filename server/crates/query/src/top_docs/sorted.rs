@@ -17,15 +17,11 @@ use std::collections::BinaryHeap;
 use std::ops::Range;
 use std::sync::Arc;
 use tandem_common::Result;
-use tandem_index::columns::{BLOCK, GROUP, NumberColumn, first_bits, set_bits};
+use tandem_index::columns::{BLOCK, NumberColumn, first_bits, group_blocks, set_bits};
 use tantivy::DocId;
 
 /// If fewer than one in this many documents match, nearly every block is competitive but has at most one match.
 const RARE: u64 = 100;
-
-/// If the search has not ended this many blocks after it had enough top docs, the block bounds are too loose to help. The remaining blocks
-/// are visited in doc id order, which is the order of the postings.
-const BEST_FIRST_BLOCKS: usize = if cfg!(test) { 1 } else { 64 };
 
 /// One segment that is searched.
 struct Segment<'m, 's> {
@@ -39,6 +35,11 @@ struct Segment<'m, 's> {
 impl Segment<'_, '_> {
     fn block_count(&self) -> u32 {
         self.found.leaf.segment.max_doc().div_ceil(BLOCK as u32)
+    }
+
+    /// Returns how many blocks an entry of this level covers.
+    fn blocks_of(&self, level: Level) -> usize {
+        if level == Level::Group { group_blocks(self.found.leaf.segment.max_doc()) } else { 1 }
     }
 
     fn first_key_after(&self) -> u64 {
@@ -64,9 +65,9 @@ struct PendingBlock {
 
 impl PendingBlock {
     /// Those of the last group may lie beyond the segment.
-    fn blocks(&self) -> Range<usize> {
+    fn blocks(&self, segment: &Segment<'_, '_>) -> Range<usize> {
         let first = self.block as usize;
-        first..first + if self.level == Level::Group { GROUP } else { 1 }
+        first..first + segment.blocks_of(self.level)
     }
 }
 
@@ -168,7 +169,8 @@ impl Sorting<'_, '_> {
     fn best_first(&self, segments: &mut [Segment<'_, '_>], best: &mut impl SegmentCollector, deadline: &Deadline) -> Result<()> {
         let mut groups = Vec::new();
         for (ord, segment) in (0..).zip(segments.iter()) {
-            groups.extend(self.pending_blocks(segment, ord, Level::Group, (0..segment.block_count()).step_by(GROUP)));
+            let firsts = (0..segment.block_count()).step_by(segment.blocks_of(Level::Group));
+            groups.extend(self.pending_blocks(segment, ord, Level::Group, firsts));
         }
         let mut queue = BinaryHeap::from(groups);
         let (mut keys, mut visited) = (Box::new([0; BLOCK]), 0);
@@ -177,11 +179,12 @@ impl Sorting<'_, '_> {
                 break;
             }
             let Some(segment) = segments.get_mut(promise.segment as usize) else { continue };
+            let covered = promise.blocks(segment);
             match promise.level {
                 // A range on the sorted field often leaves out just the blocks with the best keys.
-                _ if segment.found.matches()?.rules_out(promise.blocks()) => {}
+                _ if segment.found.matches()?.rules_out(covered.clone()) => {}
                 Level::Group => {
-                    let blocks = (promise.block..segment.block_count()).take(GROUP);
+                    let blocks = (promise.block..segment.block_count()).take(covered.len());
                     let promises = self.pending_blocks(segment, promise.segment, Level::Block, blocks);
                     queue.extend(promises.filter(|Reverse(block)| block.low <= best.worst_key()));
                 }
@@ -190,7 +193,7 @@ impl Sorting<'_, '_> {
                     visited += usize::from(best.worst_key() < u64::MAX);
                 }
             }
-            if visited >= BEST_FIRST_BLOCKS {
+            if visited >= segment.found.leaf.shard.thresholds.best_first_blocks {
                 return self.in_doc_order(segments, queue.into_vec(), &mut keys, best, deadline);
             }
         }
@@ -209,10 +212,11 @@ impl Sorting<'_, '_> {
         queued.sort_unstable_by_key(|Reverse(promise)| (promise.segment, promise.block));
         for Reverse(promise) in queued {
             let Some(segment) = segments.get_mut(promise.segment as usize) else { continue };
-            if segment.found.matches()?.rules_out(promise.blocks()) {
+            let covered = promise.blocks(segment);
+            if segment.found.matches()?.rules_out(covered.clone()) {
                 continue;
             }
-            let blocks = (promise.block..segment.block_count()).take(promise.blocks().len());
+            let blocks = (promise.block..segment.block_count()).take(covered.len());
             for Reverse(block) in self.pending_blocks(segment, promise.segment, Level::Block, blocks).collect::<Vec<_>>() {
                 if deadline.ends() {
                     return Ok(());
@@ -233,10 +237,10 @@ impl Sorting<'_, '_> {
         level: Level,
         blocks: impl Iterator<Item = u32>,
     ) -> impl Iterator<Item = Reverse<PendingBlock>> {
-        let (keys, after) = (self.blocks(segment), segment.first_key_after());
+        let (keys, after, length) = (self.blocks(segment), segment.first_key_after(), segment.blocks_of(level));
         blocks.filter_map(move |block| {
             let (low, high) = match level {
-                Level::Group => keys.as_ref()?.group_bounds(block as usize / GROUP),
+                Level::Group => keys.as_ref()?.group_bounds(block as usize / length),
                 Level::Block => keys.as_ref()?.bounds(block as usize),
             };
             (high >= after).then_some(Reverse(PendingBlock { low: low.max(after), segment: ord, block, level }))

@@ -8,25 +8,27 @@
 
 use tantivy::{DocId, Score};
 
-/// Ties are deferred after this many. Few in tests, whose segments are small.
-const FREQUENT: u32 = if cfg!(test) { 2 } else { 32 };
-
 /// The ties that a pass over one segment has met at the current worst score.
-#[derive(Default)]
 pub(crate) struct Ties {
+    /// Ties are deferred after this many.
+    frequent: u32,
     score: Score,
     count: u32,
     deferred_after: Option<DocId>,
 }
 
 impl Ties {
+    pub(crate) fn new(frequent: u32) -> Self {
+        Ties { frequent, score: 0.0, count: 0, deferred_after: None }
+    }
+
     /// Records a scored document, whether or not it passed the filter. `worst` is the lowest score among the top documents.
     pub(crate) fn record(&mut self, doc: DocId, score: Score, worst: Score) {
         if worst != self.score {
-            *self = Ties { score: worst, ..Ties::default() };
+            *self = Ties { score: worst, ..Ties::new(self.frequent) };
         }
         self.count += u32::from(score == worst);
-        if self.count >= FREQUENT {
+        if self.count >= self.frequent {
             self.deferred_after.get_or_insert(doc);
         }
     }

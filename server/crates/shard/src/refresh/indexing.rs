@@ -5,8 +5,9 @@
 use super::read_barrier::PROMOTED_WAIT;
 use super::schedule::{Situation, Step, next_step};
 use crate::engine::{CommitPayload, Engine};
+use crate::retry_pause::RetryPause;
 use crate::store::flush::FLUSH_WAIT;
-use crate::{IndexShard, Inner, RETRY_PAUSE};
+use crate::{IndexShard, Inner};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -185,19 +186,22 @@ impl Inner {
     }
 
     /// Returns whether background work should continue. Backs off after a retryable error, and fails the shard after any other.
-    pub(crate) async fn goes_on_after(&self, outcome: Result<()>) -> bool {
+    pub(crate) async fn goes_on_after(&self, outcome: Result<()>, pause: &RetryPause) -> bool {
         match outcome {
             // A timeout or a full disk: the shard itself is healthy.
             Err(error) if error.is_retryable() => {
                 log::warn!(shard = %self.shard, %error, "retrying background work of a shard");
-                clock::sleep(RETRY_PAUSE).await;
+                pause.wait().await;
                 true
             }
             Err(error) => {
                 self.fail(error);
                 false
             }
-            Ok(()) => true,
+            Ok(()) => {
+                pause.reset();
+                true
+            }
         }
     }
 
@@ -250,6 +254,7 @@ impl Inner {
 
 async fn run_index(inner: Arc<Inner>) {
     let mut commits = inner.engine.lock().await.directory().commits();
+    let pause = RetryPause::new();
     loop {
         // Subscribe before reading the state, so that no notification is missed.
         let others = inner.buffer.changed();
@@ -302,7 +307,7 @@ async fn run_index(inner: Arc<Inner>) {
                 Err(error) => Err(error),
             },
         };
-        if !inner.goes_on_after(outcome).await {
+        if !inner.goes_on_after(outcome, &pause).await {
             return;
         }
     }

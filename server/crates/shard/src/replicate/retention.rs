@@ -40,8 +40,7 @@ impl Inner {
             sequencer.operation_ids.lowest()
         };
         // If the disk space cannot be read, the disk-based limits do not apply.
-        // Tests must not depend on how full the disk of the machine is.
-        let disk = if cfg!(test) { None } else { fs::disk_space(&self.path).ok() };
+        let disk = fs::disk_space(&self.path).ok();
         // Hold the lease lock, so that a lease granted later sees which operations were trimmed.
         let forgotten = {
             let mut leases = self.leases.lock();

@@ -57,7 +57,7 @@ impl Inner {
         let owned = self.clone();
         self.tasks.spawn("shard-flush", async move {
             let outcome = owned.flush_all().await;
-            owned.goes_on_after(outcome).await;
+            owned.goes_on_after(outcome, &owned.work.flush_pause).await;
             owned.work.flushing.store(false, Ordering::Release);
             owned.wake_index();
         });

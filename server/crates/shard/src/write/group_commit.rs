@@ -2,7 +2,8 @@
 //!
 //! The loop runs only while there is something to write.
 
-use crate::{Inner, RETRY_PAUSE, SELF};
+use crate::retry_pause::RetryPause;
+use crate::{Inner, SELF};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -104,15 +105,17 @@ impl Inner {
 }
 
 async fn run_log(inner: Arc<Inner>) {
+    let pause = RetryPause::new();
     loop {
         let open = match inner.commit_log().await {
             Ok(open) => open,
             Err(Error::DiskFull { .. }) if !inner.stopped() => {
-                clock::sleep(RETRY_PAUSE).await;
+                pause.wait().await;
                 continue;
             }
             Err(error) => return inner.judge(&error),
         };
+        pause.reset();
         if inner.log.has_pending() {
             continue;
         }

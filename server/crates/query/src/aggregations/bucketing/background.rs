@@ -14,12 +14,6 @@ use tandem_mapping::FieldType;
 use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocSet as _, TERMINATED, Term};
 
-/// With more look-ups of terms than this, the doc values are counted instead. Low in tests, so that they do both.
-const LOOKUPS_MAX: usize = if cfg!(test) { 20 } else { 500 };
-
-/// Looking up a number in the term dictionary costs about as much as scanning this many doc values. Low in tests, so that they do both.
-const DOCUMENTS_PER_LOOKUP: usize = if cfg!(test) { 2 } else { 32 };
-
 /// The background set. Without a filter it includes deleted documents, as term document frequencies do.
 pub(super) struct Background<'s> {
     context: QueryContext<'s>,
@@ -85,7 +79,7 @@ impl<'s> Background<'s> {
         if let (Some(ordinals), Some(column), Some(_)) = (keys.global_ordinals(), keys.plain_column(), self.terms)
             && self.filter.is_none()
             && !shard.hides_documents()
-            && codes.len() * shard.views().len() >= LOOKUPS_MAX
+            && codes.len() * shard.views().len() >= shard.thresholds.background_lookups_max
         {
             self.by_ordinal = vec![0; ordinals.count as usize];
             for leaf in SegmentContext::all(shard) {
@@ -151,7 +145,7 @@ impl<'s> Background<'s> {
     fn look_up_numbers(&mut self, keys: &Keys, leaf: SegmentContext<'_>) -> Result<bool> {
         if self.filter.is_some()
             || leaf.shard.hides_documents()
-            || self.counts.len() * DOCUMENTS_PER_LOOKUP > leaf.segment.max_doc() as usize
+            || self.counts.len() * leaf.shard.thresholds.documents_per_lookup > leaf.segment.max_doc() as usize
         {
             return Ok(false);
         }

@@ -25,7 +25,7 @@ use std::cmp::Ordering;
 use std::ops::Range;
 use tandem_common::json::{Node, Params, text_of};
 use tandem_common::{Error, Result, budget, units};
-use tandem_index::columns::{BLOCK, GROUP};
+use tandem_index::columns::{BLOCK, group_blocks};
 use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::field_types::{DateRounding, Rounding, parse_date_math, parse_zone};
 use tantivy::DocId;
@@ -463,12 +463,13 @@ impl Collector for CompositeCollector<'_> {
         {
             return self.add_counts(owning, counts);
         }
+        let group = self.leaf.map_or(1, |leaf| group_blocks(leaf.segment.max_doc()));
         let mut from = docs.start;
         while from < docs.end {
             budget::tick();
             let block = from as usize / BLOCK;
-            let is_group = block.is_multiple_of(GROUP) && self.bounds.has_one_key(|column| column.group_bounds(block / GROUP));
-            let run = from..docs.end.min(((block + if is_group { GROUP } else { 1 }) * BLOCK) as DocId);
+            let is_group = block.is_multiple_of(group) && self.bounds.has_one_key(|column| column.group_bounds(block / group));
+            let run = from..docs.end.min(((block + if is_group { group } else { 1 }) * BLOCK) as DocId);
             from = run.end;
             if self.bounds.excludes_block(block) {
                 continue;

@@ -3,19 +3,17 @@
 //! A search shows the leader's last refresh, which may lack lower numbers than it has. So the cursor keeps the numbers that it has `seen`
 //! above `sealed`, up to which nothing more can appear, and asks for the gaps between them until they are sealed too.
 
+use super::limits::Limits;
 use super::sides::{Hit, Poll, Range};
 use std::collections::{BTreeSet, VecDeque};
 use tandem_common::planted;
 
-/// No hit is applied that lies further above the sealed numbers. So the documents of a shard tell its position, which is stored nowhere.
-pub(super) const WINDOW: i64 = if cfg!(test) { 24 } else { 50_000 };
-/// The most ranges in one query. A leader allows 1,024 clauses by default.
-const RANGES_MAX: usize = if cfg!(test) { 4 } else { 500 };
 /// How many polls are kept for sealing.
 const POLLS_MAX: usize = 16;
 
 #[derive(Debug)]
 pub(super) struct Cursor {
+    limits: Limits,
     /// Every document of the leader with a number up to this one has been applied.
     sealed: i64,
     /// The numbers above `sealed` that have been applied.
@@ -45,11 +43,15 @@ impl Batch {
 }
 
 impl Cursor {
-    /// The position of a shard whose documents have these origins. Only those within [`WINDOW`] of the highest are needed.
-    pub(super) fn resume(mut origins: BTreeSet<i64>) -> Self {
+    /// The position of a shard whose documents have these origins. Only those within [`Limits::window`] of the highest are needed.
+    pub(super) fn resume(mut origins: BTreeSet<i64>, limits: Limits) -> Self {
         // The highest number may have further documents, in a shrunk index.
-        let sealed = origins.pop_last().map_or(-1, |top| (top - 1 - WINDOW).max(-1));
-        Self { sealed, seen: origins.split_off(&(sealed + 1)), refreshed: -1, polls: VecDeque::new(), span: 0 }
+        let sealed = origins.pop_last().map_or(-1, |top| (top - 1 - limits.window).max(-1));
+        Self { limits, sealed, seen: origins.split_off(&(sealed + 1)), refreshed: -1, polls: VecDeque::new(), span: 0 }
+    }
+
+    pub(super) fn limits(&self) -> Limits {
+        self.limits
     }
 
     pub(super) fn sealed(&self) -> i64 {
@@ -85,7 +87,7 @@ impl Cursor {
         let (mut ranges, mut next) = (Vec::new(), self.sealed + 1);
         for &seen in &self.seen {
             if seen > next {
-                if ranges.len() + 1 == RANGES_MAX {
+                if ranges.len() + 1 == self.limits.ranges_max {
                     break;
                 }
                 ranges.push(next..=seen - 1);
@@ -113,7 +115,7 @@ impl Cursor {
         } else if through != i64::MAX {
             self.span = (through - start).saturating_mul(if hits.len() < size / 4 { 4 } else { 2 });
         }
-        let limit = self.refreshed.max(self.sealed).saturating_add(WINDOW);
+        let limit = self.refreshed.max(self.sealed).saturating_add(self.limits.window);
         if last > limit {
             through = through.min(limit);
         }

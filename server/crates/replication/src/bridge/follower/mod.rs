@@ -11,6 +11,7 @@ mod cursor;
 mod describe;
 mod fresh;
 mod leader;
+mod limits;
 mod poller;
 mod progress;
 mod round;

@@ -9,13 +9,9 @@ use super::sweep::Sweep;
 use std::time::Duration;
 use tandem_common::{Error, Result, planted};
 
-/// The hits of the first page and of the largest.
-const PAGE_FIRST: usize = if cfg!(test) { 4 } else { 1_000 };
-const PAGE_MAX: usize = if cfg!(test) { 16 } else { 8_000 };
 /// A page with fewer source bytes than half of this is followed by a larger one.
 const PAGE_BYTES: usize = 8 << 20;
-/// The buckets of the largest histogram, and the least that refusals reduce it to.
-const BUCKETS_MAX: usize = if cfg!(test) { 16 } else { 2_048 };
+/// The fewest buckets that refusals reduce a histogram to.
 const BUCKETS_MIN: usize = 8;
 /// How many requests must succeed after a refusal before they grow again.
 const PATIENCE: u32 = 32;
@@ -104,6 +100,7 @@ pub(super) struct Rounds {
 
 impl Rounds {
     pub(super) fn new(history: String, cursor: Cursor) -> Self {
+        let limits = cursor.limits();
         Self {
             history,
             cursor,
@@ -117,8 +114,8 @@ impl Rounds {
             found_surplus: false,
             swept: -1,
             has_caught_up: false,
-            page: Size { now: PAGE_FIRST, patience: 0 },
-            buckets: Size { now: BUCKETS_MAX, patience: 0 },
+            page: Size { now: limits.page_first, patience: 0 },
+            buckets: Size { now: limits.buckets_max, patience: 0 },
         }
     }
 
@@ -249,7 +246,7 @@ impl Rounds {
         } else if bytes > PAGE_BYTES {
             self.page.now = (size / 2).max(2);
         } else if bytes < PAGE_BYTES / 2 && hits.len() * 2 >= size {
-            self.page.grow(PAGE_MAX);
+            self.page.grow(self.cursor.limits().page_max);
         }
         let refreshed = self.cursor.refreshed();
         let batch = self.cursor.select(&ranges, size, hits);
@@ -335,7 +332,7 @@ impl Rounds {
             Some(0) => return Ok(Ok(Missing::default())),
             Some(lacking) => lacking,
         };
-        self.buckets.grow(BUCKETS_MAX);
+        self.buckets.grow(self.cursor.limits().buckets_max);
         let mut sweep = Sweep::new(sealed, lacking, self.buckets.now);
         while let Some((ranges, interval)) = sweep.next_histogram() {
             let theirs = self.buckets.note(leader.histogram(node, &ranges, interval).await, BUCKETS_MIN)?;

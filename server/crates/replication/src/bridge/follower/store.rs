@@ -4,9 +4,9 @@
 //! its own history. Each document keeps the leader's version, and the leader's number as its *origin*. Replicas and further followers see
 //! an ordinary translog.
 
-use super::cursor::WINDOW;
 use super::describe;
 use super::leader::{LeaderShard, Versions};
+use super::limits::LIMITS;
 use super::sides::{Buckets, Hit, Missing, Range, Store, add, cannot_follow, covers};
 use crate::follow_progress::FollowProgress;
 use crate::{CcrServices, roles};
@@ -82,7 +82,7 @@ impl LocalShard {
         blocking::run(move || {
             let (mut top, mut origins) = (-1, BTreeSet::new());
             searcher.visit_origins(&(0..=i64::MAX), &mut |origin| top = origin.seq_no.max(top))?;
-            searcher.visit_origins(&(top - WINDOW..=top), &mut |origin| _ = origins.insert(origin.seq_no))?;
+            searcher.visit_origins(&(top - LIMITS.window..=top), &mut |origin| _ = origins.insert(origin.seq_no))?;
             Ok(origins)
         })
         .await

@@ -1,6 +1,7 @@
 //! The task that follows one shard of a REST leader: it decides when a round runs, and publishes how far it has come.
 
 use super::cursor::Cursor;
+use super::limits::LIMITS;
 use super::poller::{Poller, Tick};
 use super::progress::Position;
 use super::round::{Occasion, Rounds, Sweeping};
@@ -89,7 +90,7 @@ async fn follow_copy(local: &LocalShard) -> Result<()> {
         local,
         position: &position,
         poller: memory.poller(&local.entry.leader_alias),
-        rounds: Rounds::new(history, Cursor::resume(local.last_origins().await?)),
+        rounds: Rounds::new(history, Cursor::resume(local.last_origins().await?, LIMITS)),
         drains: position.drains.subscribe(),
         tick: 0,
         round_ended: clock::now(),

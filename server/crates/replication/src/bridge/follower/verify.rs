@@ -4,6 +4,7 @@
 //! leader's counts before and after it, and whatever the leader shows later must be in a searcher of the follower from that time.
 
 use super::cursor::Cursor;
+use super::limits::LIMITS;
 use super::round::count;
 use super::sides::{Hit, Leader};
 use super::store::LocalShard;
@@ -71,7 +72,7 @@ async fn first_difference(
     searcher: ShardSearcher,
     checkpoint: i64,
 ) -> Result<Option<Difference>> {
-    let (mut cursor, mut size, mut may_shrink) = (Cursor::resume(BTreeSet::new()), PAGE, true);
+    let (mut cursor, mut size, mut may_shrink) = (Cursor::resume(BTreeSet::new(), LIMITS), PAGE, true);
     cursor.note_refresh(checkpoint);
     while cursor.sealed() < checkpoint {
         let (ranges, sealed) = (cursor.unseen(checkpoint, size), cursor.sealed());

@@ -3,6 +3,7 @@
 mod model;
 
 use super::cursor::Cursor;
+use super::limits::Limits;
 use super::round::{Occasion, Rounds, Sweeping};
 use super::sides::{Leader as _, is_fatal};
 use futures::FutureExt as _;
@@ -11,6 +12,7 @@ use std::cell::RefCell;
 use tandem_common::Result;
 use tandem_common::planted::{self, Bug};
 
+const LOW_LIMITS: Limits = Limits { window: 24, ranges_max: 4, page_first: 4, page_max: 16, buckets_max: 16 };
 const SEEDS: u64 = 60;
 const BUSY_ROUNDS: usize = 40;
 const CALM_ROUNDS: usize = 300;
@@ -73,7 +75,7 @@ impl Run {
 }
 
 fn resumed(model: &Model) -> Rounds {
-    Rounds::new("0".to_owned(), Cursor::resume(model.0.borrow().store.values().map(|hit| hit.seq_no).collect()))
+    Rounds::new("0".to_owned(), Cursor::resume(model.0.borrow().store.values().map(|hit| hit.seq_no).collect(), LOW_LIMITS))
 }
 
 /// Returns what went wrong under a seed.

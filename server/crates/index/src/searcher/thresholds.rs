@@ -1,0 +1,43 @@
+//! The sizes at which a search changes from one method to another. They affect its speed, and never its hits.
+
+/// The thresholds of one searcher. A test gives its small segments low ones, so that it reaches every method.
+#[derive(Clone, Copy, Debug)]
+pub struct Thresholds {
+    /// A pass over a segment defers the documents that tie at the worst score, once it has met this many.
+    pub frequent_ties: u32,
+    /// If a sorted search has not ended this many blocks after it had enough top docs, the block bounds are too loose to help. The
+    /// remaining blocks are visited in doc id order, which is the order of the postings.
+    pub best_first_blocks: usize,
+    /// Below this number of documents, a second thread for scoring costs more than it saves.
+    pub parallel_documents_min: u32,
+    /// With at least this many hits, a second thread loads half of them.
+    pub parallel_hits_min: usize,
+    /// Results of aggregations over smaller segments are not cached.
+    pub cached_documents_min: u32,
+    /// A slice of an aggregation has at least about this many matches.
+    pub slice_matches_min: u64,
+    /// The most slices of an aggregation. Without it, the number of processors decides.
+    pub slices_max: Option<usize>,
+    /// The blocks that a slice takes in a row.
+    pub stripe_blocks: usize,
+    /// With more look-ups of terms for a background set than this, the doc values are counted instead.
+    pub background_lookups_max: usize,
+    /// Looking up a number in the term dictionary costs about as much as scanning this many doc values.
+    pub documents_per_lookup: usize,
+}
+
+impl Thresholds {
+    /// Those of every shard.
+    pub const DEFAULT: Self = Self {
+        frequent_ties: 32,
+        best_first_blocks: 64,
+        parallel_documents_min: 200_000,
+        parallel_hits_min: 500,
+        cached_documents_min: 10_000,
+        slice_matches_min: 100_000,
+        slices_max: None,
+        stripe_blocks: 32,
+        background_lookups_max: 500,
+        documents_per_lookup: 32,
+    };
+}
