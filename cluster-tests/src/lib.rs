@@ -11,6 +11,7 @@ pub mod disk;
 pub mod history;
 pub mod link;
 pub mod network;
+pub mod planted;
 pub mod process;
 pub mod random;
 pub mod rolling;

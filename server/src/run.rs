@@ -1,13 +1,13 @@
 //! The entry point of the binary: runs a client command, or a node until a signal stops it.
 
-use crate::{Server, logging};
+use crate::{Server, allocator, logging};
 use clap::Parser as _;
 use sd_notify::NotifyState;
 use std::os::unix::process::CommandExt as _;
 use std::process::{Command, ExitCode};
 use std::time::Duration;
 use tandem_cli::{Arguments, complain, say};
-use tandem_common::env::{machine, memory};
+use tandem_common::env::{machine, memory, resident};
 use tandem_common::{Error, Result, blocking, build, log};
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -17,6 +17,7 @@ const LEFTOVER_WAIT_MAX: Duration = Duration::from_millis(100);
 /// Runs the command that the arguments give, and returns its exit code.
 pub fn main() -> ExitCode {
     build::set_commit(env!("TANDEM_COMMIT"));
+    resident::release_with(allocator::release_free_pages);
     let arguments = Arguments::parse();
     // This must run before any other thread starts.
     memory::use_ordinary_pages();

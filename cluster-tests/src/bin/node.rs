@@ -1,12 +1,11 @@
-//! The server binary that tests start and kill as a real process. A test may give its wall clock an offset.
+//! The server binary that tests start and kill as a real process. A test may give its wall clock an offset, and plant a bug in it.
 
 use nix::libc::{CLOCK_REALTIME, SYS_clock_gettime, c_int, clockid_t, syscall, timespec};
 use std::sync::atomic::{AtomicI64, Ordering};
 use tandem_cluster_tests::chaos::regions::processes::WALL_OFFSET_VARIABLE;
-use tandem_common::env::heap::Counting;
 
 #[global_allocator]
-static ALLOCATOR: Counting<std::alloc::System> = Counting(std::alloc::System);
+static ALLOCATOR: tandem_search::Allocator = tandem_search::ALLOCATOR;
 
 const NANOS_PER_SECOND: i64 = 1_000_000_000;
 
@@ -15,6 +14,7 @@ static WALL_OFFSET_MILLIS: AtomicI64 = AtomicI64::new(0);
 fn main() -> std::process::ExitCode {
     let offset = std::env::var(WALL_OFFSET_VARIABLE).ok().and_then(|text| text.parse().ok());
     WALL_OFFSET_MILLIS.store(offset.unwrap_or(0), Ordering::Relaxed);
+    tandem_cluster_tests::planted::plant_from_environment();
     tandem_search::main()
 }
 

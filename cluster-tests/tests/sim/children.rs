@@ -41,8 +41,9 @@ pub(crate) struct Child {
     said: String,
 }
 
-/// The seed that this process was started for.
+/// Prepares this process for the run that its environment describes, and returns the seed.
 pub(crate) fn given_seed() -> u64 {
+    tandem_cluster_tests::planted::plant_from_environment();
     std::env::var(SEED_VARIABLE).ok().and_then(|text| text.parse().ok()).expect("TANDEM_SIM_SEED names the seed")
 }
 

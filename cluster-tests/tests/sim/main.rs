@@ -2,7 +2,7 @@
 //! entropy that all derive from a seed.
 //!
 //! Each seed needs its own process, so this program runs itself once per seed. To run one seed alone:
-//! `TANDEM_SIM_SEED=17 cargo test -p tandem-cluster-tests --test sim -- --ignored --exact one_seed --nocapture`. Add `TANDEM_LOG=debug`
+//! `TANDEM_SIM_SEED=17 cargo test --test sim -- --ignored --exact one_seed --nocapture`. Add `TANDEM_LOG=debug`
 //! for the nodes' logs, with simulated timestamps.
 #![allow(clippy::disallowed_methods, reason = "these tests stand outside of the server, with real processes, files and threads")]
 
@@ -34,7 +34,7 @@ const HUNTED: std::ops::Range<u64> = 7..47;
 
 /// The seeds of this check.
 fn seeds() -> Vec<u64> {
-    let part = share::part("seeds", PARTS);
+    let part = share::part(PARTS);
     SEEDS.filter(|seed| part.is_none_or(|part| seed % PARTS == part)).collect()
 }
 
@@ -95,7 +95,7 @@ fn two_runs_of_a_seed_are_identical() {
 fn is_found(bug: &str, expected: &[&str]) {
     let mut told = String::new();
     for seed in HUNTED {
-        let child = run_with(seed, &[(tandem_common::planted::VARIABLE, bug)]);
+        let child = run_with(seed, &[(tandem_cluster_tests::planted::VARIABLE, bug)]);
         if child.wrong.iter().any(|wrong| expected.iter().any(|kind| wrong.starts_with(kind))) {
             eprintln!("[{bug}] found by seed {seed}: {:?}", child.wrong.first());
             return;

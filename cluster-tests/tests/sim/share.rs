@@ -1,12 +1,10 @@
-//! Selects the part of the seeds that a check runs, by calling `scripts/check/share.sh`.
-
-use std::process::Command;
+//! Selects the part of the seeds to run: the first, the one that `TANDEM_ROUNDS` numbers, or with `full` all.
 
 /// Returns the number of the part to run, or `None` to run all parts.
-pub(crate) fn part(name: &str, parts: u64) -> Option<u64> {
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/check/share.sh");
-    let drawn = Command::new(script).args([name, &parts.to_string()]).output().unwrap();
-    assert!(drawn.status.success(), "{}", String::from_utf8_lossy(&drawn.stderr));
-    let said = String::from_utf8(drawn.stdout).unwrap();
-    (said.trim() != "all").then(|| said.trim().parse().unwrap())
+pub(crate) fn part(parts: u64) -> Option<u64> {
+    match std::env::var("TANDEM_ROUNDS").unwrap_or_default().as_str() {
+        "" => Some(0),
+        "full" => None,
+        round => Some(round.parse::<u64>().expect("TANDEM_ROUNDS is a number or full") % parts),
+    }
 }

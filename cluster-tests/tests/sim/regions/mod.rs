@@ -38,16 +38,16 @@ const PARTS: u64 = 60;
 const HUNTED: RangeInclusive<u64> = 1..=40;
 
 fn seeds() -> Vec<u64> {
-    seeds_of("regions", PARTS)
+    seeds_of(PARTS)
 }
 
 /// Returns the seeds that the environment names, or this check's share of them.
-fn seeds_of(test: &str, parts: u64) -> Vec<u64> {
+fn seeds_of(parts: u64) -> Vec<u64> {
     if let Ok(range) = std::env::var(SEEDS_VARIABLE) {
         let (first, last) = range.split_once('-').expect("the seeds are given as first-last");
         return (first.parse().unwrap()..=last.parse().unwrap()).collect();
     }
-    share::part(test, parts).map_or_else(|| SEEDS.collect(), |part| SHARED_SEEDS.filter(|seed| seed % parts == part).collect())
+    share::part(parts).map_or_else(|| SEEDS.collect(), |part| SHARED_SEEDS.filter(|seed| seed % parts == part).collect())
 }
 
 fn plan_of(seed: u64) -> Plan {
@@ -108,7 +108,7 @@ fn is_found(bug: &str, changes: &Value, expected: &str) {
     let plan = plan.to_string();
     let mut told = String::new();
     for seed in HUNTED {
-        let child = children::run_test(ONE_SEED, seed, &[(tandem_common::planted::VARIABLE, bug), (PLAN_VARIABLE, &plan)]);
+        let child = children::run_test(ONE_SEED, seed, &[(tandem_cluster_tests::planted::VARIABLE, bug), (PLAN_VARIABLE, &plan)]);
         if let Some(found) = child.wrong.iter().find(|wrong| wrong.starts_with(expected)) {
             eprintln!("[{bug}] found by seed {seed}: {found}");
             return;

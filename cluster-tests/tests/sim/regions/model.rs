@@ -48,7 +48,7 @@ fn told(child: &Child) -> String {
 
 #[test]
 fn the_leading_region_answers_as_a_plain_cluster_whatever_the_seed() {
-    let outcomes = children::in_turn(&seeds_of("model", PARTS), |seed| {
+    let outcomes = children::in_turn(&seeds_of(PARTS), |seed| {
         let child = children::run_test(ONE_SEED, seed, &[]);
         if let Some(first) = child.wrong.first() {
             eprintln!("seed {seed}: {first}");
@@ -73,7 +73,7 @@ fn is_found(bug: &str, changes: &Value) {
     let plan = plan.to_string();
     let mut missed = String::new();
     for seed in HUNTED {
-        let child = children::run_test(ONE_SEED, seed, &[(tandem_common::planted::VARIABLE, bug), (PLAN_VARIABLE, &plan)]);
+        let child = children::run_test(ONE_SEED, seed, &[(tandem_cluster_tests::planted::VARIABLE, bug), (PLAN_VARIABLE, &plan)]);
         if let Some(found) = child.wrong.iter().find(|wrong| wrong.starts_with("Diverged")) {
             let sound = children::run_test(ONE_SEED, seed, &[(PLAN_VARIABLE, &plan)]);
             assert!(sound.wrong.is_empty(), "it fails without [{bug}] too: {}", told(&sound));

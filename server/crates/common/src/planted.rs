@@ -3,7 +3,7 @@
 //! Each is one `planted!` statement where the mistake could really be made. Without debug assertions, and so in every release, it is
 //! compiled out. The tests document which of them finds which bug. A bug is planted in one of three scopes:
 //!
-//! - a process, by the environment variable [`VARIABLE`];
+//! - a process, by [`in_process`], which only the programs of the tests call;
 //! - a thread, by [`with`];
 //! - a folder, by [`cover`], for code that runs on threads which parallel tests share.
 
@@ -12,9 +12,6 @@ use std::cell::Cell;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
-
-/// The environment variable that names the active bug.
-pub const VARIABLE: &str = "PLANTED_BUG";
 
 macro_rules! bugs {
     ($($(#[doc = $text:literal])+ $bug:ident,)+) => {
@@ -28,7 +25,7 @@ macro_rules! bugs {
             /// All planted bugs.
             pub const ALL: &[Bug] = &[$(Bug::$bug),+];
 
-            /// Returns the name that selects this bug in the environment variable.
+            /// Returns the name that a test selects this bug by.
             pub const fn name(self) -> &'static str {
                 match self {
                     $(Bug::$bug => stringify!($bug),)+
@@ -234,9 +231,15 @@ thread_local! {
     static ON_THREAD: Cell<Option<Bug>> = const { Cell::new(None) };
 }
 
+static IN_PROCESS: OnceLock<Bug> = OnceLock::new();
 static IN_FOLDERS: Mutex<Vec<(Bug, PathBuf)>> = Mutex::new(Vec::new());
 /// Spares the lock in processes that never plant by folder.
 static HAS_FOLDERS: AtomicBool = AtomicBool::new(false);
+
+/// Plants a bug for the rest of this process. Only the first call counts.
+pub fn in_process(bug: Bug) {
+    IN_PROCESS.get_or_init(|| bug);
+}
 
 /// Runs `work` with the bug planted in this thread, and in every folder that `work` passes to [`cover`].
 pub fn with<T>(bug: Bug, work: impl FnOnce() -> T) -> T {
@@ -268,9 +271,7 @@ pub fn is_in(bug: Bug, path: &Path) -> bool {
 }
 
 fn is_in_process(bug: Bug) -> bool {
-    static PLANTED: OnceLock<Option<Bug>> = OnceLock::new();
-    let planted = || std::env::var(VARIABLE).ok().and_then(|name| Bug::ALL.iter().copied().find(|bug| bug.name() == name));
-    *PLANTED.get_or_init(planted) == Some(bug)
+    IN_PROCESS.get() == Some(&bug)
 }
 
 fn is_in_folder(bug: Bug, path: &Path) -> bool {

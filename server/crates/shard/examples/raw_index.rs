@@ -1,7 +1,7 @@
 //! Indexes a corpus with tantivy alone, using the same fields, analyzers, parsing and commits as a shard. This is the baseline for
 //! measuring the cost of the translog, versioning, replication and the server.
 //!
-//!     cargo run --release -p tandem-engine --example raw_index -- CORPUS.ndjson CORPUS.index.json [DOCUMENTS [PER_COMMIT]]
+//!     cargo run --release -p tandem-shard --example raw_index -- CORPUS.ndjson CORPUS.index.json [DOCUMENTS [PER_COMMIT]]
 #![allow(clippy::disallowed_methods, clippy::print_stdout, reason = "a program for people, outside the node")]
 
 use bytes::Bytes;

@@ -1,6 +1,6 @@
 //! The interface through which a simulation replaces sockets, the wall clock, randomness and threads.
 //!
-//! Nothing is installed in production, where each check costs one load of a pointer that never changes. A [`World`] applies to the whole
+//! Without debug assertions, and so in every release, the checks are compiled out. A [`World`] applies to the whole
 //! process and is never removed, because a seeded run must not depend on what ran before it in the same process. Monotonic time is tokio's,
 //! which a simulation pauses and advances itself. Files are real, and are accessed through a [`super::disk::TestDisk`].
 
@@ -61,19 +61,19 @@ pub trait World: Send + Sync {
     fn disk_space(&self) -> DiskSpace;
 }
 
-/// Installs `world`. Returns false and changes nothing if one is already installed.
+/// Installs `world`. Returns false and changes nothing if one is already installed, or in a release.
 pub fn install(world: Box<dyn World>) -> bool {
-    WORLD.set(world).is_ok()
+    cfg!(debug_assertions) && WORLD.set(world).is_ok()
 }
 
 /// Returns the installed world, if any.
 #[inline]
 pub fn world() -> Option<&'static dyn World> {
-    WORLD.get().map(|world| &**world)
+    if cfg!(debug_assertions) { WORLD.get().map(|world| &**world) } else { None }
 }
 
 /// Whether a simulation is running.
 #[inline]
 pub fn is_active() -> bool {
-    WORLD.get().is_some()
+    world().is_some()
 }

@@ -1,6 +1,6 @@
 //! A test disk: it records every change to the files below a folder, and can inject failures.
 //!
-//! - *What it is*: a hook in [`super::fs`]. In production no disk is installed, and the hook costs one relaxed atomic load. A test
+//! - *What it is*: a hook in [`super::fs`]. Without debug assertions, and so in every release, it is compiled out. A test
 //!   installs a [`TestDisk`] over a temporary folder. Every call that changes something below it is then recorded in order, and can be
 //!   made to fail. From this event log, [`Replay`] builds the states that a crash at any point may leave behind.
 //! - *Types to know*: [`TestDisk`], [`Fault`], [`Event`], [`Replay`].
@@ -187,8 +187,11 @@ impl TestDisk {
     /// Starts recording the changes below `root`. Existing files count as durable.
     ///
     /// # Errors
-    /// A folder that cannot be read.
+    /// A folder that cannot be read, or a build without debug assertions.
     pub fn install(root: &Path) -> io::Result<TestDisk> {
+        if !cfg!(debug_assertions) {
+            return Err(io::Error::other("a release has no test disk: use --profile optimised-tests"));
+        }
         let mut state = State { last_file: 0, ..State::default() };
         state.take_base(root)?;
         let inner = Arc::new(Inner { root: root.to_owned(), state: Mutex::new(state) });
@@ -247,9 +250,9 @@ impl Drop for TestDisk {
 }
 
 /// Returns the test disk that covers this path, if any.
-#[inline]
+#[inline(always)]
 pub(super) fn of(path: &Path) -> Option<Arc<Inner>> {
-    if INSTALLED.load(Ordering::Relaxed) == 0 {
+    if !cfg!(debug_assertions) || INSTALLED.load(Ordering::Relaxed) == 0 {
         return None;
     }
     DISKS.lock().iter().find(|disk| path.starts_with(&disk.root)).cloned()

@@ -80,7 +80,7 @@ pub(crate) async fn flip_every_byte(script: &Script, share: Share) -> Result<Fli
 
 #[tokio::test]
 async fn a_flipped_bit_in_any_byte_of_any_file_is_found_or_harmless() {
-    let share = Share::draw("flips", 5);
+    let share = Share::draw(5);
     // The script `leases` leaves retention leases and deletions, and `flushes` leaves operations in the translog.
     for name in ["leases", "flushes"] {
         let flips = flip_every_byte(script(name), share).await.unwrap_or_else(|difference| panic!("{name}: {difference}"));

@@ -292,7 +292,7 @@ impl Model {
 async fn lives(parity: u64) {
     let started = clock::now();
     let mut total = Count::default();
-    let share = Share::draw("long model", 5);
+    let share = Share::draw(5);
     for seed in share.of(SEEDS.filter(|seed| seed % 2 == parity)) {
         eprintln!("seed {seed}");
         let mut life = Life::begin(seed).await;

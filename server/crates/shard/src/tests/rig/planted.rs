@@ -117,7 +117,7 @@ fn finding(bug: Bug, how: Search) -> Option<String> {
 #[cfg_attr(not(debug_assertions), ignore = "planted bugs need debug assertions")]
 fn every_planted_bug_is_found() {
     let mut missed = Vec::new();
-    for (bug, how) in Share::draw("engine planted", 7).of(EXPECTED) {
+    for (bug, how) in Share::draw(7).of(EXPECTED) {
         match finding(*bug, *how) {
             Some(finding) => eprintln!("{bug:?} is found: {}", finding.lines().next().unwrap_or_default()),
             None => missed.push(*bug),

@@ -1,6 +1,4 @@
-//! Selects the subset of a long test's cases to run. `scripts/check/share.sh` chooses it from the commit hash.
-
-use std::process::Command;
+//! Selects the subset of a long test's cases to run: the first, the one that `TANDEM_ROUNDS` numbers, or with `full` all.
 
 /// Every `step`th case, from `first` on.
 #[derive(Clone, Copy, Debug)]
@@ -10,11 +8,11 @@ pub(crate) struct Share {
 }
 
 impl Share {
-    pub(super) fn draw(name: &str, parts: usize) -> Self {
-        let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../scripts/check/share.sh");
-        match String::from_utf8(Command::new(script).args([name, &parts.to_string()]).output().unwrap().stdout).unwrap().trim() {
-            "all" => Self { first: 0, step: 1 },
-            part => Self { first: part.parse().unwrap(), step: parts },
+    pub(super) fn draw(parts: usize) -> Self {
+        match std::env::var("TANDEM_ROUNDS").unwrap_or_default().as_str() {
+            "" => Self { first: 0, step: parts },
+            "full" => Self { first: 0, step: 1 },
+            round => Self { first: round.parse::<usize>().expect("TANDEM_ROUNDS is a number or full") % parts, step: parts },
         }
     }
 
