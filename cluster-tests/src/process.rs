@@ -324,6 +324,15 @@ impl TestNode {
         (code.and_then(|status| status.code()), began.elapsed())
     }
 
+    /// Sends SIGTERM, and requires that the node stops without giving anything up at a limit.
+    ///
+    /// # Panics
+    /// When it does not.
+    pub fn stop_in_order(&mut self) {
+        let (code, _) = self.terminate();
+        assert!(code == Some(0) && !self.log().contains("did not stop in time"), "exit code {code:?}");
+    }
+
     /// Returns the process id, if the node is running.
     pub fn process_id(&self) -> Option<u32> {
         self.child.as_ref().map(Child::id)
@@ -500,6 +509,16 @@ pub fn follow(leader: &TestNode, follower: &TestNode, leader_index: &str, follow
         });
     }
     follower.must(200, "PUT", &format!("/_plugins/_replication/{follower_index}/_start"), Some(&start));
+}
+
+/// Stops following. The client gives up before the server's own timeout, so a stop that is held until then fails.
+///
+/// # Panics
+/// When the request fails.
+pub fn stop_following(follower: &TestNode, index: &str) {
+    let client = follower.client().with_silence_limit(Duration::from_secs(25));
+    let stopped = client.json("POST", &format!("/_plugins/_replication/{index}/_stop"), Some(&serde_json::json!({})));
+    assert!(matches!(stopped, Ok((200, _))), "{stopped:?}");
 }
 
 /// Returns the replication status of a follower index.

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use std::net::{TcpListener, TcpStream};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
-use tandem_cluster_tests::process::{TestNode, assert_same, copy_folder, eventually, follow, level, replication_status};
+use tandem_cluster_tests::process::{TestNode, assert_same, copy_folder, eventually, follow, level, replication_status, stop_following};
 use tandem_cluster_tests::varied::{Varied, varied};
 
 fn index(name: &str, shards: u32) -> Value {
@@ -342,9 +342,7 @@ fn an_unreachable_leader_does_not_block_a_stop() {
     let (silent, _listener, _waiting) = silent_address();
     let seeds = json!({"persistent": {"cluster.remote.leader.seeds": [silent, silent, silent]}});
     follower.must(200, "PUT", "/_cluster/settings", Some(&seeds));
-    let asked = Instant::now();
-    follower.must(200, "POST", "/_plugins/_replication/s/_stop", Some(&json!({})));
-    assert!(asked.elapsed() < Duration::from_secs(10), "it took {:?}", asked.elapsed());
+    stop_following(&follower, "s");
     follower.must(201, "PUT", "/s/_doc/mine", Some(&json!({"n": 1})));
 }
 

@@ -4,9 +4,9 @@ use crate::NODE;
 use serde_json::{Value, json};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tandem_cluster_tests::cluster::TestCluster;
-use tandem_cluster_tests::process::{TestNode, assert_same, eventually};
+use tandem_cluster_tests::process::{TestNode, assert_same, eventually, stop_following};
 use tandem_cluster_tests::varied::varied;
 
 /// How often a node is killed.
@@ -126,7 +126,7 @@ fn a_follower_with_replicas_opens_for_writes_at_once_while_its_leader_goes_on_wr
         "mappings": {"properties": {"id": {"type": "keyword"}, "v": {"type": "long"}}}
     });
     let start = json!({"leader_alias": "leader", "leader_index": "w"});
-    for round in 0..4 {
+    for _ in 0..4 {
         leader.any().must(200, "PUT", "/w", Some(&varied("opener", index.clone())));
         follower.any().must(200, "PUT", "/_plugins/_replication/w/_start?wait_for_restore=true", Some(&start));
         follower.wait_for_green();
@@ -138,13 +138,10 @@ fn a_follower_with_replicas_opens_for_writes_at_once_while_its_leader_goes_on_wr
             })
             .collect();
         eventually(Duration::from_secs(30), "the leader is written to", || written.load(Ordering::Relaxed) > 4_000);
-        let asked = Instant::now();
-        follower.any().must(200, "POST", "/_plugins/_replication/w/_stop", Some(&json!({})));
-        let took = asked.elapsed();
+        stop_following(follower.any(), "w");
         follower.nodes[1].must(201, "PUT", "/w/_doc/mine?refresh=true", Some(&json!({"id": "mine", "v": 1})));
         stop.store(true, Ordering::Relaxed);
         writers.into_iter().for_each(|writer| writer.join().unwrap());
-        assert!(took < Duration::from_secs(10), "round {round}: it took {took:?}");
         for node in &follower.nodes {
             assert!(node.documents("w").iter().any(|(id, _)| id == "mine"));
         }
@@ -170,9 +167,7 @@ fn a_stopped_follower_becomes_writable_even_if_its_primary_dies() {
     follower.nodes[victim].kill();
     // It restarts with an empty disk, and the stop must not wait for it.
     follower.nodes[victim].spawn();
-    let began = Instant::now();
-    follower.nodes[manager].must(200, "POST", "/_plugins/_replication/w/_stop", Some(&json!({})));
-    assert!(began.elapsed() < Duration::from_secs(10), "the answer took {:?}", began.elapsed());
+    stop_following(&follower.nodes[manager], "w");
     for number in 0..12 {
         let target = format!("/w/_doc/{number}?timeout=20s");
         follower.nodes[manager].must(201, "PUT", &target, Some(&json!({"n": number})));

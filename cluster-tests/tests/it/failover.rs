@@ -107,9 +107,7 @@ fn a_node_shuts_down_even_if_its_primaries_have_no_other_copies() {
         let health = cluster.nodes[asked].client().json("GET", "/_cluster/health", None);
         health.is_ok_and(|(_, health)| health["status"] == "yellow" && health["number_of_nodes"] == 2)
     });
-    let (code, took) = cluster.nodes[asked].terminate();
-    assert_eq!(code, Some(0), "after {took:?}");
-    assert!(took < Duration::from_secs(5), "{took:?}");
+    cluster.nodes[asked].stop_in_order();
 }
 
 /// Returns the hit count of each copy.

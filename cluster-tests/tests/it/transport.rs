@@ -4,7 +4,7 @@ use crate::NODE;
 use serde_json::json;
 use std::net::TcpStream;
 use std::process::Command;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tandem_cluster_tests::cluster::TestCluster;
 use tandem_cluster_tests::process::{TestNode, eventually, follow};
 
@@ -57,14 +57,16 @@ fn a_node_that_reaches_none_of_its_seeds_says_why_and_joins_later() {
         |text: &str| [&seed.seed(), "Connection refused", &stranger.seed(), "[another]"].iter().all(|part| text.contains(part));
     node.spawn();
     eventually(LIMIT, "the log names hosts and errors", || names_both(&node.log()));
-    let began = Instant::now();
+    // A request that is held for a cluster manager would outlast this client.
+    let client = node.client().with_silence_limit(LIMIT);
     node.must(200, "GET", "/", None);
     node.must(200, "GET", "/_nodes/_local", None);
     for (method, target) in [("GET", "/_cluster/health"), ("GET", "/_cat/indices"), ("PUT", "/i"), ("GET", "/i/_search")] {
-        let error = node.must(503, method, target, None)["error"].take();
+        let (status, answer) = client.json(method, target, None).unwrap();
+        let error = &answer["error"];
+        assert_eq!(status, 503, "{answer}");
         assert!(error["type"] == "cluster_manager_not_discovered_exception" && names_both(&error["reason"].to_string()), "{error}");
     }
-    assert!(began.elapsed() < LIMIT, "requests were held");
     seed.spawn();
     node.must(200, "GET", "/_cluster/health?wait_for_nodes=2", None);
 }

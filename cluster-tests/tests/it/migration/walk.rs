@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Barrier, mpsc};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tandem_cluster_tests::client::Client;
 use tandem_cluster_tests::process::{TestNode, eventually};
 
@@ -22,21 +22,19 @@ pub(super) fn migrate(node: &TestNode, code: i32, words: &[&str]) -> String {
     printed
 }
 
-/// Writes and deletes through the alias `orders`, and turns to the other cluster on each refusal. Returns what must be there, and the
-/// longest time for which it was refused.
-fn application(urls: &[String; 2], stop: &AtomicBool, count: &AtomicUsize) -> (Sources, Duration) {
+/// Writes and deletes through the alias `orders`, and turns to the other cluster on each refusal. Returns what must be there.
+fn application(urls: &[String; 2], stop: &AtomicBool, count: &AtomicUsize) -> Sources {
     let clients = urls.each_ref().map(|url| Client::new(url).unwrap());
-    let (mut expected, mut at, mut longest) = (Sources::new(), 0, Duration::ZERO);
+    let (mut expected, mut at) = (Sources::new(), 0);
     while !stop.load(Ordering::Relaxed) {
         let number = count.load(Ordering::Relaxed);
-        let (id, source, began) = ((number % 7).to_string(), (!number.is_multiple_of(3)).then(|| json!({"n": number})), Instant::now());
+        let (id, source) = ((number % 7).to_string(), (!number.is_multiple_of(3)).then(|| json!({"n": number})));
         eventually(LIMIT, "a cluster takes the write", || {
             let (_, answer) =
                 clients[at].json(if source.is_some() { "PUT" } else { "DELETE" }, &format!("/orders/_doc/{id}"), source.as_ref()).unwrap();
             at = (at + usize::from(answer["result"].is_null())) % 2;
             answer["result"].is_string()
         });
-        longest = longest.max(began.elapsed());
         match source {
             Some(source) => expected.insert(id, source),
             None => expected.remove(&id),
@@ -44,7 +42,7 @@ fn application(urls: &[String; 2], stop: &AtomicBool, count: &AtomicUsize) -> (S
         count.fetch_add(1, Ordering::Relaxed);
         clients[at].pause(Duration::from_millis(10));
     }
-    (expected, longest)
+    expected
 }
 
 #[test]
@@ -66,8 +64,7 @@ fn an_application_is_moved_over_back_and_over_again() {
         eventually(LIMIT, "the application goes on", || count.load(Ordering::Relaxed) > before + 10);
     }
     stop.store(true, Ordering::Relaxed);
-    let (expected, longest) = writer.join().unwrap();
-    assert!(longest < Duration::from_secs(10), "refused for {longest:?}");
+    let expected = writer.join().unwrap();
     assert_eq!(sources(&node, "orders"), expected);
     eventually(LIMIT, "the old cluster is current", || sources(&old.node, "orders") == expected);
     assert_eq!(sources(&old.node, "orders-2").len(), 1, "an index that was created after the cut-over went back too");

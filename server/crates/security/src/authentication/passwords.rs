@@ -102,11 +102,15 @@ pub(super) fn decoys<'a>(hashes: impl Iterator<Item = &'a str>) -> Vec<String> {
 
 /// Like [`verify`], but a failure always computes one hash of each cost, so its duration reveals nothing about the user.
 pub(super) fn verify_at_constant_cost(password: &str, hash: Option<&str>, decoys: &[String]) -> bool {
-    if hash.is_some_and(|hash| verify(password, hash)) {
+    check_at_constant_cost(hash, decoys, |hash| verify(password, hash))
+}
+
+fn check_at_constant_cost(hash: Option<&str>, decoys: &[String], mut matches: impl FnMut(&str) -> bool) -> bool {
+    if hash.is_some_and(&mut matches) {
         return true;
     }
     for decoy in decoys.iter().filter(|decoy| hash.is_none_or(|hash| cost(hash) != cost(decoy))) {
-        std::hint::black_box(verify(password, decoy));
+        std::hint::black_box(matches(decoy));
     }
     false
 }
@@ -172,6 +176,25 @@ mod tests {
             ["", "plain", "$2y$12$short", "$2é", old.replacen("$04$", "$31$", 1).as_str(), hashes[0].replace("t=2", "t=9999").as_str()]
         {
             assert!(check_hash(broken).is_err(), "{broken}");
+        }
+    }
+
+    #[test]
+    fn an_unknown_user_and_a_wrong_password_cost_the_same_hashes() {
+        let hashes = [hash("a").unwrap(), hash("b").unwrap(), bcrypt::hash("c", 4).unwrap(), bcrypt::hash("d", 5).unwrap()];
+        let decoys = decoys(hashes.iter().map(String::as_str));
+        let costs_paid = |hash: Option<&str>| {
+            let mut costs = Vec::new();
+            check_at_constant_cost(hash, &decoys, |hash| {
+                costs.push(cost(hash).to_owned());
+                false
+            });
+            costs.sort();
+            costs
+        };
+        assert_eq!(costs_paid(None).len(), 3);
+        for hash in &hashes {
+            assert_eq!(costs_paid(Some(hash)), costs_paid(None), "{hash}");
         }
     }
 

@@ -106,7 +106,7 @@ impl Throttle {
     pub(super) async fn fail(&self, turn: Turn, tasks: &Tasks) {
         let failures = turn.source.failures().saturating_add(1);
         *turn.source.failures.lock() = (failures, clock::now());
-        let pause = PAUSE_STEP.saturating_mul(failures.saturating_sub(FAILURES_FREE)).min(self.pause_max);
+        let pause = self.pause_after(failures);
         if pause.is_zero() {
             return;
         }
@@ -116,6 +116,10 @@ impl Throttle {
             drop(turn);
         });
         clock::sleep(pause).await;
+    }
+
+    fn pause_after(&self, failures: u32) -> Duration {
+        PAUSE_STEP.saturating_mul(failures.saturating_sub(FAILURES_FREE)).min(self.pause_max)
     }
 
     /// Delays the rejection of a request that got no turn, so that its client does not retry immediately.
@@ -163,6 +167,12 @@ fn network(address: IpAddr) -> IpAddr {
 mod tests {
     use super::*;
     use futures::FutureExt as _;
+
+    #[test]
+    fn the_pause_grows_with_each_failure_after_the_free_ones() {
+        let throttle = Throttle::new(Duration::from_secs(5));
+        assert_eq!([1, 10, 11, 30, 10_000].map(|failures| throttle.pause_after(failures).as_millis()), [0, 0, 5, 100, 5_000]);
+    }
 
     #[tokio::test]
     async fn disconnecting_does_not_end_the_delay_and_other_clients_are_not_delayed() {
