@@ -32,6 +32,8 @@ use tandem_common::{Error, Result, blocking, poll_until};
 use tokio::signal::unix::{SignalKind, signal};
 
 const DEFAULT_FOLDER: &str = "tandem-demo";
+const QUICK_BUILD: &str =
+    "This is the quick build, without optimisation, and not for measuring. The fast one: cargo install --locked --path server";
 /// The longest wait for the clusters to be ready, with the largest sample on a slow machine.
 const START_MAX: Duration = Duration::from_secs(600);
 /// The longest wait for a supervisor to end. It kills its nodes well before that.
@@ -80,6 +82,11 @@ pub(crate) async fn run(arguments: &Arguments, node: &NodeArguments, output: Out
     }
     nodes::check_settings(&node.set)?;
     let folder = Folder::at(&arguments.data)?;
+    if cfg!(debug_assertions) && !(arguments.stop || arguments.clean) {
+        let mut page = Page::default();
+        page.line(QUICK_BUILD);
+        output.tell(&page);
+    }
     if arguments.stop || arguments.clean {
         end(&folder, arguments.clean, output).await?;
     } else if let Some(state) = state_of_running(&folder).await? {
@@ -108,7 +115,7 @@ impl Arguments {
         } else {
             format!(" --data {}", quoted(&self.data.to_string_lossy()))
         };
-        format!("tandem demo {option}{folder}")
+        format!("{} demo {option}{folder}", program())
     }
 
     /// Prints the URLs, and opens the first.
@@ -120,7 +127,7 @@ impl Arguments {
             page.line(&format!("  {:<7}  {}", text(&cluster["name"]), text(&cluster["url"])));
         }
         page.line(&format!("  data     {}", text(&state["data"])));
-        page.line(&format!("Try: tandem replication status --watch --url {}", text(&state["clusters"][1]["url"])));
+        page.line(&format!("Try: {} replication status --watch --url {}", program(), text(&state["clusters"][1]["url"])));
         let stop = if state["pid"] == std::process::id() { "Ctrl-C".to_owned() } else { format!("`{}`", self.command("--stop")) };
         page.line(&format!("{stop} stops it; `{}` also removes the data.", self.command("--clean")));
         output.print(state, &page);
@@ -128,6 +135,11 @@ impl Arguments {
             open_browser(text(&state["console"]));
         }
     }
+}
+
+/// Returns the name that this program was started by. After `cargo run`, no `tandem` is on the `PATH`.
+fn program() -> String {
+    std::env::args_os().next().map_or_else(|| "tandem".to_owned(), |name| quoted(&name.to_string_lossy()))
 }
 
 /// Opens `url` if there is a desktop, or `$BROWSER` is set. The URL has been printed, so a failure is not reported.
