@@ -1,4 +1,5 @@
-# A leader cluster and a follower cluster, three nodes each, with TLS and passwords. Build the image first: scripts/release/image.sh
+# A leader cluster and a follower cluster, three nodes each, with TLS and passwords. scripts/compose.sh builds the image, starts
+# them and says how to sign in. Once the image exists:
 #
 #   docker-compose up -d          leader at https://127.0.0.1:9200 to 9202, follower at https://127.0.0.1:9210 to 9212
 #   docker-compose exec leader-1 /tandem req GET /_cat/nodes

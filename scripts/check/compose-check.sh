@@ -31,17 +31,19 @@ docker network create tandem-compose-check > /dev/null 2>&1 || unavailable "the 
 docker network rm tandem-compose-check > /dev/null
 # A static binary needs a build of its own, so only a full check pays for it. Others use the binary that the tests have built.
 if [[ ${TANDEM_ROUNDS:-} == full || -n ${STATIC_TANDEM:-} ]]; then
-  scripts/release/image.sh
+  binary=$(static_binary)
 else
-  cargo test --quiet --workspace --locked --no-run
-  STATIC_TANDEM=${CARGO_TARGET_DIR:-target}/debug/tandem scripts/release/image.sh
+  binary=$(quick_binary)
 fi
+STATIC_TANDEM=$binary scripts/release/image.sh
 # The binary itself must work. An engine that cannot run it is not a failure of this project.
 dist/tandem --version
 docker run --rm tandem:latest --version || unavailable "the container engine here cannot run containers"
 scripts/check/container-check.sh
 if docker compose version > /dev/null 2>&1; then compose="docker compose"; else compose=docker-compose; fi
-$compose up -d
+scripts/compose.sh "$binary" > dist/compose-up.log
+# The commands that it prints must sign in.
+[[ $(grep '^  curl ' dist/compose-up.log | bash 2> /dev/null | grep -c '"cluster_name"') == 2 ]] || die "no sign-in by: $(< dist/compose-up.log)"
 demo() { TANDEM=dist/tandem "scripts/demo/$1-demo.sh" --compose > "dist/compose-$1.log" 2>&1 || { cat "dist/compose-$1.log"; exit 1; }; }
 demo ccr
 demo failover

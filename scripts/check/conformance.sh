@@ -16,5 +16,5 @@ if [[ $# -eq 0 ]]; then
   sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}" >&2
   exit 2
 fi
-cargo build --quiet --manifest-path "$root/Cargo.toml" --package tandem-cluster-tests --bin conformance
+cargo build --quiet --manifest-path "$root/Cargo.toml" --bin conformance
 exec "${CARGO_TARGET_DIR:-$root/target}/debug/conformance" "$@"

@@ -41,7 +41,7 @@ if [[ -z $browser ]]; then
 fi
 CHROMIUM=${CHROMIUM:-$(command -v chromium || command -v chromium-browser || command -v google-chrome || true)}
 [[ -n $CHROMIUM ]] || die "Chromium is missing; install the package chromium, or set CHROMIUM"
-[[ -n $tandem ]] || tandem=$(cargo_binary build)
+[[ -n $tandem ]] || tandem=$(quick_binary)
 export CHROMIUM CONSOLE_BINARY=$tandem
 
 folder=$(mktemp -d)

@@ -9,12 +9,17 @@ need() { command -v "$1" > /dev/null || die "$1 is missing; install $2"; }
 # usage SCRIPT: prints the comment at the head of a script and exits.
 usage() { sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//;p}' "$1" >&2; exit 2; }
 
-# cargo_binary VERB [ARGUMENT...]: builds the server, showing Cargo's progress, and prints where Cargo put the binary.
-cargo_binary() {
+# built_binary ARGUMENT...: builds the server, showing Cargo's progress, and prints where Cargo put the binary.
+built_binary() {
   echo "Building Tandem. The first build takes many minutes." >&2
-  cargo "$1" --locked --package tandem-search --bin tandem --message-format json-render-diagnostics "${@:2}" |
-    sed -n 's/.*"executable":"\([^"]*\)".*/\1/p'
+  cargo "$1" --locked --bin tandem --message-format json-render-diagnostics "${@:2}" | sed -n 's/.*"executable":"\([^"]*\)".*/\1/p'
 }
+
+# quick_binary: the build of `cargo run` and `cargo test`.
+quick_binary() { built_binary build; }
+
+# cargo_binary VERB [ARGUMENT...]: the server's package alone, so that with --release it shares the build of `cargo install`.
+cargo_binary() { built_binary "$1" --package tandem-search "${@:2}"; }
 
 # test_program NAME: builds that test target and prints its path. --workspace reuses the build of the other tests.
 test_program() {
@@ -42,7 +47,7 @@ copy_dictionaries() {
 }
 
 # static_binary: prints the path of the program to distribute: $STATIC_TANDEM, or the release build, linked statically
-# against this machine's C library, so that no other compiler is needed.
+# against this machine's C library, so that no other compiler is needed. Only `main.rs` is compiled again for it.
 static_binary() {
   if [[ -n ${STATIC_TANDEM:-} ]]; then
     echo "$STATIC_TANDEM"

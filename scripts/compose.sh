@@ -1,0 +1,60 @@
+#!/usr/bin/env bash
+# Starts the two clusters of docker-compose.yml with a binary that is built already, and says how to sign in.
+#
+#   scripts/compose.sh [BINARY]
+#
+# Without BINARY it takes the newer of the quick and the release build in the target folder, or else the `tandem` on the PATH. It builds
+# only if there is none. The image tandem:latest is replaced; volumes and their data stay.
+set -euo pipefail
+[[ ${1:-} == -* ]] || binary=${1:+$(realpath -m -- "$1")}
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+source scripts/lib/lib.sh
+[[ -v binary && $# -le 1 ]] || usage scripts/compose.sh
+
+need docker "Docker: sudo apt-get install docker.io docker-compose"
+if docker compose version > /dev/null 2>&1; then
+  compose=(docker compose)
+else
+  need docker-compose "Compose: sudo apt-get install docker-compose"
+  compose=(docker-compose)
+fi
+refusal=$(docker info 2>&1 > /dev/null) || die "the container engine cannot be used: $refusal"
+
+if [[ -z $binary ]]; then
+  for built in "${CARGO_TARGET_DIR:-target}"/{release,debug}/tandem; do
+    if [[ -x $built && $built -nt $binary ]]; then binary=$built; fi
+  done
+  [[ -n $binary ]] || binary=$(command -v tandem || quick_binary)
+fi
+version=$("$binary" --version 2> /dev/null) || version=
+[[ $version == tandem\ * ]] || die "$binary is not a Tandem binary that runs on this machine"
+echo "Using $binary: $version"
+[[ $binary != */debug/tandem ]] || echo "This is the quick build, without optimisation, and not for measuring."
+STATIC_TANDEM=$binary scripts/release/image.sh > /dev/null
+"${compose[@]}" up --detach
+
+# sign_in CLUSTER PORT: waits for the cluster, and prints how to reach it.
+sign_in() {
+  local node folder=dist/compose/$1
+  node=$("${compose[@]}" ps --quiet "$1-1")
+  docker exec "$node" /tandem health --wait yellow --timeout 2m > /dev/null || die "the $1 is not ready; see: ${compose[*]} logs $1-1"
+  rm -rf "$folder"
+  install -d -m 700 "$folder"
+  if ! docker exec "$node" /tandem req GET /_plugins/_security/authinfo --quiet 2> /dev/null ||
+    ! docker cp "$node:/data/tls/ca.pem" "$folder" > /dev/null 2>&1; then
+    printf '\n%s  http://127.0.0.1:%s/_console\n  Its volumes are those of an open cluster, which asks for no password.\n' "$1" "$2"
+    return
+  fi
+  printf '\n%s  https://127.0.0.1:%s/_console\n' "$1" "$2"
+  if docker cp "$node:/data/security/admin-password" "$folder" > /dev/null 2>&1; then
+    echo "  Sign in as admin with $(< "$folder/admin-password"), unless you have changed that password."
+    echo "  curl --cacert $folder/ca.pem -u \"admin:\$(cat $folder/admin-password)\" https://127.0.0.1:$2"
+  else
+    echo "  Sign in as admin with the password that you have set. Clients trust $folder/ca.pem."
+  fi
+}
+sign_in leader 9200
+sign_in follower 9210
+echo
+echo "A browser warns of the certificates until it trusts those ca.pem files."
+echo "\`${compose[*]} down\` stops the clusters; with -v it also removes their data."
