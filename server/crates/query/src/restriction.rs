@@ -117,8 +117,6 @@ impl Restriction {
 }
 
 fn is_self_contained(query: &DlsQuery) -> bool {
-    /// A query without these words runs no script, and none of the queries that a request does not show.
-    const REFERRING: [&str; 3] = ["script", "wrapper", "percolate"];
     if let Some(known) = query.is_self_contained.get() {
         return *known;
     }
@@ -127,7 +125,8 @@ fn is_self_contained(query: &DlsQuery) -> bool {
         SearchSource { query: Some(parsed), ..SearchSource::default() }.visit_queries(&mut |query| has_none &= query.lookups().is_empty());
         has_none
     };
-    let found = !REFERRING.iter().any(|word| query.text.contains(word)) && Query::parse(&query.json).is_ok_and(has_no_lookups);
+    let may_run_scripts = query.text.contains("script") || Query::HIDING_OTHERS.iter().any(|name| query.text.contains(name));
+    let found = !may_run_scripts && Query::parse(&query.json).is_ok_and(has_no_lookups);
     *query.is_self_contained.get_or_init(|| found)
 }
 

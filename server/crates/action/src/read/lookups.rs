@@ -119,8 +119,7 @@ fn named_scripts(value: &Value, stored: &StoredScripts, named: &mut StoredScript
         Value::String(id) => add(id),
         Value::Number(id) => add(&id.to_string()),
         Value::Array(items) => items.iter().for_each(|item| named_scripts(item, stored, named)),
-        // These queries run further queries that are not visible in the request, so include all scripts.
-        Value::Object(fields) if fields.contains_key("wrapper") || fields.contains_key("percolate") => named.clone_from(stored),
+        Value::Object(fields) if Query::HIDING_OTHERS.iter().any(|name| fields.contains_key(*name)) => named.clone_from(stored),
         Value::Object(fields) => fields.values().for_each(|field| named_scripts(field, stored, named)),
         Value::Null | Value::Bool(_) => {}
     }

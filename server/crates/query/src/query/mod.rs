@@ -258,6 +258,9 @@ impl TryFrom<Value> for Query {
 }
 
 impl Query {
+    /// The queries that run further queries which the request does not show, and so may use any stored script.
+    pub const HIDING_OTHERS: [&str; 2] = ["wrapper", "percolate"];
+
     /// Matches every document with a score of 1.
     pub fn match_all() -> Query {
         Query::new("match_all", match_all::MatchAllQuery)
