@@ -60,7 +60,7 @@ pub struct Tally {
 
 impl Runner {
     /// Runs all scenarios, and reports each as it ends.
-    pub fn run_all(&self, files: &[ScenarioFile], mut tell: impl FnMut(&str, &Outcome)) -> Tally {
+    pub fn run_all<'a>(&self, files: impl IntoIterator<Item = &'a ScenarioFile>, mut tell: impl FnMut(&str, &Outcome)) -> Tally {
         let mut tally = Tally::default();
         for file in files {
             for scenario in &file.scenarios {

@@ -11,6 +11,7 @@ fn put(target: &str, body: Vec<u8>) -> Request {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn a_document_of_nearly_a_hundred_megabytes_is_kept_and_a_larger_body_is_refused() {
     let node = TestNode::start(NODE, "large");
     let mapping = json!({"settings": {"number_of_replicas": 0}, "mappings": {"properties": {"t": {"type": "keyword", "index": false, "doc_values": false}}}});

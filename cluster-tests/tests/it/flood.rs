@@ -132,6 +132,7 @@ fn a_flood_of_writes_is_refused_in_part_and_loses_nothing_that_was_acknowledged(
 const AGGREGATIONS_LIMIT_BYTES: u64 = 8 << 20;
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn aggregations_over_the_memory_limit_are_rejected_without_blocking_others() {
     let limit = format!("indices.breaker.request.limit={AGGREGATIONS_LIMIT_BYTES}b");
     let node = TestNode::start_with(NODE, "aggregated", &[&limit, "indices.memory.index_buffer_size=8mb"]);

@@ -18,7 +18,9 @@ macro_rules! ask {
     ($client:expr, $call:ident, $request:expr) => {{
         let request = $request;
         let told = format!("{request:?}");
-        let answer = tokio::time::timeout(LIMIT, $client.$call(tonic::Request::new(request))).await.unwrap_or_else(|_| panic!("no answer to {told}"));
+        let answer = tokio::time::timeout(LIMIT, $client.$call(tonic::Request::new(request)))
+            .await
+            .unwrap_or_else(|_| panic!("no answer to {told}"));
         answer.map(|answer| answer.into_inner())
     }};
 }
@@ -101,6 +103,7 @@ async fn ask_everything(address: &str, uuid: &str) {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn a_leader_survives_arbitrary_transport_requests() {
     let (leader, follower) = (TestNode::start(NODE, "asked"), TestNode::start(NODE, "asking"));
     let mapping = json!({"properties": {"id": {"type": "keyword"}}});

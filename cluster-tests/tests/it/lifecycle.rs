@@ -108,6 +108,7 @@ fn a_restored_index_is_not_deleted_again_and_a_data_stream_keeps_the_policy_that
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn a_shrink_gathers_the_shards_and_spreads_them_again() {
     let cluster = TestCluster::start_with(NODE, "lifecycle-shrink", 3, &[OFTEN]);
     let node = cluster.any();

@@ -25,6 +25,7 @@ fn node_id(node: &TestNode) -> String {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn nodes_obey_their_roles_and_may_change_their_address() {
     let mut cluster = TestCluster::start(NODE, "members", 5);
     wait_for_voters(&cluster, "all five vote", |voters| voters.len() == 5);

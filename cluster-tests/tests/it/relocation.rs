@@ -44,6 +44,7 @@ fn copies_on(cluster: &TestCluster, node: &str) -> usize {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn the_copies_of_an_excluded_node_move_away_under_writes() {
     let cluster = TestCluster::start(NODE, "move", 3);
     cluster.any().must(200, "PUT", "/r", Some(&json!({"settings": {"number_of_shards": 3, "number_of_replicas": 1}})));
@@ -94,6 +95,7 @@ fn has_shard_data(indices: &std::path::Path) -> bool {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn a_stale_copy_becomes_the_primary_only_by_hand() {
     let mut cluster = TestCluster::start(NODE, "stale", 3);
     // The index is excluded from the third node, which only votes.

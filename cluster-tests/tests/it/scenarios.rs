@@ -3,31 +3,45 @@
 use crate::NODE;
 use tandem_cluster_tests::cluster::TestCluster;
 use tandem_cluster_tests::process::{TestNode, crate_path};
-use tandem_cluster_tests::scenarios::{Outcome, Runner, Server, load_all};
+use tandem_cluster_tests::scenarios::{Outcome, Runner, ScenarioFile, Server, load_all};
+
+/// The files are dealt out to this many pairs of nodes, which run side by side.
+const PAIRS: usize = 3;
 
 #[test]
 fn every_scenario_passes() {
-    let (leader, follower) = (TestNode::start(NODE, "scenario-leader"), TestNode::start(NODE, "scenario-follower"));
-    let runner = Runner { leader: leader.client(), server: Server::Tandem, follower: Some((follower.client(), leader.seed())) };
-    assert!(run(&runner, "") >= 150, "the scenarios send few requests");
+    let files = files_of("");
+    let run_part = |part| {
+        let (leader, follower) = (TestNode::start(NODE, "scenario-leader"), TestNode::start(NODE, "scenario-follower"));
+        let runner = Runner { leader: leader.client(), server: Server::Tandem, follower: Some((follower.client(), leader.seed())) };
+        run(&runner, files.iter().skip(part).step_by(PAIRS))
+    };
+    std::thread::scope(|scope| {
+        for part in 0..PAIRS {
+            scope.spawn(move || assert!(run_part(part) >= 150, "the scenarios send few requests"));
+        }
+    });
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "long: scripts/check.sh runs it"]
 fn replication_is_the_same_between_clusters_of_three() {
     let (leader, follower) = (TestCluster::start(NODE, "three-leader", 3), TestCluster::start(NODE, "three-follower", 3));
     // The nodes that get the requests are not always the cluster managers.
     let (asked, other) = (&leader.nodes[1], &follower.nodes[2]);
     let runner = Runner { leader: asked.client(), server: Server::Tandem, follower: Some((other.client(), asked.seed())) };
-    assert!(run(&runner, "ccr") >= 100, "the scenarios send few requests");
+    assert!(run(&runner, files_of("ccr").iter()) >= 100, "the scenarios send few requests");
 }
 
-/// Runs the scenarios of a folder. Returns the number of requests.
-fn run(runner: &Runner, folder: &str) -> usize {
+fn files_of(folder: &str) -> Vec<ScenarioFile> {
     let root = crate_path("scenarios");
-    let files = load_all(&root, &root.join(folder)).unwrap();
+    load_all(&root, &root.join(folder)).unwrap()
+}
+
+/// Returns the number of requests.
+fn run<'a>(runner: &Runner, files: impl Iterator<Item = &'a ScenarioFile>) -> usize {
     let mut failures = Vec::new();
-    let tally = runner.run_all(&files, |title, outcome| {
+    let tally = runner.run_all(files, |title, outcome| {
         if let Outcome::Failed(why) = outcome {
             failures.push(format!("{title}\n    {why}"));
         }

@@ -42,6 +42,7 @@ fn assert_recall(node: &TestNode, live: Range<u32>) {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn a_follower_finds_the_nearest_vectors_after_merges_and_a_crash() {
     let (leader, mut follower) = (TestNode::start(NODE, "vectors-leader"), TestNode::start(NODE, "vectors-follower"));
     let settings = json!({

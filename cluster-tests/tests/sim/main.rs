@@ -60,6 +60,7 @@ fn one_seed() {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn a_cluster_keeps_its_promises_whatever_the_seed() {
     let runs: Vec<&Child> = children::side_by_side(seeds().into_iter(), first_run);
     for child in &runs {
@@ -79,6 +80,7 @@ fn every_fault_happens_under_some_seed() {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn two_runs_of_a_seed_are_identical() {
     let pairs = children::side_by_side(seeds().into_iter().step_by(TWICE), |seed| (first_run(seed), run_again(seed)));
     for (first, second) in pairs {

@@ -49,7 +49,7 @@ fn count(cluster: &Client) -> u64 {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "long: scripts/check.sh runs it"]
 fn the_demo_replicates_fails_over_restarts_with_its_data_and_cleans_up() {
     let (place, port) = (Place(tempfile::tempdir().unwrap()), free_block());
     let state = place.demo(&format!("--background --json --orders 100 --port {port}")).ends_with(0).json();

@@ -79,7 +79,7 @@ fn an_interrupted_switch_is_cancelled_and_a_failback_reports_its_delta_resyncs()
     let operation = || east.must(200, "GET", "/_plugins/_replication/_operations", None)["operations"][0].clone();
     eventually(LIMIT, "the operation waits for the primary", || operation().to_string().contains("[west:stuck] are not active"));
     assert_eq!(operation()["state"], "running");
-    assert!(Command::new("kill").args(["-INT", &running.id().to_string()]).status().unwrap().success());
+    assert!(Command::new("sh").args(["-c", &format!("kill -INT {}", running.id())]).status().unwrap().success());
     Ran::of(running.wait_with_output().unwrap()).ends_with(1).says(&["interrupted; west still leads"]);
     assert_eq!(operation()["state"], "cancelled");
     west.must(201, "PUT", "/orders/_doc/3", Some(&json!({})));

@@ -107,6 +107,7 @@ fn promotion_leases(node: &TestNode) -> usize {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn delayed_followers_keep_their_delay_and_their_moments_through_a_planned_switch_and_a_failback() {
     let chains = Chains::start(1);
     let Chains { east, west, .. } = &chains;
@@ -124,6 +125,7 @@ fn delayed_followers_keep_their_delay_and_their_moments_through_a_planned_switch
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn after_a_takeover_a_delayed_follower_gives_up_only_what_the_old_leader_never_acknowledged() {
     let mut chains = Chains::start(if runs_all_rounds() { 3 } else { 1 });
     write(&chains.east, INDEX, 0..20, "first");
@@ -170,6 +172,7 @@ fn after_a_takeover_a_delayed_follower_gives_up_only_what_the_old_leader_never_a
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn a_delayed_follower_that_has_applied_what_its_leader_gives_up_resyncs_by_itself_and_says_so() {
     let (east, west, south) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"), TestCluster::start(NODE, "south", 1));
     let follow_group = |here: &TestNode, leader: &TestNode| {

@@ -40,6 +40,7 @@ fn plugins(node: &TestNode) -> String {
 }
 
 #[test]
+#[ignore = "downloads the dictionaries"]
 fn the_scenarios_that_need_dictionaries_pass() {
     let node = node_with("dictionaries", VARIABLE, &DICTIONARIES);
     let runner = Runner { leader: node.client(), server: Server::Tandem, follower: None };
@@ -54,6 +55,7 @@ fn the_scenarios_that_need_dictionaries_pass() {
 }
 
 #[test]
+#[ignore = "downloads the dictionaries"]
 fn an_index_is_refused_until_every_node_that_may_get_a_copy_has_its_dictionary() {
     let empty = tempfile::tempdir().unwrap();
     let plan = Plan { variables: &[(VARIABLE, empty.path().to_str().unwrap())], ..Plan::default() };

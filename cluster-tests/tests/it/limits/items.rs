@@ -149,6 +149,7 @@ fn the_last_of_many_highlight_patterns_decides() {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn the_routing_of_an_alias_counts_for_each_item() {
     let node = node_with_index("routing");
     node.must(200, "PUT", "/i/_alias/a", Some(&json!({"index_routing": "r".repeat(200_000)})));
@@ -198,6 +199,7 @@ fn what_the_parts_of_a_read_share_counts_for_each() {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn a_name_counts_for_each_hit_and_bucket() {
     let mut node = small_node("names");
     let properties = json!({"k": {"type": "keyword"}, "v": {"type": "long"}, "d": {"type": "date"}, "n": {"type": "nested"}});
@@ -235,6 +237,7 @@ fn templates_that_multiply_are_refused() {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn a_value_counts_for_each_bucket_sort_and_clause() {
     let mut node = small_node("values");
     let properties = json!({"k": {"type": "keyword"}, "v": {"type": "long"}, "t": {"type": "text"}, "f": {"type": "flat_object"}});

@@ -63,6 +63,7 @@ fn get_big_document(times: usize) -> Request {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn small_requests_for_huge_responses_are_refused() {
     let mut node = small_node("responses");
     index_big_document(&node);
@@ -137,6 +138,7 @@ fn small_bodies_that_unfold_are_refused() {
 
 /// Each of these texts has millions of parts, and a part takes many times its length once it is parsed.
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn a_text_of_many_parts_is_refused_while_it_is_parsed() {
     let mut node = small_node("texts");
     let fields = json!({"point": {"type": "geo_point"}, "shape": {"type": "geo_shape"}, "t": {"type": "text"}});
@@ -188,6 +190,7 @@ fn the_shards_of_an_index_share_their_analyzers() {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn the_shards_of_a_bulk_share_the_room_for_their_responses() {
     let cluster = two_small_nodes("responses");
     let node = &cluster.nodes[0];

@@ -74,6 +74,7 @@ fn a_search_stops_at_its_timeout_and_when_it_is_cancelled() {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn work_stops_when_its_connection_is_closed() {
     let node = node_with_documents("closed");
     let mut requests: Vec<_> = slow_searches().into_iter().map(|(what, search)| (what, post_json("/s/_search", &search))).collect();

@@ -32,6 +32,7 @@ fn lose_east_after(regions: &mut Regions, change: impl FnOnce(&TestNode)) {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn an_alias_that_was_moved_with_remove_index_covers_one_index_after_a_takeover() {
     let mut regions = protected(|east, _| create_v1(east));
     move_to_v2(&regions.sides[EAST]);
@@ -59,6 +60,7 @@ fn under_a_rule_the_follower_of_a_removed_index_loses_its_alias_and_keeps_its_na
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn indices_that_were_deleted_while_a_region_was_down_do_not_come_back_with_it() {
     let mut regions = protected(|east, _| create_behind(east, "shop-000001", "events"));
     written_to(&regions.sides[EAST], "events");
@@ -78,6 +80,7 @@ fn indices_that_were_deleted_while_a_region_was_down_do_not_come_back_with_it() 
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn a_backing_index_that_only_the_old_leader_made_does_not_block_the_next_rollover() {
     let mut regions = protected(|east, west| {
         put_stream_template(east);
@@ -98,6 +101,7 @@ fn a_backing_index_that_only_the_old_leader_made_does_not_block_the_next_rollove
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn a_field_that_the_two_regions_mapped_differently_gets_the_type_of_the_leader() {
     let price_type = |node: &TestNode| get(node, "/shop-orders/_mapping")["shop-orders"]["mappings"]["properties"]["price"]["type"].clone();
     let mut regions = protected(|_, _| {});
@@ -117,6 +121,7 @@ fn a_field_that_the_two_regions_mapped_differently_gets_the_type_of_the_leader()
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn a_write_block_holds_after_a_takeover_until_it_is_lifted() {
     let mut regions = protected(|_, _| {});
     regions.sides[EAST].must(200, "PUT", "/shop-orders/_block/write", None);

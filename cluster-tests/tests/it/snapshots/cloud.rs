@@ -43,6 +43,7 @@ fn file(folder: &TempDir, name: &str, text: &str) -> String {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn a_snapshot_outlasts_damage_on_the_way_and_passing_errors() {
     let bucket = Bucket::start();
     let node = node_with_keys("cloud-faults", &bucket);

@@ -157,6 +157,7 @@ fn a_secured_and_an_open_cluster_are_not_standbys_of_each_other() {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn a_leader_that_is_replaced_becomes_the_standby_without_a_person() {
     let regions = Regions::start_secured();
     let [east, west] = &regions.sides;

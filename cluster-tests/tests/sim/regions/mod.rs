@@ -94,6 +94,7 @@ fn regions_keep_their_promises_whatever_the_seed() {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn two_runs_of_a_seed_are_identical() {
     let seed = seeds()[0];
     let [first, second]: [Child; 2] = [seed; 2].map(|seed| children::run_test(ONE_SEED, seed, &[]));

@@ -317,6 +317,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(40))]
 
         #[test]
+        #[ignore = "long: scripts/check.sh runs it"]
         fn the_output_is_identical_to_that_of_tantivy(
             documents in prop::collection::vec(prop::collection::vec(value(), 0..8), 1..300)
         ) {

@@ -92,6 +92,7 @@ fn saved(report: &DeltaReport) -> BTreeSet<(String, String, i64)> {
 }
 
 #[tokio::test]
+#[ignore = "long: scripts/check.sh runs it"]
 async fn an_old_leader_becomes_equal_to_the_new_one_by_delta_resync() {
     const DOCUMENTS: usize = 4000;
     let (here, there) = (TestStore::new(), TestStore::new());

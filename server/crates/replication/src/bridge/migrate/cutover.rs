@@ -31,7 +31,10 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(50);
 const AT_ONCE: usize = 16;
 
 /// Runs `work` for every index, and returns all results or the first error.
-pub(super) async fn for_each<T: Send, F: Future<Output = Result<T>> + Send>(names: Vec<String>, work: impl Fn(String) -> F) -> Result<Vec<T>> {
+pub(super) async fn for_each<T: Send, F: Future<Output = Result<T>> + Send>(
+    names: Vec<String>,
+    work: impl Fn(String) -> F,
+) -> Result<Vec<T>> {
     let mut results = Vec::new();
     for some in names.chunks(AT_ONCE) {
         let working: Vec<F> = some.iter().cloned().map(&work).collect();
