@@ -1,26 +1,50 @@
 #!/usr/bin/env bash
-# Builds an earlier release from the repository's history and tests the current one against it: a rolling upgrade, a mixed cluster,
-# replication in both directions, and a group with automatic failover whose clusters are upgraded in every order.
+# Tests the current release against an earlier one: a rolling upgrade, a mixed cluster, replication in both directions, and a group with
+# automatic failover whose clusters are upgraded in every order.
 #
-#   scripts/check/upgrade-check.sh [COMMIT]      without a commit: one of each earlier data format
+#   scripts/check/upgrade-check.sh [COMMIT]     without a commit: the previous release, and then one of each earlier data format
+#   scripts/check/upgrade-check.sh --if-kept    the previous release, and only if it needs no build
+#
+# An earlier release is built from the repository's history once. Its binary is kept in ~/.cache/tandem, for every checkout.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+source scripts/lib/lib.sh
 
-if (($# == 0)); then
-    scripts/check/upgrade-check.sh 9188c2b
-    scripts/check/upgrade-check.sh 50101f2
-    scripts/check/upgrade-check.sh 531199a
-    scripts/check/upgrade-check.sh 5ab6260
-    scripts/check/upgrade-check.sh 533172f
-    exec scripts/check/upgrade-check.sh 667fec56
-fi
+previous=ce29c2f4
+earlier=(667fec56 533172f 5ab6260 531199a 50101f2 9188c2b)
+kept=${XDG_CACHE_HOME:-$HOME/.cache}/tandem/releases
 
-commit=$(git rev-parse --verify "$1^{commit}")
-folder=$(realpath -m "${CARGO_TARGET_DIR:-target}/previous/$commit")
-mkdir -p "$folder"
-git archive "$commit" | tar -x -C "$folder"
-(cd "$folder" && cargo build --locked --target-dir target --bin tandem)
-# The ignored tests need format 5, which is that of 533172f.
-with_groups=()
-if git merge-base --is-ancestor 533172f "$commit"; then with_groups=(--include-ignored); fi
-PREVIOUS_TANDEM=$folder/target/debug/tandem cargo test --workspace --locked --test upgrade -- "${with_groups[@]}"
+# build COMMIT FILE: builds the binary of a commit. The file appears whole or not at all.
+build() {
+  local sources
+  sources=$(realpath -m "${CARGO_TARGET_DIR:-target}/previous/$1")
+  mkdir -p "$sources" "$(dirname "$2")"
+  git archive "$1" | tar -x -C "$sources"
+  (cd "$sources" && CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false cargo build --locked --target-dir target --bin tandem)
+  install --strip "$sources/target/debug/tandem" "$2.$$"
+  mv "$2.$$" "$2"
+  rm -r "$sources"
+}
+
+check() {
+  local commit with_groups=()
+  commit=$(git rev-parse --verify --quiet "$1^{commit}") || die "the history of this checkout has no commit $1"
+  [[ -x $kept/$commit/tandem ]] || build "$commit" "$kept/$commit/tandem"
+  # The ignored tests need format 5, which is that of 533172f.
+  if git merge-base --is-ancestor 533172f "$commit"; then with_groups=(--include-ignored); fi
+  echo "upgrade: from $1"
+  PREVIOUS_TANDEM=$kept/$commit/tandem cargo test --locked --test upgrade -- "${with_groups[@]}"
+}
+
+case $* in
+  '') for commit in "$previous" "${earlier[@]}"; do check "$commit"; done ;;
+  --if-kept)
+    if commit=$(git rev-parse --verify --quiet "$previous^{commit}") && [[ -x $kept/$commit/tandem ]]; then
+      check "$previous"
+    else
+      echo "upgrade: NOT TESTED. Every check tests it once this has built the previous release: scripts/check/upgrade-check.sh $previous"
+    fi
+    ;;
+  -* | *' '*) usage scripts/check/upgrade-check.sh ;;
+  *) check "$1" ;;
+esac

@@ -1,0 +1,39 @@
+#!/usr/bin/env bash
+# Runs the tests that plain `cargo test` ignores. The reason in a test's #[ignore] says when it runs:
+#
+#   "... runs a share"                if it is drawn, see scripts/check/share.sh
+#   "... TANDEM_ROUNDS=full"          in the full round
+#   "the other tests run it ..."      never by itself
+#   any other                         always
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+source scripts/lib/lib.sh
+
+cargo_test() { cargo test --locked "$@"; }
+
+# reasons [OPTION...]: prints the name and the reason of each ignored test. Only a run shows reasons, and this one runs no test.
+reasons() {
+  local names
+  mapfile -t names < <(cargo_test --quiet "$@" -- --list --ignored | test_names)
+  [[ ${#names[@]} -gt 0 ]] || die "no ignored tests are listed"
+  cargo_test "$@" -- --exact "${names[@]}" 2> /dev/null | sed -n 's/^test \([^ ]*\) \.\.\. ignored, /\1 /p'
+}
+names() { cut -d' ' -f1; }
+
+turn=$(scripts/check/share.sh tests 1000000)
+all=$(reasons | grep -v ' the other tests run it')
+if [[ $turn == all ]]; then
+  chosen=$(names <<< "$all")
+else
+  chosen=$(
+    grep -Ev 'runs a share$|TANDEM_ROUNDS=full$' <<< "$all" | names
+    reasons --test it | grep 'runs a share$' | names | in_turn "$turn" 3
+    reasons --test sim | grep 'runs a share$' | names | in_turn "$turn" 2
+  )
+  names <<< "$all" | grep -vxF -- "$chosen" | sed 's/^/check: leaves out /'
+  # Tests that divide their cases take the first part in `cargo test`, and this one here.
+  export TANDEM_ROUNDS=$turn
+  cargo_test --test sim
+fi
+mapfile -t names <<< "$chosen"
+cargo_test --no-fail-fast -- --ignored --exact "${names[@]}"

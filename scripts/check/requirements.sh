@@ -1,0 +1,95 @@
+#!/usr/bin/env bash
+# Names everything that scripts/check.sh needs and this machine lacks, with the command that installs it. Fails if anything is missing.
+#
+#   scripts/check/requirements.sh [--install] [--containers]
+#
+#   --install      installs Debian's packages instead of naming them
+#   --containers   also what scripts/check/compose-check.sh needs
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+source scripts/lib/lib.sh
+
+install=
+containers=
+for option; do
+  case $option in
+    --install) install=yes ;;
+    --containers) containers=yes ;;
+    *) usage scripts/check/requirements.sh ;;
+  esac
+done
+
+has() { command -v "$1" > /dev/null; }
+
+packages=()
+# package NAME COMMAND...: notes the package unless all of its commands are there.
+package() {
+  local command
+  for command in "${@:2}"; do
+    has "$command" || { packages+=("$1"); return; }
+  done
+}
+package build-essential cc
+package git git
+package iproute2 ip
+package iptables iptables
+package e2fsprogs mkfs.ext4
+package mount mount losetup
+package util-linux unshare prlimit
+package openssl openssl
+package curl curl
+package nodejs node
+package npm npm
+package shellcheck shellcheck
+python3 -c 'import ensurepip' 2> /dev/null || packages+=(python3-venv)
+if [[ ${TANDEM_ROUNDS:-} == full ]]; then
+  [[ -n ${CHROMIUM:-} ]] || has chromium-browser || has google-chrome || package chromium chromium
+fi
+if [[ -n $containers ]]; then
+  package docker.io dockerd
+  docker compose version > /dev/null 2>&1 || package docker-compose docker-compose
+fi
+if [[ -n $install && ${#packages[@]} -gt 0 && $EUID -eq 0 ]]; then
+  apt-get update -qq
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "${packages[@]}" > /dev/null
+  packages=()
+fi
+
+missing=()
+[[ ${#packages[@]} -eq 0 ]] || missing+=("packages: sudo apt-get install ${packages[*]}")
+if [[ $EUID -ne 0 ]]; then
+  # shellcheck disable=SC2016 # The reader's shell expands it.
+  missing+=('root, for network namespaces and loop devices: sudo --preserve-env env "PATH=$PATH" scripts/check.sh')
+elif [[ ! -e /dev/loop-control ]]; then
+  missing+=("loop devices: modprobe loop")
+fi
+if ! has cargo; then
+  missing+=("Rust: sudo apt-get install rustup && rustup default stable")
+else
+  cargo fmt --version > /dev/null 2>&1 || missing+=("rustfmt: rustup component add rustfmt")
+  cargo clippy --version > /dev/null 2>&1 || missing+=("Clippy: rustup component add clippy")
+fi
+if has node && ! node -e 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)'; then
+  missing+=("Node 20 or newer, and $(node --version) is installed: sudo npm install --global n && sudo n 20")
+fi
+if has python3 && ! python3 -c 'import sys; sys.exit(sys.version_info < (3, 11))'; then
+  missing+=("Python 3.11 or newer as python3: sudo apt-get install python3.11 python3.11-venv")
+fi
+if has openssl && [[ $(openssl version) == "OpenSSL 1."* ]]; then
+  missing+=("OpenSSL 3: sudo apt-get install --only-upgrade openssl")
+fi
+if has git && ! git rev-parse --git-dir > /dev/null 2>&1; then
+  missing+=("a git checkout that this user owns, to list the files: git clone")
+fi
+if [[ ${TANDEM_ROUNDS:-} == full ]] && ! has cargo-deny; then
+  missing+=("cargo-deny: cargo install --locked cargo-deny")
+fi
+
+if [[ ${#missing[@]} -gt 0 ]]; then
+  {
+    echo "scripts/check.sh needs:"
+    printf '  %s\n' "${missing[@]}"
+    echo "Plain \`cargo test\` needs only Rust and a C compiler."
+  } >&2
+  exit 1
+fi
