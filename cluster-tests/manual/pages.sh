@@ -51,9 +51,9 @@ case $PAGE in
   README.md | docs/start/quickstart.md)
     # Skipped: scripts/check/package-check.sh tests the installation, scripts/check/compose-check.sh the containers, and scripts/check.sh is the
     # caller of this script.
-    cargo() { :; }
+    cargo() { [[ $1 != run ]] || tandem "${@:3}"; }
     docker() { :; }
-    values[scripts/release/image.sh]=:
+    values[scripts/compose.sh]=:
     values[scripts/check.sh]=:
     ;;
   docs/start/configuration.md)
