@@ -53,14 +53,14 @@ lint &
 beside=$!
 [[ $* == --rest ]] || step tests cargo test --locked
 step "ignored tests" scripts/check/ignored-tests.sh
-if [[ ${TANDEM_ROUNDS:-} == full ]]; then built=(); else built=(--if-kept); fi
-step upgrade scripts/check/upgrade-check.sh "${built[@]}"
 step manual scripts/check/manual-check.py "$binary"
 step chaos scripts/check/chaos.sh --share
 wait "$beside" || die "the lints or the documentation failed, see above"
 part=$(scripts/check/share.sh power-cuts 4)
 if [[ $part == all ]]; then cuts=(100); else cuts=(25 $((20 + part))); fi
 step "power cuts" scripts/check/power-cuts.sh "${cuts[@]}"
+if [[ ${TANDEM_ROUNDS:-} == full ]]; then built=(); else built=(--if-kept); fi
+step upgrade scripts/check/upgrade-check.sh "${built[@]}"
 if [[ ${TANDEM_ROUNDS:-} == full ]]; then
   step dependencies cargo deny --locked check licenses bans
   step browser scripts/check/console-check.sh --browser "$binary"

@@ -35,16 +35,17 @@ STATIC_TANDEM=$binary scripts/release/image.sh > /dev/null
 
 # sign_in CLUSTER PORT: waits for the cluster, and prints how to reach it.
 sign_in() {
-  local node folder=dist/compose/$1
+  local node banner folder=dist/compose/$1
   node=$("${compose[@]}" ps --quiet "$1-1")
   docker exec "$node" /tandem health --wait yellow --timeout 2m > /dev/null || die "the $1 is not ready; see: ${compose[*]} logs $1-1"
   rm -rf "$folder"
   install -d -m 700 "$folder"
-  if ! docker exec "$node" /tandem req GET /_plugins/_security/authinfo --quiet 2> /dev/null ||
-    ! docker cp "$node:/data/tls/ca.pem" "$folder" > /dev/null 2>&1; then
+  banner=$(docker logs "$node" 2>&1 | grep '^  REST ' | tail -n 1) || die "the log of $1-1 does not say where it listens"
+  if [[ $banner == *http://* ]]; then
     printf '\n%s  http://127.0.0.1:%s/_console\n  Its volumes are those of an open cluster, which asks for no password.\n' "$1" "$2"
     return
   fi
+  docker cp "$node:/data/tls/ca.pem" "$folder" > /dev/null
   printf '\n%s  https://127.0.0.1:%s/_console\n' "$1" "$2"
   if docker cp "$node:/data/security/admin-password" "$folder" > /dev/null 2>&1; then
     echo "  Sign in as admin with $(< "$folder/admin-password"), unless you have changed that password."

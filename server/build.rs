@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::Command;
 
 /// What the program is built from, relative to this folder.
-const SOURCES: [&str; 8] = ["src", "crates", "web/dist", "build.rs", "Cargo.toml", "../proto", "../Cargo.toml", "../Cargo.lock"];
+const SOURCES: [&str; 9] = ["src", "crates", "web/dist", "web/src", "build.rs", "Cargo.toml", "../proto", "../Cargo.toml", "../Cargo.lock"];
 
 fn git(arguments: &[&str]) -> Option<String> {
     // Without this, git would describe any repository that the sources were unpacked in.

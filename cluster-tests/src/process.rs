@@ -338,6 +338,18 @@ impl TestNode {
         self.child.as_ref().map(Child::id)
     }
 
+    /// Returns the CPU time that the node has used.
+    ///
+    /// # Panics
+    /// When the node is not running.
+    pub fn cpu_time(&self) -> Duration {
+        const CLOCK_TICK: Duration = Duration::from_millis(10);
+        let path = format!("/proc/{}/stat", self.process_id().expect("the node runs"));
+        let stat = std::fs::read_to_string(path).unwrap_or_else(|error| panic!("the node is gone: {error}\n{}", self.log()));
+        let user_and_system = stat.rsplit(')').next().unwrap_or_default().split_whitespace().skip(11).take(2);
+        CLOCK_TICK * user_and_system.map(|ticks| ticks.parse::<u32>().expect("a count of ticks")).sum::<u32>()
+    }
+
     /// Returns the data folder.
     pub fn data(&self) -> PathBuf {
         self.disk.as_ref().map_or(self.folder.path(), SmallDisk::folder).join("data")

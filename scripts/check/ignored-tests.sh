@@ -6,6 +6,7 @@
 #   "the other tests run it ..."      never by itself
 #   any other                         always
 set -euo pipefail
+shopt -s inherit_errexit
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 source scripts/lib/lib.sh
 

@@ -36,7 +36,7 @@ until curl --silent --fail --noproxy '*' --output /dev/null --aws-sigv4 aws:amz:
 done
 
 if [[ -n ${TEST_PROGRAM:-} ]]; then
-  "$TEST_PROGRAM" "${1:-snapshots::}" --test-threads=1
+  "$TEST_PROGRAM" "${1:-snapshots::}" --include-ignored --test-threads=1
 else
-  cargo test --locked --package tandem-cluster-tests --test it -- "${1:-snapshots::}" --test-threads=1
+  cargo test --locked --test it -- "${1:-snapshots::}" --include-ignored --test-threads=1
 fi

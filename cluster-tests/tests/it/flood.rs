@@ -133,7 +133,7 @@ const AGGREGATIONS_LIMIT_BYTES: u64 = 8 << 20;
 
 #[test]
 #[ignore = "long: scripts/check.sh runs it"]
-fn aggregations_over_the_memory_limit_are_rejected_without_blocking_others() {
+fn aggregations_over_the_memory_limit_are_rejected_while_other_searches_are_served() {
     let limit = format!("indices.breaker.request.limit={AGGREGATIONS_LIMIT_BYTES}b");
     let node = TestNode::start_with(NODE, "aggregated", &[&limit, "indices.memory.index_buffer_size=8mb"]);
     for part in 0..4 {

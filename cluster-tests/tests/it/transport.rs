@@ -24,13 +24,8 @@ fn a_large_error_of_another_node_reaches_the_client() {
     }
 }
 
-/// The processor time of a process so far.
-fn processor_time(process: u32) -> Duration {
-    let stat = std::fs::read_to_string(format!("/proc/{process}/stat")).unwrap();
-    Duration::from_millis(10 * stat.split(' ').skip(13).take(2).map(|ticks| ticks.parse::<u64>().unwrap()).sum::<u64>())
-}
-
 #[test]
+#[ignore = "needs prlimit"]
 fn a_node_without_file_descriptors_waits_for_one() {
     const MEASURED: Duration = Duration::from_secs(2);
     let node = TestNode::start(NODE, "handles");
@@ -38,9 +33,9 @@ fn a_node_without_file_descriptors_waits_for_one() {
     assert!(Command::new("prlimit").args(["--nofile=100", &format!("--pid={process}")]).status().unwrap().success());
     let held: Vec<TcpStream> = (0..120).map(|_| TcpStream::connect(node.seed()).unwrap()).collect();
     eventually(LIMIT, "none is left", || std::fs::read_dir(format!("/proc/{process}/fd")).unwrap().count() >= 100);
-    let before = processor_time(process);
+    let before = node.cpu_time();
     std::thread::sleep(MEASURED);
-    let spent = processor_time(process) - before;
+    let spent = node.cpu_time() - before;
     assert!(spent < MEASURED / 8, "the node spins: {spent:?}");
     drop(held);
     eventually(LIMIT, "they are free again", || std::fs::read_dir(format!("/proc/{process}/fd")).unwrap().count() < 30);

@@ -11,7 +11,7 @@
 //! | `SCALE` | a screening: the size, a request's memory limit and what a case may use are all divided by it |
 
 use super::samples::{Case, Sample, samples};
-use super::{cpu_time, forget_peak, limits_for, peak_bytes};
+use super::{forget_peak, limits_for, peak_bytes};
 use crate::NODE;
 use std::str::FromStr;
 use std::sync::mpsc;
@@ -64,11 +64,11 @@ impl Nodes {
 
 /// Sends a request while another client keeps asking. The error says what the node has done wrong.
 fn judge(node: &TestNode, name: &str, request: Request) -> Result<Response, String> {
-    let (before, client, (sender, answered)) = (cpu_time(node), node.client(), mpsc::channel());
+    let (before, client, (sender, answered)) = (node.cpu_time(), node.client(), mpsc::channel());
     std::thread::spawn(move || sender.send(client.send(&request)).ok());
     let answer = loop {
         let answer = answered.recv_timeout(OTHERS_INTERVAL);
-        let asked = cpu_time(node);
+        let asked = node.cpu_time();
         if asked - before > CPU_TIME_MAX {
             return Err("it takes too long".to_owned());
         }
@@ -76,11 +76,11 @@ fn judge(node: &TestNode, name: &str, request: Request) -> Result<Response, Stri
             break answer.map_err(|error| format!("there is no response: {error}"))?;
         }
         let other = node.client().with_silence_limit(4 * CPU_TIME_MAX).json("GET", "/", None);
-        if !other.is_ok_and(|(status, _)| status == 200) || cpu_time(node) - asked > OTHERS_WAIT_MAX {
+        if !other.is_ok_and(|(status, _)| status == 200) || node.cpu_time() - asked > OTHERS_WAIT_MAX {
             return Err("another client is not served".to_owned());
         }
     };
-    let used = cpu_time(node) - before;
+    let used = node.cpu_time() - before;
     if used > CPU_TIME_MAX / 5 {
         eprintln!("{name}: {used:?}");
     }
@@ -94,9 +94,9 @@ fn judge(node: &TestNode, name: &str, request: Request) -> Result<Response, Stri
 /// Like [`judge`], and names the case if it would come near a limit at full size. Fixed costs are multiplied too, so that is no verdict.
 fn screen(node: &TestNode, name: &str, request: Request) -> Result<Response, String> {
     forget_peak(node);
-    let (time_before, bytes_before) = (cpu_time(node), peak_bytes(node));
+    let (time_before, bytes_before) = (node.cpu_time(), peak_bytes(node));
     let response = judge(node, name, request)?;
-    let time = (cpu_time(node) - time_before) * scale();
+    let time = (node.cpu_time() - time_before) * scale();
     let megabytes = (peak_bytes(node).saturating_sub(bytes_before) * u64::from(scale())) >> 20;
     if time > CPU_TIME_MAX / 2 || megabytes > MEGABYTES * 2 / 3 {
         eprintln!("suspect\t{name}\t{time:.1?}\t{megabytes} MB\t{}", response.status);

@@ -1,7 +1,7 @@
 //! What a request, a pipeline or a mapping has once does not exhaust a node when each item, field or index gets a copy of it.
 
 use super::memory::{assert_refused_afresh, assert_within_memory, index_big_document, small_node};
-use super::{cpu_time, post, post_json};
+use super::{post, post_json};
 use crate::NODE;
 use serde_json::{Map, Value, json};
 use std::time::Duration;
@@ -84,13 +84,13 @@ fn the_destination_of_a_reindex_counts_for_each_document() {
 #[test]
 fn many_parameters_and_ids_take_little_time() {
     let node = node_with_index("parameters");
-    let before = cpu_time(&node);
+    let before = node.cpu_time();
     let nulls: String = (0..60_000).map(|number| format!(",\"a{number}\":null")).collect();
     let (_, response) = bulk(&node, "/i/_bulk", &format!("{{\"delete\":{{\"_id\":1.50{nulls}}}}}\n"), 1);
     assert_eq!(outcomes(&response, "delete")[0]["_id"], "1.50");
     let refusal = node.must(400, "DELETE", "/_search/point_in_time", Some(&json!({"pit_id": vec!["a"; 100_001]})));
     assert_eq!(refusal["error"]["reason"], "a request may have at most [100000] values of [pit_id]");
-    assert!(cpu_time(&node) - before < Duration::from_secs(5));
+    assert!(node.cpu_time() - before < Duration::from_secs(5));
 }
 
 #[test]
@@ -104,7 +104,7 @@ fn a_lenient_query_is_not_built_beyond_the_clause_limit() {
         let response = node.client().send(&post_json("/i/_search", &json!({"query": {"simple_query_string": {"query": query}}})));
         assert!(response.unwrap().text().contains(error), "{error}");
     }
-    assert!(cpu_time(&node) < Duration::from_secs(10));
+    assert!(node.cpu_time() < Duration::from_secs(10));
 }
 
 #[test]
@@ -117,7 +117,7 @@ fn more_like_this_analyzes_a_repeated_document_once_and_counts_it_each_time() {
         let response = node.must(200, "POST", "/i/_search", Some(&json!({"query": {"more_like_this": query}})));
         assert_eq!(response["hits"]["total"]["value"], hits);
     }
-    assert!(cpu_time(&node) < Duration::from_secs(10));
+    assert!(node.cpu_time() < Duration::from_secs(10));
 }
 
 #[test]
@@ -145,7 +145,7 @@ fn the_last_of_many_highlight_patterns_decides() {
     let search = json!({"query": {"multi_match": {"query": "a", "fields": ["f1", "f2"]}}, "highlight": {"fields": fields}});
     let response = node.must(200, "POST", "/i/_search", Some(&search));
     assert_eq!(response["hits"]["hits"][0]["highlight"], json!({"f1": ["[a]"], "f2": ["<em>a</em>"]}));
-    assert!(cpu_time(&node) < Duration::from_secs(10));
+    assert!(node.cpu_time() < Duration::from_secs(10));
 }
 
 #[test]

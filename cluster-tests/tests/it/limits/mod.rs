@@ -7,23 +7,12 @@ mod samples;
 mod stopping;
 
 use serde_json::Value;
-use std::time::Duration;
 use tandem_cluster_tests::client::Request;
 use tandem_cluster_tests::process::TestNode;
-
-/// The unit of CPU times in `/proc`, which Linux fixes for programs.
-const CLOCK_TICK: Duration = Duration::from_millis(10);
 
 fn proc_file(node: &TestNode, name: &str) -> String {
     let path = format!("/proc/{}/{name}", node.process_id().unwrap());
     std::fs::read_to_string(path).unwrap_or_else(|error| panic!("the node is gone: {error}\n{}", node.log()))
-}
-
-/// Returns the CPU time that the node has used.
-fn cpu_time(node: &TestNode) -> Duration {
-    let stat = proc_file(node, "stat");
-    let user_and_system = stat.rsplit_once(')').unwrap().1.split_whitespace().skip(11).take(2);
-    CLOCK_TICK * user_and_system.map(|ticks| ticks.parse::<u32>().unwrap()).sum::<u32>()
 }
 
 /// Returns the most resident memory that the node has had, without the pages of files.

@@ -1,6 +1,6 @@
 //! Work stops at its timeout, when it is cancelled, and when its client has gone.
 
-use super::{cpu_time, post_json};
+use super::post_json;
 use crate::NODE;
 use serde_json::{Value, json};
 use std::io::Write as _;
@@ -45,12 +45,12 @@ fn slow_searches() -> Vec<(&'static str, Value)> {
 
 /// Waits until the node hardly uses the CPU, and returns its CPU time.
 fn cpu_time_when_idle(node: &TestNode) -> Duration {
-    let mut last = (Instant::now(), cpu_time(node));
+    let mut last = (Instant::now(), node.cpu_time());
     eventually(WAIT, "the node is idle", || {
         if last.0.elapsed() < Duration::from_millis(300) {
             return false;
         }
-        let before = std::mem::replace(&mut last, (Instant::now(), cpu_time(node)));
+        let before = std::mem::replace(&mut last, (Instant::now(), node.cpu_time()));
         last.1 - before.1 <= Duration::from_millis(10)
     });
     last.1
@@ -61,7 +61,7 @@ fn a_search_stops_at_its_timeout_and_when_it_is_cancelled() {
     let node = node_with_documents("timeout");
     cpu_time_when_idle(&node);
     for (what, search) in slow_searches() {
-        let before = cpu_time(&node);
+        let before = node.cpu_time();
         assert_eq!(node.must(200, "POST", "/s/_search?timeout=100ms", Some(&search))["timed_out"], true, "{what}");
         let cancelled = node.must(500, "POST", "/s/_search?cancel_after_time_interval=100ms", Some(&search));
         assert!(cancelled.to_string().contains("Cancellation timeout of 100ms is expired"), "{what}: {cancelled}");
@@ -92,9 +92,9 @@ fn work_stops_when_its_connection_is_closed() {
     for (what, request) in requests {
         let mut stream = TcpStream::connect(&address).unwrap();
         stream.write_all(&request.message(&address)).unwrap();
-        eventually(WAIT, &format!("{what} runs"), || cpu_time(&node) - idle > Duration::from_millis(150));
+        eventually(WAIT, &format!("{what} runs"), || node.cpu_time() - idle > Duration::from_millis(150));
         drop(stream);
-        let closed = cpu_time(&node);
+        let closed = node.cpu_time();
         idle = cpu_time_when_idle(&node);
         assert!(idle - closed < AFTERMATH_MAX, "{what}: {:?}", idle - closed);
     }
@@ -138,9 +138,9 @@ fn buckets_that_multiply_are_refused_before_they_are_collected() {
 #[test]
 fn a_very_long_word_is_indexed_in_linear_time() {
     let node = TestNode::start(NODE, "word");
-    let before = cpu_time(&node);
+    let before = node.cpu_time();
     node.must(201, "PUT", "/w/_doc/1?refresh=true", Some(&json!({"t": "a".repeat(1 << 20)})));
-    let used = cpu_time(&node) - before;
+    let used = node.cpu_time() - before;
     assert!(used < Duration::from_secs(5), "{used:?}");
 }
 
@@ -154,9 +154,9 @@ fn work_that_grows_faster_than_its_request_is_quick_or_refused() {
     for (status, target, body) in
         [(200, "/_analyze", synonyms), (400, "/_analyze", look_aheads), (400, "/_search", json!({"aggs": siblings}))]
     {
-        let before = cpu_time(&node);
+        let before = node.cpu_time();
         node.must(status, "POST", target, Some(&body));
-        assert!(cpu_time(&node) - before < 4 * AFTERMATH_MAX, "{target} {status}: {:?}", cpu_time(&node) - before);
+        assert!(node.cpu_time() - before < 4 * AFTERMATH_MAX, "{target} {status}: {:?}", node.cpu_time() - before);
     }
 }
 

@@ -5,10 +5,11 @@ use serde_json::json;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::time::Duration;
 use tandem_cluster_tests::process::{TestNode, eventually};
 
 #[test]
-fn an_unknown_user_and_a_wrong_password_get_the_same_answer() {
+fn an_unknown_user_and_a_wrong_password_get_the_same_answer_for_the_same_work() {
     let node = TestNode::start_secured(NODE, "timing", &["plugins.security.sign_in.backoff_max=0ms"]);
     node.must(201, "PUT", &api("internalusers/old"), Some(&json!({"hash": super::files::BCRYPT_HASH})));
     let clients = ["admin", "old", "nobody"].map(|name| node.client_as(name, "wrong"));
@@ -17,6 +18,16 @@ fn an_unknown_user_and_a_wrong_password_get_the_same_answer() {
     for (status, headers, body) in &answers {
         assert_eq!((*status, body.as_slice(), without_date(headers)), (401, b"Unauthorized".as_slice(), without_date(&answers[0].1)));
     }
+    // The unit tests count the hashes. This shows that every kind of user gets there.
+    let mut work = [Duration::ZERO; 3];
+    while work.iter().sum::<Duration>() < Duration::from_secs(1) {
+        for (client, work) in clients.iter().zip(&mut work) {
+            let before = node.cpu_time();
+            get(client, "/");
+            *work += node.cpu_time() - before;
+        }
+    }
+    assert!(work.iter().all(|one| work.iter().all(|other| *one < 2 * *other)), "CPU time: {work:?}");
 }
 
 #[test]
