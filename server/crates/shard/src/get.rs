@@ -107,13 +107,8 @@ impl Inner {
             let mut is_in_flight = version.seq_no > self.global();
             planted!(InFlightShown, is_in_flight = false);
             if is_in_flight {
-                if self.settings.load().asynchronous {
-                    // Only durable operations are visible, and under `async` durability no writer requests the sync.
-                    self.work.sync_wanted.store(true, Ordering::Release);
-                    self.wake_log();
-                }
                 let ended = |progress: &Progress| progress.global >= version.seq_no || progress.cuts > cuts;
-                self.wait(deadline, "an operation in flight", ended).await?;
+                self.wait_global(deadline, "an operation in flight", ended).await?;
                 // Look up the id again: a newer operation may have arrived, or this one may have been rolled back.
                 continue;
             }

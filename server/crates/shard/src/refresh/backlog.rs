@@ -26,6 +26,10 @@ const SMALL_BYTES: usize = 512 << 10;
 /// Up to this size, handing operations to the indexing thread is a large part of the cost of indexing them.
 const FEW_BYTES: usize = 64 << 10;
 
+/// Unsynced operations may take this part of a shard's limit. It is small, because they also take memory on the nodes of the replicas,
+/// which cannot ask the primary for a sync.
+const UNSYNCED_PART: usize = 32;
+
 /// The minimum buffer size if it is set as a percentage (OpenSearch's `indices.memory.min_index_buffer_size`).
 const NODE_BYTES_MIN: usize = 48 << 20;
 
@@ -41,7 +45,7 @@ struct Shared {
     used: AtomicUsize,
     /// The number of shards with unrefreshed operations.
     shards: AtomicUsize,
-    /// Wakes all indexing loops when memory pressure requires a refresh, and throttled writes when the pressure ends.
+    /// Wakes all indexing and group commit loops when memory pressure begins, and throttled writes when the pressure ends.
     changed: Notify,
     deferred_refresh: tokio::sync::Mutex<()>,
     writers: Writers,
@@ -133,7 +137,7 @@ impl IndexBuffer {
         self.shared.deferred_refresh.lock().await
     }
 
-    /// Completes when memory pressure requires a refresh, or when write throttling ends. Cancel-safe.
+    /// Completes when memory pressure requires a sync and a refresh, or when write throttling ends. Cancel-safe.
     pub(crate) fn changed(&self) -> Notified<'_> {
         self.shared.changed.notified()
     }
@@ -149,11 +153,13 @@ pub(crate) struct Backlog {
     /// The number of leading batches that are fully applied.
     applied_batches: usize,
     applied_bytes: usize,
+    /// The bytes added since [`Self::note_synced`].
+    unsynced_bytes: usize,
 }
 
 impl Backlog {
     pub(crate) fn new(buffer: IndexBuffer) -> Self {
-        Self { buffer, batches: VecDeque::new(), bytes: 0, applied_batches: 0, applied_bytes: 0 }
+        Self { buffer, batches: VecDeque::new(), bytes: 0, applied_batches: 0, applied_bytes: 0, unsynced_bytes: 0 }
     }
 
     /// Returns this shard's backlog limit.
@@ -168,6 +174,7 @@ impl Backlog {
         }
         self.batches.push_back((last, bytes));
         self.bytes += bytes;
+        self.unsynced_bytes = self.unsynced_bytes.saturating_add(bytes);
         self.buffer.add(bytes);
     }
 
@@ -208,6 +215,16 @@ impl Backlog {
         for (counted, _) in &mut self.batches {
             *counted = (*counted).min(last);
         }
+    }
+
+    /// Records that a translog sync begins, which covers all batches so far.
+    pub(crate) fn note_synced(&mut self) {
+        self.unsynced_bytes = 0;
+    }
+
+    /// Whether the translog must be synced now, so that the backlog can shrink.
+    pub(crate) fn needs_sync(&self) -> bool {
+        self.unsynced_bytes > self.bytes_max() / UNSYNCED_PART || (self.unsynced_bytes > 0 && self.buffer.above(2))
     }
 
     /// Whether memory pressure requires a refresh now. Only applied operations count, because a refresh frees no others.

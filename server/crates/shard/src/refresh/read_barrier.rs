@@ -6,7 +6,6 @@
 use crate::stats::Progress;
 use crate::{IndexShard, Inner};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tandem_common::env::clock::Instant;
 use tandem_common::{Error, Result, SeqNo};
@@ -37,20 +36,14 @@ impl Inner {
     ///
     /// # Errors
     /// [`Error::Timeout`] at the deadline; the error of a failed shard.
-    async fn wait_global(self: &Arc<Self>, deadline: Instant, reached: impl Fn(&Progress) -> bool) -> Result<()> {
+    pub(crate) async fn wait_global(self: &Arc<Self>, deadline: Instant, what: &str, reached: impl Fn(&Progress) -> bool) -> Result<()> {
         if reached(&self.progress.borrow()) {
             return Ok(());
         }
         if self.settings.load().asynchronous {
             self.want_sync();
         }
-        self.wait(deadline, "the global checkpoint", reached).await
-    }
-
-    /// Requests a translog sync; under `async` durability no writer does.
-    pub(crate) fn want_sync(self: &Arc<Self>) {
-        self.work.sync_wanted.store(true, Ordering::Release);
-        self.wake_log();
+        self.wait(deadline, what, reached).await
     }
 }
 
@@ -67,7 +60,7 @@ impl IndexShard {
             let (cuts, end) = (inner.log.cuts(), inner.log.max_seq_no());
             let end = self.ceiling().map_or(end, |ceiling| ceiling.min(end));
             // Operations that are truncated meanwhile were never acknowledged.
-            inner.wait_global(deadline, |progress| progress.cuts > cuts || progress.global >= end).await?;
+            inner.wait_global(deadline, "the global checkpoint", |progress| progress.cuts > cuts || progress.global >= end).await?;
         }
         self.refresh().await
     }
@@ -80,7 +73,7 @@ impl IndexShard {
     pub async fn refresh_at(&self, at_least: SeqNo, deadline: Instant) -> Result<()> {
         let inner = &self.inner;
         inner.check()?;
-        inner.wait_global(deadline, |progress| progress.global >= at_least).await?;
+        inner.wait_global(deadline, "the global checkpoint", |progress| progress.global >= at_least).await?;
         inner.catch_up(inner.global()).await
     }
 }

@@ -121,6 +121,26 @@ async fn a_replica_refresh_waits_for_the_global_checkpoint_to_show_acknowledged_
 }
 
 #[tokio::test]
+async fn a_replica_indexes_a_large_async_load_before_the_sync_interval_ends() {
+    let store = || TestStore::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
+    let (here, there) = (store(), store());
+    let create = |store: &TestStore| {
+        IndexShard::create(OpenShard { buffer: IndexBuffer::new(1 << 20), ..store.open_shard() }, HistoryId("h".into()))
+    };
+    let (primary, b) = (create(&here).await.unwrap(), create(&there).await.unwrap());
+    primary.activate_primary(PrimaryTerm(1), &names(&["b"])).await.unwrap();
+    connect(&primary, "b", &b).await;
+    // No batch is throttled on the primary, and together they exceed the memory of either node.
+    for seq_no in (0..12).map(SeqNo) {
+        let write = writing(&primary, vec![index(&seq_no.to_string(), &"a".repeat(100 << 10))]);
+        primary.inner.wait(soon(), "the sync", |progress| progress.local >= seq_no).await.unwrap();
+        pump(&primary, "b", &b).await;
+        write.await.unwrap().unwrap();
+        b.wait_refreshed(seq_no, soon()).await.unwrap();
+    }
+}
+
+#[tokio::test]
 async fn async_writes_are_acknowledged_once_every_in_sync_copy_has_written_them() {
     let here = TestStore::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
     let there = TestStore::new();

@@ -198,16 +198,15 @@ async fn asynchronous_durability_answers_before_the_sync_and_shows_nothing_befor
 }
 
 #[tokio::test]
-async fn a_throttled_write_does_not_wait_for_the_sync_interval() {
+async fn an_idle_shard_syncs_before_its_interval_when_the_node_is_short_of_memory() {
     let store = TestStore::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
     let shard = store.primary().await;
     shard.one(index("0", "a")).await.unwrap();
-    shard.one(index("1", "a")).await.unwrap();
-    let unsynced = shard.inner.log.max_seq_no();
-    shard.inner.sequencer.lock().backlog.add(unsynced, 200 << 20);
-    let written = clock::timeout(Duration::from_secs(9), shard.one(index("2", "a"))).await;
-    assert!(matches!(written, Some(Ok(_))));
-    assert!(shard.inner.global() >= unsynced);
+    let unsynced = shard.one(index("1", "a")).await.unwrap().seq_no;
+    assert!(shard.inner.global() < unsynced);
+    let mut of_another_shard = refresh::backlog::Backlog::new(shard.inner.buffer.clone());
+    of_another_shard.add(SeqNo(0), 150 << 20);
+    shard.inner.wait(soon(), "the sync", |progress| progress.refreshed >= unsynced).await.unwrap();
 }
 
 #[tokio::test]

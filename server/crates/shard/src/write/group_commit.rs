@@ -1,6 +1,7 @@
 //! Group commit of the translog: one sync serves every write that arrived during the previous sync.
 //!
-//! The loop runs only while there is something to write.
+//! The loop runs only while there is something to write. Under `async` durability it syncs at the interval, on request, and when unsynced
+//! operations take much memory: no copy can index them, and so release that memory, before they are durable on all.
 
 use crate::retry_pause::RetryPause;
 use crate::{Inner, SELF};
@@ -13,6 +14,13 @@ use tandem_common::{Error, Result, blocking};
 /// The translog is idle after this long without a write.
 const QUIET_PAUSE: Duration = Duration::from_millis(20);
 
+/// Whether a group commit syncs what it writes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Syncing {
+    Always,
+    IfDue,
+}
+
 impl Inner {
     /// Wakes the group commit loop, or starts it if it is not running.
     pub(crate) fn wake_log(self: &Arc<Self>) {
@@ -22,14 +30,27 @@ impl Inner {
         }
     }
 
+    /// Requests a translog sync; under `async` durability no writer does.
+    pub(crate) fn want_sync(self: &Arc<Self>) {
+        self.work.sync_wanted.store(true, Ordering::Release);
+        self.wake_log();
+    }
+
     /// Runs one group commit. Returns whether written data is still unsynced.
-    async fn commit_log(self: &Arc<Self>) -> Result<bool> {
+    async fn commit_log(self: &Arc<Self>, syncing: Syncing) -> Result<bool> {
         let settings = self.settings.load_full();
         let now = clock::now();
         let due = now >= self.work.times.lock().synced + settings.sync_interval;
         // Always clear the flag; otherwise it would keep the loop spinning.
         let wanted = self.work.sync_wanted.swap(false, Ordering::AcqRel);
-        let sync = !settings.asynchronous || due || wanted;
+        let sync = !settings.asynchronous || {
+            let backlog = &mut self.sequencer.lock().backlog;
+            let sync = syncing == Syncing::Always || due || wanted || backlog.needs_sync();
+            if sync {
+                backlog.note_synced();
+            }
+            sync
+        };
         let owned = self.clone();
         let committed = self.syncs.run(move || owned.log.commit(sync, settings.generation_threshold_bytes)).await;
         let committed = committed?;
@@ -67,7 +88,7 @@ impl Inner {
         }
         if committed.full {
             // Keep the sync request, since the queued operations are still not durable.
-            self.work.sync_wanted.store(sync, Ordering::Release);
+            self.work.sync_wanted.fetch_or(sync, Ordering::AcqRel);
             return Err(Error::DiskFull { reason: format!("{} has no space for its log", self.shard) });
         }
         Ok(committed.durable.is_none())
@@ -94,8 +115,7 @@ impl Inner {
         let end = self.log.max_seq_no();
         if self.progress.borrow().local < end {
             // Commit directly, because this also runs during node shutdown, after the loop has ended.
-            self.work.sync_wanted.store(true, Ordering::Release);
-            self.commit_log().await.inspect_err(|error| {
+            self.commit_log(Syncing::Always).await.inspect_err(|error| {
                 self.judge(error);
                 self.wake_log();
             })?;
@@ -107,7 +127,9 @@ impl Inner {
 async fn run_log(inner: Arc<Inner>) {
     let pause = RetryPause::new();
     loop {
-        let open = match inner.commit_log().await {
+        // Subscribe before the commit looks at the memory, so that no notification is missed.
+        let pressure = inner.buffer.changed();
+        let open = match inner.commit_log(Syncing::IfDue).await {
             Ok(open) => open,
             Err(Error::DiskFull { .. }) if !inner.stopped() => {
                 pause.wait().await;
@@ -125,8 +147,14 @@ async fn run_log(inner: Arc<Inner>) {
         if open {
             let due = inner.work.times.lock().synced + inner.settings.load().sync_interval;
             let left = due.saturating_duration_since(clock::now());
-            // Wait for more work or for the sync interval; the next iteration handles both.
-            clock::timeout(left, inner.work.log_wake.notified()).await;
+            let woken = async {
+                tokio::select! {
+                    biased;
+                    () = inner.work.log_wake.notified() => {}
+                    () = pressure => {}
+                }
+            };
+            clock::timeout(left, woken).await;
             continue;
         }
         if inner.more_to_log().await {

@@ -287,12 +287,7 @@ impl Inner {
     }
 
     /// Throttles a write for a limited time while the indexing backlog is large. If it is still too large, `sequence` rejects the write.
-    async fn slow_down(self: &Arc<Self>, deadline: Instant) {
-        if self.settings.load().asynchronous && self.sequencer.lock().backlog.slowed() {
-            // Only durable operations are indexed, so the backlog would not shrink before the next sync interval.
-            self.work.sync_wanted.store(true, Ordering::Release);
-            self.wake_log();
-        }
+    async fn slow_down(&self, deadline: Instant) {
         let limit = deadline.min(clock::now() + SLOWED_WAIT_MAX);
         let mut progress = self.progress.subscribe();
         loop {
