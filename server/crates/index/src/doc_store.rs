@@ -1,4 +1,4 @@
-//! Reads tantivy's doc store through the [block cache](crate::block_cache).
+//! Reads tantivy's doc store through the block cache.
 //!
 //! tantivy's reader caches a number of blocks for each segment of each searcher. That is lost at every refresh, and has no bound in bytes.
 //!
@@ -19,6 +19,10 @@ const UNCOMPRESSED: u8 = 0;
 const LZ4: u8 = 1;
 const ZSTD: u8 = 4;
 
+/// The most that a byte of each compression can expand to.
+const LZ4_RATIO_MAX: usize = 255;
+const ZSTD_RATIO_MAX: usize = 32 << 10;
+
 /// The stored fields of one segment.
 pub(crate) struct DocStore {
     blocks: FileSlice,
@@ -36,14 +40,27 @@ fn malformed(part: &str) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, format!("{part} of a doc store is malformed"))
 }
 
+/// Whether the doc store in `file` is compressed with Zstandard.
+///
+/// # Errors
+/// The file is unreadable or malformed.
+pub fn is_zstd(file: &FileSlice) -> io::Result<bool> {
+    Ok(read_footer(file)?.1 == ZSTD)
+}
+
+/// Returns the bytes of the skip index, and the id of the compression.
+fn read_footer(file: &FileSlice) -> io::Result<(Range<usize>, u8)> {
+    let end = file.len().checked_sub(FOOTER_BYTES).ok_or_else(|| malformed("the footer"))?;
+    let footer = file.read_bytes_slice(end..file.len())?;
+    let start = usize::try_from(footer.slice(4..12).read_u64()).ok().filter(|start| *start <= end);
+    Ok((start.ok_or_else(|| malformed("the footer"))?..end, footer[12]))
+}
+
 impl DocStore {
     pub(crate) fn open(file: FileSlice) -> io::Result<DocStore> {
-        let end = file.len().checked_sub(FOOTER_BYTES).ok_or_else(|| malformed("the footer"))?;
-        let footer = file.read_bytes_slice(end..file.len())?;
-        let (mut rest, compression) = (footer.slice(4..12), footer[12]);
-        let start = usize::try_from(rest.read_u64()).ok().filter(|start| *start <= end).ok_or_else(|| malformed("the footer"))?;
-        let layers = split_layers(&file.read_bytes_slice(start..end)?).ok_or_else(|| malformed("the skip index"))?;
-        Ok(DocStore { blocks: file.slice_to(start), layers, compression, cached: CachedFile::new() })
+        let (index, compression) = read_footer(&file)?;
+        let layers = split_layers(&file.read_bytes_slice(index.clone())?).ok_or_else(|| malformed("the skip index"))?;
+        Ok(DocStore { blocks: file.slice_to(index.start), layers, compression, cached: CachedFile::new() })
     }
 
     /// Loads a document. Blocks if its pages are not in memory.
@@ -65,13 +82,27 @@ impl DocStore {
             return Ok(Block::new(stored.to_vec()));
         }
         let (length, compressed) = stored.split_first_chunk().ok_or_else(|| malformed("a block"))?;
-        let mut block = vec![0; u32::from_le_bytes(*length) as usize];
+        let length = u32::from_le_bytes(*length) as usize;
+        if !can_expand_to(self.compression, compressed, length) {
+            return Err(malformed("the length of a block"));
+        }
+        let mut block = vec![0; length];
         let written = match self.compression {
             LZ4 => lz4_flex::decompress_into(compressed, &mut block).ok(),
             ZSTD => zstd::bulk::decompress_to_buffer(compressed, block.as_mut_slice()).ok(),
             _ => None,
         };
         if written == Some(block.len()) { Ok(Block::new(block)) } else { Err(malformed("a block")) }
+    }
+}
+
+/// Whether a block can have the length that it states. A wrong one must not size a buffer of gigabytes.
+fn can_expand_to(compression: u8, compressed: &[u8], length: usize) -> bool {
+    let is_in_frame = || zstd::zstd_safe::get_frame_content_size(compressed).is_ok_and(|size| size == Some(length as u64));
+    match compression {
+        LZ4 => length <= compressed.len().saturating_mul(LZ4_RATIO_MAX),
+        ZSTD => length <= compressed.len().saturating_mul(ZSTD_RATIO_MAX) && is_in_frame(),
+        _ => false,
     }
 }
 
@@ -116,8 +147,9 @@ mod tests {
     use super::*;
     use crate::index_document::{IndexDocument, IndexValue};
     use std::path::Path;
+    use tantivy::TantivyDocument;
     use tantivy::directory::{Directory as _, RamDirectory};
-    use tantivy::schema::{STORED, Schema};
+    use tantivy::schema::{Field, STORED, Schema, Value as _};
     use tantivy::store::{Compressor, StoreReader, StoreWriter, ZstdCompressor};
 
     fn written(compressor: Compressor, documents: u32, block_bytes: usize) -> FileSlice {
@@ -141,11 +173,36 @@ mod tests {
                 let file = written(compressor, documents, block_bytes);
                 let (ours, theirs) = (DocStore::open(file.clone()).unwrap(), StoreReader::open(file, 1).unwrap());
                 for doc in 0..documents {
-                    assert_eq!(ours.get(doc).unwrap(), theirs.get::<StoredDocument>(doc).unwrap());
+                    let (found, expected) = (ours.get(doc).unwrap(), theirs.get::<TantivyDocument>(doc).unwrap());
+                    let (source, id) = (Field::from_field_id(0), Field::from_field_id(1));
+                    assert!(found.texts(id).eq(expected.get_all(id).filter_map(|value| value.as_str())));
+                    let bytes = expected.get_first(source).and_then(|value| value.as_bytes().or(value.as_str().map(str::as_bytes)));
+                    assert_eq!(found.into_bytes(source), bytes.unwrap_or_default());
                 }
                 assert!(ours.get(documents).is_err());
             }
         }
+    }
+
+    #[test]
+    fn the_length_of_a_block_is_checked_before_it_is_allocated() {
+        for compressor in [Compressor::Lz4, Compressor::Zstd(ZstdCompressor::default())] {
+            let file = written(compressor, 20, 1 << 20);
+            assert_eq!(is_zstd(&file).unwrap(), compressor != Compressor::Lz4);
+            let mut bytes = file.read_bytes().unwrap().to_vec();
+            bytes[3] = 0xff;
+            let refused = DocStore::open(bytes.into()).unwrap().get(0).unwrap_err();
+            assert_eq!(refused.to_string(), malformed("the length of a block").to_string());
+        }
+    }
+
+    #[test]
+    fn the_most_compressible_block_has_a_possible_length() {
+        let block = vec![0; 16 << 20];
+        let mut with_lz4 = vec![0; lz4_flex::block::get_maximum_output_size(block.len())];
+        let written = lz4_flex::compress_into(&block, &mut with_lz4).unwrap();
+        assert!(can_expand_to(LZ4, &with_lz4[..written], block.len()));
+        assert!(can_expand_to(ZSTD, &zstd::bulk::compress(&block, 3).unwrap(), block.len()));
     }
 
     #[test]

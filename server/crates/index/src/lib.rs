@@ -10,7 +10,7 @@
 
 mod block_cache;
 pub mod columns;
-mod doc_store;
+pub mod doc_store;
 pub mod field_data;
 mod field_terms;
 pub mod index_document;

@@ -32,8 +32,8 @@ use tantivy::columnar::Column;
 use tantivy::schema::IndexRecordOption;
 use tantivy::{DocAddress, DocSet as _, InvertedIndexReader, SegmentReader, TERMINATED, Term};
 
-/// The blocks that tantivy's own doc store reader caches for a segment. It is read only if a view of the segment lacks the file.
-pub const STORED_BLOCKS_CACHED: usize = 1;
+/// The blocks that tantivy's own doc store readers cache. One is used only if the view of a segment lacks the file, for one document.
+pub const STORED_BLOCKS_CACHED: usize = 0;
 
 /// The number of searchers created in this process.
 static SEARCHERS: AtomicU64 = AtomicU64::new(0);

@@ -4,9 +4,6 @@ use crate::vint::take_number;
 use bytes::Bytes;
 use tandem_common::{Error, PrimaryTerm, SeqNo};
 use tantivy::schema::Field;
-use tantivy::schema::document::{
-    DeserializeError, DocumentDeserialize, DocumentDeserializer, ValueDeserialize, ValueDeserializer, ValueVisitor,
-};
 
 /// tantivy's codes for the types of stored values.
 const TEXT: u8 = 0;
@@ -88,36 +85,6 @@ impl StoredDocument {
     }
 }
 
-impl DocumentDeserialize for StoredDocument {
-    fn deserialize<'de, D: DocumentDeserializer<'de>>(mut deserializer: D) -> Result<Self, DeserializeError> {
-        let mut values = Vec::with_capacity(deserializer.size_hint());
-        while let Some(value) = deserializer.next_field()? {
-            values.push(value);
-        }
-        Ok(StoredDocument(values))
-    }
-}
-
-impl ValueDeserialize for StoredValue {
-    fn deserialize<'de, D: ValueDeserializer<'de>>(deserializer: D) -> Result<Self, DeserializeError> {
-        deserializer.deserialize_any(Visitor)
-    }
-}
-
-struct Visitor;
-
-impl ValueVisitor for Visitor {
-    type Value = StoredValue;
-
-    fn visit_string(&self, text: String) -> Result<StoredValue, DeserializeError> {
-        Ok(StoredValue::Text(text))
-    }
-
-    fn visit_bytes(&self, bytes: Vec<u8>) -> Result<StoredValue, DeserializeError> {
-        Ok(StoredValue::Bytes(bytes))
-    }
-}
-
 /// A document that was found.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GetResult {
@@ -138,7 +105,7 @@ mod tests {
     use super::*;
     use crate::index_document::{IndexDocument, IndexValue};
     use tantivy::schema::{STORED, STRING, Schema};
-    use tantivy::{DocAddress, Index, IndexWriter};
+    use tantivy::{Index, IndexWriter};
 
     #[test]
     fn stored_values_round_trip() {
@@ -153,7 +120,8 @@ mod tests {
         writer.add_document(IndexDocument::new(Vec::new(), None)).unwrap();
         writer.commit().unwrap();
         let searcher = index.reader().unwrap().searcher();
-        let stored = |doc: u32| searcher.doc::<StoredDocument>(DocAddress::new(0, doc)).unwrap();
+        let store = searcher.segment_reader(0).get_store_reader(0).unwrap();
+        let stored = |doc: u32| StoredDocument::decode(&store.get_document_bytes(doc).unwrap()).unwrap();
         assert_eq!(stored(0).texts(id).collect::<Vec<_>>(), ["a", "b"]);
         assert_eq!(stored(1).text(id), Some("c"));
         assert_eq!(stored(0).into_bytes(source), "{\"n\":1}");

@@ -11,7 +11,7 @@
 use super::field_rules::FieldRules;
 use super::reopen::reopen;
 use super::statistics::VisibleCounts;
-use super::{Opened, SEARCHERS, ShardSearcher, failed};
+use super::{Opened, SEARCHERS, STORED_BLOCKS_CACHED, ShardSearcher, failed};
 use crate::columns::{ColumnRule, MaskedColumn, SegmentView};
 use crate::schema::ShardSchema;
 use crate::stored_document::StoredDocument;
@@ -150,12 +150,16 @@ impl ShardSearcher {
     /// The index cannot be read, or the document is hidden.
     pub fn stored(&self, address: DocAddress) -> Result<StoredDocument> {
         budget::spend(64);
-        if self.hides(self.searcher.segment_reader(address.segment_ord), address.doc_id) {
+        let segment = self.searcher.segment_reader(address.segment_ord);
+        if self.hides(segment, address.doc_id) {
             return Err(Error::internal("a hidden document cannot be loaded"));
         }
         let mut document = match self.views[address.segment_ord as usize].doc_store()? {
             Some(store) => store.get(address.doc_id).map_err(failed)?,
-            None => self.searcher.doc(address).map_err(failed)?,
+            None => {
+                let bytes = segment.get_store_reader(STORED_BLOCKS_CACHED)?.get_document_bytes(address.doc_id).map_err(failed)?;
+                StoredDocument::decode(&bytes).ok_or_else(|| failed("a stored document is malformed"))?
+            }
         };
         if let Some(rules) = self.field_rules() {
             document.retain_texts(self.schema.ignored(), &|path| rules.shows(path));

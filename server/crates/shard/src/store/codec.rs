@@ -10,6 +10,7 @@ use tandem_common::env::fs::{self, File};
 use tandem_common::env::rng;
 use tandem_common::settings::catalogue::{CODEC, CODEC_COMPRESSION_LEVEL};
 use tandem_common::{Error, Result, Settings, checked_file};
+use tandem_index::doc_store;
 use tantivy::IndexSettings;
 use tantivy::directory::{AntiCallToken, Directory as _, ManagedDirectory, TerminatingWrite};
 use tantivy::store::{Compressor, StoreReader, StoreWriter, ZstdCompressor};
@@ -20,10 +21,6 @@ const ZSTD_BLOCK_BYTES: usize = 96 << 10;
 
 /// The Zstandard level of `best_compression`.
 const BEST_COMPRESSION_LEVEL: i32 = 3;
-
-/// How far before the end of a doc store the id of its compression stands, and the id of Zstandard.
-const COMPRESSION_ID_FROM_END: usize = 16;
-const ZSTD_ID: u8 = 4;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Codec {
@@ -68,7 +65,7 @@ pub(super) fn meta_with_lz4(sealed: Vec<u8>) -> Result<Vec<u8>> {
 /// is compressed with Zstandard. Blocking.
 pub(super) fn store_with_lz4(directory: &NrtDirectory, name: &str, max_doc: u32) -> Result<Option<File>> {
     let store = ManagedDirectory::wrap(Box::new(directory.clone())).map_err(failed)?.open_read(Path::new(name)).map_err(failed)?;
-    if store.slice_from_end(COMPRESSION_ID_FROM_END).read_bytes()?.first() != Some(&ZSTD_ID) {
+    if !doc_store::is_zstd(&store)? {
         return Ok(None);
     }
     let path = directory.root().join(format!("lz4.{:016x}", rng::next_u64()));
