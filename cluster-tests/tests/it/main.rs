@@ -16,6 +16,7 @@ mod delay;
 mod delta;
 mod demo;
 mod failover;
+mod field_names;
 mod flood;
 mod forwarding;
 mod full_disk;

@@ -208,6 +208,29 @@ fn the_compressed_index_of_the_tenth_format_is_read_and_merged() {
 }
 
 #[test]
+fn the_field_names_of_the_eleventh_format_are_found_and_merged() {
+    let node = Sample::open(11).east;
+    node.must(200, "POST", "/eleventh/_forcemerge?max_num_segments=1", None);
+    for name in ["-a", "a\0b", "_root", "_primary_term"] {
+        let search = json!({"query": {"range": {name: {"gte": 2}}}, "aggs": {"a": {"sum": {"field": name}}}});
+        assert_eq!(node.must(200, "POST", "/eleventh/_search", Some(&search))["aggregations"]["a"]["value"], 5.0, "{name:?}");
+    }
+}
+
+#[test]
+fn the_indices_that_a_field_name_has_failed_in_the_tenth_format_open_again() {
+    let mut node = TestNode::new(NODE, "failed", "failed", Vec::new());
+    fs::rename(unpack(11).path().join("failed"), node.data()).unwrap();
+    node.restart();
+    node.must(200, "GET", "/_cluster/health?wait_for_status=green&timeout=20s", None);
+    node.must(200, "POST", "/_refresh", None);
+    for (index, name) in [("dash", "-a"), ("term", "_primary_term")] {
+        assert_eq!(node.must(200, "GET", &format!("/{index}/_count"), None)["count"], 2);
+        assert_eq!(node.must(200, "POST", &format!("/{index}/_count"), Some(&json!({"query": {"term": {name: 1}}})))["count"], 1);
+    }
+}
+
+#[test]
 fn the_migration_the_push_and_the_consumer_of_the_ninth_format_go_on() {
     let Sample { east, west, .. } = Sample::open(9);
     assert_eq!(west.must(200, "GET", "/_plugins/_replication/_migration/old", None)["phase"], "following");

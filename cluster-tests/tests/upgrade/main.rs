@@ -1,5 +1,6 @@
 //! Tests this release together with an earlier one, whose binary is named by `PREVIOUS_TANDEM`.
 
+mod field_names;
 mod groups;
 
 use serde_json::json;
@@ -92,6 +93,8 @@ fn the_features_of_newer_levels_are_refused_until_the_last_node_is_upgraded() {
         (4, "PUT", "/_ingest/pipeline/p", json!({"processors": []})),
         (4, "PUT", "/_index_template/s", json!({"index_patterns": ["stream"], "data_stream": {}})),
         (5, "PUT", "/waits", json!({"settings": {"index.plugins.replication.leader.synchronous_followers": ["west"]}})),
+        (11, "PUT", "/i/_mapping", field("-a", json!({"type": "long"}))),
+        (11, "PUT", "/dashed", json!({"mappings": field("-a", json!({"type": "long"}))})),
     ];
     let newer = || requests.iter().filter(|(needed, ..)| *needed > level);
     for (_, method, target, body) in newer() {

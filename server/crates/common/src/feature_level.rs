@@ -110,3 +110,6 @@ pub const MIGRATIONS: u32 = 9;
 pub const CODECS: u32 = 10;
 /// The fence against deletes and updates of a pushed index; the definitions, dated backing indices and filtered sources of REST leaders.
 pub const BRIDGE_OPTIONS: u32 = 10;
+
+/// Field names that tantivy does not take as they are, or that the index uses itself.
+pub const FIELD_NAMES: u32 = 11;

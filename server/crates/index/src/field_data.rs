@@ -149,8 +149,10 @@ impl ShardSearcher {
     pub fn clear_field_data(&self, patterns: &[String]) {
         // A newer searcher may have cached a field that this schema does not have yet.
         let fields = self.schema.tantivy().fields();
-        let named: Vec<Field> =
-            fields.filter(|(_, entry)| patterns.iter().any(|pattern| matches(pattern, entry.name()))).map(|(field, _)| field).collect();
+        let named: Vec<Field> = fields
+            .map(|(field, _)| field)
+            .filter(|field| patterns.iter().any(|pattern| matches(pattern, self.schema.path(*field))))
+            .collect();
         self.field_data.kept.lock().retain(|(_, field), _| !patterns.is_empty() && !named.contains(field));
     }
 }

@@ -3,18 +3,22 @@
 //! The schema is append-only: it depends on the mapping and on the schema before it, so that an index can be reopened
 //! with more fields while its old segments stay as they are.
 //!
-//! Every leaf is a field of its own, named by its path. A text field has frequencies, positions and norms. Keywords, integers and booleans
+//! Every leaf is a field of its own, [named](name_in) by its path. A text field has frequencies, positions and norms. Keywords, integers and booleans
 //! have terms and doc values. Floats and dates have only doc values, on which range and term queries are as fast. Some leaves have a second
 //! field: the upper bounds of a range, the values of a flat object with their paths, and the suggestions of a completion field, prefixed
-//! with their analyzed form. Its name is that of the first plus `..` and a suffix, which no path of a mapping can contain. `exists` and the
+//! with their analyzed form. Its name is that of the first plus `..` and a suffix. `exists` and the
 //! document count for scoring come from the doc values of a leaf. For leaves without them, `_field_names` holds the path of every leaf in
 //! which a document has a value.
 
 mod analyze;
+mod check;
 mod fields;
 mod in_memory;
+mod names;
 
 pub use analyze::count_words;
+pub(crate) use names::name_among;
+pub use names::{entries_name, name_in, upper_name};
 
 use super::index_document::{IndexDocument, IndexValue, Overlaps};
 use bytes::Bytes;
@@ -26,7 +30,7 @@ use tandem_analysis::AnalyzerRegistry;
 use tandem_common::{PrimaryTerm, SeqNo};
 use tandem_mapping::field_types::split_flat_entry;
 use tandem_mapping::{FieldType, FieldValue, Mapping, ParsedDocument, PositionedToken, RangeBounds, Suggestion};
-use tantivy::schema::{FAST, Field, FieldEntry, FieldType as TypeOfField, IndexRecordOption, NumericOptions, STORED, Schema};
+use tantivy::schema::{FAST, Field, FieldEntry, FieldType as TypeOfField, IndexRecordOption, STORED, Schema};
 use tantivy::tokenizer::{PreTokenizedString, Token};
 
 /// The maximum number of text fields with norms. Each costs a byte per document, whether or not the document has the field.
@@ -43,6 +47,8 @@ pub struct ShardSchema {
     leaf_fields: Vec<Option<Field>>,
     /// The second field of the leaves that have two, by the leaf's number.
     second_fields: HashMap<u32, Field>,
+    /// The paths of the escaped fields.
+    escaped: HashMap<Field, String>,
     /// Whether a leaf is named in `_field_names`, by the leaf's number.
     named_leaves: Vec<bool>,
     /// The numbers of the leaves whose values are computed from their tokens: token counts and suggestions.
@@ -101,21 +107,6 @@ pub(crate) fn wordless(path: &str) -> String {
     format!("\u{0}{path}")
 }
 
-/// The name of the column with the upper bounds of a range field.
-pub fn upper_name(path: &str) -> String {
-    format!("{path}..upper")
-}
-
-/// The name of the field of a flat object's values with their paths.
-pub fn entries_name(path: &str) -> String {
-    format!("{path}..entries")
-}
-
-/// The name of the field with the suggestions of a completion field.
-pub(crate) fn suggestions_name(path: &str) -> String {
-    format!("{path}..suggestions")
-}
-
 fn token_of(word: PositionedToken) -> Token {
     Token { text: word.text, position: word.position, position_length: word.length, ..Token::default() }
 }
@@ -137,18 +128,17 @@ impl ShardSchema {
     /// As [`Self::derive`], in an index with these analyzers and similarities.
     pub fn derive_with(mapping: Arc<Mapping>, previous: Option<&Schema>, analysis: &AnalyzerRegistry) -> ShardSchema {
         let mut fields = Appender::new(previous);
-        let column = NumericOptions::default().set_fast();
-        let id = fields.text("_id", raw_text().set_stored());
-        let source = fields.field(FieldEntry::new_bytes("_source".to_owned(), STORED.into()));
-        let seq_no = fields.number("_seq_no", FieldEntry::new_i64, column.clone());
-        let op_term = fields.field(FieldEntry::new_u64("_primary_term".to_owned(), FAST.into()));
-        let version = fields.number("_version", FieldEntry::new_i64, column.clone());
-        let routing = fields.text("_routing", raw_text().set_stored());
-        let field_names = fields.text(FIELD_NAMES, raw_text());
-        let ignored = fields.text("_ignored", raw_text().set_stored());
-        let doc_count = fields.number("_doc_count", FieldEntry::new_i64, column);
-        let nested = (!mapping.nested_paths().is_empty())
-            .then(|| NestedFields { path: fields.text("_nested_path", raw_text()), root: fields.text("_root", raw_text()) });
+        let (column, stored_text) = (|| TypeOfField::I64(FAST.into()), || TypeOfField::Str(raw_text().set_stored()));
+        let id = fields.field("_id", stored_text());
+        let source = fields.field("_source", TypeOfField::Bytes(STORED.into()));
+        let seq_no = fields.field("_seq_no", column());
+        let op_term = fields.field(names::PRIMARY_TERM, TypeOfField::U64(FAST.into()));
+        let version = fields.field("_version", column());
+        let routing = fields.field("_routing", stored_text());
+        let field_names = fields.field(FIELD_NAMES, TypeOfField::Str(raw_text()));
+        let ignored = fields.field("_ignored", stored_text());
+        let doc_count = fields.field("_doc_count", column());
+        let nested = (!mapping.nested_paths().is_empty()).then(|| fields.nested());
         let mut normed = 0;
         let mut second_fields = HashMap::new();
         let mut leaf_fields = Vec::with_capacity(mapping.leaves().len());
@@ -168,7 +158,7 @@ impl ShardSchema {
                 analyzed_values.push(number);
             }
         }
-        let schema = fields.build();
+        let (schema, escaped) = fields.build();
         let is_named = |field: &Option<Field>| field.is_none_or(|field| !is_counted(schema.get_field_entry(field)));
         let named_leaves = leaf_fields.iter().map(is_named).collect();
         let lacks_positions =
@@ -186,6 +176,7 @@ impl ShardSchema {
             leaf_fields,
             named_leaves,
             second_fields,
+            escaped,
             analyzed_values,
             with_frequencies,
             overlaps,
@@ -207,8 +198,8 @@ impl ShardSchema {
     #[must_use]
     pub fn with_origins(self) -> Self {
         let mut fields = Appender::new(Some(&self.schema));
-        let origin = Some(fields.number(ORIGIN, FieldEntry::new_i64, NumericOptions::default().set_fast()));
-        Self { schema: fields.build(), origin, ..self }
+        let origin = Some(fields.field(ORIGIN, TypeOfField::I64(FAST.into())));
+        Self { schema: fields.build().0, origin, ..self }
     }
 
     /// Gives the result of [`Self::documents`] its origin, if the index has that column.
@@ -236,6 +227,11 @@ impl ShardSchema {
     /// The second field of a leaf, by the leaf's number: the upper ends of a range, the entries of a flat object.
     pub fn second_field(&self, leaf: u32) -> Option<Field> {
         self.second_fields.get(&leaf).copied()
+    }
+
+    /// The name of a field as users know it.
+    pub fn path(&self, field: Field) -> &str {
+        self.escaped.get(&field).map_or_else(|| self.schema.get_field_name(field), String::as_str)
     }
 
     /// `_id`: one unanalyzed term, stored.
@@ -280,12 +276,13 @@ impl ShardSchema {
 
     /// Whether the column of a leaf says which documents have a value in it; otherwise `_field_names` does.
     pub fn is_counted(&self, path: &str) -> bool {
-        self.schema.get_field(path).is_ok_and(|field| is_counted(self.schema.get_field_entry(field)))
+        self.schema.get_field(&name_in(&self.schema, path)).is_ok_and(|field| is_counted(self.schema.get_field_entry(field)))
     }
 
     /// The `_field_names` terms for a path without doc values: one for a value, and one for a value without tokens.
     pub fn field_name_terms(&self, path: &str) -> (tantivy::Term, tantivy::Term) {
-        (tantivy::Term::from_field_text(self.field_names, path), tantivy::Term::from_field_text(self.field_names, &wordless(path)))
+        let name = name_in(&self.schema, path);
+        (tantivy::Term::from_field_text(self.field_names, &name), tantivy::Term::from_field_text(self.field_names, &wordless(&name)))
     }
 
     /// The fields of nested documents, if the mapping has nested objects.
@@ -373,8 +370,10 @@ impl ShardSchema {
                 present.push(number);
             }
         }
-        let names = present.into_iter().filter_map(|number| self.mapping.leaf(number));
-        document.extend(names.map(|leaf| (self.field_names, IndexValue::Shared(leaf.path.clone()))));
+        for (leaf, field) in present.into_iter().filter_map(|number| self.mapping.leaf(number).zip(self.leaf_field(number))) {
+            let name = if self.escaped.contains_key(&field) { self.schema.get_field_name(field).into() } else { leaf.path.clone() };
+            document.push((self.field_names, IndexValue::Shared(name)));
+        }
     }
 }
 
@@ -408,6 +407,30 @@ mod tests {
         let text = serde_json::to_string(second.tantivy()).unwrap();
         let read: Schema = serde_json::from_str(&text).unwrap();
         assert_eq!(ShardSchema::derive(Arc::clone(second.mapping()), Some(&read)).tantivy(), second.tantivy());
+    }
+
+    #[test]
+    fn a_leaf_and_the_root_of_nested_documents_never_share_a_field_or_change_theirs() {
+        let (leaf, nested) = (json!({"properties": {"_root": {"type": "long"}}}), json!({"properties": {"n": {"type": "nested"}}}));
+        for (first, second) in [(&leaf, &nested), (&nested, &leaf)] {
+            let before = ShardSchema::derive(mapping(first), None);
+            let both = Arc::new(before.mapping().merge(second, &MappingRules::default()).unwrap());
+            let after = ShardSchema::derive(Arc::clone(&both), Some(before.tantivy()));
+            let fields = |schema: &ShardSchema| (schema.leaf_field(0), schema.nested().map(|nested| nested.root));
+            let (own, root) = fields(&after);
+            assert!(own.is_some() && root.is_some() && own != root);
+            assert!([(own, None), (None, root)].contains(&fields(&before)));
+            assert_eq!(fields(&ShardSchema::derive(both, Some(after.tantivy()))), (own, root));
+            assert_eq!(after.tantivy().get_field(&name_in(after.tantivy(), "_root")).ok(), own);
+        }
+    }
+
+    #[test]
+    fn a_field_that_an_earlier_release_has_named_keeps_its_terms() {
+        let mut earlier = Schema::builder();
+        let field = earlier.add_text_field("a\0", raw_text());
+        let schema = ShardSchema::derive(mapping(&json!({"properties": {"a\0": {"type": "keyword"}}})), Some(&earlier.build()));
+        assert_eq!(schema.leaf_field(0), Some(field));
     }
 
     #[test]

@@ -237,7 +237,7 @@ impl ShardSearcher {
     /// Returns the bytes of loaded fielddata, by field path.
     pub fn field_data_bytes(&self) -> BTreeMap<String, u64> {
         let sums = self.field_data.bytes(&self.searcher);
-        sums.into_iter().map(|(field, bytes)| (self.name(field).to_owned(), bytes)).collect()
+        sums.into_iter().map(|(field, bytes)| (self.schema.path(field).to_owned(), bytes)).collect()
     }
 
     /// Returns the bytes of the completion dictionaries, by field path. Blocks if there are new segments.

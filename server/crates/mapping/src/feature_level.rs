@@ -1,9 +1,12 @@
 //! Finds the parts of a mapping that nodes of an earlier release cannot read.
 
-use super::FieldType;
 use super::field_types::COLLATION_TYPE;
+use super::{FieldType, LeafField, Mapping};
 use serde_json::Value;
 use tandem_common::settings::analysis::PLUGIN_ANALYZERS;
+
+/// A longer path does not fit into the 64 kB of a term or of a column's name, together with the suffixes that the index adds.
+pub const PLAIN_PATH_BYTES_MAX: usize = 65_000;
 
 /// Names the first field type or parameter in the JSON of a mapping that needs feature level 3.
 pub fn level_3_feature(body: &Value) -> Option<String> {
@@ -66,9 +69,30 @@ pub fn plugin_analyzers(body: &Value) -> Vec<&'static str> {
     PLUGIN_ANALYZERS.into_iter().filter(is_named).collect()
 }
 
+impl Mapping {
+    /// Names the first field that needs feature level 11, unless it needs that in `known` already. Earlier releases cannot open an index
+    /// with such a field, lose its doc values, or mistake it for a field of their own.
+    pub fn level_11_field(&self, known: &Mapping) -> Option<String> {
+        let is_known = |leaf: &&LeafField| known.field(&leaf.path).is_some_and(|(_, same)| known.needs_level_11(same));
+        let leaf = self.leaves.iter().filter(|leaf| self.needs_level_11(leaf)).find(|leaf| !is_known(leaf))?;
+        let start: String = leaf.path.chars().take(100).collect();
+        Some(format!("the field name [{}]", start.replace('\0', "\\0")))
+    }
+
+    fn needs_level_11(&self, leaf: &LeafField) -> bool {
+        let is_new = match &*leaf.path {
+            "_primary_term" => true,
+            "_root" => !self.nested_paths().is_empty(),
+            path => path.starts_with('-') || path.contains('\0') || path.len() > PLAIN_PATH_BYTES_MAX,
+        };
+        is_new && leaf.is_in_index()
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::MappingRules;
     use serde_json::json;
 
     #[test]
@@ -76,6 +100,25 @@ mod tests {
         for (format, locale, is_new) in [("d MMMM yyyy", "de", false), ("yyyy[-MM]", "", false), ("yyyy[-MM", "", true)] {
             let body = json!({"properties": {"a": {"properties": {"d": {"type": "date", "format": format, "locale": locale}}}}});
             assert_eq!(level_7_feature(&body).is_some(), is_new, "{body}");
+        }
+    }
+
+    #[test]
+    fn a_field_name_is_new_only_if_earlier_releases_mishandle_it() {
+        let (long, nested) = (json!({"type": "long"}), json!({"type": "nested"}));
+        for (properties, is_new) in [
+            (json!({"-a": long}), true),
+            (json!({"-a.b": long}), true),
+            (json!({"a.b\0": long}), true),
+            (json!({"a".repeat(40_000): {"properties": {"b".repeat(40_000): long}}}), true),
+            (json!({"_primary_term": long}), true),
+            (json!({"_root": long, "n": nested}), true),
+            (json!({"_root": long, "a.-b": long, "a-": long, "a._primary_term": long}), false),
+            (json!({"-a": {"type": "long", "index": false, "doc_values": false}, "-b": {"type": "object"}}), false),
+        ] {
+            let mapping = Mapping::parse(&json!({"properties": properties}), &MappingRules::default()).unwrap();
+            assert_eq!(mapping.level_11_field(&Mapping::default()).is_some(), is_new, "{properties}");
+            assert_eq!(mapping.level_11_field(&mapping), None);
         }
     }
 

@@ -159,6 +159,11 @@ impl LeafField {
         self.options = OnceLock::new();
     }
 
+    /// Whether segments hold its values, as terms, doc values or vectors.
+    pub fn is_in_index(&self) -> bool {
+        !matches!(self.field_type, FieldType::ConstantKeyword | FieldType::Alias) && (self.options().index || self.options().doc_values)
+    }
+
     /// Whether it is an `icu_collation_keyword`: a keyword whose terms are sort keys.
     pub fn is_collated(&self) -> bool {
         is_collated(&self.parameters)

@@ -120,7 +120,8 @@ pub(crate) async fn ask_leader(
     let state = services.cluster.state();
     let remote = services.remotes.get(&state, alias)?;
     let (role, user) = (roles::leader_role(request.roles.as_ref()), roles::user_of(context)?);
-    let response = remote.describe_index(wire::DescribeIndexRequest { index: leader.to_owned(), role, user }, ASK_LIMIT).await?;
+    let asked = wire::DescribeIndexRequest { index: leader.to_owned(), role, user, feature_level: state.feature_level };
+    let response = remote.describe_index(asked, ASK_LIMIT).await?;
     let mut described = leader::metadata_of(&response)?;
     check_leader(&state, alias, leader, &response, &described, request)?;
     roles::drop_foreign_aliases(services, request.roles.as_ref(), &request.follower_index, &mut described);
@@ -434,7 +435,7 @@ pub(crate) async fn plan_resume(
         return bridge::follower::plan_resume(services, index, entry, force).await;
     }
     let remote = services.remotes.get(state, &entry.leader_alias)?;
-    let response = remote.describe_index(describe_request(entry), ASK_LIMIT).await?;
+    let response = remote.describe_index(describe_request(state, entry), ASK_LIMIT).await?;
     let described = leader::metadata_of(&response)?;
     if described.state == IndexState::Close && entry.taken.is_none() {
         return Err(Error::IndexClosed { index: entry.leader_index.clone(), uuid: described.uuid });

@@ -44,6 +44,7 @@ pub async fn describe(services: &Services, context: &Context, request: wire::Des
         return describe_index(services, aliased).await;
     }
     let index = state.index(&request.index)?;
+    index.check_follower_level(request.feature_level)?;
     describe_index(services, index).await
 }
 
@@ -145,7 +146,7 @@ async fn chain(services: &Services, index: &IndexMetadata) -> Vec<String> {
     let state = services.cluster.state();
     let Some(entry) = state.replications.get(&index.name).filter(|entry| entry.follows(index)) else { return Vec::new() };
     let Ok(remote) = services.remotes.get(&state, &entry.leader_alias) else { return Vec::new() };
-    match remote.describe_index(describe_request(entry), CHAIN_LIMIT).await {
+    match remote.describe_index(describe_request(&state, entry), CHAIN_LIMIT).await {
         Ok(response) => {
             let mut chain = vec![format!("{}/{}", response.cluster_uuid, entry.leader_uuid)];
             chain.extend(response.follows);

@@ -183,7 +183,7 @@ pub(crate) async fn describe(services: &CcrServices, before: &ClusterState, prom
 /// Asks the leader for the policy of its index, which is empty if there is none.
 async fn leader_policy(services: &CcrServices, state: &ClusterState, entry: &ReplicationEntry) -> Option<String> {
     let remote = services.remotes.get(state, &entry.leader_alias).ok()?;
-    Some(clock::timeout(POLICY_LIMIT, remote.describe_index(describe_request(entry), POLICY_LIMIT)).await?.ok()?.policy)
+    Some(clock::timeout(POLICY_LIMIT, remote.describe_index(describe_request(state, entry), POLICY_LIMIT)).await?.ok()?.policy)
 }
 
 /// Updates the reported checkpoints after the stop. Both sides may have advanced since the last poll, so only the fork shows exactly what

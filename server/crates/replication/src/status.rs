@@ -409,8 +409,9 @@ pub(crate) fn shard_ref(entry: &ReplicationEntry, number: u32) -> wire::ShardRef
 }
 
 /// Returns the request for the metadata of the leader index.
-pub(crate) fn describe_request(entry: &ReplicationEntry) -> wire::DescribeIndexRequest {
-    wire::DescribeIndexRequest { index: entry.leader_index.clone(), role: roles::leader_role(entry.roles.as_ref()), ..Default::default() }
+pub(crate) fn describe_request(state: &ClusterState, entry: &ReplicationEntry) -> wire::DescribeIndexRequest {
+    let (index, role) = (entry.leader_index.clone(), roles::leader_role(entry.roles.as_ref()));
+    wire::DescribeIndexRequest { index, role, feature_level: state.feature_level, ..Default::default() }
 }
 
 /// Returns the id and the source of a follower shard's retention lease.

@@ -6,7 +6,7 @@ use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::settings::catalogue::{INDEX_HIDDEN, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS};
-use tandem_common::{AllocationId, Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings, ShardId};
+use tandem_common::{AllocationId, Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings, ShardId, feature_level};
 use tandem_mapping::Mapping;
 
 /// The metadata of one index.
@@ -109,6 +109,19 @@ impl IndexMetadata {
     /// Replaces the mapping with one from elsewhere. The index keeps its rule for field lengths.
     pub(crate) fn replace_mapping(&mut self, mapping: &Mapping) {
         self.mapping = mapping.discounting_overlaps(self.mapping.discounts_overlaps()).into_shared();
+    }
+
+    /// Refuses a follower cluster of feature level `level` if its nodes could not open an index with this mapping.
+    ///
+    /// # Errors
+    /// The mapping needs a higher level. Followers of every release pause on this error.
+    pub fn check_follower_level(&self, level: u32) -> Result<()> {
+        let needed = feature_level::FIELD_NAMES;
+        let Some(field) = (level < needed).then(|| self.mapping.level_11_field(&Mapping::default())).flatten() else { return Ok(()) };
+        Err(Error::illegal_argument(format!(
+            "[{}] cannot be followed until all nodes of the follower cluster are upgraded: {field} requires feature level [{needed}]",
+            self.name
+        )))
     }
 
     /// Whether [`Self::replace_mapping`] would change nothing.

@@ -176,7 +176,7 @@ pub struct VotingExclusion {
 }
 
 /// The feature level of this build. `docs/operate/upgrades.md` lists what each level added.
-pub const FEATURE_LEVEL: u32 = 10;
+pub const FEATURE_LEVEL: u32 = 11;
 
 /// How long a node may serve writes after the cluster manager last confirmed it.
 pub const NODE_LEASE: std::time::Duration = std::time::Duration::from_secs(10);

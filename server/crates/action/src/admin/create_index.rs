@@ -12,6 +12,7 @@ use tandem_common::settings::catalogue::{
     NUMBER_OF_SHARDS, PROVIDED_NAME, REPLICATION_TYPE, warnings,
 };
 use tandem_common::{Context, Error, HistoryId, IndexUuid, Result, Settings};
+use tandem_index::schema::ShardSchema;
 use tandem_mapping::Mapping;
 use tandem_mapping::field_types::date_math_names;
 use tandem_query::check_index_sort;
@@ -236,6 +237,7 @@ impl NewIndex<'_> {
         let analyzers = AnalyzerRegistry::new(&layers.settings)?;
         let mapping = templates::mapping_of(&layers, parts.mappings)?;
         analyzers.check_mapping(&mapping)?;
+        ShardSchema::check(&mapping, &Mapping::default())?;
         // What comes only from templates is not refused, so that those of earlier releases keep working.
         if own.has_below("index.analysis") || parts.mappings.is_object() {
             analyzers.check_updateable(&mapping)?;

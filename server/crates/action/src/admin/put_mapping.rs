@@ -7,8 +7,10 @@ use serde_json::Value;
 use std::sync::Arc;
 use tandem_analysis::AnalyzerRegistry;
 use tandem_cluster::ClusterService;
+use tandem_common::blocking::{self, Lane};
 use tandem_common::settings::analysis::PLUGIN_ANALYZERS;
 use tandem_common::{Context, Error, IndexUuid, Result, ShardId, json};
+use tandem_index::schema::ShardSchema;
 use tandem_mapping::field_types::COLLATION_TYPE;
 use tandem_mapping::{ANALYZERS_ADDED, Mapping, MappingRules};
 use tandem_shard::IndexShard;
@@ -92,7 +94,19 @@ async fn check_analysis(
     Ok(Some((analyzers, merged)))
 }
 
+/// Tries the merged mappings as a shard would use them. Whether they merge at all is for the command to say.
+async fn try_mappings(state: &ClusterState, uuids: &[IndexUuid], body: &Value) -> Result<()> {
+    let indices: Vec<Arc<IndexMetadata>> = uuids.iter().filter_map(|uuid| state.index_by_uuid(uuid)).cloned().collect();
+    let body = body.clone();
+    let try_one = move |index: &Arc<IndexMetadata>| {
+        let merged = index.mapping.merge_or_begin(&body, &MappingRules::from_settings(&index.settings));
+        merged.map_or(Ok(()), |merged| ShardSchema::check(&merged, &index.mapping))
+    };
+    blocking::run_stoppable(Lane::Short, move || indices.iter().try_for_each(try_one)).await
+}
+
 async fn submit(cluster: &ClusterService, context: &Context, uuids: Vec<IndexUuid>, body: &Value) -> Result<()> {
+    try_mappings(&cluster.state(), &uuids, body).await?;
     if ["_source", "_routing"].iter().any(|key| body.get(key).is_some()) || is_beyond_commands(body) {
         return merge_and_replace(cluster, context, &uuids, body).await;
     }

@@ -37,9 +37,11 @@ pub use packed::Steps;
 pub use runs::Run;
 
 use super::doc_store::DocStore;
+use super::schema::name_among;
 use super::vectors::{SegmentVectors, usage};
 use files::SegmentFiles;
 use parking_lot::Mutex;
+use std::borrow::Cow;
 use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 use tandem_common::{Error, Result};
@@ -69,7 +71,7 @@ type OpenVectors = Arc<[Arc<SegmentVectors>]>;
 /// The open columns of one segment.
 #[derive(Default)]
 pub struct SegmentView {
-    /// By path; `None` where the segment has no such column.
+    /// By tantivy's name; `None` where the segment has no such column.
     numbers: Mutex<HashMap<Box<str>, Option<Arc<NumberColumn>>>>,
     texts: Mutex<HashMap<Box<str>, Option<StrColumn>>>,
     runs: OnceLock<Option<Box<[Run]>>>,
@@ -81,7 +83,7 @@ pub struct SegmentView {
     pub derived: Derived,
     /// The files of the segment.
     pub files: SegmentFiles,
-    /// By path.
+    /// By tantivy's name.
     rules: HashMap<Box<str>, ColumnRule>,
 }
 
@@ -101,6 +103,11 @@ impl SegmentView {
         Ok(Some(self.doc_store.get_or_init(|| opened)))
     }
 
+    /// Returns the name of a leaf's field. That of a masked field is only among the rules.
+    fn name_of<'p>(&self, segment: &SegmentReader, path: &'p str) -> Cow<'p, str> {
+        name_among(path, |escaped| self.rules.contains_key(escaped) || segment.schema().get_field(escaped).is_ok())
+    }
+
     fn handles(&self, segment: &SegmentReader, path: &str) -> Result<Vec<DynamicColumnHandle>> {
         match self.rules.get(path) {
             None => segment.fast_fields().dynamic_column_handles(path).map_err(failed),
@@ -114,6 +121,14 @@ impl SegmentView {
     /// # Errors
     /// The index cannot be read.
     pub fn numbers(&self, segment: &SegmentReader, path: &str) -> Result<Option<Arc<NumberColumn>>> {
+        self.numbers_named(segment, &self.name_of(segment, path))
+    }
+
+    /// As [`Self::numbers`], by tantivy's name. This reaches a metadata field whose name a leaf has too.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    pub fn numbers_named(&self, segment: &SegmentReader, path: &str) -> Result<Option<Arc<NumberColumn>>> {
         if let Some(known) = self.numbers.lock().get(path) {
             return Ok(known.clone());
         }
@@ -131,6 +146,7 @@ impl SegmentView {
     /// # Errors
     /// The index cannot be read.
     pub fn texts(&self, segment: &SegmentReader, path: &str) -> Result<Option<StrColumn>> {
+        let path = &*self.name_of(segment, path);
         if let Some(known) = self.texts.lock().get(path) {
             return Ok(known.clone());
         }

@@ -176,12 +176,12 @@ struct NarrowedSchema {
     masked: Vec<(Field, Arc<super::Mask>)>,
 }
 
-/// Returns the schema with these fields neither indexed nor known by their names. No path of a mapping can contain `..`.
+/// Returns the schema with these fields neither indexed nor known by their names. No path of a mapping begins with a dot.
 fn without(schema: &Schema, fields: &HashSet<Field>) -> Schema {
     let mut builder = SchemaBuilder::default();
     for (field, entry) in schema.fields() {
         builder.add_field(match fields.contains(&field) {
-            true => FieldEntry::new_text(format!("hidden..{}", field.field_id()), TextOptions::default()),
+            true => FieldEntry::new_text(format!(".hidden.{}", field.field_id()), TextOptions::default()),
             false => entry.clone(),
         });
     }

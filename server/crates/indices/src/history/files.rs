@@ -11,7 +11,7 @@ use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::json::to_bytes;
-use tandem_common::{Context, Result};
+use tandem_common::{Context, Result, Subject};
 use tandem_proto::history as wire;
 use tandem_shard::CommitLease;
 
@@ -74,7 +74,14 @@ pub async fn begin(services: &HistoryServices, context: &Context, request: wire:
 }
 
 async fn pin(services: &HistoryServices, context: &Context, request: wire::BeginRequest) -> Result<wire::BeginResponse> {
-    if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Permission(FILE_CHUNK))? {
+    let primary = elsewhere(services, context, request.shard.as_ref(), Need::Permission(FILE_CHUNK))?;
+    // Checked before a relay, which hides who asks.
+    if context.subject != Subject::Node
+        && let Some(index) = services.cluster.state().index_by_uuid(&shard_key(request.shard.as_ref()).0)
+    {
+        index.check_follower_level(request.feature_level)?;
+    }
+    if let Some(calls) = primary {
         return calls.begin(request, context.remaining()).await;
     }
     let shard = shard_of(services, context, request.shard.as_ref()).await?;

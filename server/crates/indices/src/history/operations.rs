@@ -108,6 +108,11 @@ pub(super) async fn batch(
     // Read the state after the operations, so that it includes every mapping that they need.
     let state = services.cluster.state();
     let index = state.index_by_uuid(&key.0);
+    // The member of a group does not fetch its mapping itself, so only this tells it why it cannot go on.
+    let is_for_follower = request.relayed || context.subject != Subject::Node;
+    if let Some(index) = index.filter(|index| is_for_follower && index.mapping.version > request.mapping_version) {
+        index.check_follower_level(request.feature_level)?;
+    }
     Ok(wire::ReadOperationsResponse {
         operations,
         global_checkpoint: checkpoint.0,

@@ -12,6 +12,7 @@ use serde_json::Value;
 use std::sync::Arc;
 use tandem_common::json::Params;
 use tandem_common::{Error, Result};
+use tandem_index::schema::name_in;
 use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::field_types::{DateFormat, Rounding, number_of_query, parse_date_math, parse_ip, parse_zone, query_number};
 use tandem_mapping::{FieldType, FieldValue, LeafField};
@@ -368,7 +369,7 @@ impl ValuesField {
     /// The index cannot be read.
     pub(super) fn inverted_index(&self, leaf: SegmentContext<'_>) -> Result<Option<Arc<InvertedIndexReader>>> {
         let schema = leaf.segment.schema();
-        let field = self.column.as_deref().and_then(|name| schema.get_field(name).ok());
+        let field = self.column.as_deref().and_then(|name| schema.get_field(&name_in(schema, name)).ok());
         let field = field.filter(|field| schema.get_field_entry(*field).is_indexed());
         field.map(|field| leaf.segment.inverted_index(field)).transpose().map_err(index_error)
     }

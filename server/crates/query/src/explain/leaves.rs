@@ -15,7 +15,7 @@ use tantivy::schema::Type;
 const MATCH_NONE: &str = "User requested \"match_none\" query.";
 
 fn field_of<'s>(shard: &'s ShardSearcher, term: &Term) -> &'s str {
-    shard.schema.tantivy().get_field_name(term.field())
+    shard.schema.path(term.field())
 }
 
 fn value_of(shard: &ShardSearcher, term: &Term) -> String {

@@ -205,7 +205,7 @@ impl<'s> Fetcher<'s> {
         let is_identified = source.stored_fields != Some(StoredFields::None) || self.context.scope.is_some();
         let is_loaded = is_identified || self.highlighter.is_some();
         let document = if is_loaded { self.loader.load(leaf, top_doc.doc)? } else { Document::unloaded(top_doc.doc) };
-        let number = |column| Ok::<_, Error>(leaf.view.numbers(leaf.segment, column)?.and_then(|column| column.first(document.root)));
+        let number = |column| Ok::<_, Error>(leaf.view.numbers_named(leaf.segment, column)?.and_then(|column| column.first(document.root)));
         if self.visible.is_off() && source.shows_source() && !source.source.shows_all() {
             return Err(Error::illegal_argument(format!(
                 "unable to fetch fields from _source field: _source is disabled in the mappings for index [{}]",

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use tandem_analysis::{Model, WordStatistics};
 use tandem_common::json::Node;
 use tandem_common::{Error, Result};
-use tandem_index::schema::ShardSchema;
+use tandem_index::schema::{ShardSchema, name_in};
 use tandem_mapping::{FieldType, LeafField, Resolved};
 use tantivy::query::{BooleanQuery, ExistsQuery as ColumnExists};
 
@@ -129,7 +129,7 @@ pub(super) fn scored_by_field_names(context: &QueryContext<'_>, leaf: &LeafField
 pub(super) fn any_value<'p>(schema: &ShardSchema, paths: impl IntoIterator<Item = &'p str>) -> Built {
     let (counted, named): (Vec<_>, Vec<_>) = paths.into_iter().partition(|path| schema.is_counted(path));
     let has_value = |path: &str| {
-        let inner = Arc::new(ColumnExists::new(path.to_owned(), false));
+        let inner = Arc::new(ColumnExists::new(name_in(schema.tantivy(), path).into_owned(), false));
         Box::new(ColumnRanges { ranges: vec![(path.to_owned(), (0, u64::MAX))], inner }) as Built
     };
     let mut queries: Vec<Built> = counted.into_iter().map(has_value).collect();

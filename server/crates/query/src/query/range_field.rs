@@ -3,7 +3,7 @@
 use super::{Built, ColumnRanges};
 use std::net::Ipv6Addr;
 use std::sync::Arc;
-use tandem_index::schema::upper_name;
+use tandem_index::schema::{name_in, upper_name};
 use tandem_mapping::{LeafField, RangeBounds};
 use tantivy::columnar::Column;
 use tantivy::{SegmentReader, i64_to_u64};
@@ -65,8 +65,8 @@ pub(super) fn range_field_query(leaf: &LeafField, asked: RangeBounds, relation: 
             let (of_lower, of_upper) = relation.ends(i64_to_u64(low), i64_to_u64(high));
             let ranges = vec![(lower.clone(), of_lower), (upper.clone(), of_upper)];
             let predicate = move |segment: &SegmentReader| {
-                let fast = segment.fast_fields();
-                let columns: Option<(Column<i64>, Column<i64>)> = fast.column_opt(&lower)?.zip(fast.column_opt(&upper)?);
+                let column = |name: &str| segment.fast_fields().column_opt(&name_in(segment.schema(), name));
+                let columns: Option<(Column<i64>, Column<i64>)> = column(&lower)?.zip(column(&upper)?);
                 Ok(move |doc: u32| {
                     // Both columns have the ranges of a document in the same order.
                     columns.as_ref().is_some_and(|(lower, upper)| {
@@ -78,8 +78,8 @@ pub(super) fn range_field_query(leaf: &LeafField, asked: RangeBounds, relation: 
         }
         RangeBounds::Ip(low, high) => {
             let predicate = move |segment: &SegmentReader| {
-                let fast = segment.fast_fields();
-                let columns: Option<(Column<Ipv6Addr>, Column<Ipv6Addr>)> = fast.column_opt(&lower)?.zip(fast.column_opt(&upper)?);
+                let column = |name: &str| segment.fast_fields().column_opt(&name_in(segment.schema(), name));
+                let columns: Option<(Column<Ipv6Addr>, Column<Ipv6Addr>)> = column(&lower)?.zip(column(&upper)?);
                 Ok(move |doc: u32| {
                     columns.as_ref().is_some_and(|(lower, upper)| {
                         lower.values_for_doc(doc).zip(upper.values_for_doc(doc)).any(|range| relation.holds(range, (low, high)))

@@ -12,6 +12,7 @@ use super::text::FieldScored;
 use crate::filter::ColumnRange;
 use std::ops::Bound;
 use std::sync::Arc;
+use tandem_index::schema::name_in;
 use tandem_index::searcher::ShardSearcher;
 use tantivy::query::doc_predicate_query::{DocPredicateQuery, FunctionPredicate};
 use tantivy::query::{BooleanQuery, BoostQuery, ConstScoreQuery, EnableScoring, Occur, Query as IndexQuery, RangeQuery, TermQuery, Weight};
@@ -159,7 +160,7 @@ impl IndexQuery for ColumnPredicate {
     fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
         let Self { path, accepts, .. } = self.clone();
         let predicate = move |segment: &SegmentReader| {
-            let (column, accepts) = (segment.fast_fields().u64_lenient(&path)?, Arc::clone(&accepts));
+            let (column, accepts) = (segment.fast_fields().u64_lenient(&name_in(segment.schema(), &path))?, Arc::clone(&accepts));
             Ok(move |doc: u32| column.as_ref().is_some_and(|(column, _)| column.values_for_doc(doc).any(&*accepts)))
         };
         DocPredicateQuery::from(FunctionPredicate::from(predicate)).weight(scoring)

@@ -8,6 +8,7 @@ use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use tandem_common::json::parse_tree;
 use tandem_common::{Error, Result};
+use tandem_index::schema::name_in;
 use tandem_index::searcher::ShardSearcher;
 use tandem_script::{Document, Number, Value};
 use tantivy::postings::{Postings, SegmentPostings};
@@ -163,7 +164,8 @@ impl Document for SegmentDocument {
     fn term_statistic(&mut self, function: &str, field: &str, term: &str) -> Result<Value> {
         let schema = self.shard.schema.tantivy();
         let is_hidden = field == "_field_names" && self.shard.has_field_rules();
-        let field = schema.get_field(field).ok().filter(|field| !is_hidden && schema.get_field_entry(*field).is_indexed());
+        let field =
+            schema.get_field(&name_in(schema, field)).ok().filter(|field| !is_hidden && schema.get_field_entry(*field).is_indexed());
         Ok(match (function, field.map(|field| Term::from_field_text(field, term))) {
             ("termFreq", term) => Value::Int(term.map_or(Ok(0), |term| self.frequency(term))? as i32),
             (_, None) => Value::Long(0),

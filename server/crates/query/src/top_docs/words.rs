@@ -57,7 +57,7 @@ impl Words {
             return Self::within(shard, &*boosted.inner, field, boost * boosted.boost);
         }
         if let (Some(word), Some(field)) = (query.downcast_ref::<TermQuery>(), field) {
-            let name = shard.searcher.schema().get_field_name(word.term().field());
+            let name = shard.schema.path(word.term().field());
             // Other fields are scored without term frequencies, or have no block maxima.
             if !shard
                 .schema

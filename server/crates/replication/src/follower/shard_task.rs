@@ -349,7 +349,7 @@ impl ShardTask {
     pub(super) async fn describe_leader(&self, entry: &ReplicationEntry) -> Result<IndexMetadata> {
         let state = self.services.cluster.state();
         let remote = self.services.remotes.get(&state, &entry.leader_alias)?;
-        let response = remote.describe_index(describe_request(entry), CALL_LIMIT).await?;
+        let response = remote.describe_index(describe_request(&state, entry), CALL_LIMIT).await?;
         let leader = leader::metadata_of(&response)?;
         if leader.uuid != entry.leader_uuid {
             return Err(Error::IndexNotFound { index: entry.leader_index.clone() });

@@ -81,7 +81,7 @@ pub(super) fn announced(state: &ClusterState, group: &Group) -> Result<Bytes> {
 
 fn request(state: &ClusterState, group: &Group, purpose: Purpose) -> Result<wire::TakeMomentRequest> {
     let (json, role) = (announced(state, group)?, roles::leader_role(group.rule.roles.as_ref()));
-    Ok(wire::TakeMomentRequest { group: json, role, user: Bytes::new(), with_metadata: false, known: Vec::new(), purpose: purpose.into() })
+    Ok(wire::TakeMomentRequest { group: json, role, purpose: purpose.into(), feature_level: state.feature_level, ..Default::default() })
 }
 
 /// Lists the leader indices of the members and of the newest moment, the latter with their versions.

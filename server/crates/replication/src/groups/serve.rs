@@ -132,6 +132,7 @@ struct Asked<'a> {
     group: &'a Group,
     follower: &'a Follower<'a>,
     with_metadata: bool,
+    feature_level: u32,
     /// The versions of settings and aliases, and of the mapping, by index UUID.
     known: BTreeMap<&'a str, (LeaderVersions, u64)>,
 }
@@ -142,7 +143,7 @@ impl<'a> Asked<'a> {
             let versions = LeaderVersions { settings: index.settings_version, aliases: index.aliases_version };
             (index.uuid.as_str(), (versions, index.mapping_version))
         });
-        Self { group, follower, with_metadata: request.with_metadata, known: known.collect() }
+        Self { group, follower, with_metadata: request.with_metadata, feature_level: request.feature_level, known: known.collect() }
     }
 
     async fn moment(&self, services: &CcrServices, state: &ClusterState, response: &mut wire::TakeMomentResponse) -> Result<()> {
@@ -203,6 +204,10 @@ impl<'a> Asked<'a> {
 
     fn entry(&self, index: &IndexMetadata, seq_nos: &[SeqNo], write_aliases: Option<&[String]>) -> Result<wire::MomentIndex> {
         let is_known = self.known.get(index.uuid.as_str()) == Some(&(metadata::versions(index), index.mapping.version));
+        let has_metadata = self.with_metadata && !is_known;
+        if has_metadata {
+            index.check_follower_level(self.feature_level)?;
+        }
         let own = || index.aliases.iter().filter(|(_, alias)| alias.is_write_index == Some(true)).map(|(name, _)| name.clone()).collect();
         Ok(wire::MomentIndex {
             uuid: index.uuid.to_string(),
@@ -212,7 +217,7 @@ impl<'a> Asked<'a> {
             aliases_version: index.aliases_version,
             mapping_version: index.mapping.version,
             write_aliases: write_aliases.map_or_else(own, <[String]>::to_vec),
-            metadata: if self.with_metadata && !is_known { to_bytes(index)? } else { bytes::Bytes::new() },
+            metadata: if has_metadata { to_bytes(index)? } else { bytes::Bytes::new() },
         })
     }
 }

@@ -241,14 +241,14 @@ impl Engine {
     /// Rejects a mapping in which a field's type differs from its type in the index.
     pub(crate) fn check_types(&self, mapping: &Arc<Mapping>) -> Result<()> {
         let fresh = ShardSchema::derive_with(mapping.clone(), None, &self.analysis);
-        for (field, entry) in fresh.tantivy().fields() {
-            if field == fresh.seq_no() {
-                // Older indices also have terms for `_seq_no`, which are never queried.
-                continue;
-            }
-            let present = self.schema.tantivy().get_field(entry.name()).map(|field| self.schema.tantivy().get_field_entry(field));
-            if present.is_ok_and(|present| present.field_type() != entry.field_type()) {
-                return Err(Error::illegal_argument(format!("field [{}] is of another type in the present index", entry.name())));
+        let present = ShardSchema::derive_with(mapping.clone(), Some(self.schema.tantivy()), &self.analysis);
+        for (number, leaf) in (0..).zip(mapping.leaves()) {
+            let types = |schema: &ShardSchema| {
+                let fields = [schema.leaf_field(number), schema.second_field(number)];
+                fields.map(|field| field.map(|field| schema.tantivy().get_field_entry(field).field_type().clone()))
+            };
+            if types(&present) != types(&fresh) {
+                return Err(Error::illegal_argument(format!("field [{}] is of another type in the present index", leaf.path)));
             }
         }
         Ok(())

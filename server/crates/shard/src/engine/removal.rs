@@ -81,11 +81,16 @@ impl Content {
     fn documents(&self, segment: &SegmentReader) -> tantivy::Result<Vec<DocId>> {
         let mut documents = Vec::new();
         let Removal { ids, roots, operations } = &self.removal;
-        with_terms(segment, self.id, ids, &mut documents)?;
         if let Some(root) = self.root {
             with_terms(segment, root, ids, &mut documents)?;
             with_terms(segment, root, roots, &mut documents)?;
         }
+        if !documents.is_empty() {
+            // Before format 11 this field also took the values of a leaf named `_root`. A nested document has no sequence number.
+            let seq_nos = segment.fast_fields().i64(&self.seq_no)?;
+            documents.retain(|doc| seq_nos.first(*doc).is_none());
+        }
+        with_terms(segment, self.id, ids, &mut documents)?;
         if !operations.is_empty() {
             let seq_nos = segment.fast_fields().i64(&self.seq_no)?;
             let has_left = |doc: &DocId| seq_nos.first(*doc).is_some_and(|seq_no| operations.contains(SeqNo(seq_no)));

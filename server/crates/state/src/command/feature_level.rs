@@ -2,7 +2,7 @@
 
 use super::delay::DelayCommand;
 use super::security::SecurityCommand;
-use super::{Command, CreateIndex, NewTemplate};
+use super::{Command, CreateIndex, NewTemplate, new_mappings};
 use crate::security::Change;
 use crate::security::tenancy::Tenancy;
 use crate::{ClusterState, TemplateParts};
@@ -36,6 +36,7 @@ impl Command {
                 .level_7_feature()
                 .map_or(Ok(()), |feature| state.require_feature_level(feature_level::SNAPSHOT_MANAGEMENT, &feature))?;
         }
+        level_11_field(self, state).map_or(Ok(()), |field| state.require_feature_level(feature_level::FIELD_NAMES, &field))?;
         let feature = (state.feature_level < feature_level::DERIVED_FIELDS).then(|| LEVEL_7.in_command(self)).flatten();
         feature.map_or(Ok(()), |feature| state.require_feature_level(feature_level::DERIVED_FIELDS, &feature))
     }
@@ -128,6 +129,15 @@ fn level_8_of_languages(command: &Command, state: &ClusterState) -> Option<Strin
             .find(|name| !own.iter().any(|settings| defines(settings, "analyzer", name)))
             .map(|name| format!("analyzer [{name}]"))
     })
+}
+
+/// Names a field of level 11 that a command adds to an index, in a cluster that is below it.
+fn level_11_field(command: &Command, state: &ClusterState) -> Option<String> {
+    if state.feature_level >= feature_level::FIELD_NAMES {
+        return None;
+    }
+    let none = Mapping::default();
+    new_mappings::of(command, state).into_iter().find_map(|(mapping, known)| mapping.level_11_field(known.unwrap_or(&none)))
 }
 
 /// Names the feature of level 6 that a command uses.
@@ -278,6 +288,23 @@ mod tests {
             assert_eq!(command.check_feature_level(&cluster_at(3)), Ok(()));
         }
         assert_eq!(add_field("long").check_feature_level(&cluster_at(1)), Ok(()));
+    }
+
+    #[test]
+    fn new_field_names_wait_for_the_last_node_but_do_not_block_an_index_that_has_one() {
+        let uuid = create("a", 1, 0).uuid;
+        let body = |name: &str| serde_json::json!({"properties": {name: {"type": "long"}}});
+        let add = |name: &str| Command::PutMapping(PutMapping { uuids: vec![uuid.clone()], body: body(name).to_string() });
+        let mapping = Mapping::parse(&body("-a"), &tandem_mapping::MappingRules::default()).unwrap();
+        let created = Command::CreateIndex(CreateIndex { mapping: mapping.clone(), ..create("b", 1, 0) });
+        for command in [add("-a"), created, Command::ReplaceMapping(ReplaceMapping { uuid: uuid.clone(), mapping })] {
+            assert!(command.check_feature_level(&cluster_at(10)).is_err(), "{command:?}");
+            assert_eq!(command.check_feature_level(&cluster_at(11)), Ok(()));
+        }
+        let mut state = cluster_at(10);
+        add("-a").apply(&mut state, &mut facts()).unwrap();
+        assert_eq!(add("b").check_feature_level(&state), Ok(()));
+        assert!(add("-b").check_feature_level(&state).is_err());
     }
 
     #[test]

@@ -22,6 +22,7 @@ pub mod lead;
 mod leader_metadata;
 pub mod lifecycle;
 mod migration;
+mod new_mappings;
 mod nodes;
 pub mod notifications;
 pub mod operations;

@@ -12,7 +12,7 @@ use crate::filter::SegmentContext;
 use crate::query::QueryContext;
 use crate::sort::keys::index_error;
 use tandem_common::{Error, Result};
-use tandem_index::schema::upper_name;
+use tandem_index::schema::{name_in, upper_name};
 use tandem_mapping::FieldType;
 use tandem_mapping::field_types::{DateRounding, unsortable_double};
 use tantivy::columnar::Column;
@@ -148,9 +148,8 @@ impl RangeHistogramCollector<'_> {
 
 impl Collector for RangeHistogramCollector<'_> {
     fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
-        let columns = leaf.segment.fast_fields();
-        let lower = columns.column_opt(&self.ranges.path).map_err(index_error)?;
-        self.columns = lower.zip(columns.column_opt(&upper_name(&self.ranges.path)).map_err(index_error)?);
+        let column = |name: &str| leaf.segment.fast_fields().column_opt(&name_in(leaf.segment.schema(), name)).map_err(index_error);
+        self.columns = column(&self.ranges.path)?.zip(column(&upper_name(&self.ranges.path))?);
         self.subs.open(leaf)
     }
 

@@ -7,6 +7,7 @@ use crate::query::{Built, constant};
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use tandem_common::{Result, budget};
+use tandem_index::schema::name_in;
 use tandem_index::searcher::ShardSearcher;
 use tantivy::query::doc_predicate_query::{DocPredicateQuery, FunctionPredicate};
 use tantivy::query::{AutomatonWeight, EnableScoring, Query as IndexQuery, Weight};
@@ -69,7 +70,7 @@ impl IndexQuery for AutomatonQuery {
 
 impl Explain for AutomatonQuery {
     fn describe(&self, shard: &ShardSearcher) -> String {
-        format!("{}:{}", shard.searcher.schema().get_field_name(self.field), self.automaton)
+        format!("{}:{}", shard.schema.path(self.field), self.automaton)
     }
 }
 
@@ -77,7 +78,7 @@ impl Explain for AutomatonQuery {
 pub(in crate::query) fn column_query(path: &str, fits: impl Fn(&[u8]) -> bool + Send + Sync + 'static) -> Built {
     let path = path.to_owned();
     let predicate = move |segment: &SegmentReader| {
-        let column = segment.fast_fields().str(&path)?;
+        let column = segment.fast_fields().str(&name_in(segment.schema(), &path))?;
         let mut fitting = Vec::new();
         if let Some(column) = &column {
             let mut terms = column.dictionary().stream()?;

@@ -14,6 +14,7 @@ use std::ops::RangeInclusive;
 use std::sync::{Arc, OnceLock};
 use tandem_common::{Result, budget};
 use tandem_index::columns::{BLOCK, set_bits};
+use tandem_index::schema::name_in;
 use tandem_index::searcher::ShardSearcher;
 use tantivy::query::{BooleanQuery, EmptyScorer, EnableScoring, Explanation, Query as IndexQuery, Scorer, Weight};
 use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED, TantivyError};
@@ -102,7 +103,7 @@ impl Weight for JoinQuery {
     fn explain(&self, reader: &SegmentReader, doc: DocId) -> tantivy::Result<Explanation> {
         let score = score_at(&mut self.scorer(reader, 1.0)?, doc).ok_or_else(|| TantivyError::InvalidArgument("Not a match".to_owned()))?;
         let mut id = String::new();
-        if let Some(column) = reader.fast_fields().str(&self.join.id_column)?
+        if let Some(column) = reader.fast_fields().str(&name_in(reader.schema(), &self.join.id_column))?
             && let Some(ordinal) = column.term_ords(doc).next()
         {
             column.ord_to_str(ordinal, &mut id)?;

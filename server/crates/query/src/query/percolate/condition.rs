@@ -53,7 +53,7 @@ impl Contents {
 /// Dates are excluded, because their ranges may depend on `now`.
 fn is_number_column(index: &ShardSearcher, field: Field) -> bool {
     let entry = index.schema.tantivy().get_field_entry(field);
-    entry.is_fast() && index.schema.mapping().field(entry.name()).is_some_and(|(_, leaf)| leaf.field_type.is_number())
+    entry.is_fast() && index.schema.mapping().field(index.schema.path(field)).is_some_and(|(_, leaf)| leaf.field_type.is_number())
 }
 
 pub(super) enum Condition {

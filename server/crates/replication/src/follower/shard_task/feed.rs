@@ -277,6 +277,7 @@ impl<'a> Feed<'a> {
             history_id: self.shard.history().history.to_string(),
             mapping_version,
             relayed: false,
+            feature_level: state.feature_level,
         }
     }
 

@@ -205,8 +205,8 @@ impl Planner<'_> {
             return Ok(());
         }
         // In a ring of clusters, copies of copies would be made forever.
-        let request =
-            wire::DescribeIndexRequest { index: leader.name.clone(), role: roles::leader_role(rule.roles.as_ref()), ..Default::default() };
+        let (index, role) = (leader.name.clone(), roles::leader_role(rule.roles.as_ref()));
+        let request = wire::DescribeIndexRequest { index, role, feature_level: self.state.feature_level, ..Default::default() };
         let response = self.services.remotes.get(self.state, &rule.leader_alias)?.describe_index(request, CHAIN_LIMIT).await?;
         let here = format!("{}/", self.state.cluster_uuid);
         match response.follows.iter().any(|followed| followed.starts_with(&here)) {

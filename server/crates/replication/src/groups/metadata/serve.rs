@@ -107,13 +107,18 @@ fn fingerprint(state: &ClusterState, group: &Group, indices: &[&Arc<IndexMetadat
 
 fn entry(state: &ClusterState, group: &Group, request: &wire::WatchGroupRequest, index: &IndexMetadata) -> Result<wire::GroupIndex> {
     let digest = state.metadata_digest(index);
+    let is_known = request.known.get(index.uuid.as_str()) == Some(&digest);
+    if !is_known {
+        // A group takes its metadata as a whole, so the index cannot be left out.
+        index.check_follower_level(request.feature_level)?;
+    }
     let part = state.synchronous.parts.get(&index.uuid).and_then(|parts| parts.get(&group.peer.uuid));
     let upstream = state.replications.get(&index.name).filter(|entry| entry.follows(index));
     Ok(wire::GroupIndex {
         uuid: index.uuid.to_string(),
         name: index.name.clone(),
         digest,
-        metadata: if request.known.get(index.uuid.as_str()) == Some(&digest) { Bytes::new() } else { to_bytes(index)? },
+        metadata: if is_known { Bytes::new() } else { to_bytes(index)? },
         policy: state.lifecycle.managed.get(&index.uuid).map(|managed| managed.policy.id.clone()).unwrap_or_default(),
         leader_cluster: upstream.map(|entry| entry.leader_cluster.clone()).unwrap_or_default(),
         awaited: part.filter(|part| part.state == PartState::Complete).map(|part| part.follower.index_uuid.clone()),

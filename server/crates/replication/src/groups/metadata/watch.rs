@@ -84,6 +84,7 @@ pub(super) async fn watch(
         wait_millis: u32::try_from(wait.as_millis()).unwrap_or(u32::MAX),
         taken_version: cursor.taken_version,
         unfollowed: cursor.unfollowed.clone(),
+        feature_level: state.feature_level,
         ..wire::WatchGroupRequest::default()
     };
     let own = standby::ask(services, state, group, &mut request)?;
