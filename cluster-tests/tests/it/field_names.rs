@@ -125,3 +125,13 @@ fn a_mapping_that_no_shard_could_use_is_refused() {
     node.must(400, "PUT", "/i/_doc/2", Some(&json!({"_doc_count.": "x"})));
     assert_eq!(node.must(200, "GET", "/i/_mapping", None)["i"]["mappings"], json!({}));
 }
+
+#[test]
+fn a_mapping_drops_the_dots_at_the_end_of_a_name() {
+    let node = TestNode::start(NODE, "dotted-names");
+    let long = json!({"type": "long"});
+    node.must(200, "PUT", "/i", Some(&json!({"mappings": {"properties": {"a.": long}}})));
+    node.must(200, "PUT", "/i/_mapping", Some(&json!({"properties": {"b..": long}})));
+    node.must(400, "PUT", "/i/_mapping", Some(&json!({"properties": {".": long}})));
+    assert_eq!(node.must(200, "GET", "/i/_mapping", None)["i"]["mappings"], json!({"properties": {"a": long, "b": long}}));
+}

@@ -67,6 +67,7 @@ fn expand_dotted_names(fields: &Value) -> Value {
     let Value::Object(fields) = fields else { return fields.clone() };
     let mut plain = Map::new();
     for (name, field) in fields {
+        let name = name.trim_end_matches('.');
         let dotted = name.split_once('.').filter(|(first, rest)| !first.is_empty() && !rest.is_empty());
         match dotted.filter(|_| name.matches('.').count() <= DOTS_MAX) {
             Some((first, rest)) => {
@@ -79,7 +80,7 @@ fn expand_dotted_names(fields: &Value) -> Value {
                 fill_in(object, &Value::Object(wrapped));
             }
             None => {
-                let object = plain.entry(name.clone()).or_insert(Value::Null);
+                let object = plain.entry(name).or_insert(Value::Null);
                 let mut field = field.clone();
                 if object.is_object() {
                     fill_in(&mut field, object);

@@ -196,12 +196,14 @@ fn parse_properties(value: &Value, rules: &MappingRules, parent: &str, into: &mu
         _ => return Err(Error::parse("properties must be a map type")),
     };
     for (name, value) in fields {
-        let path = if parent.is_empty() { name.clone() } else { format!("{parent}.{name}") };
+        // Java's `split` drops trailing empty parts.
+        let name = if rules.is_for_command { name } else { name.trim_end_matches('.') };
+        let path = if parent.is_empty() { name.to_owned() } else { format!("{parent}.{name}") };
         // This is far above any index limit. It prevents a stack overflow from names with many dots.
         if path.bytes().filter(|byte| *byte == b'.').count() > DEPTH_MAX {
             return Err(Error::illegal_argument(format!("Limit of mapping depth [{DEPTH_MAX}] has been exceeded")));
         }
-        if parent.is_empty() && METADATA_FIELDS.contains(&name.as_str()) {
+        if parent.is_empty() && METADATA_FIELDS.contains(&name) {
             return Err(Error::mapper_parsing(format!("Field [{name}] is defined more than once")));
         }
         if name.split('.').any(|part| part.is_empty() || (rules.is_for_command && part.trim().is_empty())) {

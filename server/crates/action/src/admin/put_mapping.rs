@@ -114,12 +114,15 @@ async fn submit(cluster: &ClusterService, context: &Context, uuids: Vec<IndexUui
     cluster.submit(context, Command::PutMapping(PutMapping { uuids, body })).await.map(|_| ())
 }
 
-/// Whether a body has a blank field name, or an analyzer or field type that earlier releases lack.
+/// Whether a body has a field name that is blank or ends in a dot, or an analyzer or field type that earlier releases lack.
 fn is_beyond_commands(body: &Value) -> bool {
     let is_blank = |part: &str| !part.is_empty() && part.trim().is_empty();
     let is_added = |name: &str| ANALYZERS_ADDED.contains(&name) || PLUGIN_ANALYZERS.contains(&name);
     has_entry(body, &|key, value| {
-        key.split('.').any(is_blank) || value == COLLATION_TYPE || (key.ends_with("analyzer") && value.as_str().is_some_and(is_added))
+        key.ends_with('.')
+            || key.split('.').any(is_blank)
+            || value == COLLATION_TYPE
+            || (key.ends_with("analyzer") && value.as_str().is_some_and(is_added))
     })
 }
 
