@@ -48,6 +48,7 @@ mod rest_leaders;
 mod restrictions;
 mod rolling;
 mod scenarios;
+mod set_aside;
 mod sign_in;
 mod snapshots;
 mod standby;

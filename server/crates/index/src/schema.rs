@@ -102,6 +102,14 @@ pub(crate) const FIELD_NAMES: &str = "_field_names";
 /// The column of [`ShardSchema::with_origins`].
 pub(crate) const ORIGIN: &str = "_seq_no..origin";
 
+/// The `_ignored` term of a document that is set aside: none of its fields is indexed. No leaf has this path.
+pub(crate) const SET_ASIDE: &str = "_source";
+
+/// The `_field_names` term of the documents that a release has set aside. No path begins with a dot.
+pub(crate) fn set_aside_by(release: &str) -> String {
+    format!(".set aside by {release}")
+}
+
 /// The `_field_names` term for a text without tokens. The field exists, but does not count in the statistics for scoring.
 pub(crate) fn wordless(path: &str) -> String {
     format!("\u{0}{path}")
@@ -312,6 +320,13 @@ impl ShardSchema {
         values.extend(parsed.doc_count.map(|count| (self.doc_count, IndexValue::Long(count))));
         self.add_values(&mut values, parsed.values);
         documents.push(IndexDocument::new(values, Some((self.source, meta.source))).with_overlaps(self.overlaps.clone()));
+        documents
+    }
+
+    /// As [`Self::documents`], for a document whose fields `release` cannot index. It has only its metadata and its source.
+    pub fn set_aside(&self, meta: DocumentMeta<'_>, release: &str) -> Vec<IndexDocument> {
+        let mut documents = self.documents(ParsedDocument { ignored: vec![SET_ASIDE.to_owned()], ..ParsedDocument::default() }, meta);
+        documents.iter_mut().for_each(|root| root.insert(self.field_names, IndexValue::Text(set_aside_by(release))));
         documents
     }
 

@@ -5,6 +5,7 @@ mod mask;
 mod origins;
 mod reopen;
 mod restricted;
+mod set_aside;
 mod statistics;
 mod thresholds;
 

@@ -8,7 +8,8 @@
 //!   moves back. Operations above it go to replicas only, never to the index or to a follower. On a delayed follower, a ceiling limits
 //!   the global checkpoint. History is retained from the lowest retention lease on. Nothing here knows other nodes or the cluster state.
 //! - *How it fails*: a failed sync, corruption or a tantivy error fails the shard: later calls return that error. Open searchers keep
-//!   working, but see [`IndexShard::unless_damaged`]. A full disk refuses only writes, until there is space.
+//!   working, but see [`IndexShard::unless_damaged`]. A full disk refuses only writes, until there is space. A record that
+//!   cannot be indexed is set aside.
 //! - *How it is tested*: `tests/` holds crashes, corruption, a model under random operations, a leader with a follower, and three copies
 //!   under faults, all in one process.
 #![warn(missing_docs)]
@@ -191,6 +192,8 @@ struct Work {
     /// Set from a disk-full error of the translog (or the index) until its next successful write. Operations are rejected meanwhile.
     log_full: AtomicBool,
     index_full: AtomicBool,
+    /// Set once a record could not be indexed; see `refresh::set_aside`.
+    screens: AtomicBool,
     /// The number of running force merges.
     merging: AtomicUsize,
     /// Whether a flush started by the indexing loop is running.
@@ -224,6 +227,7 @@ impl Work {
             stopped: AtomicBool::new(false),
             log_full: AtomicBool::new(false),
             index_full: AtomicBool::new(false),
+            screens: AtomicBool::new(false),
             merging: AtomicUsize::new(0),
             flushing: AtomicBool::new(false),
             flush_pause: retry_pause::RetryPause::new(),
@@ -304,6 +308,8 @@ impl IndexShard {
         ShardStats {
             docs: searcher.searcher.num_docs(),
             deleted_docs: readers.iter().map(|reader| u64::from(reader.num_deleted_docs())).sum(),
+            // A later call tries again after an error.
+            set_aside_docs: searcher.set_aside().map_or(0, |found| found.len() as u64),
             store_bytes: index_bytes + history_bytes,
             segments: readers.len() as u64,
             translog_operations: u64::try_from(max_seq_no.0 - durable.0).unwrap_or(0),

@@ -27,6 +27,9 @@ pub struct ShardStats {
     pub docs: u64,
     /// Deleted documents that still take space.
     pub deleted_docs: u64,
+    /// Documents whose fields could not be indexed.
+    #[serde(default)]
+    pub set_aside_docs: u64,
     /// Bytes of the index and the translog on disk.
     pub store_bytes: u64,
     /// Segments of the current searcher.
@@ -293,6 +296,7 @@ impl AddAssign<&ShardStats> for ShardStats {
     fn add_assign(&mut self, other: &ShardStats) {
         self.docs += other.docs;
         self.deleted_docs += other.deleted_docs;
+        self.set_aside_docs += other.set_aside_docs;
         self.store_bytes += other.store_bytes;
         self.segments += other.segments;
         self.translog_operations += other.translog_operations;

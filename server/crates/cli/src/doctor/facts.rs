@@ -2,6 +2,7 @@
 //! run.
 
 use super::copy_to::{self, Unfilled};
+use super::set_aside::{self, SetAside};
 use crate::answer::{entries, items, number, text};
 use crate::api::{Api, segment};
 use crate::replication::{Group, Overview, call_new};
@@ -44,6 +45,7 @@ pub(super) struct Facts {
     /// `_operations`.
     pub(super) operations: Value,
     pub(super) unfilled: Vec<Unfilled>,
+    pub(super) set_aside: Vec<SetAside>,
     /// The requests that failed, with their errors.
     pub(super) missing: Map<String, Value>,
 }
@@ -113,6 +115,7 @@ impl Facts {
             }
         }
         self.unfilled = copy_to::find(api).await.map_err(|error| self.note("copy_to targets", &error)).unwrap_or_default();
+        self.set_aside = set_aside::find(api).await.map_err(|error| self.note("documents set aside", &error)).unwrap_or_default();
         if matches!(text(&self.health["status"]), "red" | "yellow") {
             self.explain(api).await;
         }

@@ -7,6 +7,7 @@ mod copy_to;
 mod facts;
 mod regions;
 mod replication;
+mod set_aside;
 mod shards;
 
 use super::answer::{number, text};
@@ -126,6 +127,7 @@ fn examine(api: &Api, facts: &Facts, lag_max: Duration) -> Vec<Finding> {
     cluster::check(facts, &mut report);
     shards::check(facts, &mut report);
     copy_to::check(facts, &mut report);
+    set_aside::check(facts, &mut report);
     replication::check(facts, lag_max, &mut report);
     regions::check(facts, &mut report);
     report.findings.sort_by_key(|finding| finding.severity);

@@ -36,6 +36,15 @@ impl ShardSearcher {
         Ok(())
     }
 
+    /// Returns the origin of a document, if it has one. Blocking.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    pub fn origin_at(&self, address: DocAddress) -> Result<Option<i64>> {
+        let column = self.searcher.segment_reader(address.segment_ord).fast_fields().column_opt::<i64>(ORIGIN).map_err(failed)?;
+        Ok(column.and_then(|column| column.first(address.doc_id)))
+    }
+
     /// Returns the id of a document that [`Self::visit_origins`] found. Blocking.
     ///
     /// # Errors

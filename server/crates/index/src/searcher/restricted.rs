@@ -1,7 +1,7 @@
 //! A searcher for a user with document- or field-level security.
 //!
 //! It is the one place where these rules apply, so that no query, aggregation or script has to know them:
-//! - A hidden document is deleted.
+//! - A hidden document is deleted. So is one that is set aside, because no rule can see its fields.
 //! - A hidden field is not in the mapping. Its terms and its column cannot be found by name.
 //! - A masked field has no terms, and its column holds the masked strings.
 //! - A source is filtered as it is loaded.
@@ -72,7 +72,12 @@ impl ShardSearcher {
         })
     }
 
-    fn build_restricted(&self, shown: Shown) -> Result<ShardSearcher> {
+    fn build_restricted(&self, mut shown: Shown) -> Result<ShardSearcher> {
+        if shown.hides_documents {
+            for DocAddress { segment_ord, doc_id } in self.set_aside()? {
+                shown.live[segment_ord as usize][doc_id as usize / 64] &= !(1 << (doc_id % 64));
+            }
+        }
         let mut restricted = self.clone();
         let mut opened_schema = self.schema.tantivy().clone();
         if let Some((rules, key)) = &shown.fields {

@@ -163,6 +163,9 @@ fn metrics_json(stats: &ShardStats, asked: &StatsSelection) -> Map<String, Value
 /// Renders one metric in OpenSearch's format. Statistics of features that Tandem lacks are zero.
 fn metric_json(metric: &str, stats: &ShardStats, asked: &StatsSelection) -> Value {
     match metric {
+        "docs" if stats.set_aside_docs > 0 => {
+            json!({"count": stats.docs, "deleted": stats.deleted_docs, "set_aside": stats.set_aside_docs})
+        }
         "docs" => json!({"count": stats.docs, "deleted": stats.deleted_docs}),
         "store" => json!({"size_in_bytes": stats.store_bytes, "reserved_in_bytes": 0}),
         "indexing" => json!({

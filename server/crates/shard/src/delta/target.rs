@@ -11,7 +11,7 @@ use super::messages::{DeltaBegin, DeltaDocument, DeltaPeer, Tombstone};
 use super::saved::{Reason, SavedFile};
 use super::source::{document_at, find_operations, visit_live};
 use super::{FETCH_DOCUMENTS, SeqNoSet};
-use crate::engine::{CommitPayload, Engine};
+use crate::engine::{CommitPayload, Engine, Record};
 use crate::replicate::copied_log;
 use crate::store::directory::FilesLease;
 use crate::store::generation;
@@ -23,6 +23,7 @@ use std::collections::{HashMap, HashSet};
 use std::hash::BuildHasher as _;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::fs;
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo, checked_file, planted};
@@ -92,6 +93,8 @@ struct Work {
     generation: u64,
     whole_log: bool,
     engine: Engine,
+    /// Whether documents are tried before they are indexed.
+    screens: bool,
     /// The live documents of the current generation: `live` within the shared history, `above` after it.
     live: SeqNoSet,
     above: Vec<(SeqNo, DocAddress)>,
@@ -141,6 +144,7 @@ impl Work {
             generation: number,
             whole_log,
             engine,
+            screens: inner.screens(),
             live: SeqNoSet::default(),
             above: Vec::new(),
             present,
@@ -230,10 +234,9 @@ impl Work {
             if self.deleted.contains(&document.id) {
                 self.brought_back(document)?;
             }
-            self.engine.insert_document(document, self.begin.mapping_version)?;
             self.report.added += 1;
         }
-        Ok(())
+        self.insert(documents)
     }
 
     /// Adds the requested documents of the shared history.
@@ -246,10 +249,17 @@ impl Work {
             if self.deleted.contains(&document.id) || !self.dropped_ids.contains(&self.hasher.hash_one(&document.id)) {
                 self.brought_back(document)?;
             }
-            self.engine.insert_document(document, self.begin.mapping_version)?;
             self.report.fetched += 1;
         }
-        Ok(())
+        self.insert(&documents[..documents.len().min(asked.len())])
+    }
+
+    fn insert(&mut self, documents: &[DeltaDocument]) -> Result<()> {
+        let records: Vec<_> = documents.iter().map(|document| Record::of_document(document, self.begin.mapping_version, None)).collect();
+        if self.screens {
+            self.engine.screen(&records);
+        }
+        records.iter().try_for_each(|record| self.engine.insert_document(record))
     }
 
     fn brought_back(&mut self, document: &DeltaDocument) -> Result<()> {
@@ -346,6 +356,15 @@ impl IndexShard {
     /// # Cancel safety
     /// Dropping the call ends the attempt; the next one starts over.
     pub async fn prepare_delta(&self, begin: DeltaBegin, peer: &impl DeltaPeer, order: DeltaOptions) -> Result<PreparedGeneration> {
+        let prepared = self.build_generation(begin, peer, order).await;
+        if matches!(prepared, Err(Error::Internal { .. })) {
+            // A document may be the cause. The next attempt then sets it aside.
+            self.inner.work.screens.store(true, Ordering::Release);
+        }
+        prepared
+    }
+
+    async fn build_generation(&self, begin: DeltaBegin, peer: &impl DeltaPeer, order: DeltaOptions) -> Result<PreparedGeneration> {
         let inner = &self.inner;
         let replaces = inner.settle().await?;
         let shared = inner.log.lineage().last_shared(replaces, &begin.lineage, begin.checkpoint);

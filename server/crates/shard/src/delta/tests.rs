@@ -92,6 +92,22 @@ fn saved(report: &DeltaReport) -> BTreeSet<(String, String, i64)> {
 }
 
 #[tokio::test]
+async fn a_second_attempt_sets_aside_the_document_that_failed_the_first() {
+    let (here, there) = (TestStore::new(), TestStore::new());
+    here.primary().await.close().await.unwrap();
+    // tantivy panics on a signed number for this column.
+    here.retype("_doc_count", "u64");
+    let (target, source) = (here.reopen(2).await, there.primary().await);
+    let bad = operation("bad", WriteKind::Index { source: r#"{"_doc_count":2}"#.into() }, Condition::None);
+    source.all(vec![write(0, 0), bad, write(1, 0)]).await;
+    let pinned = source.begin_delta(target.request_delta("back", "delta").await.unwrap()).await.unwrap();
+    let attempt = || target.prepare_delta(pinned.begin().clone(), &pinned, delta_options(&target, target.mapping()));
+    assert!(matches!(attempt().await, Err(Error::Internal { .. })));
+    let switched = target.switch_generation(&attempt().await.unwrap(), here.open_shard()).await.unwrap();
+    assert_eq!((digest(&switched).await, switched.stats().set_aside_docs), (pinned.searcher_digest(), 1));
+}
+
+#[tokio::test]
 #[ignore = "long: scripts/check.sh runs it"]
 async fn an_old_leader_becomes_equal_to_the_new_one_by_delta_resync() {
     const DOCUMENTS: usize = 4000;

@@ -6,12 +6,37 @@ use crate::delta::DeltaDocument;
 use crate::operation::{LoggedKind, LoggedOperation};
 use tandem_common::env::heap;
 use tandem_common::{Error, Result, SeqNo, planted};
+use tandem_index::index_document::IndexDocument;
 use tandem_index::schema::DocumentMeta;
 use tandem_index::vectors::VectorsWriter;
 use tandem_mapping::{ParseMode, ParsedDocument};
 
 /// Bytes of `_source` indexed between two checks of the open segment's memory use.
 const BYTES_PER_LOOK: usize = 256 << 10;
+
+/// A document to index.
+pub(crate) struct Record<'a> {
+    pub(super) meta: DocumentMeta<'a>,
+    mapping_version: u64,
+    origin: Option<i64>,
+}
+
+impl<'a> Record<'a> {
+    /// Returns `None` for a delete.
+    pub(crate) fn of_operation(operation: &'a LoggedOperation) -> Option<Self> {
+        let LoggedKind::Index { source } = &operation.kind else { return None };
+        let LoggedOperation { seq_no, op_term, version, mapping_version, .. } = *operation;
+        let meta =
+            DocumentMeta { id: &operation.id, routing: operation.routing.as_deref(), seq_no, op_term, version, source: source.clone() };
+        Some(Record { meta, mapping_version, origin: operation.origin() })
+    }
+
+    pub(crate) fn of_document(document: &'a DeltaDocument, mapping_version: u64, origin: Option<i64>) -> Self {
+        let DeltaDocument { seq_no, op_term, version, .. } = *document;
+        let (routing, source) = (document.routing.as_deref(), document.source.clone());
+        Record { meta: DocumentMeta { id: &document.id, routing, seq_no, op_term, version, source }, mapping_version, origin }
+    }
+}
 
 impl Engine {
     /// Applies the next operation in sequence. `document` is the parsed document, if the primary kept it. Otherwise the source is parsed
@@ -21,36 +46,15 @@ impl Engine {
             return Err(Error::internal(format!("operation [{}] does not follow [{}]", operation.seq_no, self.applied)));
         }
         self.begin()?;
-        let schema = self.schema.clone();
-        let mut added = match &operation.kind {
-            LoggedKind::Delete => None,
-            LoggedKind::Index { source } => {
-                let document = match document {
-                    Some(document) => document,
-                    None => schema
-                        .mapping()
-                        .parse_document(&operation.id, source, ParseMode::Replay(operation.mapping_version))
-                        .unwrap_or_default(),
-                };
-                let meta = DocumentMeta {
-                    id: &operation.id,
-                    routing: operation.routing.as_deref(),
-                    seq_no: operation.seq_no,
-                    op_term: operation.op_term,
-                    version: operation.version,
-                    source: source.clone(),
-                };
-                Some((document, meta))
-            }
-        };
+        let mut added = Record::of_operation(operation);
         let mut replaces = !operation.fresh;
         planted!(DeletionLost, self.directory.root(), replaces &= added.is_some());
         if replaces {
             self.remove_document(&operation.id);
         }
         planted!(ReplicatedDocumentLost, added = added.filter(|_| operation.seq_no.0 % 50 != 49));
-        if let Some((document, meta)) = added {
-            self.add_document(document, meta, operation.origin())?;
+        if let Some(record) = added {
+            self.add_document(&record, document)?;
         }
         self.applied = operation.seq_no;
         self.operation_id_max = self.operation_id_max.max(operation.operation_id);
@@ -58,12 +62,29 @@ impl Engine {
         Ok(())
     }
 
-    fn add_document(&mut self, mut document: ParsedDocument, meta: DocumentMeta<'_>, origin: Option<i64>) -> Result<()> {
+    /// Returns the tantivy documents of a record with all its fields. Parses the source unless `parsed` is given.
+    pub(super) fn with_fields(&self, record: &Record<'_>, parsed: Option<ParsedDocument>) -> Vec<IndexDocument> {
+        let Record { meta, mapping_version, origin } = record;
+        let parse = || self.schema.mapping().parse_document(meta.id, &meta.source, ParseMode::Replay(*mapping_version)).unwrap_or_default();
+        let mut parsed = parsed.unwrap_or_else(parse);
+        self.schema.analyze_values(&mut parsed, self.index.tokenizers(), &self.analysis);
+        let mut documents = self.schema.documents(parsed, meta.clone());
+        self.schema.set_origin(&mut documents, *origin);
+        documents
+    }
+
+    /// Returns the tantivy document of a record that is set aside.
+    pub(super) fn without_fields(&self, record: &Record<'_>) -> Vec<IndexDocument> {
+        let mut documents = self.schema.set_aside(record.meta.clone(), self.release);
+        self.schema.set_origin(&mut documents, record.origin);
+        documents
+    }
+
+    fn add_document(&mut self, record: &Record<'_>, parsed: Option<ParsedDocument>) -> Result<()> {
         let heap_before = heap::of_thread();
-        self.schema.analyze_values(&mut document, self.index.tokenizers(), &self.analysis);
-        let (id, bytes) = (meta.id, meta.source.len());
-        let mut documents = self.schema.documents(document, meta);
-        self.schema.set_origin(&mut documents, origin);
+        let (id, bytes) = (record.meta.id, record.meta.source.len());
+        let is_set_aside = self.unindexable.remove(&record.meta.seq_no);
+        let documents = if is_set_aside { self.without_fields(record) } else { self.with_fields(record, parsed) };
         let open = match &mut self.open {
             Some(open) => open,
             None => {
@@ -136,14 +157,16 @@ impl Engine {
     }
 
     /// Adds a document from another copy, outside translog order, for a delta resync. The index must hold no version of the document.
-    pub(crate) fn insert_document(&mut self, document: &DeltaDocument, mapping_version: u64) -> Result<()> {
+    pub(crate) fn insert_document(&mut self, record: &Record<'_>) -> Result<()> {
         self.begin()?;
-        let DeltaDocument { id, routing, seq_no, op_term, version, source } = document;
-        let parsed = self.schema.mapping().parse_document(id, source, ParseMode::Replay(mapping_version)).unwrap_or_default();
-        let (seq_no, op_term, version) = (*seq_no, *op_term, *version);
-        let meta = DocumentMeta { id, routing: routing.as_deref(), seq_no, op_term, version, source: source.clone() };
-        self.add_document(parsed, meta, None)?;
+        self.add_document(record, None)?;
         self.changed();
         Ok(())
+    }
+
+    /// Indexes a live document again, outside translog order.
+    pub(crate) fn replace_document(&mut self, record: &Record<'_>) -> Result<()> {
+        self.remove_document(record.meta.id);
+        self.insert_document(record)
     }
 }

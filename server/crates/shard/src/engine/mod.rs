@@ -4,8 +4,8 @@
 //! - *Types to know*: [`Engine`], [`CommitPayload`], [`VersionMap`], [`OpenSegment`], [`Removal`] and [`Writers`].
 //! - **Invariants**: operations are applied in translog order, and only up to the global checkpoint. A commit records its last operation.
 //!   The schema only grows. No call is made from a network thread.
-//! - *How it fails*: any tantivy error fails the shard, except a full disk, which rolls the index back to its last commit. The translog
-//!   holds everything that the index could lose.
+//! - *How it fails*: any tantivy error fails the shard, except a full disk or a record that cannot be indexed. These roll the index
+//!   back to its last commit. The translog holds everything that the index could lose.
 //! - *How it is tested*: unit tests with explicitly built schemas.
 
 mod apply;
@@ -13,6 +13,7 @@ mod commit;
 mod merge;
 mod open_segment;
 mod removal;
+mod trial;
 
 fn vectors_plugin(directory: &NrtDirectory, graph_threshold: &Arc<AtomicUsize>) -> VectorsPlugin {
     let directory = directory.clone();
@@ -24,6 +25,7 @@ mod tests;
 mod version_map;
 mod writers;
 
+pub(crate) use apply::Record;
 pub(crate) use commit::CommitPayload;
 pub(crate) use version_map::{Version, VersionMap};
 pub(crate) use writers::Writers;
@@ -59,6 +61,9 @@ use writers::Share;
 /// The minimum memory budget of tantivy's writer, which indexes no documents here: see [`OpenSegment`].
 const WRITER_BYTES: usize = 15_000_000;
 
+/// The version of this program.
+pub(crate) const RELEASE: &str = env!("CARGO_PKG_VERSION");
+
 /// The index of one shard copy.
 pub(crate) struct Engine {
     shard: ShardId,
@@ -72,6 +77,10 @@ pub(crate) struct Engine {
     /// The documents applied since the last commit. `removal` holds the pending deletes for earlier segments.
     open: Option<OpenSegment>,
     removal: Removal,
+    /// The records that [`Engine::screen`] has found, until they are applied.
+    unindexable: HashSet<SeqNo>,
+    /// The release in whose name documents are set aside.
+    pub(crate) release: &'static str,
     /// Which segments are older than which removals.
     ages: Ages,
     /// The document bytes added since the open segment's memory usage was last checked.
@@ -159,6 +168,8 @@ impl Engine {
             share: Share::default(),
             open: None,
             removal: Removal::default(),
+            unindexable: HashSet::new(),
+            release: RELEASE,
             ages: Ages::default(),
             unseen: 0,
             merges: Arc::default(),
@@ -402,6 +413,11 @@ impl Engine {
         self.directory.ran_out_of_space()
     }
 
+    /// Returns the last operation of the current commit, to which [`Self::rewind`] returns.
+    pub(crate) fn committed(&self) -> Result<SeqNo> {
+        Ok(CommitPayload::of_meta(&self.directory.meta().unwrap_or_default())?.checkpoint)
+    }
+
     /// Rolls back to the last commit and drops the writer, which is unusable after an error. The translog still has the operations.
     pub(crate) fn rewind(&mut self) -> Result<()> {
         self.writer = None;
@@ -409,10 +425,10 @@ impl Engine {
         self.removal = Removal::default();
         // Clear the old writer's disk-full flag: that error has been reported.
         self.directory.ran_out_of_space();
-        let payload = CommitPayload::of_meta(&self.directory.meta().unwrap_or_default())?;
+        let committed = self.committed()?;
         self.directory = self.directory.next_epoch()?;
         self.reopen_index()?;
-        self.applied = payload.checkpoint;
+        self.applied = committed;
         self.halfway = false;
         self.uncommitted = false;
         self.unrefreshed = true;

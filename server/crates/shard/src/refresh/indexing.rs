@@ -4,7 +4,7 @@
 
 use super::read_barrier::PROMOTED_WAIT;
 use super::schedule::{Situation, Step, next_step};
-use crate::engine::{CommitPayload, Engine};
+use crate::engine::{CommitPayload, Engine, Record};
 use crate::retry_pause::RetryPause;
 use crate::store::flush::FLUSH_WAIT;
 use crate::{IndexShard, Inner};
@@ -17,7 +17,7 @@ use tandem_common::{Error, Result, SeqNo, log, planted};
 use tokio::sync::OwnedMutexGuard;
 
 /// Operations are applied in batches of about this size, so that a refresh or a flush does not wait long for the engine lock.
-const APPLY_STEP_BYTES: usize = 1 << 20;
+pub(super) const APPLY_STEP_BYTES: usize = 1 << 20;
 
 /// The longest a deferred refresh waits for those of other shards, since a search may have arrived meanwhile.
 const TURN_WAIT: Duration = Duration::from_millis(500);
@@ -39,7 +39,10 @@ impl Inner {
 
     /// Applies operations up to `target`, which must not exceed the global checkpoint. Stops after about `bytes_max` bytes.
     pub(crate) fn apply_up_to(&self, engine: &mut Engine, target: SeqNo, bytes_max: usize) -> Result<()> {
-        let target = self.applicable(target);
+        self.setting_aside(engine, |engine| self.apply_batches(engine, self.applicable(target), bytes_max))
+    }
+
+    fn apply_batches(&self, engine: &mut Engine, target: SeqNo, bytes_max: usize) -> Result<()> {
         let mut bytes = 0;
         while engine.applied() < target && bytes < bytes_max {
             let operations = self.log.read(engine.applied().next(), target, APPLY_STEP_BYTES)?;
@@ -50,6 +53,9 @@ impl Inner {
                 (sequencer.take_prepared(last), sequencer.enter_held(&operations))
             };
             self.refresh_schema(engine)?;
+            if self.screens() {
+                engine.screen(&operations.iter().filter_map(|operation| Record::of_operation(operation)).collect::<Vec<_>>());
+            }
             for operation in &operations {
                 while prepared.front().is_some_and(|first| first.seq_no < operation.seq_no) {
                     prepared.pop_front();
@@ -80,6 +86,10 @@ impl Inner {
     }
 
     pub(crate) fn refresh(&self, engine: &mut Engine) -> Result<()> {
+        self.setting_aside(engine, |engine| self.commit_and_reopen(engine))
+    }
+
+    fn commit_and_reopen(&self, engine: &mut Engine) -> Result<()> {
         self.refresh_schema(engine)?;
         if !engine.has_unrefreshed() {
             return Ok(());
@@ -144,7 +154,8 @@ impl Inner {
     /// Releases a brief writer. Also releases a kept one that does not merge, if another shard could not keep its own otherwise.
     fn release_surplus_writer(&self, engine: &mut Engine) -> Result<()> {
         let version = engine.mapping_version();
-        engine.end_brief_writer(|checkpoint| CommitPayload::new(checkpoint, version, self.log.lineage()))?;
+        let payload = |checkpoint| CommitPayload::new(checkpoint, version, self.log.lineage());
+        self.setting_aside(engine, |engine| engine.end_brief_writer(payload))?;
         if engine.may_release_writer() && self.buffer.writers().are_all_kept() { self.release_writer(engine) } else { Ok(()) }
     }
 

@@ -5,3 +5,4 @@ mod idle;
 mod indexing;
 mod read_barrier;
 mod schedule;
+mod set_aside;

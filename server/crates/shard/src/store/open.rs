@@ -297,6 +297,7 @@ impl IndexShard {
     pub async fn open(open: OpenShard) -> Result<Arc<IndexShard>> {
         let shard = blocking::run_in(Lane::Stores, move || Ok(OpenedStore::open(&open)?.assemble(open))).await?;
         shard.unless_damaged(shard.inner.catch_up(shard.inner.global()).await)?;
+        shard.unless_damaged(shard.inner.retry_set_aside().await)?;
         Ok(shard)
     }
 

@@ -16,6 +16,7 @@ mod race;
 mod retries;
 mod rig;
 mod schema_growth;
+mod set_aside;
 mod streams;
 mod truncation;
 mod words;
@@ -28,7 +29,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 use tandem_common::throttle::{Pacing, Throttle};
-use tandem_common::{AllocationId, HistoryId, IndexUuid};
+use tandem_common::{AllocationId, HistoryId, IndexUuid, checked_file};
 use tandem_index::stored_document::GetResult;
 use tempfile::TempDir;
 
@@ -88,9 +89,33 @@ impl TestStore {
         shard
     }
 
+    /// Opens the store, or creates it, as a primary whose field `n` has this type. Nothing compares that with the stored schema, so
+    /// another type than before makes tantivy fail on the values of `n`.
+    pub(crate) async fn with_type_of_n(&self, field_type: &str) -> Arc<IndexShard> {
+        let open = OpenShard { mapping: mapping_with_n(field_type), ..self.open_shard() };
+        let shard =
+            if fs::exists(&open.path) { IndexShard::open(open).await } else { IndexShard::create(open, HistoryId("history".into())).await };
+        let shard = shard.unwrap();
+        shard.activate_primary(PrimaryTerm(shard.inner.log.highest_term().0 + 1), &alone()).await.unwrap();
+        shard
+    }
+
+    /// Gives a field another type in the schema of the closed store.
+    pub(crate) fn retype(&self, field: &str, tantivy_type: &str) {
+        let path = self.path().join("shard/index/meta.json");
+        let mut meta: serde_json::Value = checked_file::read(&path).unwrap().unwrap();
+        meta["schema"].as_array_mut().unwrap().iter_mut().find(|entry| entry["name"] == field).unwrap()["type"] = tantivy_type.into();
+        checked_file::write(&path, &meta).unwrap();
+    }
+
     pub(crate) fn log_file(&self, generation: u64) -> PathBuf {
         self.path().join(format!("shard/translog/translog-{generation}.tlog"))
     }
+}
+
+pub(crate) fn mapping_with_n(field_type: &str) -> Arc<Mapping> {
+    let body = serde_json::json!({"properties": {"n": {"type": field_type}, "v": {"type": "keyword"}}});
+    Arc::new(Mapping::parse(&body, &tandem_mapping::MappingRules::default()).unwrap())
 }
 
 /// Returns an empty set of other in-sync copies.

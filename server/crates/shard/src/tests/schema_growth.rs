@@ -9,7 +9,7 @@ use tantivy::schema::IndexRecordOption;
 
 impl IndexShard {
     /// Writes a document as a node does: applies its dynamic mapping update, then parses it again.
-    async fn write_dynamic(&self, id: &str, text: &str) -> WriteResult {
+    pub(crate) async fn write_dynamic(&self, id: &str, text: &str) -> WriteResult {
         let mut parsed = self.parse(operation(id, WriteKind::Index { source: text.to_owned().into() }, Condition::None)).unwrap();
         if let Some(update) = parsed.dynamic_update().cloned() {
             let refused = self.write(vec![parsed.clone()], soon()).await;
@@ -21,7 +21,7 @@ impl IndexShard {
         self.write(vec![parsed], soon()).await.unwrap().pop().unwrap().unwrap()
     }
 
-    fn count(&self, field: &str, word: &str) -> usize {
+    pub(crate) fn count(&self, field: &str, word: &str) -> usize {
         let searcher = self.searcher();
         let Ok(field) = searcher.schema.tantivy().get_field(field) else { return 0 };
         let query = TermQuery::new(Term::from_field_text(field, word), IndexRecordOption::Basic);

@@ -218,6 +218,11 @@ impl NrtDirectory {
         self.inner.out_of_space.swap(false, Ordering::AcqRel)
     }
 
+    /// Whether a full disk or damage explains a failure of the index. Changes nothing.
+    pub(crate) fn has_disk_trouble(&self) -> bool {
+        self.inner.out_of_space.load(Ordering::Acquire) || self.damage().unless_found(Ok(())).is_err()
+    }
+
     /// Makes the current commit durable. Blocking.
     ///
     /// # Errors
