@@ -6,6 +6,7 @@
 //! [`SegmentView::numbers`] returns a [`NumberColumn`]. It knows the minimum and maximum of each block of 512 rows without reading the
 //! block, and decodes a block at once. Code that visits many documents should work block by block.
 
+mod counts;
 mod cursor;
 mod derived;
 mod files;
@@ -18,6 +19,7 @@ mod runs;
 #[cfg(test)]
 mod tests;
 
+pub use counts::most_values;
 pub use cursor::FirstValues;
 pub use derived::Derived;
 pub use filter_cache::CacheLookup;

@@ -1,5 +1,6 @@
 //! The merge policy.
 
+use super::merge_limits::MergeLimits;
 use crate::stats::MergeCounts;
 use std::sync::Arc;
 use tandem_common::env::simulation;
@@ -12,7 +13,7 @@ const SEGMENTS_PER_LEVEL: usize = 8;
 /// Segments with fewer documents all belong to the lowest level.
 pub(super) const LEVEL_FLOOR_DOCS: u32 = 10_000;
 
-/// Segments with more documents are not merged.
+/// Segments with more live documents are not merged with others.
 const MERGED_DOCS_MAX: usize = 5_000_000;
 
 /// A level is merged earlier when a segment in it has more than this share of deleted documents.
@@ -27,27 +28,50 @@ const MERGE_GROWTH_MIN: f32 = 1.5;
 pub(super) struct CountingMergePolicy {
     inner: LogMergePolicy,
     started: Arc<MergeCounts>,
+    limits: MergeLimits,
 }
 
 impl CountingMergePolicy {
-    pub(super) fn new(started: Arc<MergeCounts>) -> Self {
+    pub(super) fn new(started: Arc<MergeCounts>, limits: MergeLimits) -> Self {
         let mut inner = LogMergePolicy::default();
         inner.set_min_num_segments(SEGMENTS_PER_LEVEL);
         inner.set_min_layer_size(LEVEL_FLOOR_DOCS);
         inner.set_max_docs_before_merge(MERGED_DOCS_MAX);
         inner.set_del_docs_ratio_before_merge(DELETED_RATIO_MAX);
-        Self { inner, started }
+        Self { inner, started, limits }
+    }
+
+    /// Returns the merges that are due.
+    pub(super) fn due(&self, segments: &[SegmentMeta]) -> Vec<MergeCandidate> {
+        let segments: Vec<SegmentMeta> = segments.iter().filter(|segment| !self.limits.is_resting(segment)).cloned().collect();
+        let mut candidates = self.inner.compute_merge_candidates(&segments);
+        for candidate in &mut candidates {
+            leave_out_largest(candidate, &segments);
+            self.limits.fit(&mut candidate.0, &segments);
+        }
+        candidates.retain(|candidate| candidate.0.len() > 1);
+        // A segment that is too large to be merged with others is rewritten alone.
+        let is_chosen = |segment: &SegmentMeta| candidates.iter().any(|candidate| candidate.0.contains(&segment.id()));
+        let alone = segments.iter().filter(|segment| has_many_deletes(segment) && !is_chosen(segment));
+        let alone: Vec<MergeCandidate> = alone.map(|segment| MergeCandidate(vec![segment.id()])).collect();
+        candidates.extend(alone);
+        candidates
+    }
+
+    /// Returns the merges that the caller must start now, and counts them. No merge of `segments` may be running.
+    pub(super) fn start(&self, segments: &[SegmentMeta]) -> Vec<MergeCandidate> {
+        self.limits.note_failures(segments);
+        let candidates = self.due(segments);
+        for MergeCandidate(chosen) in &candidates {
+            self.started.add(live_docs(segments, chosen));
+            self.limits.note_started(chosen);
+        }
+        candidates
     }
 }
 
-impl CountingMergePolicy {
-    /// Returns the merges to start now, and counts them.
-    pub(super) fn due(&self, segments: &[SegmentMeta]) -> Vec<MergeCandidate> {
-        let mut candidates = self.inner.compute_merge_candidates(segments);
-        candidates.iter_mut().for_each(|candidate| leave_out_largest(candidate, segments));
-        candidates.iter().for_each(|candidate| self.started.add(live_docs(segments, &candidate.0)));
-        candidates
-    }
+fn has_many_deletes(segment: &SegmentMeta) -> bool {
+    segment.num_deleted_docs() as f32 / segment.max_doc().max(1) as f32 > DELETED_RATIO_MAX
 }
 
 /// Takes the largest segments out of a merge that would hardly grow them, unless it would reclaim many deleted documents or be left with
@@ -57,7 +81,7 @@ fn leave_out_largest(candidate: &mut MergeCandidate, segments: &[SegmentMeta]) {
         && let Some(largest) =
             segments.iter().filter(|segment| candidate.0.contains(&segment.id())).max_by_key(|segment| segment.num_docs())
         && (live_docs(segments, &candidate.0) as f32) < largest.num_docs() as f32 * MERGE_GROWTH_MIN
-        && largest.num_deleted_docs() as f32 <= largest.max_doc() as f32 * DELETED_RATIO_MAX
+        && !has_many_deletes(largest)
     {
         candidate.0.retain(|id| *id != largest.id());
     }
@@ -70,9 +94,9 @@ pub(super) fn live_docs(segments: &[SegmentMeta], chosen: &[SegmentId]) -> u64 {
 
 impl MergePolicy for CountingMergePolicy {
     /// Returns no merges in a simulation, where a background merge would finish at a nondeterministic time. There, each commit runs the
-    /// merges of [`Self::due`] synchronously.
+    /// merges of [`Self::start`] synchronously.
     fn compute_merge_candidates(&self, segments: &[SegmentMeta]) -> Vec<MergeCandidate> {
-        if simulation::is_active() { Vec::new() } else { self.due(segments) }
+        if simulation::is_active() { Vec::new() } else { self.start(segments) }
     }
 }
 
@@ -82,9 +106,37 @@ mod tests {
     use tantivy::Index;
     use tantivy::schema::Schema;
 
+    fn policy() -> (Index, CountingMergePolicy) {
+        let index = Index::create_in_ram(Schema::builder().build());
+        let limits = MergeLimits::new(&crate::tests::TestStore::new().open_shard().shard, &index);
+        (index, CountingMergePolicy::new(Arc::default(), limits))
+    }
+
+    #[test]
+    fn the_deletes_of_a_segment_that_is_too_large_for_a_level_are_reclaimed() {
+        let (index, policy) = policy();
+        let with_deletes = |deleted| [index.new_segment_meta(SegmentId::generate_random(), 20_000_000).with_delete_meta(deleted, 1)];
+        assert_eq!([5_000_000, 7_000_000].map(|deleted| policy.due(&with_deletes(deleted)).len()), [0, 1]);
+    }
+
+    #[test]
+    fn segments_rest_only_when_the_same_merge_keeps_failing() {
+        let (index, policy) = policy();
+        let segment = || index.new_segment_meta(SegmentId::generate_random(), 10);
+        let mut segments: Vec<SegmentMeta> = std::iter::repeat_with(segment).take(SEGMENTS_PER_LEVEL).collect();
+        for _ in 0..10 {
+            // All documents of one segment were deleted during the merge.
+            segments[0] = segment();
+            assert_eq!(policy.start(&segments).len(), 1);
+        }
+        assert_eq!([(); 4].map(|()| policy.start(&segments).len()), [1, 1, 0, 0]);
+        segments.extend(std::iter::repeat_with(segment).take(SEGMENTS_PER_LEVEL));
+        assert_eq!(policy.start(&segments)[0].0.len(), SEGMENTS_PER_LEVEL);
+    }
+
     #[test]
     fn frequent_small_refreshes_rewrite_a_document_only_a_few_times() {
-        let (index, policy) = (Index::create_in_ram(Schema::builder().build()), CountingMergePolicy::new(Arc::default()));
+        let (index, policy) = policy();
         let segment = |documents| index.new_segment_meta(SegmentId::generate_random(), documents);
         let (mut segments, mut rewritten) = (Vec::new(), 0);
         for _ in 0..900 {

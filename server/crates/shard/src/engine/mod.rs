@@ -11,6 +11,7 @@
 mod apply;
 mod commit;
 mod merge;
+mod merge_limits;
 mod open_segment;
 mod removal;
 mod trial;
@@ -27,6 +28,7 @@ mod writers;
 
 pub(crate) use apply::Record;
 pub(crate) use commit::CommitPayload;
+pub(crate) use merge_limits::{FAILURES_MAX, is_disk_error};
 pub(crate) use version_map::{Version, VersionMap};
 pub(crate) use writers::Writers;
 
@@ -35,6 +37,7 @@ use super::store::codec::Codec;
 use super::store::directory::{FilesLease, NrtDirectory, SegmentEntry, segments_of};
 use super::store::known_schema;
 use merge::CountingMergePolicy;
+use merge_limits::MergeLimits;
 use open_segment::OpenSegment;
 use removal::{Ages, Removal};
 use std::collections::HashSet;
@@ -43,7 +46,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use tandem_analysis::AnalyzerRegistry;
 use tandem_common::env::simulation;
-use tandem_common::{Error, Result, SeqNo, ShardId};
+use tandem_common::{Error, Result, SeqNo, ShardId, log};
 use tandem_index::columns::SegmentViews;
 use tandem_index::field_data::FieldDataCache;
 use tandem_index::index_document::IndexDocument;
@@ -86,6 +89,7 @@ pub(crate) struct Engine {
     /// The document bytes added since the open segment's memory usage was last checked.
     unseen: usize,
     merges: Arc<MergeCounts>,
+    merge_limits: MergeLimits,
     graph_threshold: Arc<AtomicUsize>,
     /// Without a codec, that of the last commit stays.
     codec: Option<Codec>,
@@ -159,6 +163,7 @@ impl Engine {
         Ok(Engine {
             shard: shard.clone(),
             commits: directory.commits(),
+            merge_limits: MergeLimits::new(shard, &index),
             directory,
             index,
             reader,
@@ -221,6 +226,7 @@ impl Engine {
 
     fn reopen_index(&mut self) -> Result<()> {
         (self.index, self.reader) = open_index(&self.directory, &self.schema, &self.analysis, &self.graph_threshold)?;
+        self.merge_limits = MergeLimits::new(&self.shard, &self.index);
         self.set_codec(self.codec);
         Ok(())
     }
@@ -228,6 +234,16 @@ impl Engine {
     /// Whether the schema was derived from this `mapping`.
     pub(crate) fn knows(&self, mapping: &Arc<Mapping>) -> bool {
         Arc::ptr_eq(mapping, self.schema.mapping())
+    }
+
+    fn merge_policy(&self) -> CountingMergePolicy {
+        CountingMergePolicy::new(self.merges.clone(), self.merge_limits.clone())
+    }
+
+    /// Lowers the number of values that a merged column may have.
+    #[cfg(test)]
+    pub(crate) fn limit_values(&mut self, values_max: u64) {
+        self.merge_limits.values_max = values_max;
     }
 
     fn writer(&mut self) -> Result<&mut IndexWriter<IndexDocument>> {
@@ -239,7 +255,7 @@ impl Engine {
             if self.share.is_brief {
                 writer.set_merge_policy(Box::new(NoMergePolicy));
             } else {
-                writer.set_merge_policy(Box::new(CountingMergePolicy::new(self.merges.clone())));
+                writer.set_merge_policy(Box::new(self.merge_policy()));
             }
             // A new writer's first opstamp equals that of the last commit. A delete with this opstamp counts as already applied to segments
             // whose deletes that commit wrote, so a merge that starts before the next commit would lose it. Consume the opstamp here.
@@ -336,6 +352,7 @@ impl Engine {
         if self.ages.are_many() {
             self.ages.retain(&self.index.searchable_segment_ids().map_err(failed)?);
         }
+        self.merge_limits.prune().map_err(failed)?;
         if simulation::is_active() {
             return self.merge_at_once(u32::MAX);
         }
@@ -345,13 +362,17 @@ impl Engine {
 
     /// Runs the merges that are due among the segments of fewer than `docs_max` documents, and waits for them.
     fn merge_at_once(&mut self, docs_max: u32) -> Result<()> {
-        let policy = CountingMergePolicy::new(self.merges.clone());
         let mut segments = self.index.searchable_segment_metas().map_err(failed)?;
         segments.retain(|segment| segment.max_doc() < docs_max);
         // tantivy's segment order is not deterministic.
         segments.sort_by_key(|segment| (segment.max_doc(), segment.id()));
-        for candidate in policy.due(&segments) {
-            self.writer()?.merge(&candidate.0).wait().map_err(failed)?;
+        for candidate in self.merge_policy().start(&segments) {
+            match self.writer()?.merge(&candidate.0).wait() {
+                Ok(_) => {}
+                Err(error) if is_disk_error(&error) || self.directory.has_disk_trouble() => return Err(failed(error)),
+                // The segments are intact. Failing the copy would repeat the merge after every opening.
+                Err(error) => log::warn!(shard = %self.shard, %error, "a merge failed"),
+            }
         }
         Ok(())
     }
@@ -453,7 +474,7 @@ impl Engine {
     pub(crate) fn release_idle_writer(&mut self) -> Result<()> {
         if self.writer.is_some() {
             let segments = self.index.searchable_segment_metas().map_err(failed)?;
-            self.merging = !CountingMergePolicy::new(Arc::default()).due(&segments).is_empty();
+            self.merging = !self.merge_policy().due(&segments).is_empty();
             if !self.merging {
                 self.release_writer();
             }
@@ -495,18 +516,23 @@ impl Engine {
         self.merges.clone()
     }
 
-    /// The segments to merge into one so that no more than `max_segments` remain; empty when nothing needs to be done.
+    /// The segments to merge into one so that no more than `max_segments` remain; empty when nothing more can be done.
     fn force_merge_candidates(&self, max_segments: usize) -> Result<Vec<SegmentId>> {
         let mut segments = self.index.searchable_segment_metas().map_err(failed)?;
         segments.sort_by_key(SegmentMeta::num_docs);
         let max_segments = max_segments.max(1);
         if segments.len() > max_segments {
-            let merged = segments.len() - max_segments + 1;
+            let mut fitting: Vec<SegmentId> = segments.iter().map(SegmentMeta::id).collect();
+            let wanted = segments.len() - max_segments + 1;
+            self.merge_limits.fit(&mut fitting, &segments);
+            fitting.truncate(wanted);
             // Merge the largest segments first. They are usually the oldest, so the merged segment stays close to indexing order.
-            return Ok(segments.iter().take(merged).rev().map(SegmentMeta::id).collect());
+            fitting.reverse();
+            if fitting.len() > 1 {
+                return Ok(fitting);
+            }
         }
-        let deletes = segments.iter().filter(|segment| segment.has_deletes()).map(SegmentMeta::id);
-        Ok(if max_segments == 1 { deletes.collect() } else { Vec::new() })
+        Ok(segments.iter().find(|segment| max_segments == 1 && segment.has_deletes()).map(SegmentMeta::id).into_iter().collect())
     }
 
     /// Starts a force merge down to `max_segments`. If that is 1, also expunges deletes. Returns `None` if there is nothing to merge. All

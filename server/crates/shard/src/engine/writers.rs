@@ -4,7 +4,6 @@
 //! work, and merge in the background. Any other is *brief*: it ends with its piece of work, and merges only small segments, at once. There
 //! are more turns than kept writers, so a long merge never makes a refresh wait.
 
-use super::merge::{self, CountingMergePolicy};
 use super::{CommitPayload, Engine, failed};
 use std::sync::Arc;
 use tandem_common::{Error, Result, SeqNo, blocking};
@@ -126,11 +125,10 @@ impl Engine {
             return Ok(self.share.has_postponed);
         }
         let segments = self.index.searchable_segment_metas().map_err(failed)?;
-        let due = CountingMergePolicy::new(Arc::default()).due(&segments);
-        self.share.has_postponed = !due.is_empty() && !self.share.try_keep();
+        let policy = self.merge_policy();
+        self.share.has_postponed = !policy.due(&segments).is_empty() && !self.share.try_keep();
         if !self.share.has_postponed {
-            for candidate in due {
-                self.merges.add(merge::live_docs(&segments, &candidate.0));
+            for candidate in policy.start(&segments) {
                 drop(self.writer()?.merge(&candidate.0));
             }
         }

@@ -1,21 +1,23 @@
 //! Force merge.
 
+use crate::engine::{FAILURES_MAX, is_disk_error};
 use crate::{IndexShard, Inner};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock;
 use tandem_common::{Error, Result};
+use tantivy::TantivyError;
 use tokio::sync::oneshot;
 
 /// The attempt limit of a force merge. It retries when other merges hold its segments or new segments appear.
 const FORCE_MERGE_ATTEMPTS: usize = 20;
 
 impl IndexShard {
-    /// Merges the index down to `max_segments` segments and refreshes.
+    /// Merges the index down to `max_segments` segments, or as far as their columns allow, and refreshes.
     ///
     /// # Errors
-    /// The error of a failed shard.
+    /// The error of a failed shard. The merge fails, which fails the shard only if the disk is the cause.
     ///
     /// # Cancel safety
     /// A merge that has got its writer continues if the future is dropped.
@@ -27,7 +29,7 @@ impl IndexShard {
         self.inner.tasks.spawn("force-merge", async move {
             inner.work.merging.fetch_add(1, Ordering::AcqRel);
             inner.engine.lock().await.reserve_writer(keeping);
-            let outcome = inner.force_merge(max_segments).await.inspect_err(|error| inner.judge(error));
+            let outcome = inner.force_merge(max_segments).await.inspect_err(|error| inner.judge(error)).flatten();
             let mut engine = inner.engine.lock().await;
             if inner.work.merging.fetch_sub(1, Ordering::AcqRel) == 1 {
                 engine.end_reservation();
@@ -42,18 +44,20 @@ impl IndexShard {
 }
 
 impl Inner {
-    /// Indexing continues while the merge runs.
-    async fn force_merge(self: &Arc<Self>, max_segments: usize) -> Result<()> {
+    /// Indexing continues while the merge runs. The inner error is that of a merge which has left the shard as it was.
+    async fn force_merge(self: &Arc<Self>, max_segments: usize) -> Result<Result<()>> {
         let started = clock::now();
         // The shard may have been closed during the wait for a writer.
         self.check()?;
         self.catch_up(self.global()).await?;
+        let (mut failure, mut failures) = (None, 0);
         for _ in 0..FORCE_MERGE_ATTEMPTS {
             let Some(merge) = self.with_engine(move |_, engine| engine.begin_force_merge(max_segments)).await? else {
                 self.counters.force_merge.add(1, clock::now().saturating_duration_since(started));
-                return self.with_engine(Inner::refresh).await;
+                return self.with_engine(Inner::refresh).await.map(Ok);
             };
-            let merged = blocking::run_in(Lane::Express, move || Ok(merge.wait().is_ok())).await?;
+            failure = blocking::run_in(Lane::Express, move || Ok(merge.wait().err())).await?;
+            let merged = failure.is_none();
             self.with_engine(move |_, engine| {
                 if merged {
                     return engine.note_merged();
@@ -63,7 +67,16 @@ impl Inner {
                 if engine.ran_out_of_space() { Err(full()) } else { Ok(()) }
             })
             .await?;
+            // tantivy refuses the argument if other merges have the segments, or have replaced them.
+            failures += u32::from(!matches!(failure, None | Some(TantivyError::InvalidArgument(_))));
+            if failures == FAILURES_MAX {
+                break;
+            }
         }
-        Err(Error::internal("the forced merge did not come to an end"))
+        let error = Error::internal(match &failure {
+            Some(error) => format!("the force merge failed: {error}"),
+            None => "the force merge did not come to an end".to_owned(),
+        });
+        if failure.as_ref().is_some_and(is_disk_error) { Err(error) } else { Ok(Err(error)) }
     }
 }

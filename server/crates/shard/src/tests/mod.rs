@@ -10,6 +10,7 @@ mod damage;
 mod follower;
 mod history;
 mod idle;
+mod merges;
 mod model;
 mod nested;
 mod race;

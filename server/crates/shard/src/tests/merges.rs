@@ -1,0 +1,54 @@
+//! Merges that fail, or would overflow a column.
+
+use super::*;
+
+/// Returns a shard with one segment that tantivy cannot merge: its column `n` has a fraction, and the schema says integers.
+async fn unmergeable(store: &TestStore) -> Arc<IndexShard> {
+    let shard = store.with_type_of_n("double").await;
+    shard.write_dynamic("fraction", r#"{"n":0.5}"#).await;
+    shard.close().await.unwrap();
+    store.retype("n", "i64");
+    store.with_type_of_n("long").await
+}
+
+async fn add_segments(shard: &IndexShard, count: usize, source: &str) {
+    for id in 0..count {
+        shard.write_dynamic(&id.to_string(), source).await;
+        shard.refresh().await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn a_force_merge_that_fails_leaves_the_shard_working() {
+    let store = TestStore::new().with("index.refresh_interval", "-1");
+    let shard = unmergeable(&store).await;
+    add_segments(&shard, 1, "{}").await;
+    assert!(shard.force_merge(1).await.unwrap_err().to_string().contains("the force merge failed"));
+    assert_eq!(shard.failure(), None);
+    add_segments(&shard, 2, "{}").await;
+    assert_eq!(shard.stats().docs, 3);
+}
+
+#[tokio::test]
+async fn the_failing_merge_of_a_brief_writer_stops_neither_the_shard_nor_other_merges() {
+    let store = TestStore::new().with("index.refresh_interval", "-1");
+    let shard = unmergeable(&store).await;
+    let (writers, mut all_kept) = (shard.inner.buffer.writers(), Vec::new());
+    while !writers.are_all_kept() {
+        all_kept.push(writers.keeping().await.unwrap());
+    }
+    add_segments(&shard, 30, "{}").await;
+    let stats = shard.stats();
+    assert!(stats.docs == 31 && stats.segments < 20, "{} segments", stats.segments);
+}
+
+#[tokio::test]
+async fn no_merge_makes_a_column_longer_than_its_limit() {
+    let store = TestStore::new().with("index.refresh_interval", "-1");
+    let shard = store.with_type_of_n("long").await;
+    shard.inner.engine.lock().await.limit_values(35);
+    add_segments(&shard, 12, r#"{"n":[0,0,0,0,0,0,0,0,0,0]}"#).await;
+    shard.force_merge(1).await.unwrap();
+    let documents: Vec<u32> = shard.searcher().searcher.segment_readers().iter().map(|segment| segment.max_doc()).collect();
+    assert!(documents.iter().sum::<u32>() == 12 && documents.len() <= 6 && documents.iter().all(|count| *count <= 3), "{documents:?}");
+}
