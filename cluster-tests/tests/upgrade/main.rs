@@ -94,6 +94,7 @@ fn the_features_of_newer_levels_are_refused_until_the_last_node_is_upgraded() {
         (4, "PUT", "/_index_template/s", json!({"index_patterns": ["stream"], "data_stream": {}})),
         (5, "PUT", "/waits", json!({"settings": {"index.plugins.replication.leader.synchronous_followers": ["west"]}})),
         (11, "PUT", "/i/_mapping", field("-a", json!({"type": "long"}))),
+        (11, "PUT", "/_template/dotted", json!({"index_patterns": ["dotted"], "mappings": field("a.", json!({"type": "long"}))})),
         (11, "PUT", "/dashed", json!({"mappings": field("-a", json!({"type": "long"}))})),
     ];
     let newer = || requests.iter().filter(|(needed, ..)| *needed > level);

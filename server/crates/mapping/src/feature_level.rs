@@ -20,6 +20,14 @@ pub fn level_3_feature(body: &Value) -> Option<String> {
     })
 }
 
+/// Names the first field in the JSON of a mapping whose name ends in a dot. Releases below feature level 11 cannot parse it.
+pub fn level_11_dotted_name(body: &Value) -> Option<String> {
+    find_in_fields(body, |definition| {
+        let name = definition["properties"].as_object()?.keys().find(|name| name.ends_with('.'))?;
+        Some(format!("the field name [{name}]"))
+    })
+}
+
 /// Visits the definitions of all fields and dynamic templates.
 fn find_in_fields(body: &Value, feature: impl Fn(&Value) -> Option<String>) -> Option<String> {
     let mut pending = vec![body];

@@ -13,7 +13,7 @@ use tandem_common::settings::catalogue::{
     READ_CONSISTENCY, SYNCHRONOUS_FOLLOWERS,
 };
 use tandem_common::{Result, Settings, feature_level, json};
-use tandem_mapping::{Mapping, level_3_feature, level_7_feature, level_8_field_type, plugin_analyzers};
+use tandem_mapping::{Mapping, level_3_feature, level_7_feature, level_8_field_type, level_11_dotted_name, plugin_analyzers};
 
 impl Command {
     /// Rejects a command that needs a higher feature level than the cluster has.
@@ -135,6 +135,10 @@ fn level_8_of_languages(command: &Command, state: &ClusterState) -> Option<Strin
 fn level_11_field(command: &Command, state: &ClusterState) -> Option<String> {
     if state.feature_level >= feature_level::FIELD_NAMES {
         return None;
+    }
+    // A template keeps its JSON. All other mappings have lost the dots at the end of their names.
+    if matches!(command, Command::PutTemplate(_)) {
+        return Finders { mapping: level_11_dotted_name, settings: |_| None }.in_command(command);
     }
     let none = Mapping::default();
     new_mappings::of(command, state).into_iter().find_map(|(mapping, known)| mapping.level_11_field(known.unwrap_or(&none)))

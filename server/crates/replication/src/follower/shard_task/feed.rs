@@ -186,6 +186,8 @@ impl<'a> Feed<'a> {
         requests: BoxStream<'static, wire::FollowRequest>,
         is_answered: &mut bool,
     ) -> Result<()> {
+        let feature_level = || self.task.services.cluster.state().feature_level;
+        let told_level = feature_level();
         let mut responses = calls.follow_operations(requests, CALL_LIMIT).await?;
         loop {
             let asked = clock::now();
@@ -194,8 +196,8 @@ impl<'a> Feed<'a> {
             let Some(response) = clock::timeout(limit, responses.next()).await.ok_or_else(silent)? else { return Ok(()) };
             let response = response?;
             *is_answered = true;
-            // The settings of the connection have changed.
-            if !Arc::ptr_eq(remote, &self.remote()?) {
+            // The settings of the connection have changed, or the feature level that the leader was told at the start.
+            if !Arc::ptr_eq(remote, &self.remote()?) || feature_level() != told_level {
                 return Ok(());
             }
             let part = Some(response.synchronous.map(part_from_wire));
