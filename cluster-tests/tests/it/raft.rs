@@ -102,6 +102,34 @@ fn raft_snapshots_and_entries_cross_a_slow_link() {
 }
 
 #[test]
+fn a_node_whose_log_was_purged_for_a_snapshot_that_it_lacks_rejoins() {
+    let mut cluster = TestCluster::start(NODE, "stranded", 3);
+    let manager = cluster.manager();
+    let victim = (manager + 1) % 3;
+    cluster.nodes[victim].terminate();
+    eventually(LONG, "the others have purged their logs", || {
+        assert!((0..100).all(|_| put_note(&cluster.nodes[manager], "small", 1).0 == 200));
+        cluster.running().all(|node| node.data().join("raft/snapshot.json").exists())
+    });
+    cluster.nodes[victim].restart();
+    cluster.wait_for_nodes(3);
+    cluster.nodes[victim].kill();
+    std::fs::remove_file(cluster.nodes[victim].data().join("raft/snapshot.json")).unwrap();
+
+    cluster.nodes[victim].restart();
+    cluster.wait_for_nodes(3);
+    assert!(cluster.nodes[victim].log().contains("purged for a snapshot that is missing"));
+    // The next cluster manager needs its vote.
+    eventually(LONG, "all three vote", || {
+        let state = cluster.any().must(200, "GET", "/_cluster/state/metadata", None);
+        state["metadata"]["cluster_coordination"]["last_committed_config"].as_array().is_some_and(|voters| voters.len() == 3)
+    });
+    let lost = Some(cluster.manager()).filter(|manager| *manager != victim).unwrap_or(manager);
+    cluster.nodes[lost].kill();
+    assert_eq!(put_note(&cluster.nodes[victim], "after", 1), (200, Value::Null));
+}
+
+#[test]
 fn a_change_of_voters_is_completed_by_the_next_manager() {
     let mut first = TestNode::start(NODE, "joint");
     let mut others = ["second", "third"].map(|name| newcomer(&first, "joint", name, NEAR));

@@ -4,7 +4,7 @@
 
 use super::discovery::{DiscoveryConfig, is_another_cluster, probe_all};
 use super::quorum::is_majority;
-use crate::raft::{LogPosition, not_discovered};
+use crate::raft::{LogPosition, Owed, not_discovered};
 use crate::service::ClusterService;
 use futures::stream::StreamExt as _;
 use std::collections::BTreeSet;
@@ -22,7 +22,9 @@ const LAST_WAIT: Duration = Duration::from_millis(300);
 /// No quorum answers yet; `illegal_state_exception` for a rollback, unless `discovery.accept_old_metadata` is set.
 pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig) -> Result<()> {
     let (voters, _) = service.raft.members();
-    let (remembered, cluster_uuid) = (service.raft.remembered(), service.state().cluster_uuid.clone());
+    // Entries that the node knows it has lost are no rollback.
+    let lost = service.raft.lost();
+    let (remembered, cluster_uuid) = (service.raft.remembered().max(lost), service.state().cluster_uuid.clone());
     let mut heard = BTreeSet::from([service.node.id.raft_id()]);
     let mut confirmed = None;
     // The voters may have changed, so a peer that has a cluster manager counts as a quorum.
@@ -54,6 +56,7 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
         }
         log::warn!(%forgotten, "this node joins anyway, as configured");
     }
+    let owed = owed.or(lost).map(if config.accept_old_metadata { Owed::Admitted } else { Owed::Snapshot });
     service.raft.take_part(!managed, owed).await;
     Ok(())
 }

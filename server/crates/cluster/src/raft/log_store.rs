@@ -7,10 +7,14 @@
 //!
 //! Zero-filled space for thousands of changes is preallocated after the end of the log. On a full disk, the cluster can therefore still
 //! elect a cluster manager and commit the changes that free space. If the preallocated space runs out too, writes wait.
+//!
+//! openraft purges the log while it still installs the snapshot that replaces it. A purge is therefore written only once the snapshot is
+//! durable, at the latest before the next entry.
 
-use super::{LogPosition, TypeConfig, once_there_is_space};
+use super::snapshot_file::SnapshotFile;
+use super::{LogPosition, TypeConfig, lost_entries, once_there_is_space};
 use openraft::storage::{LogFlushed, RaftLogStorage};
-use openraft::{Entry, LogId, LogState, OptionalSend, RaftLogId, RaftLogReader, StorageError, StorageIOError, Vote};
+use openraft::{Entry, LogId, LogIdOptionExt as _, LogState, OptionalSend, RaftLogId, RaftLogReader, StorageError, StorageIOError, Vote};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
@@ -49,6 +53,7 @@ enum Frame<'a> {
 pub(super) struct LogStore {
     inner: Arc<Mutex<Inner>>,
     syncs: SyncQueue,
+    lost: Option<LogPosition>,
 }
 
 struct Inner {
@@ -61,6 +66,9 @@ struct Inner {
     reserved: u64,
     entries: BTreeMap<u64, Entry<TypeConfig>>,
     purged: Option<LogId<u64>>,
+    /// Whether the file does not know of `purged` yet.
+    is_purge_pending: bool,
+    snapshot: SnapshotFile,
     vote: Option<Vote<u64>>,
     /// The last committed entry.
     committed: Option<LogId<u64>>,
@@ -69,7 +77,8 @@ struct Inner {
 }
 
 impl LogStore {
-    pub(super) fn open(folder: &Path) -> Result<Self> {
+    /// Opens the log that continues `snapshot`.
+    pub(super) fn open(folder: &Path, snapshot: SnapshotFile) -> Result<Self> {
         fs::create_folders(folder)?;
         let path = folder.join("log");
         let mut bytes = Vec::new();
@@ -79,10 +88,11 @@ impl LogStore {
             bytes.truncate(bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1));
         } else {
             File::create_new(&path)?;
-            fs::sync_folder(folder)?;
         }
+        // A killed process may have replaced the log or the snapshot without syncing the folder.
+        fs::sync_folder(folder)?;
         let mut entries = BTreeMap::new();
-        let (mut purged, mut committed) = (None, None);
+        let (mut purged, mut purged_early, mut committed) = (None, None, None);
         // The older format keeps the last vote in a separate file.
         let mut vote = checked_file::read(&folder.join("vote"))?;
         let length = scan(&bytes, &path, |frame| match frame {
@@ -93,6 +103,7 @@ impl LogStore {
             Frame::Truncate(from) => {
                 entries.split_off(&from);
             }
+            Frame::Purge(upto) if !snapshot.covers(upto) => purged_early = Some(upto),
             Frame::Purge(upto) => {
                 entries = entries.split_off(&(upto.index + 1));
                 purged = Some(upto);
@@ -115,12 +126,21 @@ impl LogStore {
             reserved: length,
             entries,
             purged,
+            is_purge_pending: false,
+            snapshot,
             vote,
             committed,
             failed: false,
         };
         inner.reserve(length);
-        Ok(Self { inner: Arc::new(Mutex::new(inner)), syncs: SyncQueue::of(folder) })
+        if let Some(upto) = purged_early {
+            inner.undo_purge(upto)?;
+        }
+        if let Some(last) = inner.snapshot.last().filter(|last| inner.end().next_index() <= last.index) {
+            inner.purge_in_memory(last);
+        }
+        let lost = lost_entries::beyond(folder, inner.end())?.map(LogPosition::from);
+        Ok(Self { inner: Arc::new(Mutex::new(inner)), syncs: SyncQueue::of(folder), lost })
     }
 }
 
@@ -234,6 +254,10 @@ impl Inner {
     }
 
     fn append(&mut self, entries: &[Entry<TypeConfig>]) -> Result<()> {
+        self.write_purge()?;
+        if self.is_purge_pending {
+            return Err(Error::internal("an entry of the raft log cannot follow a snapshot that is not on disk"));
+        }
         let frames: Vec<Frame<'_>> = entries.iter().map(|entry| Frame::Entry(Cow::Borrowed(entry))).collect();
         self.write(&frames)?;
         self.entries.extend(entries.iter().map(|entry| (entry.log_id.index, entry.clone())));
@@ -247,11 +271,22 @@ impl Inner {
     }
 
     fn purge(&mut self, upto: LogId<u64>) -> Result<()> {
-        self.write(&[Frame::Purge(upto)])?;
+        self.purge_in_memory(upto);
+        self.write_purge()
+    }
+
+    fn purge_in_memory(&mut self, upto: LogId<u64>) {
         self.entries = self.entries.split_off(&(upto.index + 1));
-        self.purged = Some(upto);
+        (self.purged, self.is_purge_pending) = (Some(upto), true);
+    }
+
+    /// Writes a pending purge, if the snapshot that replaces the entries is durable.
+    fn write_purge(&mut self) -> Result<()> {
+        let Some(upto) = self.purged.filter(|upto| self.is_purge_pending && self.snapshot.covers(*upto)) else { return Ok(()) };
+        self.write(&[Frame::Purge(upto)])?;
+        self.is_purge_pending = false;
         if self.length > COMPACT_BYTES {
-            match self.compact(upto) {
+            match self.compact() {
                 // The old file is still valid. The next purge retries the compaction.
                 Err(Error::DiskFull { .. }) => {}
                 compacted => compacted?,
@@ -260,14 +295,27 @@ impl Inner {
         Ok(())
     }
 
+    /// Repairs a log that was purged `upto` an entry that the snapshot does not cover. It keeps what still continues the snapshot.
+    fn undo_purge(&mut self, upto: LogId<u64>) -> Result<()> {
+        lost_entries::record(&self.folder, self.end().map_or(upto, |end| end.max(upto)))?;
+        let mut gap = self.snapshot.last().next_index();
+        while self.entries.contains_key(&gap) {
+            gap += 1;
+        }
+        self.entries.split_off(&gap);
+        self.committed.take_if(|committed| committed.index >= gap);
+        self.compact()
+    }
+
     /// Replaces the log file with one that holds only the live frames.
     ///
     /// # Errors
     /// [`Error::DiskFull`] leaves the old file in its place.
-    fn compact(&mut self, upto: LogId<u64>) -> Result<()> {
+    fn compact(&mut self) -> Result<()> {
         let mut bytes = Vec::new();
-        encode(&Frame::Purge(upto), 0, &mut bytes)?;
-        let facts = self.vote.map(Frame::Vote).into_iter().chain(self.committed.map(Frame::Committed));
+        // The vote is there twice, as in `save_vote`: it may be the last frame.
+        let vote = || self.vote.map(Frame::Vote);
+        let facts = [self.purged.map(Frame::Purge), vote(), vote(), self.committed.map(Frame::Committed)].into_iter().flatten();
         for frame in facts.chain(self.entries.values().map(|entry| Frame::Entry(Cow::Borrowed(entry)))) {
             let durable = bytes.len() as u64;
             encode(&frame, durable, &mut bytes)?;
@@ -301,6 +349,11 @@ impl LogStore {
     /// Returns the position of the last entry.
     pub(super) fn end(&self) -> Option<LogPosition> {
         self.inner.lock().end().map(LogPosition::from)
+    }
+
+    /// Returns how far the log once reached, if it was found with [entries lost](lost_entries).
+    pub(super) fn lost(&self) -> Option<LogPosition> {
+        self.lost
     }
 
     /// Runs `work` on the log through the sync queue, retrying while the disk is full.
@@ -418,12 +471,21 @@ mod tests {
         Entry { log_id: LogId::new(CommittedLeaderId::new(1, 7), index), payload: EntryPayload::Blank }
     }
 
+    fn open(folder: &Path) -> Result<LogStore> {
+        LogStore::open(folder, SnapshotFile::new(folder.join("snapshot.json"), None))
+    }
+
+    /// Opens the log beside a snapshot of its first three entries.
+    fn open_with_snapshot(folder: &Path) -> LogStore {
+        LogStore::open(folder, SnapshotFile::new(folder.join("snapshot.json"), Some(entry(3).log_id))).unwrap()
+    }
+
     fn indices(store: &LogStore) -> Vec<u64> {
         store.inner.lock().entries.keys().copied().collect()
     }
 
     fn written(folder: &Path) -> u64 {
-        let store = LogStore::open(folder).unwrap();
+        let store = open(folder).unwrap();
         for index in 1..=5 {
             store.inner.lock().append(&[entry(index)]).unwrap();
         }
@@ -434,10 +496,10 @@ mod tests {
     fn a_log_reads_back_as_it_was_written() {
         let folder = tempfile::tempdir().unwrap();
         written(folder.path());
-        let store = LogStore::open(folder.path()).unwrap();
+        let store = open_with_snapshot(folder.path());
         store.inner.lock().truncate(5).unwrap();
         store.inner.lock().purge(entry(2).log_id).unwrap();
-        let store = LogStore::open(folder.path()).unwrap();
+        let store = open_with_snapshot(folder.path());
         assert_eq!(indices(&store), [3, 4]);
         assert_eq!(store.inner.lock().purged, Some(entry(2).log_id));
     }
@@ -446,11 +508,11 @@ mod tests {
     async fn the_commit_index_survives_a_restart() {
         let folder = tempfile::tempdir().unwrap();
         written(folder.path());
-        let mut store = LogStore::open(folder.path()).unwrap();
+        let mut store = open(folder.path()).unwrap();
         store.save_committed(Some(entry(4).log_id)).await.unwrap();
-        let again = || LogStore::open(folder.path()).unwrap().inner.lock().committed;
+        let again = || open(folder.path()).unwrap().inner.lock().committed;
         assert_eq!(again(), Some(entry(4).log_id));
-        store.inner.lock().compact(entry(3).log_id).unwrap();
+        store.inner.lock().compact().unwrap();
         assert_eq!(again(), Some(entry(4).log_id));
     }
 
@@ -460,19 +522,19 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         written(folder.path());
         let (before, vote) = (Vote::new(2, 7), Vote::new_committed(3, 7));
-        let store = LogStore::open(folder.path()).unwrap();
+        let store = open(folder.path()).unwrap();
         store.inner.lock().save_vote(before).unwrap();
         let from = store.inner.lock().length;
         store.inner.lock().save_vote(vote).unwrap();
         let to = store.inner.lock().length;
-        assert_eq!(LogStore::open(folder.path()).unwrap().inner.lock().vote, Some(vote));
+        assert_eq!(open(folder.path()).unwrap().inner.lock().vote, Some(vote));
         let good = fs::read(&folder.path().join("log")).unwrap();
         for at in from..to {
             let bad = tempfile::tempdir().unwrap();
             let mut bytes = good.clone();
             bytes[at as usize] ^= 4;
             File::create(&bad.path().join("log")).unwrap().write_all(&bytes).unwrap();
-            match LogStore::open(bad.path()) {
+            match open(bad.path()) {
                 Ok(store) => assert_eq!(store.inner.lock().vote, Some(vote), "offset {at} of {from} to {to}"),
                 Err(error) => assert!(matches!(error, Error::Corrupt { .. }), "{error}"),
             }
@@ -484,17 +546,17 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let vote = Vote::new_committed(3, 7);
         checked_file::write(&folder.path().join("vote"), &vote).unwrap();
-        let store = LogStore::open(folder.path()).unwrap();
+        let store = open(folder.path()).unwrap();
         assert_eq!(store.inner.lock().vote, Some(vote));
         store.inner.lock().save_vote(Vote::new(4, 8)).unwrap();
-        assert_eq!(LogStore::open(folder.path()).unwrap().inner.lock().vote, Some(Vote::new(4, 8)));
+        assert_eq!(open(folder.path()).unwrap().inner.lock().vote, Some(Vote::new(4, 8)));
     }
 
     #[tokio::test]
     async fn writes_wait_while_the_disk_is_full_and_nothing_is_lost() {
         let folder = tempfile::tempdir().unwrap();
         written(folder.path());
-        let store = LogStore::open(folder.path()).unwrap();
+        let store = open(folder.path()).unwrap();
         let disk = TestDisk::install(folder.path()).unwrap();
         disk.set_fault(Some(Fault { failure: Failure::NoSpace, at: 0, lasting: true, kind: None }));
         let mut waiting = std::pin::pin!(store.run(|inner| inner.append(&[entry(6), entry(7)])));
@@ -503,7 +565,7 @@ mod tests {
         disk.set_fault(None);
         waiting.await.unwrap();
         drop(disk);
-        assert_eq!(indices(&LogStore::open(folder.path()).unwrap()), [1, 2, 3, 4, 5, 6, 7]);
+        assert_eq!(indices(&open(folder.path()).unwrap()), [1, 2, 3, 4, 5, 6, 7]);
     }
 
     #[test]
@@ -511,20 +573,20 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("log");
         let reserved = || {
-            let store = LogStore::open(folder.path()).unwrap();
+            let store = open(folder.path()).unwrap();
             let inner = store.inner.lock();
             fs::file_len(&path).unwrap() - inner.length
         };
         written(folder.path());
         assert!(reserved() >= ROOM_BYTES);
-        let store = LogStore::open(folder.path()).unwrap();
+        let store = open(folder.path()).unwrap();
         let mut inner = store.inner.lock();
         let vote = Vote::new(2, 7);
         inner.save_vote(vote).unwrap();
-        inner.compact(entry(3).log_id).unwrap();
+        inner.compact().unwrap();
         drop(inner);
         assert!(reserved() >= ROOM_BYTES, "after it was written anew");
-        assert_eq!(LogStore::open(folder.path()).unwrap().inner.lock().vote, Some(vote));
+        assert_eq!(open(folder.path()).unwrap().inner.lock().vote, Some(vote));
     }
 
     #[test]
@@ -532,10 +594,10 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let length = written(folder.path());
         File::open(&folder.path().join("log")).unwrap().set_len(length - 3).unwrap();
-        let store = LogStore::open(folder.path()).unwrap();
+        let store = open(folder.path()).unwrap();
         assert_eq!(indices(&store), [1, 2, 3, 4]);
         store.inner.lock().append(&[entry(5)]).unwrap();
-        assert_eq!(indices(&LogStore::open(folder.path()).unwrap()), [1, 2, 3, 4, 5]);
+        assert_eq!(indices(&open(folder.path()).unwrap()), [1, 2, 3, 4, 5]);
     }
 
     #[test]
@@ -548,7 +610,7 @@ mod tests {
             bytes[offset as usize] ^= 0x40;
             let bad = tempfile::tempdir().unwrap();
             File::create(&bad.path().join("log")).unwrap().write_all(&bytes).unwrap();
-            let error = LogStore::open(bad.path()).err().expect("damage must be found");
+            let error = open(bad.path()).err().expect("damage must be found");
             assert!(error.to_string().contains("log] is damaged at offset ["), "{error}");
         }
     }
@@ -557,12 +619,12 @@ mod tests {
     fn a_purge_compacts_a_large_file() {
         let folder = tempfile::tempdir().unwrap();
         written(folder.path());
-        let store = LogStore::open(folder.path()).unwrap();
+        let store = open_with_snapshot(folder.path());
         let mut inner = store.inner.lock();
-        inner.entries = inner.entries.split_off(&4);
-        inner.compact(entry(3).log_id).unwrap();
+        inner.purge_in_memory(entry(3).log_id);
+        inner.compact().unwrap();
         inner.append(&[entry(6)]).unwrap();
         drop(inner);
-        assert_eq!(indices(&LogStore::open(folder.path()).unwrap()), [4, 5, 6]);
+        assert_eq!(indices(&open_with_snapshot(folder.path())), [4, 5, 6]);
     }
 }

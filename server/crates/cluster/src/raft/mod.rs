@@ -5,9 +5,12 @@
 //! - **Invariants**: no openraft type leaves this module. Log entries and the vote are synced before they are acknowledged. Waiting
 //!   commands are batched into one entry.
 //! - *How it fails*: `cluster_manager_not_discovered` while there is no Raft leader.
-//! - *How it is tested*: restarts on the same folder, torn and corrupt logs.
+//! - *How it is tested*: a crash at each file operation, torn and corrupt logs.
 
+#[cfg(test)]
+mod crash_tests;
 mod log_store;
+mod lost_entries;
 mod network;
 mod participation;
 mod runtime;
@@ -34,7 +37,7 @@ use tandem_state::ClusterState;
 use tandem_state::command::Command;
 use tokio::sync::watch;
 
-pub(crate) use participation::LogPosition;
+pub(crate) use participation::{LogPosition, Owed};
 
 /// A submitted command. The id makes retries idempotent.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -107,6 +110,8 @@ pub(crate) struct RaftNode {
     part: Arc<Participation>,
     /// Where the log of this node ended when it started.
     remembered: Option<LogPosition>,
+    /// How far the log had reached before that, if it was purged for a snapshot that is missing.
+    lost: Option<LogPosition>,
     /// Whether this node was the Raft leader when it last stopped.
     led: bool,
     me: u64,
@@ -129,7 +134,7 @@ impl RaftNode {
         let folder = folder.to_owned();
         let (log, machine) = blocking::run(move || {
             let machine = StateMachine::open(&folder, publish, publish_confirmed)?;
-            Ok((LogStore::open(&folder)?, machine))
+            Ok((LogStore::open(&folder, machine.snapshot_file())?, machine))
         })
         .await?;
         let config = Config {
@@ -146,11 +151,14 @@ impl RaftNode {
         };
         let config = Arc::new(config.validate().map_err(|error| Error::internal(format!("raft configuration: {error}")))?);
         let me = node.raft_id();
-        let (led, remembered) = (log.step_down(me), log.end().max(machine.end()));
+        let (led, remembered, lost) = (log.step_down(me), log.end().max(machine.end()), log.lost());
+        if let Some(lost) = lost {
+            log::warn!(%lost, "the raft log was purged for a snapshot that is missing; this node waits for a cluster manager to send one");
+        }
         let part = Arc::new(Participation::silent());
         let network = network::Network { peers, part: Arc::clone(&part), state: state.clone() };
         let raft = Raft::new(me, config, network, log, machine).await.map_err(fatal)?;
-        let raft = Self { raft, state, confirmed, part, remembered, led, me };
+        let raft = Self { raft, state, confirmed, part, remembered, lost, led, me };
         if !raft.is_initialized().await? {
             raft.take_part(false, None).await;
         }
@@ -162,6 +170,11 @@ impl RaftNode {
         self.remembered
     }
 
+    /// How far the log had reached before this node started, if it was purged for a snapshot that is missing.
+    pub(crate) fn lost(&self) -> Option<LogPosition> {
+        self.lost
+    }
+
     /// Whether this node takes part in Raft.
     pub(crate) fn takes_part(&self) -> bool {
         self.part.is_taken()
@@ -169,7 +182,7 @@ impl RaftNode {
 
     /// Lets this node take part in Raft. If the cluster is `leaderless` and this node led before its restart, it stands for election at
     /// once. `owed` is a position that the node acknowledged but no longer has in its log.
-    pub(crate) async fn take_part(&self, leaderless: bool, owed: Option<LogPosition>) {
+    pub(crate) async fn take_part(&self, leaderless: bool, owed: Option<Owed>) {
         self.raft.runtime_config().elect(owed.is_none());
         self.part.take(owed);
         if leaderless && self.led {

@@ -3,6 +3,7 @@
 //! Raft is safe only if no node loses an entry that it acknowledged, which happens when a disk is restored from a backup. So the node sends
 //! and answers nothing until the rollback check has passed. An operator may admit it with a shorter log. Until it has caught up, it then
 //! does not stand for election, and does not vote for a candidate whose log ends before the position that the node had acknowledged.
+//! A node whose log was purged for a snapshot that it never stored needs no operator, and does not vote at all until then.
 
 use super::not_discovered;
 use openraft::LogId;
@@ -38,11 +39,20 @@ impl Display for LogPosition {
     }
 }
 
+/// A position that this node may have acknowledged, and that its log does not reach.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Owed {
+    /// An operator has admitted the node. It votes for candidates whose logs reach the position.
+    Admitted(LogPosition),
+    /// The node waits for a snapshot, and votes for nobody.
+    Snapshot(LogPosition),
+}
+
 /// Whether this node takes part, and under which limits.
 pub(super) struct Participation {
     takes: watch::Sender<bool>,
-    /// The position that this node once acknowledged. Set while its log ends before that position.
-    owed: Mutex<Option<LogPosition>>,
+    /// Set until this node has caught up.
+    owed: Mutex<Option<Owed>>,
     /// The term in which this node leads without a quorum and therefore sends nothing.
     muted: Mutex<Option<u64>>,
     /// Set when the node is about to stop. It still votes and takes entries, but neither leads nor stands for election.
@@ -54,7 +64,7 @@ impl Participation {
         Self { takes: watch::channel(false).0, owed: Mutex::new(None), muted: Mutex::new(None), resigned: AtomicBool::new(false) }
     }
 
-    pub(super) fn take(&self, owed: Option<LogPosition>) {
+    pub(super) fn take(&self, owed: Option<Owed>) {
         *self.owed.lock() = owed;
         self.takes.send_replace(true);
     }
@@ -95,12 +105,16 @@ impl Participation {
 
     /// Whether this node may vote for a candidate whose log ends at `end`.
     pub(super) fn may_vote_for(&self, end: Option<LogPosition>) -> bool {
-        self.owed.lock().is_none_or(|owed| end >= Some(owed))
+        match *self.owed.lock() {
+            None => true,
+            Some(Owed::Admitted(owed)) => end >= Some(owed),
+            Some(Owed::Snapshot(_)) => false,
+        }
     }
 
     /// Records that the log now reaches `end`. Returns whether the node has just caught up.
     pub(super) fn settle(&self, end: Option<LogPosition>) -> bool {
-        self.owed.lock().take_if(|owed| end >= Some(*owed)).is_some()
+        self.owed.lock().take_if(|(Owed::Admitted(owed) | Owed::Snapshot(owed))| end >= Some(*owed)).is_some()
     }
 }
 
@@ -112,7 +126,7 @@ mod tests {
     fn a_rolled_back_node_rejects_candidates_behind_its_acknowledged_position() {
         let position = |term, index| Some(LogPosition { term, leader: 1, index });
         let part = Participation::silent();
-        part.take(position(3, 20));
+        part.take(position(3, 20).map(Owed::Admitted));
         assert!(!part.may_vote_for(None) && !part.may_vote_for(position(3, 19)) && !part.may_vote_for(position(2, 90)));
         assert!(part.may_vote_for(position(3, 20)) && part.may_vote_for(position(4, 10)));
         assert!(!part.settle(position(3, 19)) && part.owes());

@@ -16,14 +16,16 @@ use tandem_common::{Result, blocking, checked_file};
 #[derive(Clone)]
 pub(super) struct SnapshotFile {
     path: PathBuf,
-    /// The last entry that the file covers. The lock is held while the file is replaced.
+    /// The last entry that the file durably covers.
     last: Arc<Mutex<Option<LogId<u64>>>>,
+    /// Held while the file is replaced.
+    replacing: Arc<Mutex<()>>,
 }
 
 impl SnapshotFile {
     /// The file at `path`, which covers the log up to `last`.
     pub(super) fn new(path: PathBuf, last: Option<LogId<u64>>) -> Self {
-        Self { path, last: Arc::new(Mutex::new(last)) }
+        Self { path, last: Arc::new(Mutex::new(last)), replacing: Arc::default() }
     }
 
     /// Reads the file at `path`, if it exists. Blocking.
@@ -35,16 +37,26 @@ impl SnapshotFile {
         &self.path
     }
 
+    /// Returns the last entry that the file durably covers.
+    pub(super) fn last(&self) -> Option<LogId<u64>> {
+        *self.last.lock()
+    }
+
+    /// Whether the file durably covers the log up to `entry`.
+    pub(super) fn covers(&self, entry: LogId<u64>) -> bool {
+        self.last().is_some_and(|last| last.index >= entry.index)
+    }
+
     /// Stores a snapshot that covers the log up to `last`, unless a newer one is stored.
     pub(super) async fn store(&self, last: Option<LogId<u64>>, bytes: &[u8]) -> Result<()> {
         let sealed = Arc::new(checked_file::seal(bytes));
         let write = || {
             let (file, sealed) = (self.clone(), Arc::clone(&sealed));
             blocking::run_in(Lane::Express, move || {
-                let mut stored = file.last.lock();
-                if last >= *stored {
+                let _replacing = file.replacing.lock();
+                if last >= file.last() {
                     fs::write_durably(&file.path, &sealed)?;
-                    *stored = last;
+                    *file.last.lock() = last;
                 }
                 Ok(())
             })

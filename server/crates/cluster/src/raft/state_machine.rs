@@ -98,6 +98,10 @@ impl StateMachine {
         self.applied.last.map(LogPosition::from)
     }
 
+    pub(super) fn snapshot_file(&self) -> SnapshotFile {
+        self.file.clone()
+    }
+
     fn publish_all(&self) {
         self.publish_confirmed.send_replace(self.applied.confirmed.clone());
         self.publish.send_replace(Arc::new(self.applied.state.clone()));
