@@ -31,6 +31,8 @@ struct State {
     parts: BTreeMap<String, Vec<u8>>,
     fault: Option<Fault>,
     seen: Vec<String>,
+    /// Listings leave out the keys that contain this.
+    hidden: Option<String>,
 }
 
 pub(super) struct Bucket {
@@ -62,6 +64,19 @@ impl Bucket {
 
     pub(super) fn fail(&self, fault: impl FnMut(&mut Request) -> Option<(u16, String)> + Send + 'static) {
         self.state.lock().unwrap().fault = Some(Box::new(fault));
+    }
+
+    /// Makes listings leave out the keys that contain `part`.
+    pub(super) fn hide(&self, part: Option<&str>) {
+        self.state.lock().unwrap().hidden = part.map(str::to_owned);
+    }
+
+    pub(super) fn keys(&self) -> Vec<String> {
+        self.state.lock().unwrap().objects.keys().cloned().collect()
+    }
+
+    pub(super) fn remove(&self, key: &str) {
+        self.state.lock().unwrap().objects.remove(key);
     }
 
     /// Returns the requests since the last call, each as its line followed by its headers.
@@ -137,7 +152,8 @@ impl State {
             let times = "<Generation>1</Generation><MetaGeneration>1</MetaGeneration><LastModified>2026-01-01T00:00:00.000Z</LastModified>";
             format!("<Contents><Key>{key}</Key>{times}<ETag>\"e\"</ETag><Size>{}</Size></Contents>", object.len())
         };
-        let entries: String = self.objects.iter().filter(|(key, _)| key.starts_with(prefix)).map(entry).collect();
+        let is_listed = |key: &str| key.starts_with(prefix) && self.hidden.as_ref().is_none_or(|part| !key.contains(part));
+        let entries: String = self.objects.iter().filter(|(key, _)| is_listed(key)).map(entry).collect();
         format!("<ListBucketResult xmlns='http://doc.s3.amazonaws.com/2006-03-01'><Name>bucket</Name>{entries}</ListBucketResult>")
     }
 }

@@ -27,12 +27,12 @@ fn node(name: &str, services: &Bucket, settings: Vec<String>, variables: &[(&str
     node
 }
 
-fn node_with_keys(name: &str, bucket: &Bucket) -> TestNode {
+pub(super) fn node_with_keys(name: &str, bucket: &Bucket) -> TestNode {
     let keys = [("AWS_ACCESS_KEY_ID", "key"), ("AWS_SECRET_ACCESS_KEY", "secret")];
     node(name, bucket, vec![format!("s3.client.default.endpoint={}", bucket.url())], &keys)
 }
 
-fn register(node: &TestNode, status: u16, kind: &str, mut settings: Value) -> String {
+pub(super) fn register(node: &TestNode, status: u16, kind: &str, mut settings: Value) -> String {
     settings[if kind == "azure" { "container" } else { "bucket" }] = "bucket".into();
     node.must(status, "PUT", "/_snapshot/r", Some(&json!({"type": kind, "settings": settings}))).to_string()
 }

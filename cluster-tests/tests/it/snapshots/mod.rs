@@ -3,6 +3,7 @@
 mod api;
 mod bucket;
 mod cloud;
+mod evidence;
 mod faults;
 mod followers;
 mod policies;

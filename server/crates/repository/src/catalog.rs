@@ -50,12 +50,39 @@ impl Catalog {
         catalog.finished.retain(|uuid| !catalog.deleted.contains_key(uuid));
         Catalog { keys, ..catalog }
     }
+
+    /// Whether a snapshot has a manifest or a tombstone.
+    pub(crate) fn has_ended(&self, uuid: &str) -> bool {
+        self.finished.contains(uuid) || self.deleted.contains_key(uuid)
+    }
 }
 
 impl Repository {
-    /// Lists the catalog.
+    /// Lists the catalog. Fails if the listing hides a snapshot that was published before it began.
     pub async fn catalog(&self) -> Result<Catalog> {
-        Ok(Catalog::of(self.list(CATALOG).await?.into_iter().map(|(key, _)| key).collect()))
+        let published = self.published().await?;
+        let catalog = Catalog::of(self.list(CATALOG).await?.into_iter().map(|(key, _)| key).collect());
+        for uuid in published.finished.iter().filter(|uuid| !catalog.has_ended(uuid)) {
+            self.confirm_absent(&layout::manifest_key(uuid)).await?;
+        }
+        Ok(catalog)
+    }
+
+    /// Reads what [`Self::publish`] wrote last. A `url` repository has nothing to compare it with, and a damaged one is written anew.
+    async fn published(&self) -> Result<Catalog> {
+        let keys = if self.metadata.kind == "url" { Ok(None) } else { self.read(CATALOG_LIST).await };
+        match keys {
+            Err(Error::Corrupt { .. }) => Ok(Catalog::default()),
+            keys => Ok(Catalog::of(keys?.unwrap_or_default())),
+        }
+    }
+
+    /// Asks the store for an object that a listing lacks, and fails unless there is none.
+    pub(crate) async fn confirm_absent(&self, key: &str) -> Result<()> {
+        match self.get(key).await? {
+            Some(_) => Err(self.failure(format!("the listing of the store is incomplete: it lacks [{key}], which exists"))),
+            None => Ok(()),
+        }
     }
 
     /// Returns the finished snapshots, oldest first. One whose manifest is damaged is left out, so that the others stay usable.
@@ -125,6 +152,16 @@ impl Repository {
             }
         }
         Ok(false)
+    }
+
+    /// Checks that the store lists those of `keys` that the snapshot `uuid` has written. An acknowledgement may have come from a proxy.
+    pub async fn confirm_written(&self, uuid: &str, keys: &BTreeSet<String>) -> Result<()> {
+        let folder = layout::data_key(uuid, "");
+        let listed: BTreeSet<String> = self.list(&folder).await?.into_iter().map(|(key, _)| key).collect();
+        match keys.difference(&listed).find(|key| key.starts_with(&folder)) {
+            Some(key) => Err(self.failure(format!("[{key}] was written, but the store does not have it"))),
+            None => Ok(()),
+        }
     }
 
     /// Commits a snapshot by writing its manifest. Everything that the snapshot needs must already be durable.

@@ -2,6 +2,8 @@
 //!
 //! A sweep first lists its candidates for removal, and then determines which objects were needed at one later instant. This is safe because
 //! a snapshot that starts after that instant can reuse only those objects, and its own objects are not among the candidates.
+//!
+//! That a listing lacks a snapshot is no evidence of its deletion. A tombstone is, and so is the store's answer that its objects are gone.
 
 use super::Repository;
 use super::catalog::{ABANDONED_AFTER, Catalog, REQUESTS_MAX};
@@ -38,6 +40,12 @@ impl Repository {
         }
         let Needed { catalog, keys } = self.needed().await?;
         garbage.retain(|(key, _)| !keys.contains(key) && layout::owner_of(key).is_some_and(|uuid| !catalog.running.contains(uuid)));
+        let folders: BTreeSet<&str> = garbage.iter().filter_map(|(key, _)| layout::owner_of(key)).collect();
+        for uuid in folders.iter().filter(|uuid| !catalog.has_ended(uuid)) {
+            // In this order, because a marker is removed only after the manifest is written.
+            self.confirm_absent(&layout::marker_key(uuid)).await?;
+            self.confirm_absent(&layout::manifest_key(uuid)).await?;
+        }
         let probes = self.list(PROBES).await?;
         let mut leftovers = overridden(&catalog, clock::wall_millis());
         leftovers.extend(probes.iter().map(|(key, _)| key.as_str()).filter(|key| is_old_probe(key, clock::wall_millis())));
@@ -48,7 +56,6 @@ impl Repository {
         }
         let removals: Vec<_> = garbage.iter().map(|(key, _)| self.remove(key)).collect();
         stream::iter(removals).buffer_unordered(REQUESTS_MAX).try_collect::<()>().await?;
-        let folders: BTreeSet<&str> = garbage.iter().filter_map(|(key, _)| layout::owner_of(key)).collect();
         for uuid in folders {
             self.store.prune(&format!("{DATA}{uuid}")).await.map_err(|error| self.failure(error))?;
         }
@@ -60,6 +67,7 @@ impl Repository {
         for uuid in &self.catalog().await?.running {
             let marker = self.read::<Marker>(&layout::marker_key(uuid)).await?;
             if let Some(marker) = marker.filter(|marker| clock::wall_millis().saturating_sub(marker.renewed_millis) > ABANDONED_AFTER) {
+                self.confirm_absent(&layout::manifest_key(uuid)).await?;
                 log::info!(repository = self.name, snapshot = marker.name, "removing an abandoned snapshot");
                 self.write_tombstone(uuid).await?;
             }

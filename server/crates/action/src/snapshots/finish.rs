@@ -146,6 +146,7 @@ async fn write_records(repository: &Repository, state: &ClusterState, snapshot: 
         keys.insert(layout::global_key(uuid));
     }
     repository.put(&layout::keys_key(uuid), layout::encode(&keys)?).await?;
+    repository.confirm_written(uuid, &keys).await?;
     Ok(Manifest {
         header: snapshot.header.clone(),
         cluster_uuid: state.cluster_uuid.clone(),

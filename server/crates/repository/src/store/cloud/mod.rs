@@ -4,6 +4,7 @@
 //! chooses only the client and the bucket. Left to itself, the library asks the instance metadata service whenever it has no keys. So each
 //! builder here is told exactly one source of credentials, and that is a role only if the node's settings name it.
 
+mod answer;
 mod aws_signer;
 mod azure;
 mod client;

@@ -5,6 +5,7 @@
 //! rest may quote a session token.
 
 use super::PART_BYTES;
+use super::answer::{self, element};
 use super::s3::Signer;
 use crate::store::RECORD_BYTES_MAX;
 use crate::store::http::{ERROR_BYTES_MAX, described, time_limit};
@@ -125,6 +126,7 @@ impl Inner {
     /// Reads the whole response, so that a connection that breaks in its middle is retried too. The outer error is that of the network.
     async fn exchange(&self, request: HttpRequest, body: Bytes) -> Result<Result<HttpResponse, HttpError>, String> {
         let (head, _) = request.into_parts();
+        let (is_listing, is_range) = (head.uri.query().is_some_and(answer::asks_for_listing), head.headers.contains_key(RANGE));
         let mut request = self.http.request(head.method.clone(), head.uri.to_string()).headers(head.headers);
         if head.method == Method::PUT || head.method == Method::POST {
             request = request.body(body);
@@ -141,6 +143,17 @@ impl Inner {
                 return Ok(Err(lasting("the response is too large".to_owned())));
             }
         }
+        // The library believes these statuses, so they must come from the store. A range of a file may hold anything.
+        let is_believed = (status.is_success() || status == StatusCode::NOT_FOUND) && !is_range;
+        if is_believed && !matches!(self.server, Server::Credentials) {
+            let fault = match is_listing && status.is_success() {
+                true => answer::listing_fault(&String::from_utf8_lossy(&body)),
+                false => answer::is_web_page(&body).then_some("the answer is a web page"),
+            };
+            if let Some(fault) = fault {
+                return Ok(Err(lasting(format!("status [{}], but {fault}", status.as_u16()))));
+            }
+        }
         let body = if status.is_success() { Ok(body.freeze()) } else { refusal(status, &String::from_utf8_lossy(&body)) };
         Ok(body.map(|body| {
             let mut answer = HttpResponse::new(body.into());
@@ -152,9 +165,8 @@ impl Inner {
 
 /// Returns the body that the library gets for an error response, or an error if the library would misjudge the response.
 fn refusal(status: StatusCode, body: &str) -> Result<Bytes, HttpError> {
-    let element = |name: &str| Some(body.split_once(&format!("<{name}>"))?.1.split_once(&format!("</{name}>"))?.0);
-    let code = element("Code").unwrap_or_default();
-    let text = if code.is_empty() { body.to_owned() } else { format!("[{code}] {}", element("Message").unwrap_or_default()) };
+    let code = element(body, "Code").unwrap_or_default();
+    let text = if code.is_empty() { body.to_owned() } else { format!("[{code}] {}", element(body, "Message").unwrap_or_default()) };
     let text: String = text.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(MESSAGE_CHARS_MAX).collect();
     let with_status = || format!("status [{}], {text}", status.as_u16());
     if PASSING_CODES.contains(&code) {

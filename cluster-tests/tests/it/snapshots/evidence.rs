@@ -1,0 +1,68 @@
+//! Nothing is removed from a repository, and no snapshot is called a success, without evidence from the store.
+
+use super::bucket::Bucket;
+use super::cloud::{node_with_keys, register};
+use super::{create_index, restore, snapshot, write};
+use serde_json::json;
+use tandem_cluster_tests::process::{TestNode, assert_same};
+
+const PAGE: &str = "<html><body>Back soon</body></html>";
+
+/// Starts a node whose index `a` is in the snapshot `s` in a bucket.
+fn with_snapshot(name: &str) -> (Bucket, TestNode) {
+    let bucket = Bucket::start();
+    let node = node_with_keys(name, &bucket);
+    register(&node, 200, "s3", json!({}));
+    create_index(&node, "a", 1, 0);
+    write(&node, "a", 0..5, 100);
+    snapshot(&node, "s", "a");
+    (bucket, node)
+}
+
+#[track_caller]
+fn fails(node: &TestNode, method: &str, target: &str, reason: &str) {
+    let answer = node.must(500, method, target, None).to_string();
+    assert!(answer.contains(reason), "{answer}");
+}
+
+#[test]
+fn a_false_listing_hides_and_removes_no_snapshot() {
+    let (bucket, node) = with_snapshot("false-listing");
+    let before = bucket.keys();
+    let both_fail = |reason: &str| {
+        fails(&node, "POST", "/_snapshot/r/_cleanup", reason);
+        fails(&node, "GET", "/_snapshot/r/_all", reason);
+    };
+    for (answer, reason) in [
+        (PAGE, "not a listing"),
+        ("<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>", "no token"),
+        ("<ListBucketResult></ListBucketResult>", "is incomplete"),
+    ] {
+        let lists_catalog = |target: &str| target.contains("list-type") && target.contains("catalog");
+        bucket.fail(move |request| lists_catalog(&request.target).then(|| (200, answer.to_owned())));
+        both_fail(reason);
+    }
+    bucket.hide(Some(".manifest"));
+    for status in [200, 404] {
+        bucket.fail(move |request| (!request.target.contains("list-type")).then(|| (status, PAGE.to_owned())));
+        both_fail("a web page");
+    }
+    bucket.fail(|_| None);
+    assert_eq!(bucket.keys(), before);
+
+    // Now only its files tell of the snapshot.
+    bucket.remove("tandem/catalog.list");
+    fails(&node, "POST", "/_snapshot/r/_cleanup", "is incomplete");
+    bucket.hide(None);
+    assert_eq!(node.must(200, "POST", "/_snapshot/r/_cleanup", None)["results"]["deleted_blobs"], 0);
+    assert_eq!(restore(&node, "s", "b"), 0);
+    assert_same(&node.documents("b"), &node.documents("a"));
+}
+
+#[test]
+fn a_snapshot_fails_if_its_uploads_were_only_acknowledged() {
+    let (bucket, node) = with_snapshot("swallowed");
+    write(&node, "a", 5..9, 100);
+    bucket.fail(|request| (request.method == "PUT" && request.target.contains("/file-")).then(|| (200, String::new())));
+    fails(&node, "PUT", "/_snapshot/r/t?wait_for_completion=true", "the store does not have it");
+}
