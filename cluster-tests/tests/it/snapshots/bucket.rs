@@ -33,6 +33,8 @@ struct State {
     seen: Vec<String>,
     /// Listings leave out the keys that contain this.
     hidden: Option<String>,
+    /// The keys of the objects that cannot be read, each with the header that says so.
+    archived: BTreeMap<String, &'static str>,
 }
 
 pub(super) struct Bucket {
@@ -71,6 +73,12 @@ impl Bucket {
         self.state.lock().unwrap().hidden = part.map(str::to_owned);
     }
 
+    /// Moves the files of shards to an archive class.
+    pub(super) fn archive(&self, header: &'static str) {
+        let files = self.keys().into_iter().filter(|key| key.contains("/file-"));
+        self.state.lock().unwrap().archived = files.map(|key| (key, header)).collect();
+    }
+
     pub(super) fn keys(&self) -> Vec<String> {
         self.state.lock().unwrap().objects.keys().cloned().collect()
     }
@@ -97,8 +105,9 @@ fn exchange(mut stream: &TcpStream, state: &Mutex<State>) -> Option<()> {
     state.seen.push(head.join("\n"));
     let faulty = state.fault.as_mut().and_then(|fault| fault(&mut request));
     let (status, mut body) = faulty.map_or_else(|| state.answer(&request), |(status, text)| (status, text.into_bytes()));
+    let class = state.archived.iter().find(|(key, _)| request.target.ends_with(*key)).map(|(_, header)| format!("{header}\r\n"));
     drop(state);
-    let mut first = format!("HTTP/1.1 {status} X\r\n");
+    let mut first = format!("HTTP/1.1 {status} X\r\n{}", class.unwrap_or_default());
     if let Some((from, to)) =
         request.header("range").strip_prefix("bytes=").and_then(|range| range.split_once('-')).filter(|_| status == 200)
     {
@@ -138,6 +147,7 @@ impl State {
                 (204, String::new())
             }
             _ if key.is_empty() => (200, self.listing(query.split('&').find_map(|pair| pair.strip_prefix("prefix=")).unwrap_or_default())),
+            "GET" if self.archived.contains_key(&key) => refusal(403, "InvalidObjectState", "not valid for the storage class"),
             _ => match self.objects.get(&key) {
                 Some(object) => return (200, object.clone()),
                 None => refusal(404, "NoSuchKey", "no such key"),

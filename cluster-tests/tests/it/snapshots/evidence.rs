@@ -66,3 +66,16 @@ fn a_snapshot_fails_if_its_uploads_were_only_acknowledged() {
     bucket.fail(|request| (request.method == "PUT" && request.target.contains("/file-")).then(|| (200, String::new())));
     fails(&node, "PUT", "/_snapshot/r/t?wait_for_completion=true", "the store does not have it");
 }
+
+#[test]
+fn an_archived_file_is_not_shared_with_a_new_snapshot() {
+    let (bucket, node) = with_snapshot("archived");
+    for (name, header) in [("t", "x-amz-storage-class: GLACIER"), ("u", "x-amz-archive-status: DEEP_ARCHIVE_ACCESS")] {
+        bucket.archive(header);
+        snapshot(&node, name, "a");
+        assert_eq!(node.must(200, "POST", &format!("/_snapshot/r/{name}/_verify"), None)["intact"], true);
+    }
+    let clone = node.must(500, "PUT", "/_snapshot/r/s/_clone/c", Some(&json!({"indices": "a"})));
+    assert!(clone.to_string().contains("archive class"), "{clone}");
+    assert_eq!(node.must(200, "POST", "/_snapshot/r/s/_verify", None)["damaged"][0]["reason"], "it is in an archive class");
+}

@@ -3,7 +3,9 @@
 //! A damaged file gets a mark in the repository, so that later snapshots copy it anew and do not share the damage.
 
 use super::Repository;
+use super::catalog::REQUESTS_MAX;
 use super::layout::{self, DAMAGED, IndexRecord, Manifest, ShardRecord, StoredFile};
+use super::store::Head;
 use super::transfer::{FILES_IN_FLIGHT, READ_BYTES};
 use bytes::Bytes;
 use futures::stream::{self, StreamExt, TryStreamExt};
@@ -88,16 +90,33 @@ impl Repository {
                 Ok(bytes) if bytes.len() as u64 == length => hasher.update(&bytes),
                 Ok(_) => return Ok(Some("it is cut short".to_owned())),
                 Err(error) => {
-                    return match self.store.length(&file.key).await {
-                        Ok(None) => Ok(Some("it is missing".to_owned())),
-                        Ok(Some(length)) if length < file.length => Ok(Some("it is cut short".to_owned())),
-                        _ => Err(self.failure(error)),
-                    };
+                    let fault = self.store.head(&file.key).await.ok().and_then(|head| fault_in(head, file));
+                    return fault.map(|fault| Some(fault.to_owned())).ok_or_else(|| self.failure(error));
                 }
             }
             self.restore_throttle.admit_in_steps(length, &|_: u64| {}).await;
         }
         Ok((hasher.finalize() != file.crc32).then(|| format!("it does not have the checksum of [{}]", file.name)))
+    }
+
+    /// Returns why a new snapshot must not share a stored file, if there is a reason. `marks` are the [`Self::damage_marks`].
+    pub(crate) async fn obstacle_to_reuse(&self, file: &StoredFile, marks: &BTreeSet<String>) -> Result<Option<&'static str>> {
+        layout::check_key(&file.key)?;
+        if marks.contains(&layout::damage_key(&file.key)) {
+            return Ok(Some("it is damaged"));
+        }
+        Ok(fault_in(self.store.head(&file.key).await.map_err(|error| self.failure(error))?, file))
+    }
+
+    /// Fails unless a clone, which has nowhere to copy them from, may share all files of a shard.
+    pub async fn require_reusable(&self, shard: &ShardRecord) -> Result<()> {
+        let marks = self.damage_marks().await?;
+        let checks: Vec<_> = shard.files.iter().map(|file| self.obstacle_to_reuse(file, &marks)).collect();
+        let obstacles: Vec<Option<&str>> = stream::iter(checks).buffered(REQUESTS_MAX).try_collect().await?;
+        match shard.files.iter().zip(obstacles).find_map(|(file, obstacle)| Some((&file.key, obstacle?))) {
+            Some((key, obstacle)) => Err(self.failure(format!("[{key}] cannot be shared: {obstacle}"))),
+            None => Ok(()),
+        }
     }
 
     /// Keeps later snapshots from reusing the damaged objects.
@@ -111,5 +130,15 @@ impl Repository {
     /// Returns the keys of all marks.
     pub(crate) async fn damage_marks(&self) -> Result<BTreeSet<String>> {
         Ok(self.list(DAMAGED).await?.into_iter().map(|(key, _)| key).collect())
+    }
+}
+
+/// Returns what is wrong with the object of a file, as far as that shows without reading it.
+fn fault_in(head: Option<Head>, file: &StoredFile) -> Option<&'static str> {
+    match head {
+        None => Some("it is missing"),
+        Some(head) if head.length < file.length => Some("it is cut short"),
+        Some(head) if head.length > file.length => Some("it is too long"),
+        Some(head) => head.is_archived.then_some("it is in an archive class"),
     }
 }

@@ -90,14 +90,12 @@ impl Repository {
         Ok(ShardOutcome::Done { list, op_term: commit.op_term, stats })
     }
 
-    /// Returns the key under which `base` has this file. An object that is missing, truncated or marked as damaged is not reused, so a new
-    /// snapshot uploads the file again.
+    /// Returns the key under which `base` has this file. An object that is missing, truncated, archived or marked as damaged is not reused,
+    /// so a new snapshot uploads the file again.
     async fn reusable(&self, base: Option<&ShardRecord>, marks: &BTreeSet<String>, file: &CommitFile) -> Result<Option<String>> {
         let same = |stored: &&StoredFile| stored.name == file.name && stored.length == file.length && stored.crc32 == file.crc32;
         let Some(stored) = base.and_then(|base| base.files.iter().find(same)) else { return Ok(None) };
-        layout::check_key(&stored.key)?;
-        let length = self.store.length(&stored.key).await.map_err(|error| self.failure(error))?;
-        Ok((length == Some(file.length) && !marks.contains(&layout::damage_key(&stored.key))).then(|| stored.key.clone()))
+        Ok(self.obstacle_to_reuse(stored, marks).await?.is_none().then(|| stored.key.clone()))
     }
 
     async fn store_file(&self, commit: &Arc<CommitLease>, file: &StoredFile, progress: &Progress) -> Result<()> {

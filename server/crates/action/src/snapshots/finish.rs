@@ -180,6 +180,9 @@ async fn write_index(
     for outcome in &record.shards {
         if let ShardOutcome::Done { list, .. } = outcome {
             let shard: ShardRecord = repository.require(list).await?;
+            if snapshot.clone_of.is_some() {
+                repository.require_reusable(&shard).await?;
+            }
             keys.extend(shard.files.into_iter().map(|file| file.key));
             keys.push(list.clone());
         }

@@ -2,7 +2,7 @@
 //!
 //! Every access resolves symlinks again and rejects a path outside `path.repo`, so a symlink that is created later cannot escape either.
 
-use super::{RECORD_BYTES_MAX, Source, Store};
+use super::{Head, RECORD_BYTES_MAX, Source, Store};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use std::io::ErrorKind;
@@ -146,8 +146,8 @@ impl Store for Folder {
         })
     }
 
-    fn length<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<u64>>> {
-        self.at(key, |path| length_of(&path))
+    fn head<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<Head>>> {
+        self.at(key, |path| Ok(length_of(&path)?.map(|length| Head { length, is_archived: false })))
     }
 
     fn put<'a>(&'a self, key: &'a str, bytes: Bytes) -> BoxFuture<'a, Result<()>> {

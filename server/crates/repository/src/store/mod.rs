@@ -31,8 +31,8 @@ pub(crate) trait Store: Send + Sync {
     /// Lists all objects below a folder, whose key ends with a slash, with their lengths.
     fn list<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<Vec<(String, u64)>>>;
 
-    /// Returns the length of an object; `None` if there is none.
-    fn length<'a>(&'a self, _key: &'a str) -> BoxFuture<'a, Result<Option<u64>>> {
+    /// Describes an object; `None` if there is none.
+    fn head<'a>(&'a self, _key: &'a str) -> BoxFuture<'a, Result<Option<Head>>> {
         read_only()
     }
 
@@ -55,6 +55,14 @@ pub(crate) trait Store: Send + Sync {
     fn prune<'a>(&'a self, _folder: &'a str) -> BoxFuture<'a, Result<()>> {
         Box::pin(async { Ok(()) })
     }
+}
+
+/// What a store knows of an object.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Head {
+    pub(crate) length: u64,
+    /// Whether it is in an archive class, from which it must be thawed before it can be read.
+    pub(crate) is_archived: bool,
 }
 
 /// The data source of an upload. Each byte is read once.

@@ -15,12 +15,12 @@ mod transport;
 
 pub use aws_signer::AwsSigner;
 
-use super::{Source, Store};
+use super::{Head, Source, Store};
 use bytes::Bytes;
 use futures::TryStreamExt as _;
 use futures::future::BoxFuture;
 use object_store::path::Path;
-use object_store::{MultipartUpload, ObjectStore, ObjectStoreExt as _};
+use object_store::{GetOptions, MultipartUpload, ObjectStore, ObjectStoreExt as _};
 use tandem_common::{Error, Result, Settings, log};
 
 /// A larger file is uploaded in parts of this size.
@@ -85,7 +85,7 @@ impl Cloud {
         }
         let completed = upload.complete().await;
         // The response is inconclusive, so check the object: S3 rejects the retry of a completion that succeeded.
-        if self.length(key).await? == Some(length) {
+        if self.head(key).await?.is_some_and(|head| head.length == length) {
             return Ok(());
         }
         completed.map_err(failed)?;
@@ -120,8 +120,12 @@ impl Store for Cloud {
         Box::pin(self.list_all(folder))
     }
 
-    fn length<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<u64>>> {
-        Box::pin(async move { Ok(found(self.bucket.head(&self.path(key)?).await)?.map(|object| object.size)) })
+    fn head<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<Head>>> {
+        Box::pin(async move {
+            let object = found(self.bucket.get_opts(&self.path(key)?, GetOptions::new().with_head(true)).await)?;
+            Ok(object
+                .map(|object| Head { length: object.meta.size, is_archived: object.extensions.get::<transport::Archived>().is_some() }))
+        })
     }
 
     fn put<'a>(&'a self, key: &'a str, bytes: Bytes) -> BoxFuture<'a, Result<()>> {

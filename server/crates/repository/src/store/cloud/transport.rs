@@ -16,7 +16,7 @@ use md5::{Digest as _, Md5};
 use object_store::azure::{AzureAuthorizer, AzureCredentialProvider};
 use object_store::client::{HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpResponseBody, HttpService};
 use object_store::{BackoffConfig, ClientOptions, RetryConfig};
-use reqwest::header::{HeaderValue, RANGE};
+use reqwest::header::{HeaderMap, HeaderValue, RANGE};
 use reqwest::{Client, Method, StatusCode};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -39,6 +39,20 @@ const PASSING_CODES: [&str; 4] = ["BadDigest", "XAmzContentSHA256Mismatch", "Md5
 /// The codes of status 404 that do not mean a missing object.
 const MISSING_BUCKET_CODES: [&str; 2] = ["NoSuchBucket", "ContainerNotFound"];
 const MESSAGE_CHARS_MAX: usize = 400;
+
+/// The headers and values of an object that cannot be read before it is thawed. A thawed copy expires, so it counts too. Every class of
+/// Google Cloud Storage can be read at once.
+const ARCHIVE_CLASSES: [(&str, &str); 5] = [
+    ("x-amz-storage-class", "GLACIER"),
+    ("x-amz-storage-class", "DEEP_ARCHIVE"),
+    ("x-amz-archive-status", "ARCHIVE_ACCESS"),
+    ("x-amz-archive-status", "DEEP_ARCHIVE_ACCESS"),
+    ("x-ms-access-tier", "Archive"),
+];
+
+/// Marks the response about an object in an archive class. The library passes on the extensions of a response, but not its headers.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Archived;
 
 /// Whom a transport talks to.
 #[derive(Debug)]
@@ -158,9 +172,17 @@ impl Inner {
         Ok(body.map(|body| {
             let mut answer = HttpResponse::new(body.into());
             (*answer.status_mut(), *answer.headers_mut()) = (status, std::mem::take(response.headers_mut()));
+            if is_archived(answer.headers()) {
+                answer.extensions_mut().insert(Archived);
+            }
             answer
         }))
     }
+}
+
+fn is_archived(headers: &HeaderMap) -> bool {
+    let has = |name: &str, class: &str| headers.get(name).is_some_and(|value| value.as_bytes().eq_ignore_ascii_case(class.as_bytes()));
+    ARCHIVE_CLASSES.iter().any(|(name, class)| has(name, class))
 }
 
 /// Returns the body that the library gets for an error response, or an error if the library would misjudge the response.
