@@ -2,7 +2,7 @@
 
 use super::bucket::Bucket;
 use super::cloud::{node_with_keys, register};
-use super::{create_index, restore, snapshot, write};
+use super::{Store, create_index, restore, snapshot, write};
 use serde_json::json;
 use tandem_cluster_tests::process::{TestNode, assert_same};
 
@@ -78,4 +78,31 @@ fn an_archived_file_is_not_shared_with_a_new_snapshot() {
     let clone = node.must(500, "PUT", "/_snapshot/r/s/_clone/c", Some(&json!({"indices": "a"})));
     assert!(clone.to_string().contains("archive class"), "{clone}");
     assert_eq!(node.must(200, "POST", "/_snapshot/r/s/_verify", None)["damaged"][0]["reason"], "it is in an archive class");
+}
+
+#[test]
+fn the_folder_of_an_absent_mount_is_not_made_anew() {
+    let store = Store::folder();
+    let mut node = store.node("unmounted");
+    let definition = json!({"type": "fs", "settings": {"location": "r"}});
+    node.must(200, "PUT", "/_snapshot/r?verify=false", Some(&definition));
+    create_index(&node, "a", 1, 0);
+    snapshot(&node, "s", "a");
+    node.kill();
+    let (mount, away) = (store.folder.path().join("r"), store.folder.path().join("away"));
+    std::fs::rename(&mount, &away).unwrap();
+    std::fs::create_dir(&mount).unwrap();
+    node.restart();
+    for (method, target) in [("PUT", "t?wait_for_completion=true"), ("GET", "_all"), ("POST", "_verify"), ("POST", "_cleanup")] {
+        fails(&node, method, &format!("/_snapshot/r/{target}"), "mount its file system");
+    }
+    node.must(500, "PUT", "/_snapshot/r", Some(&definition));
+    assert_eq!(mount.read_dir().unwrap().count(), 0);
+
+    std::fs::rename(&away, &mount).unwrap();
+    snapshot(&node, "t", "a");
+    std::fs::remove_dir_all(&mount).unwrap();
+    node.must(200, "DELETE", "/_snapshot/r", None);
+    store.register(&node, json!({}));
+    snapshot(&node, "s", "a");
 }

@@ -32,6 +32,8 @@ use tandem_state::streams::RolloverInfo;
 /// The format that this build writes, and the highest that it reads.
 const FORMAT: u32 = 1;
 
+/// The folder that holds all objects.
+pub(crate) const ROOT: &str = "tandem/";
 pub(crate) const CATALOG: &str = "tandem/catalog/";
 pub(crate) const CATALOG_LIST: &str = "tandem/catalog.list";
 pub(crate) const DAMAGED: &str = "tandem/damaged/";
@@ -177,7 +179,7 @@ pub(crate) fn check_key(key: &str) -> Result<()> {
     let plain = |part: &str| {
         !part.is_empty() && !part.starts_with('.') && part.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte))
     };
-    if key.starts_with("tandem/") && key.split('/').all(plain) {
+    if key.starts_with(ROOT) && key.split('/').all(plain) {
         return Ok(());
     }
     Err(Error::Corrupt { reason: format!("[{key}] is not the key of an object in a repository") })

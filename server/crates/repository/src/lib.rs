@@ -89,7 +89,11 @@ impl Repositories {
             return Err(failure(name, format!("repository type [{}] does not exist", metadata.kind)));
         }
         let (settings, given) = (Arc::clone(&self.settings), metadata.clone());
-        let opened = blocking::run(move || Ok((Options::parse(&given)?, store::open(&given, &settings)?))).await;
+        let open = move || {
+            let options = Options::parse(&given)?;
+            store::open(&given, &options, &settings).map(|store| (options, store))
+        };
+        let opened = blocking::run(open).await;
         let (options, store) = opened.map_err(|error| Error::Named {
             name: "repository_exception".into(),
             status: 500,
@@ -117,6 +121,19 @@ impl Repository {
     /// Whether this cluster may only read it.
     pub fn is_readonly(&self) -> bool {
         self.readonly
+    }
+
+    /// Prepares the store of a repository that is being registered. `former` is what was registered under its name so far: a folder that
+    /// this one wrote to is not made anew, because its mount may be absent.
+    pub async fn create(&self, former: Option<&RepositoryMetadata>) -> Result<()> {
+        let location = self.metadata.settings.text("location");
+        let wrote_here = |former: &RepositoryMetadata| {
+            former.settings.text("location") == location && Options::parse(former).is_ok_and(|options| !options.readonly)
+        };
+        if self.readonly || former.is_some_and(wrote_here) {
+            return Ok(());
+        }
+        self.store.create().await.map_err(|error| self.failure(error))
     }
 
     /// Fails with `refusal` if the repository is read-only.

@@ -3,8 +3,10 @@
 use super::layout::{self, Manifest, Marker};
 use super::{Repositories, Repository};
 use bytes::Bytes;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::env::clock;
+use tandem_common::env::disk::{TestDisk, Variant};
 use tandem_common::{Error, Settings, checked_file};
 use tandem_state::snapshots::{RepositoryMetadata, SnapshotHeader};
 use tempfile::TempDir;
@@ -13,7 +15,9 @@ async fn open(folder: &TempDir) -> Arc<Repository> {
     let (mut node, mut settings) = (Settings::new(), Settings::new());
     node.set("path.repo", folder.path().to_str().unwrap());
     settings.set("location", "r");
-    Repositories::new(Arc::new(node)).open("r", &RepositoryMetadata { kind: "fs".into(), settings }).await.unwrap()
+    let repository = Repositories::new(Arc::new(node)).open("r", &RepositoryMetadata { kind: "fs".into(), settings }).await.unwrap();
+    repository.create(None).await.unwrap();
+    repository
 }
 
 fn file(uuid: &str) -> String {
@@ -99,6 +103,42 @@ async fn a_sweep_removes_nothing_while_it_cannot_read_what_a_snapshot_needs() {
         repository.put(&layout::keys_key("a"), unreadable.into()).await.unwrap();
         assert!(matches!(repository.sweep().await, Err(Error::Corrupt { .. })));
         assert_eq!(repository.list(layout::DATA).await.unwrap().len(), 3);
+    }
+}
+
+#[tokio::test]
+async fn a_crash_at_any_file_operation_leaves_each_listed_snapshot_whole() {
+    let folder = tempfile::tempdir().unwrap();
+    let disk = TestDisk::install(folder.path()).unwrap();
+    let repository = open(&folder).await;
+    take(&repository, "a").await;
+    repository.publish().await.unwrap();
+    begin(&repository, "b", &["a"], clock::wall_millis()).await;
+    finish(&repository, "b", &["a"]).await;
+    let has_b = disk.position();
+    repository.write_tombstone("a").await.unwrap();
+    let lacks_a = disk.position();
+    repository.publish().await.unwrap();
+    repository.sweep().await.unwrap();
+    let (mut replay, mut states) = (disk.replay(), BTreeMap::new());
+    for position in 0..=replay.len() {
+        replay.advance(position);
+        states.extend(Variant::all(position as u64).map(|variant| replay.state(variant)).map(|state| (state.digest(), (state, position))));
+    }
+    for (state, position) in states.into_values() {
+        let (folder, what) = (tempfile::tempdir().unwrap(), replay.describe(position));
+        state.write_to(folder.path()).unwrap();
+        let _unsynced = TestDisk::install(folder.path()).unwrap();
+        let repository = open(&folder).await;
+        repository.sweep().await.unwrap_or_else(|error| panic!("{what}: {error}"));
+        let listed: String = repository.snapshots().await.unwrap().iter().map(|manifest| manifest.header.uuid.as_str()).collect();
+        assert!((position < has_b || listed.contains('b')) && (position < lacks_a || !listed.contains('a')), "{what}: {listed}");
+        for uuid in listed.matches(char::is_alphabetic) {
+            let keys: BTreeSet<String> = repository.require(&layout::keys_key(uuid)).await.unwrap();
+            for owner in ["a", "b"] {
+                repository.confirm_written(owner, &keys).await.unwrap_or_else(|error| panic!("{what}: {error}"));
+            }
+        }
     }
 }
 

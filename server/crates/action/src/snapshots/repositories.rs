@@ -24,7 +24,7 @@ const NAME_BYTES_MAX: usize = 255;
 pub enum Verification {
     /// It is verified on every node.
     AllNodes,
-    /// Only its settings are checked, on this node.
+    /// Only its settings are checked, on this node. Its folder is created if this node can.
     None,
 }
 
@@ -48,8 +48,10 @@ pub async fn put(
     if let Some(detail) = name_fault(name) {
         return Err(failure(name, detail));
     }
-    services.repositories.open(name, &metadata).await?;
+    let repository = services.repositories.open(name, &metadata).await?;
+    let created = repository.create(state.snapshots.repositories.get(name).map(Arc::as_ref)).await;
     if verification == Verification::AllNodes {
+        created.map_err(|error| inaccessible(services, name, &error))?;
         verify_on_nodes(services, context, name, &metadata).await?;
     }
     let command = SnapshotCommand::PutRepository(name.to_owned(), metadata);
@@ -124,7 +126,7 @@ pub async fn verify(services: &Services, context: &Context, name: &str) -> Resul
 
 /// Writes a probe file. Each data node and cluster-manager-eligible node must read it and write a file of its own.
 async fn verify_on_nodes(services: &Services, context: &Context, name: &str, metadata: &RepositoryMetadata) -> Result<Vec<DiscoveryNode>> {
-    let failed = |detail: String| Error::named("repository_verification_exception", 500, format!("[{name}] {detail}"));
+    let failed = |detail: String| unverified(name, &detail);
     let repository = services.repositories.open(name, metadata).await?;
     let probe = match repository.is_readonly() {
         // A `url` repository is not contacted until a snapshot is requested.
@@ -132,8 +134,7 @@ async fn verify_on_nodes(services: &Services, context: &Context, name: &str, met
         true => repository.catalog().await.map(|_| None),
         false => repository.write_probe().await.map(Some),
     };
-    let probe =
-        probe.map_err(|error| failed(format!("the store is not accessible on node [{}]: {error}", services.cluster.local_node().name)))?;
+    let probe = probe.map_err(|error| inaccessible(services, name, &error))?;
     let state = services.cluster.state();
     let nodes: Vec<DiscoveryNode> = state.nodes.values().filter(|node| node.is_data() || node.is_manager_eligible()).cloned().collect();
     let asking = with_time(context, VERIFY_LIMIT);
@@ -147,6 +148,14 @@ async fn verify_on_nodes(services: &Services, context: &Context, name: &str, met
     let faults: Vec<String> =
         nodes.iter().zip(&responses).filter_map(|(node, response)| Some(describe(node, response.as_ref().err()?))).collect();
     if faults.is_empty() { Ok(nodes) } else { Err(failed(format!("[{}]", faults.join(", ")))) }
+}
+
+fn unverified(name: &str, detail: &str) -> Error {
+    Error::named("repository_verification_exception", 500, format!("[{name}] {detail}"))
+}
+
+fn inaccessible(services: &Services, name: &str, error: &Error) -> Error {
+    unverified(name, &format!("the store is not accessible on node [{}]: {error}", services.cluster.local_node().name))
 }
 
 /// Removes the files that no snapshot needs, and returns their number and size. Snapshots may run meanwhile.

@@ -1,8 +1,11 @@
 //! The store of an `fs` repository: a folder inside `path.repo` that all nodes share.
 //!
 //! Every access resolves symlinks again and rejects a path outside `path.repo`, so a symlink that is created later cannot escape either.
+//!
+//! Only a registration creates the folder. If any write did, the snapshots of a node whose mount is absent would go to its own disk.
 
 use super::{Head, RECORD_BYTES_MAX, Source, Store};
+use crate::layout::ROOT;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use std::io::ErrorKind;
@@ -24,6 +27,8 @@ pub(super) struct Folder {
     root: PathBuf,
     /// The entry of `path.repo` that holds it, resolved.
     allowed: PathBuf,
+    /// Whether it is an error if the folder is missing. Otherwise it is then empty.
+    must_exist: bool,
 }
 
 impl Folder {
@@ -33,12 +38,17 @@ impl Folder {
         for path in paths.iter().filter(|path| !path.is_empty()) {
             let Ok(allowed) = resolved(Path::new(path)) else { continue };
             if let Some(root) = resolved(&allowed.join(location)).ok().filter(|root| root.starts_with(&allowed)) {
-                return Ok(Self { root, allowed });
+                return Ok(Self { root, allowed, must_exist: false });
             }
         }
         let hint = if paths.is_empty() { " because this setting is empty" } else { "" };
         let location = location.display();
         Err(Error::illegal_argument(format!("location [{location}] doesn't match any of the locations specified by path.repo{hint}")))
+    }
+
+    /// Makes every access fail while the folder that [`Store::create`] has made is missing.
+    pub(super) fn that_must_exist(self) -> Self {
+        Self { must_exist: true, ..self }
     }
 
     /// Runs `work` on the resolved path of `key`, on a thread that may block.
@@ -48,6 +58,11 @@ impl Folder {
     }
 
     fn path(&self, key: &str) -> Result<PathBuf> {
+        let own = self.root.join(ROOT);
+        if self.must_exist && length_of(&own)?.is_none() {
+            let cure = "mount its file system, or unregister the repository and register it again to begin an empty one";
+            return Err(Error::Io { reason: format!("the folder [{}] is missing: {cure}", own.display()) });
+        }
         let path = resolved(&self.root.join(key))?;
         if path.starts_with(&self.allowed) {
             return Ok(path);
@@ -120,6 +135,10 @@ fn replace(path: &Path, bytes: &[u8]) -> Result<()> {
 }
 
 impl Store for Folder {
+    fn create(&self) -> BoxFuture<'_, Result<()>> {
+        Self { must_exist: false, ..self.clone() }.at(ROOT, |path| Ok(fs::create_folders(&path)?))
+    }
+
     fn get<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<Bytes>>> {
         self.at(key, |path| {
             if length_of(&path)?.is_some_and(|length| length > RECORD_BYTES_MAX) {

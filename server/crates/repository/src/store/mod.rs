@@ -9,6 +9,7 @@ mod url;
 
 pub use cloud::AwsSigner;
 
+use crate::options::Options;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use tandem_common::{Error, Result, Settings};
@@ -22,6 +23,11 @@ const RECORD_BYTES_MAX: u64 = 512 << 20;
 
 /// A store of objects, addressed by key. The caller has validated the keys.
 pub(crate) trait Store: Send + Sync {
+    /// Prepares the store for a repository that may be new. Only a file system needs that.
+    fn create(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async { Ok(()) })
+    }
+
     /// Reads a whole object; `None` if there is none.
     fn get<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<Bytes>>>;
 
@@ -72,12 +78,15 @@ pub(crate) trait Source: Send + Sync {
 }
 
 /// Opens the store of a repository, if the settings of this node allow it. Blocking.
-pub(crate) fn open(metadata: &RepositoryMetadata, node: &Settings) -> Result<Box<dyn Store>> {
+pub(crate) fn open(metadata: &RepositoryMetadata, options: &Options, node: &Settings) -> Result<Box<dyn Store>> {
     let settings = &metadata.settings;
     match metadata.kind.as_str() {
         kind @ ("azure" | "gcs" | "s3") => Ok(Box::new(cloud::Cloud::open(kind, settings, node)?)),
         "url" => url::open(required(settings, "url")?, node),
-        _ => Ok(Box::new(folder::Folder::open(required(settings, "location")?.as_ref(), node)?)),
+        _ => {
+            let folder = folder::Folder::open(required(settings, "location")?.as_ref(), node)?;
+            Ok(Box::new(if options.readonly { folder } else { folder.that_must_exist() }))
+        }
     }
 }
 
