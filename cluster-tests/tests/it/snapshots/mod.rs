@@ -6,6 +6,7 @@ mod cloud;
 mod evidence;
 mod faults;
 mod followers;
+mod hung;
 mod policies;
 mod shared;
 

@@ -1,7 +1,8 @@
 //! The blocking pool: file and index work runs here, never on the threads that serve the network.
 //!
 //! The pool has a fixed size, so that the threads of a node do not grow with its shards. Each [`Lane`] may use only a part of it: slow work
-//! of one kind cannot hold up the others, and some threads are always left for the translogs and Raft.
+//! of one kind cannot hold up the others, and some threads are always left for the translogs and Raft. Work that waits for
+//! something outside the node does not belong here, but in [`crate::outside`].
 
 use crate::budget::{self, Budget};
 use crate::env::simulation;

@@ -24,6 +24,7 @@ mod join;
 pub mod json;
 pub mod locale;
 pub mod log;
+pub mod outside;
 pub mod pattern;
 pub mod planted;
 pub mod reconciler;

@@ -31,7 +31,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use store::Store;
 use tandem_common::throttle::{Pacing, Throttle};
-use tandem_common::{Error, Result, Settings, blocking};
+use tandem_common::{Error, Result, Settings};
 use tandem_state::ClusterState;
 use tandem_state::snapshots::RepositoryMetadata;
 use tokio::sync::Semaphore;
@@ -88,18 +88,14 @@ impl Repositories {
         if !store::KINDS.contains(&metadata.kind.as_str()) {
             return Err(failure(name, format!("repository type [{}] does not exist", metadata.kind)));
         }
-        let (settings, given) = (Arc::clone(&self.settings), metadata.clone());
-        let open = move || {
-            let options = Options::parse(&given)?;
-            store::open(&given, &options, &settings).map(|store| (options, store))
-        };
-        let opened = blocking::run(open).await;
-        let (options, store) = opened.map_err(|error| Error::Named {
+        let unusable = |error: Error| Error::Named {
             name: "repository_exception".into(),
             status: 500,
             reason: format!("[{name}] failed to create repository"),
             cause: Some(Box::new(failure(name, error))),
-        })?;
+        };
+        let options = Options::parse(metadata).map_err(unusable)?;
+        let store = store::open(metadata, options, &self.settings).await.map_err(unusable)?;
         Ok(Arc::new(Repository {
             name: name.to_owned(),
             metadata: metadata.clone(),

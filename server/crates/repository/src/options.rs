@@ -9,6 +9,7 @@ use tandem_state::snapshots::RepositoryMetadata;
 const SECRETS: [&str; 5] = ["access_key", "secret_key", "session_token", "password", "secret"];
 
 /// The parsed settings. Rates are bytes per second on each node; 0 is unlimited.
+#[derive(Clone, Copy)]
 pub(crate) struct Options {
     pub(crate) readonly: bool,
     pub(crate) snapshot_rate: u64,

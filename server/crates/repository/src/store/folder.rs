@@ -3,23 +3,30 @@
 //! Every access resolves symlinks again and rejects a path outside `path.repo`, so a symlink that is created later cannot escape either.
 //!
 //! Only a registration creates the folder. If any write did, the snapshots of a node whose mount is absent would go to its own disk.
+//! A mount can also hang, so nothing here touches it on a thread that requests need.
 
+use super::http::time_limit;
 use super::{Head, RECORD_BYTES_MAX, Source, Store};
-use crate::layout::ROOT;
+use crate::layout::{DATA, ROOT};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};
-use std::sync::Arc;
 use tandem_common::env::fs::{self, File};
 use tandem_common::ids::random_text_id;
+use tandem_common::outside::Outside;
 use tandem_common::settings::catalogue::REPOSITORY_PATHS;
-use tandem_common::{Error, Result, Settings, blocking};
+use tandem_common::{Error, Result, Settings, blocking, log};
 
 /// The size of each write of an upload, in bytes.
 const WRITE_BYTES: u64 = 4 << 20;
+/// The listing of all snapshots' files asks for the length of each. It gets the time of this many bytes, which is over an hour.
+const DATA_LISTING_BYTES: u64 = 256 << 20;
 /// How many levels of folders a listing descends. The layout has one below `data`.
 const DEPTH_MAX: usize = 1;
+
+/// The calls to folders, by their location. One folder can serve all uploads of a node and still be listed.
+pub(super) static MOUNTS: Outside = Outside::new("repository", 64, 8);
 
 /// A folder inside one of the `path.repo` entries.
 #[derive(Clone)]
@@ -53,8 +60,23 @@ impl Folder {
 
     /// Runs `work` on the resolved path of `key`, on a thread that may block.
     fn at<T: Send + 'static>(&self, key: &str, work: impl FnOnce(PathBuf) -> Result<T> + Send + 'static) -> BoxFuture<'static, Result<T>> {
+        self.moving(0, key, work)
+    }
+
+    /// Like [`Self::at`], with time to move this many bytes.
+    fn moving<T: Send + 'static>(
+        &self,
+        bytes: u64,
+        key: &str,
+        work: impl FnOnce(PathBuf) -> Result<T> + Send + 'static,
+    ) -> BoxFuture<'static, Result<T>> {
         let (folder, key) = (self.clone(), key.to_owned());
-        Box::pin(blocking::run(move || work(folder.path(&key)?)))
+        self.call(bytes, move || work(folder.path(&key)?))
+    }
+
+    fn call<T: Send + 'static>(&self, bytes: u64, work: impl FnOnce() -> Result<T> + Send + 'static) -> BoxFuture<'static, Result<T>> {
+        let target = self.root.display().to_string();
+        Box::pin(async move { MOUNTS.run(&target, time_limit(bytes), work).await? })
     }
 
     fn path(&self, key: &str) -> Result<PathBuf> {
@@ -68,6 +90,30 @@ impl Folder {
             return Ok(path);
         }
         Err(Error::illegal_argument(format!("[{key}] is a link that leads out of path.repo")))
+    }
+}
+
+/// A file that is being uploaded. Closing it waits for the mount too, so an upload that is given up leaves that to a thread.
+struct Unfinished(Option<File>);
+
+impl Unfinished {
+    fn write(self, bytes: &[u8], offset: u64) -> Result<Self> {
+        self.0.iter().try_for_each(|file| file.write_all_at(bytes, offset))?;
+        Ok(self)
+    }
+
+    fn finish(mut self) -> Result<()> {
+        Ok(self.0.take().map_or(Ok(()), |file| file.sync_data().and_then(|()| fs::sync_folder(parent_of(file.path()))))?)
+    }
+}
+
+impl Drop for Unfinished {
+    fn drop(&mut self) {
+        if let Some(file) = self.0.take()
+            && let Err(error) = blocking::thread("repository", move || drop(file))
+        {
+            log::debug!(%error, "a file was closed without a thread of its own");
+        }
     }
 }
 
@@ -149,7 +195,7 @@ impl Store for Folder {
     }
 
     fn read<'a>(&'a self, key: &'a str, offset: u64, length: u64) -> BoxFuture<'a, Result<Bytes>> {
-        self.at(key, move |path| {
+        self.moving(length, key, move |path| {
             let mut bytes = vec![0; length as usize];
             File::open_read(&path)?.read_exact_at(&mut bytes, offset)?;
             Ok(Bytes::from(bytes))
@@ -158,7 +204,7 @@ impl Store for Folder {
 
     fn list<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<Vec<(String, u64)>>> {
         let prefix = folder.to_owned();
-        self.at(folder, move |path| {
+        self.moving(if folder == DATA { DATA_LISTING_BYTES } else { 0 }, folder, move |path| {
             let mut found = Vec::new();
             walk(&path, &prefix, 0, &mut found)?;
             Ok(found)
@@ -170,26 +216,21 @@ impl Store for Folder {
     }
 
     fn put<'a>(&'a self, key: &'a str, bytes: Bytes) -> BoxFuture<'a, Result<()>> {
-        self.at(key, move |path| replace(&path, &bytes))
+        self.moving(bytes.len() as u64, key, move |path| replace(&path, &bytes))
     }
 
     fn upload<'a>(&'a self, key: &'a str, length: u64, source: &'a dyn Source) -> BoxFuture<'a, Result<()>> {
-        let create = |path: PathBuf| -> Result<Arc<File>> {
+        let create = |path: PathBuf| -> Result<Unfinished> {
             fs::create_folders(parent_of(&path))?;
-            Ok(Arc::new(File::create_new(&path)?))
+            Ok(Unfinished(Some(File::create_new(&path)?)))
         };
         Box::pin(async move {
-            let file = self.at(key, create).await?;
+            let mut upload = self.at(key, create).await?;
             for offset in (0..length).step_by(WRITE_BYTES as usize) {
                 let bytes = source.read(offset, WRITE_BYTES.min(length - offset)).await?;
-                let file = Arc::clone(&file);
-                blocking::run(move || Ok(file.write_all_at(&bytes, offset)?)).await?;
+                upload = self.call(WRITE_BYTES, move || upload.write(&bytes, offset)).await?;
             }
-            blocking::run(move || {
-                file.sync_data()?;
-                Ok(fs::sync_folder(parent_of(file.path()))?)
-            })
-            .await
+            self.call(length, move || upload.finish()).await
         })
     }
 

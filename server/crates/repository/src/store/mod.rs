@@ -12,7 +12,8 @@ pub use cloud::AwsSigner;
 use crate::options::Options;
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use tandem_common::{Error, Result, Settings};
+use std::sync::Arc;
+use tandem_common::{Error, Result, Settings, blocking};
 use tandem_state::snapshots::RepositoryMetadata;
 
 /// The types of repositories.
@@ -77,8 +78,18 @@ pub(crate) trait Source: Send + Sync {
     fn read(&self, offset: u64, length: u64) -> BoxFuture<'_, Result<Bytes>>;
 }
 
-/// Opens the store of a repository, if the settings of this node allow it. Blocking.
-pub(crate) fn open(metadata: &RepositoryMetadata, options: &Options, node: &Settings) -> Result<Box<dyn Store>> {
+/// Opens the store of a repository, if the settings of this node allow it.
+pub(crate) async fn open(metadata: &RepositoryMetadata, options: Options, node: &Arc<Settings>) -> Result<Box<dyn Store>> {
+    let (given, node) = (metadata.clone(), Arc::clone(node));
+    let open = move || open_blocking(&given, options, &node);
+    // Resolving the links in a location already touches its mount.
+    match metadata.settings.text(if metadata.kind == "url" { "url" } else { "location" }) {
+        Some(location) => folder::MOUNTS.run(location, http::time_limit(0), open).await?,
+        None => blocking::run(open).await,
+    }
+}
+
+fn open_blocking(metadata: &RepositoryMetadata, options: Options, node: &Settings) -> Result<Box<dyn Store>> {
     let settings = &metadata.settings;
     match metadata.kind.as_str() {
         kind @ ("azure" | "gcs" | "s3") => Ok(Box::new(cloud::Cloud::open(kind, settings, node)?)),

@@ -1,0 +1,41 @@
+//! A repository whose mount hangs. A named pipe in its catalog stands for that: opening it waits for a writer.
+
+use super::{LIMIT, Store, create_index, snapshot};
+use serde_json::json;
+use std::io::Write as _;
+use std::net::TcpStream;
+use tandem_cluster_tests::process::{TestNode, eventually};
+
+fn hang(store: &Store) {
+    let pipe = store.folder.path().join("r/tandem/catalog/hung.manifest");
+    nix::unistd::mkfifo(&pipe, nix::sys::stat::Mode::S_IRWXU).unwrap();
+}
+
+/// Sends a request, and does not wait for its answer.
+fn unanswered(node: &TestNode, target: &str) -> TcpStream {
+    let mut socket = TcpStream::connect(node.url().trim_start_matches("http://")).unwrap();
+    write!(socket, "GET {target} HTTP/1.1\r\nHost: localhost\r\n\r\n").unwrap();
+    socket
+}
+
+#[test]
+fn a_hung_mount_holds_up_only_its_own_repository() {
+    let store = Store::folder();
+    let mut node = store.node("hung-mount");
+    store.register(&node, json!({}));
+    create_index(&node, "a", 1, 0);
+    snapshot(&node, "s", "a");
+    hang(&store);
+    // More than the blocking pool has threads for short work.
+    let count = std::thread::available_parallelism().unwrap().get() + 20;
+    let waiting: Vec<TcpStream> = (0..count).map(|_| unanswered(&node, "/_snapshot/r/_all")).collect();
+    eventually(LIMIT, "all of them wait", || {
+        node.must(200, "GET", "/_tasks", None).to_string().matches("cluster:admin/snapshot/get").count() == count
+    });
+    node.must(201, "PUT", "/b/_doc/1", Some(&json!({"n": 1})));
+    node.must(200, "GET", "/b/_doc/1", None);
+    node.must(200, "PUT", "/_snapshot/sound", Some(&json!({"type": "fs", "settings": {"location": "sound"}})));
+    node.must(200, "PUT", "/_snapshot/sound/s?wait_for_completion=true", None);
+    drop(waiting);
+    assert_eq!(node.terminate().0, Some(0));
+}
