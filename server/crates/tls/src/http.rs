@@ -1,10 +1,12 @@
 //! The HTTP client for servers that are not nodes: object stores, `url` repositories, reindex from remote, OpenID providers, webhooks.
 
 use crate::Trust;
+use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_common::env::net;
 use tandem_common::{Error, Result, pattern};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -16,8 +18,17 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// # Errors
 /// `trusted_pem` holds no certificate.
 pub fn client(trusted_pem: Option<&[u8]>) -> Result<reqwest::ClientBuilder> {
-    let builder = reqwest::Client::builder().tls_backend_preconfigured(tls_config(trusted_pem)?);
+    let builder = reqwest::Client::builder().tls_backend_preconfigured(tls_config(trusted_pem)?).dns_resolver(Arc::new(Resolver));
     Ok(builder.redirect(reqwest::redirect::Policy::none()).no_proxy().connect_timeout(CONNECT_TIMEOUT))
+}
+
+/// The client's own resolver would wait for the name server on the blocking pool.
+struct Resolver;
+
+impl Resolve for Resolver {
+    fn resolve(&self, name: Name) -> Resolving {
+        Box::pin(async move { Ok(Box::new(net::resolve_server(&format!("{}:0", name.as_str())).await?.into_iter()) as Addrs) })
+    }
 }
 
 /// Parses the URL of a server: `http` or `https`, a host, and optionally a port and a path.
@@ -65,4 +76,34 @@ pub fn tls_config(trusted_pem: Option<&[u8]>) -> Result<rustls::ClientConfig> {
         .with_safe_default_protocol_versions()
         .map_err(|error| Error::internal(error.to_string()))?;
     Ok(versions.dangerous().with_custom_certificate_verifier(Arc::new(trust)).with_no_client_auth())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tandem_common::blocking;
+    use tandem_common::env::clock;
+
+    #[test]
+    fn looking_up_a_name_takes_no_thread_of_the_blocking_pool() {
+        let runtime = tokio::runtime::Builder::new_current_thread().max_blocking_threads(1).enable_all().build().unwrap();
+        let (release, held) = std::sync::mpsc::channel::<()>();
+        let connections = async move {
+            let listener = net::listen(([127, 0, 0, 1], 0).into()).await.unwrap();
+            let address = format!("localhost:{}", listener.local_addr().unwrap().port());
+            let request = client(None).unwrap().build().unwrap().get(format!("http://{address}")).send();
+            let all = async {
+                // The listener hangs up, which ends the request.
+                let _ = tokio::join!(request, async { drop(listener.accept().await) });
+                net::connect(&address).await.unwrap();
+                net::connect_to_server(&address).await.unwrap();
+                net::resolve(&address).await.unwrap();
+            };
+            let ended = clock::timeout(Duration::from_secs(20), all).await;
+            drop(release);
+            ended
+        };
+        let (_, ended) = runtime.block_on(futures::future::join(blocking::run(move || Ok(held.recv())), connections));
+        assert!(ended.is_some());
+    }
 }

@@ -2,9 +2,10 @@
 
 use super::{clock, simulation};
 use crate::log;
+use crate::outside::Outside;
 use std::fmt;
 use std::io;
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, SocketAddr, ToSocketAddrs as _};
 use std::pin::Pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll};
@@ -13,6 +14,14 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 /// The pause after a failed `accept`.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+
+/// How long a name server may take.
+const LOOKUP_LIMIT: Duration = Duration::from_secs(30);
+
+/// The lookups of nodes, by host.
+static NODE_LOOKUPS: Outside = Outside::new("lookup", 32, 2);
+/// The lookups of other servers. They are apart, so that the names of webhooks cannot hold up those of nodes.
+static SERVER_LOOKUPS: Outside = Outside::new("lookup", 32, 2);
 
 /// A listening socket.
 pub struct TcpListener(Listening);
@@ -92,7 +101,7 @@ pub async fn connect(address: &str) -> io::Result<TcpStream> {
             Ok(resolved) => world.connect(resolved).await.map(Connected::Simulated),
             Err(error) => Err(error),
         },
-        None => tokio::net::TcpStream::connect(address).await.map(Connected::Real),
+        None => connect_by(&NODE_LOOKUPS, address).await.map(Connected::Real),
     };
     let stream =
         connected.map(TcpStream::of).map_err(|error| io::Error::new(error.kind(), format!("cannot connect to {address}: {error}")))?;
@@ -100,15 +109,31 @@ pub async fn connect(address: &str) -> io::Result<TcpStream> {
     Ok(stream)
 }
 
+/// Connects to the `host:port` of a server that is no node, for a library that would otherwise resolve it on the blocking pool.
+pub async fn connect_to_server(address: &str) -> io::Result<std::net::TcpStream> {
+    connect_by(&SERVER_LOOKUPS, address).await?.into_std()
+}
+
+async fn connect_by(lookups: &'static Outside, address: &str) -> io::Result<tokio::net::TcpStream> {
+    tokio::net::TcpStream::connect(look_up(lookups, address).await?.as_slice()).await
+}
+
+async fn look_up(lookups: &'static Outside, address: &str) -> io::Result<Vec<SocketAddr>> {
+    if let Ok(literal) = address.parse() {
+        return Ok(vec![literal]);
+    }
+    let (host, address) = (address.rsplit_once(':').map_or(address, |(host, _)| host), address.to_owned());
+    lookups.run(host, LOOKUP_LIMIT, move || address.to_socket_addrs().map(Iterator::collect)).await?
+}
+
+/// Resolves the `host:port` of a server that is no node to all of its addresses.
+pub async fn resolve_server(address: &str) -> io::Result<Vec<SocketAddr>> {
+    look_up(&SERVER_LOOKUPS, address).await
+}
+
 /// Resolves `host:port`; the first address wins.
 pub async fn resolve(address: &str) -> io::Result<SocketAddr> {
-    if let Some(world) = simulation::world() {
-        return world.resolve(address);
-    }
-    tokio::net::lookup_host(address)
-        .await?
-        .next()
-        .ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, format!("no address for {address}")))
+    resolve_all(address).await?.first().copied().ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, format!("no address for {address}")))
 }
 
 /// Resolves `host:port` to all of its addresses.
@@ -116,7 +141,7 @@ pub async fn resolve_all(address: &str) -> io::Result<Vec<SocketAddr>> {
     if let Some(world) = simulation::world() {
         return Ok(vec![world.resolve(address)?]);
     }
-    Ok(tokio::net::lookup_host(address).await?.collect())
+    look_up(&NODE_LOOKUPS, address).await
 }
 
 /// The name of this machine, if it has one. A simulated host has none.
@@ -162,7 +187,7 @@ pub async fn reverse_lookup(address: IpAddr) -> Option<String> {
     if simulation::world().is_some() {
         return None;
     }
-    tokio::task::spawn_blocking(move || dns_lookup::lookup_addr(&address).ok()).await.ok().flatten()
+    NODE_LOOKUPS.run(&address.to_string(), LOOKUP_LIMIT, move || dns_lookup::lookup_addr(&address).ok()).await.ok().flatten()
 }
 
 impl fmt::Debug for TcpListener {

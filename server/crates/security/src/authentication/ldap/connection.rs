@@ -4,7 +4,7 @@ use super::session::{Session, late};
 use crate::authentication::config::{Authorities, Section};
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
-use ldap3::{LdapConnAsync, LdapConnSettings};
+use ldap3::{LdapConnAsync, LdapConnSettings, StdStream};
 use parking_lot::Mutex;
 use rustls::ClientConfig;
 use std::panic::AssertUnwindSafe;
@@ -12,6 +12,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
+use tandem_common::env::net;
 use tandem_common::{Error, Result, blocking, log};
 use tandem_tls::http;
 use tokio::sync::Semaphore;
@@ -26,7 +27,17 @@ const FAILURE_MEMORY: Duration = Duration::from_secs(60);
 
 struct Host {
     url: String,
+    /// `host:port`.
+    address: String,
     failed: Mutex<Option<Instant>>,
+}
+
+impl Host {
+    fn parse(url: String) -> Option<Self> {
+        let parsed = reqwest::Url::parse(&url).ok().filter(|url| url.path().is_empty())?;
+        let port = parsed.port().unwrap_or(if parsed.scheme() == "ldaps" { 636 } else { 389 });
+        Some(Self { address: format!("{}:{port}", parsed.host_str()?), url, failed: Mutex::new(None) })
+    }
 }
 
 /// The servers of a directory, and the account that searches it.
@@ -48,11 +59,8 @@ impl Server {
         }
         let (tls, start_tls) = (config.flag("enable_ssl", false), config.flag("enable_start_tls", false));
         let scheme = if tls && !start_tls { "ldaps" } else { "ldap" };
-        let urls: Vec<String> = config.split_list("hosts").iter().map(|host| format!("{scheme}://{host}")).collect();
-        let is_host = |url: &String| reqwest::Url::parse(url).is_ok_and(|url| url.host_str().is_some() && url.path().is_empty());
-        if urls.is_empty() || !urls.iter().all(is_host) {
-            return Err("[hosts] must list servers as host or host:port".into());
-        }
+        let hosts: Option<Vec<Host>> = config.split_list("hosts").iter().map(|host| Host::parse(format!("{scheme}://{host}"))).collect();
+        let hosts = hosts.filter(|hosts| !hosts.is_empty()).ok_or("[hosts] must list servers as host or host:port")?;
         let password = config.get("password").0.as_number().map(ToString::to_string).or_else(|| config.text("password").map(str::to_owned));
         let account = match (config.text("bind_dn"), password) {
             (Some(dn), Some(password)) => Some((dn.to_owned(), password)),
@@ -64,7 +72,7 @@ impl Server {
             Duration::from_millis(millis.min(TIMEOUT_MILLIS_MAX))
         };
         Ok(Self {
-            hosts: urls.into_iter().map(|url| Host { url, failed: Mutex::new(None) }).collect(),
+            hosts,
             start_tls,
             authorities: (tls || start_tls).then(|| Authorities::parse(config, "", folder)),
             account,
@@ -117,7 +125,11 @@ impl Server {
         work: &(dyn Fn(Session) -> BoxFuture<'a, Result<T>> + Sync + 'a),
     ) -> Result<T> {
         let settings = tls.into_iter().fold(LdapConnSettings::new().set_starttls(self.start_tls), LdapConnSettings::set_config);
-        let connected = clock::timeout(self.connect_timeout, Box::pin(LdapConnAsync::with_settings(settings, &host.url))).await;
+        let connect = async {
+            let stream = StdStream::Tcp(net::connect_to_server(&host.address).await?);
+            LdapConnAsync::with_settings(settings.set_std_stream(stream), &host.url).await
+        };
+        let connected = clock::timeout(self.connect_timeout, Box::pin(connect)).await;
         let (connection, mut ldap) = connected.ok_or_else(late)?.map_err(|error| Error::unreachable(error.to_string()))?;
         let talk = async {
             let session = Session::new(ldap.clone(), self.response_timeout);
