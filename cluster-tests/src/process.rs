@@ -397,6 +397,16 @@ impl TestNode {
         answer
     }
 
+    /// Returns the text of the metrics.
+    ///
+    /// # Panics
+    /// When the request fails.
+    pub fn scrape(&self) -> String {
+        let request =
+            Request { method: "GET".into(), target: "/_prometheus/metrics".into(), headers: Vec::new(), body: None, chunked: false };
+        self.client().send(&request).expect("the node answers").text()
+    }
+
     /// Sends NDJSON to `_bulk` and returns the items of the response.
     ///
     /// # Errors

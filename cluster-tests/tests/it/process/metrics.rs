@@ -2,8 +2,8 @@
 
 use crate::NODE;
 use serde_json::json;
-use tandem_cluster_tests::client::Request;
-use tandem_cluster_tests::process::{TestNode, crate_path};
+use std::time::Duration;
+use tandem_cluster_tests::process::{TestNode, crate_path, eventually};
 
 #[test]
 fn a_scrape_has_every_series_of_the_dashboard_and_the_alerts() {
@@ -13,8 +13,8 @@ fn a_scrape_has_every_series_of_the_dashboard_and_the_alerts() {
     node.must(200, "GET", "/a/_search", None);
     node.must(200, "PUT", "/_snapshot/b", Some(&json!({"type": "fs", "settings": {"location": backups.path()}})));
     node.must(200, "PUT", "/_snapshot/b/s?wait_for_completion=true", None);
-    let scrape = Request { method: "GET".into(), target: "/_prometheus/metrics".into(), headers: Vec::new(), body: None, chunked: false };
-    let text = node.client().send(&scrape).unwrap().text();
+    eventually(Duration::from_secs(30), "the repository is listed", || node.scrape().contains(r#"state="success"} 1"#));
+    let text = node.scrape();
     for line in [
         r#"tandem_cluster_health{status="yellow"} 1"#,
         r#"tandem_cluster_shards{state="unassigned"} 1"#,

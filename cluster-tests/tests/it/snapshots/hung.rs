@@ -1,5 +1,7 @@
 //! A repository whose mount hangs. A named pipe in its catalog stands for that: opening it waits for a writer.
 
+use super::bucket::Bucket;
+use super::cloud::{node_with_keys, register};
 use super::{LIMIT, Store, create_index, snapshot};
 use serde_json::json;
 use std::io::Write as _;
@@ -36,6 +38,23 @@ fn a_hung_mount_holds_up_only_its_own_repository() {
     node.must(200, "GET", "/b/_doc/1", None);
     node.must(200, "PUT", "/_snapshot/sound", Some(&json!({"type": "fs", "settings": {"location": "sound"}})));
     node.must(200, "PUT", "/_snapshot/sound/s?wait_for_completion=true", None);
+    eventually(LIMIT, "the metrics tell them apart", || {
+        let text = node.scrape();
+        text.contains(r#"readable{repository="r"} 0"#) && text.contains(r#"tandem_snapshots{repository="sound",state="success"} 1"#)
+    });
     drop(waiting);
     assert_eq!(node.terminate().0, Some(0));
+}
+
+#[test]
+fn a_scrape_calls_no_repository() {
+    const SCRAPES: usize = 10;
+    let bucket = Bucket::start();
+    let node = node_with_keys("scraped", &bucket);
+    register(&node, 200, "s3", json!({}));
+    eventually(LIMIT, "the repository is listed", || node.scrape().contains(r#"readable{repository="r"} 1"#));
+    bucket.seen();
+    (0..SCRAPES).for_each(|_| drop(node.scrape()));
+    // A listing in the background may fall among them.
+    assert!(bucket.seen().len() < SCRAPES);
 }

@@ -104,6 +104,8 @@ pub struct ServiceParts {
     pub ingest: Arc<tandem_ingest::IngestService>,
     /// The open snapshot repositories.
     pub repositories: Arc<tandem_repository::Repositories>,
+    /// What this node has last seen in them.
+    pub listings: Arc<snapshots::listings::Listings>,
 }
 
 impl Services {

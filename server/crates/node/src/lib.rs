@@ -127,6 +127,7 @@ impl Node {
             access,
             ingest: Arc::default(),
             repositories,
+            listings: Arc::default(),
         };
         Ok(Node { services: CcrServices::new(services.into()), _lock: lock })
     }

@@ -45,8 +45,8 @@ enum Job {
     Policy(String, u64, Workflow),
 }
 
-/// Starts the loop, once the node has joined its cluster.
-pub fn start(services: &Services) {
+/// Starts the loop.
+pub(super) fn start(services: &Services) {
     let services = services.clone();
     services.tasks.clone().spawn("snapshot-jobs", async move {
         let mut states = services.cluster.watch();

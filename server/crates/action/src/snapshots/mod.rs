@@ -9,6 +9,7 @@ pub mod delete;
 mod finish;
 pub mod get;
 mod jobs;
+pub mod listings;
 pub mod policies;
 pub mod repositories;
 pub mod restore;
@@ -18,7 +19,6 @@ pub mod verify;
 
 pub use create::start_for_index;
 pub use get::{SnapshotState, state_of};
-pub use jobs::start;
 
 use super::Services;
 use super::ask::{STATS_TIMEOUT, ask};
@@ -56,6 +56,12 @@ crate::requests! {
     GetOrigin(key: ShardKey) -> Option<IndexOrigin>, "Snapshot/Origin" => "Snapshot/Origin" {
         Ok(services.indices.recovery_progress(&key).and_then(|found| found.origin()))
     }
+}
+
+/// Starts the background work, once the node has joined its cluster.
+pub fn start(services: &Services) {
+    jobs::start(services);
+    listings::start(services);
 }
 
 /// Asks a node from which snapshot or index its copy of a shard was recovered.

@@ -1,20 +1,16 @@
 //! The Prometheus series of a cluster's health, its nodes and its snapshots.
 
 use super::prometheus::{labels, write_series};
-use std::time::Duration;
 use tandem_action::Services;
 use tandem_action::memory::MemoryUse;
 use tandem_action::monitor::node_stats::{self, NodeStats};
 use tandem_action::monitor::stats::sum_on;
-use tandem_action::snapshots::get::{self, SnapshotInfo, SnapshotState};
-use tandem_common::env::clock;
+use tandem_action::snapshots::SnapshotState;
+use tandem_action::snapshots::listings::Summary;
 use tandem_common::{Context, Result};
 use tandem_shard::ShardStats;
 use tandem_state::ClusterState;
 use tandem_state::health::{self, CopyCounts, Health};
-
-/// How long a scrape waits for the listing of a repository.
-const REPOSITORY_LIMIT: Duration = Duration::from_secs(3);
 
 /// The figures of one node, and the sums over its shard copies.
 struct NodeSample {
@@ -65,15 +61,7 @@ const OF_BREAKER: [BreakerSeries; 3] = [
 #[tandem_common::boxed]
 pub(crate) async fn render(services: &Services, context: &Context) -> Result<String> {
     let state = services.cluster.state();
-    let mut listings = Vec::new();
-    for repository in state.snapshots.repositories.keys() {
-        listings.push(clock::timeout(REPOSITORY_LIMIT, get::execute(services, context, repository, &[], true)));
-    }
-    let (responses, indices, listings) = tokio::join!(
-        node_stats::execute(services, context, ""),
-        node_stats::all_indices(services, context),
-        tandem_common::join_all(listings)
-    );
+    let (responses, indices) = tokio::join!(node_stats::execute(services, context, ""), node_stats::all_indices(services, context));
     let (responses, indices, mut text) = (responses?, indices?, String::new());
     cluster(&mut text, &state);
     let has_manager = [(String::new(), u8::from(services.cluster.manager_known()))];
@@ -93,8 +81,7 @@ pub(crate) async fn render(services: &Services, context: &Context) -> Result<Str
     }
     write_series(&mut text, "tandem_node_up", "gauge", "Whether a member has answered the scraped node.", up);
     nodes(&mut text, &samples);
-    let listings = listings.into_iter().map(|listing| listing?.ok());
-    snapshots(&mut text, &state.snapshots.repositories.keys().map(String::as_str).zip(listings).collect::<Vec<_>>());
+    snapshots(&mut text, &services.listings.latest(&state));
     Ok(text)
 }
 
@@ -145,7 +132,7 @@ fn nodes(text: &mut String, samples: &[NodeSample]) {
     write_series(text, "tandem_node_writes_total", "counter", "The writes of documents that the node has coordinated.", writes);
 }
 
-fn snapshots(text: &mut String, repositories: &[(&str, Option<Vec<SnapshotInfo>>)]) {
+fn snapshots(text: &mut String, repositories: &[(&str, Option<Vec<Summary>>)]) {
     const STATES: [SnapshotState; 4] = [SnapshotState::InProgress, SnapshotState::Success, SnapshotState::Partial, SnapshotState::Failed];
     let (mut readable, mut counts, mut successes, mut failures) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     for &(repository, ref listing) in repositories {
