@@ -128,7 +128,9 @@ impl Server {
         let [delay, grace_period] = [SHUTDOWN_DELAY, SHUTDOWN_GRACE_PERIOD].map(|setting| setting.get(&self.config).unwrap_or_default());
         let end = clock::now() + grace_period;
         services.drain.turn_not_ready();
-        clock::timeout(grace_period, futures::future::join(services.cluster.prepare_to_leave(), services.drain.finished(delay))).await;
+        // The last tenth is for the requests that arrive while recoveries are awaited.
+        let handover = services.cluster.prepare_to_leave(end - grace_period / 10);
+        clock::timeout(grace_period, futures::future::join(handover, services.drain.finished(delay))).await;
         self.rest_tasks.stop(end.saturating_duration_since(clock::now())).await;
     }
 

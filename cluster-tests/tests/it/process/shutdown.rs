@@ -61,3 +61,34 @@ fn a_stopping_cluster_manager_hands_over_its_role_and_its_primaries() {
     let rows = cluster.any().must(200, "GET", "/_cat/shards?format=json&h=unassigned.details", None);
     assert_eq!(rows.to_string().matches("shut down").count(), 3, "nobody had to detect a failure: {rows}");
 }
+
+#[test]
+fn a_stopping_node_waits_for_the_recovery_from_its_only_copy() {
+    let cluster = TestCluster::start_with(NODE, "awaited", 3, &["node.shutdown.grace_period=5m"]);
+    let set_rate = |node: &TestNode, rate: &str| {
+        node.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"indices.recovery.max_bytes_per_sec": rate}})));
+    };
+    cluster.any().must(200, "PUT", "/a", Some(&json!({"settings": {"number_of_replicas": 0}})));
+    let lines: String = (0..2_000).map(|n| format!("{{\"index\":{{}}}}\n{{\"n\":\"{n}\"}}\n")).collect();
+    cluster.any().bulk("a", &lines).unwrap();
+    cluster.any().must(200, "POST", "/a/_flush", None);
+    eventually(LIMIT, "all three vote", || {
+        let state = cluster.any().must(200, "GET", "/_cluster/state/metadata", None);
+        state["metadata"]["cluster_coordination"]["last_committed_config"].as_array().is_some_and(|voters| voters.len() == 3)
+    });
+    let at = cluster.primary_of("a", 0);
+    let (holder, other) = (&cluster.nodes[at], &cluster.nodes[(at + 1) % 3]);
+    set_rate(other, "1kb");
+    other.must(200, "PUT", "/a/_settings", Some(&json!({"number_of_replicas": 1})));
+    holder.signal("TERM");
+    // At that rate, this outlasts every other limit of a stop.
+    eventually(Duration::from_secs(60), "ten kilobytes are copied", || {
+        let recoveries = other.must(200, "GET", "/a/_recovery?active_only=true", None);
+        recoveries["a"]["shards"][0]["index"]["size"]["recovered_in_bytes"].as_u64() > Some(10_000)
+    });
+    holder.must(503, "GET", "/_health/ready", None);
+    set_rate(other, "100mb");
+    eventually(Duration::from_secs(60), "the node ends", || holder.log().contains("stopped"));
+    other.must(200, "POST", "/a/_refresh", None);
+    assert_eq!(other.must(200, "GET", "/a/_count", None)["count"], 2_000);
+}

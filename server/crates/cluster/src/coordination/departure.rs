@@ -7,30 +7,31 @@ use super::quorum;
 use crate::service::ClusterService;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
-use tandem_common::env::clock;
+use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Action, Context, NodeId, Subject, log};
 use tandem_state::command::{Command, NodeLeft};
 use tandem_state::{ClusterState, CopyState, ShardRouting};
 
 /// How long the election of a successor may take.
 const ELECTION_LIMIT: Duration = Duration::from_secs(4);
-/// How long a node waits for the recovery of replicas of which it has the only started copy.
-const RECOVERY_LIMIT: Duration = Duration::from_secs(5);
 /// How long the cluster may take to record that the node has left.
 const LEAVE_LIMIT: Duration = Duration::from_secs(1);
 const LOOK_INTERVAL: Duration = Duration::from_millis(50);
 const ACTION: Action = Action("internal:cluster/coordination/leave");
 
 impl ClusterService {
-    /// Lets another node become cluster manager, and recovering replicas catch up. This node serves as before meanwhile.
+    /// Lets another node become cluster manager, and recovering replicas catch up until `deadline`. This node serves as before meanwhile.
     #[tandem_common::boxed]
-    pub async fn prepare_to_leave(&self) {
+    pub async fn prepare_to_leave(&self, deadline: Instant) {
         if !self.has_successors().await {
             return;
         }
         self.raft.resign();
-        self.wait_for_successors(ELECTION_LIMIT, &|| self.raft.leader().is_none_or(|leader| leader.is_me)).await;
-        self.wait_for_successors(RECOVERY_LIMIT, &|| is_awaited(&self.state(), &self.node.id)).await;
+        let end = clock::now() + ELECTION_LIMIT;
+        while self.raft.leader().is_none_or(|leader| leader.is_me) && clock::now() < end && self.has_successors().await {
+            clock::sleep(LOOK_INTERVAL).await;
+        }
+        self.wait_for_recoveries(deadline).await;
     }
 
     /// Takes this node out of the cluster state for the rest of this process, which promotes the replicas of its primaries.
@@ -51,20 +52,34 @@ impl ClusterService {
         self.is_member() && quorum::remains_without_this_node(self).await
     }
 
-    async fn wait_for_successors(&self, limit: Duration, condition: &(dyn Fn() -> bool + Sync)) {
-        let end = clock::now() + limit;
-        while condition() && clock::now() < end && self.has_successors().await {
+    /// Waits for the replicas of which this node has the only started copy. No recovery can end without a cluster manager, but one probe
+    /// that fails under its load, or an election, does not end the wait.
+    async fn wait_for_recoveries(&self, deadline: Instant) {
+        let awaited = || awaited_shards(&self.state(), &self.node.id);
+        if awaited() > 0 {
+            log::info!(shards = awaited(), "waiting for replicas that recover from the only copy of their shard");
+        }
+        let mut last_managed = clock::now();
+        while awaited() > 0 {
+            if clock::now() >= deadline.min(last_managed + ELECTION_LIMIT) {
+                log::error!(shards = awaited(), "this node stops with the only copy of some shards; they are unavailable until it is back");
+                return;
+            }
+            if self.has_manager_or_lease() && self.has_successors().await {
+                last_managed = clock::now();
+            }
             clock::sleep(LOOK_INTERVAL).await;
         }
     }
 }
 
-/// Whether `node` has the only started copy of a shard of which another is recovering, or is about to.
-fn is_awaited(state: &ClusterState, node: &NodeId) -> bool {
+/// Counts the shards of which `node` has the only started copy while another is recovering, or is about to.
+fn awaited_shards(state: &ClusterState, node: &NodeId) -> usize {
     let is_here = |copy: &ShardRouting| copy.node.as_ref() == Some(node);
-    state.routing.values().flat_map(|routing| &routing.shards).any(|copies| {
+    let awaited = state.routing.values().flat_map(|routing| &routing.shards).filter(|copies| {
         let is_sole =
             copies.iter().any(|copy| copy.is_started() && is_here(copy)) && copies.iter().filter(|copy| copy.is_started()).count() == 1;
         is_sole && copies.iter().any(|copy| copy.state == CopyState::Initializing || copy.is_throttled())
-    })
+    });
+    awaited.count()
 }

@@ -22,7 +22,7 @@ settings! {
     NODE_REMOTE_CLIENT: bool = "node.remote_cluster_client", "true", Bool;
     /// The longest that a stopping node takes new requests after it has turned not ready, for load balancers to notice.
     SHUTDOWN_DELAY: Option<Duration> = "node.shutdown.delay", "5s", TimeWithin("0ms", "1h");
-    /// How long after SIGTERM requests in flight are cut.
+    /// How long after SIGTERM a node waits for requests in flight, and for replicas that recover from its only copy.
     SHUTDOWN_GRACE_PERIOD: Option<Duration> = "node.shutdown.grace_period", "20s", TimeWithin("0ms", "1h");
     /// UID:GID. A node started as root gives path.data to this user and runs as that user.
     RUN_AS: String = "node.run_as", "", Text;
