@@ -97,6 +97,33 @@ fn a_store_that_cannot_hold_snapshots_is_refused_in_its_own_words() {
     }
 }
 
+#[test]
+fn the_expected_owner_goes_with_every_request_and_the_kms_context_with_every_new_object() {
+    let bucket = Bucket::start();
+    let node = node_with_keys("cloud-owner", &bucket);
+    bucket.fail(|request| {
+        (request.header("x-amz-expected-bucket-owner") == "222222222222").then(|| refusal(403, "AccessDenied", "not theirs"))
+    });
+    assert!(register(&node, 500, "s3", json!({"expected_bucket_owner": "222222222222"})).contains("not theirs"));
+    create_index(&node, "a", 1, 0);
+    bucket.seen();
+    for context in [json!(r#"{"a":"b"}"#), json!({"a": "b"})] {
+        let settings = json!({
+            "expected_bucket_owner": "111111111111", "server_side_encryption_type": "aws:kms",
+            "server_side_encryption_encryption_context": context, "server_side_encryption_bucket_key_enabled": false,
+        });
+        register(&node, 200, "s3", settings);
+        snapshot(&node, "s", "a");
+        node.must(200, "DELETE", "/_snapshot/r/s", None);
+    }
+    for head in bucket.seen() {
+        assert!(head.contains("x-amz-expected-bucket-owner: 111111111111") && head.contains(";x-amz-expected-bucket-owner"), "{head}");
+        for part in ["encryption-context: eyJhIjoiYiJ9", "bucket-key-enabled: false"] {
+            assert_eq!(head.contains(part), head.starts_with("PUT"), "{head}");
+        }
+    }
+}
+
 /// Hands out credentials whose key names the service that was asked.
 fn hand_out(request: &mut Request) -> Option<(u16, String)> {
     let expiry = "2099-01-01T00:00:00Z";

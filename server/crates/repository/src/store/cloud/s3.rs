@@ -6,10 +6,13 @@ use super::transport::{RETRIES, Server, Transport};
 use super::{Variables, failed, unusable};
 use crate::options::flag;
 use crate::store::required;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use object_store::aws::{AmazonS3, AmazonS3Builder, AwsAuthorizer};
 use object_store::client::HttpRequest;
 use reqwest::header::{HeaderMap, HeaderValue};
 use reqwest::{Method, Url};
+use serde_json::{Map, Value};
 use tandem_common::settings::catalogue::{S3_ENDPOINT, S3_PATH_STYLE, S3_PROTOCOL, S3_REGION};
 use tandem_common::{Error, Result, Settings};
 
@@ -23,13 +26,18 @@ const HEADERS: [(&str, &str); 4] = [
     ("storage_class", "x-amz-storage-class"),
 ];
 
+const KMS_CONTEXT: &str = "server_side_encryption_encryption_context";
+const KMS_BUCKET_KEY: &str = "server_side_encryption_bucket_key_enabled";
+const OWNER: &str = "expected_bucket_owner";
+
 /// Opens the bucket. Blocking.
 pub(super) fn open(settings: &Settings, node: &Settings, variable: Variables<'_>) -> Result<AmazonS3> {
     let client = Client::of(&client::S3, settings, node)?;
     let (url, region) = address(settings, &client, variable)?;
     let http = client.http()?;
     let credentials = Credentials::of(&client, &region, &http, variable)?;
-    let signer = Signer { credentials, region, object_headers: object_headers(settings)? };
+    let owner = settings.text(OWNER).filter(|text| !text.is_empty()).map(|owner| header_value(OWNER, owner)).transpose()?;
+    let signer = Signer { credentials, region, owner, object_headers: object_headers(settings)? };
     unsigned(&base_of(&url), Transport::new(http, Server::S3(signer)))
 }
 
@@ -100,11 +108,40 @@ fn object_headers(settings: &Settings) -> Result<HeaderMap> {
             (_, Some(value)) => value.to_owned(),
         };
         // Objects in an archive class cannot be read back by a request.
-        let is_usable = value.bytes().all(|byte| byte.is_ascii_graphic()) && !["GLACIER", "DEEP_ARCHIVE"].contains(&value.as_str());
-        let parsed = HeaderValue::from_str(&value).ok().filter(|_| is_usable);
-        headers.insert(header, parsed.ok_or_else(|| Error::illegal_argument(format!("[{value}] is not supported as [{key}]")))?);
+        if ["GLACIER", "DEEP_ARCHIVE"].contains(&value.as_str()) {
+            return Err(unsupported(key, &value));
+        }
+        headers.insert(header, header_value(key, &value)?);
+    }
+    // S3 refuses these with any other encryption, and OpenSearch leaves them out then.
+    if settings.text("server_side_encryption_type").is_some_and(|kind| kind.starts_with("aws:kms")) {
+        if let Some(context) = kms_context(settings) {
+            headers.insert("x-amz-server-side-encryption-context", header_value(KMS_CONTEXT, &STANDARD.encode(context))?);
+        }
+        if let Some(enabled) = flag(settings, KMS_BUCKET_KEY)? {
+            headers.insert("x-amz-server-side-encryption-bucket-key-enabled", header_value(KMS_BUCKET_KEY, &enabled.to_string())?);
+        }
     }
     Ok(headers)
+}
+
+/// Returns the encryption context as JSON. It is given as such a text, or as an object.
+fn kms_context(settings: &Settings) -> Option<String> {
+    let prefix = format!("{KMS_CONTEXT}.");
+    let pairs: Map<String, Value> = settings
+        .keys_under(&prefix)
+        .filter_map(|name| Some((name.to_owned(), settings.text(&format!("{prefix}{name}"))?.into())))
+        .collect();
+    let text = settings.text(KMS_CONTEXT).filter(|text| !text.is_empty()).map(str::to_owned);
+    text.or_else(|| (!pairs.is_empty()).then(|| Value::Object(pairs).to_string()))
+}
+
+fn header_value(key: &str, value: &str) -> Result<HeaderValue> {
+    HeaderValue::from_str(value).ok().filter(|_| value.bytes().all(|byte| byte.is_ascii_graphic())).ok_or_else(|| unsupported(key, value))
+}
+
+fn unsupported(key: &str, value: &str) -> Error {
+    Error::illegal_argument(format!("[{value}] is not supported as [{key}]"))
 }
 
 /// Signs each attempt anew, so that none carries credentials that have expired meanwhile.
@@ -112,6 +149,8 @@ fn object_headers(settings: &Settings) -> Result<HeaderMap> {
 pub(super) struct Signer {
     credentials: Credentials,
     region: String,
+    /// The account that must own the bucket.
+    owner: Option<HeaderValue>,
     object_headers: HeaderMap,
 }
 
@@ -121,6 +160,9 @@ impl Signer {
         let query = request.uri().query().unwrap_or_default();
         if (request.method() == Method::PUT && query.is_empty()) || (request.method() == Method::POST && query.starts_with("uploads")) {
             request.headers_mut().extend(self.object_headers.clone());
+        }
+        if let Some(owner) = &self.owner {
+            request.headers_mut().insert("x-amz-expected-bucket-owner", owner.clone());
         }
         authorize(&self.credentials, ("s3", &self.region), request, sha256).await
     }
@@ -144,7 +186,7 @@ pub(super) async fn authorize(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::{Value, json};
+    use serde_json::json;
 
     fn bucket_url(repository: &Value, node: &Value) -> Option<String> {
         let (repository, node) = (Settings::from_json(repository).unwrap(), Settings::from_json(node).unwrap());
