@@ -95,6 +95,10 @@ fn a_message_has_the_form_of_its_channel_and_goes_only_where_the_node_allows() {
         test_message(&node, 200, kind);
         assert!(receiver.gets_json(&format!("/{kind}"), kind)[key].as_str().unwrap().starts_with("Test Message Title"));
     }
+    let message = receiver.gets_json("/microsoft_teams", "");
+    let card = &message["attachments"][0];
+    assert_eq!((&message["type"], &card["contentType"]), (&json!("message"), &json!("application/vnd.microsoft.card.adaptive")));
+    assert!(card["content"]["body"][0]["inlines"][0]["text"].as_str().unwrap().starts_with("Test Message Title"), "{card}");
     channel(&node, "hook", "webhook", &json!({"url": receiver.url("/hook"), "method": "PUT", "header_params": {"X-Key": "k"}}));
     node.kill();
     node.restart();

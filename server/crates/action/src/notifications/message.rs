@@ -31,7 +31,6 @@ pub enum Message {
 impl Message {
     /// Returns the body of a request. `media_type` is the content type that the webhook's headers name, or JSON.
     pub(super) fn body(&self, format: Format, media_type: &str) -> Result<String> {
-        let variables = |ctx: Value| Map::from_iter([("ctx".to_owned(), ctx)]);
         let Some(key) = format.text_key() else {
             return match self {
                 Self::Text { text, .. } => Ok(text.clone()),
@@ -39,6 +38,17 @@ impl Message {
                 Self::Event(event) => Ok(event.to_string()),
             };
         };
+        let mut body = json!({key: self.text(format)?});
+        // A workflow of Teams shows only cards. The text is for flows that read it, and for the former connectors.
+        if format == Format::Teams {
+            body["type"] = "message".into();
+            body["attachments"] = json!([card(&self.text(Format::Webhook)?)]);
+        }
+        Ok(body.to_string())
+    }
+
+    /// Returns the title and the text, escaped for a chat.
+    fn text(&self, format: Format) -> Result<String> {
         let (title, text) = match self {
             Self::Text { title, text } => (Some(format.escape(title)), format.escape(text)),
             Self::Event(event) => {
@@ -49,8 +59,24 @@ impl Message {
                 (title.map(str::to_owned), template.clone().for_media_type("text/plain").render(&variables(escaped(ctx, format)))?)
             }
         };
-        Ok(json!({key: title.into_iter().chain([text]).collect::<Vec<_>>().join("\n\n")}).to_string())
+        Ok(title.into_iter().chain([text]).collect::<Vec<_>>().join("\n\n"))
     }
+}
+
+fn variables(ctx: Value) -> Map<String, Value> {
+    Map::from_iter([("ctx".to_owned(), ctx)])
+}
+
+/// Returns an Adaptive Card with a block for each line. A `TextRun`, unlike a `TextBlock`, is not read as Markdown.
+fn card(text: &str) -> Value {
+    let block = |line: &str| {
+        budget::tick();
+        json!({"type": "RichTextBlock", "inlines": [{"type": "TextRun", "text": line}]})
+    };
+    let blocks: Vec<Value> = text.lines().filter(|line| !line.trim().is_empty()).map(block).collect();
+    let content =
+        json!({"$schema": "http://adaptivecards.io/schemas/adaptive-card.json", "type": "AdaptiveCard", "version": "1.2", "body": blocks});
+    json!({"contentType": "application/vnd.microsoft.card.adaptive", "contentUrl": null, "content": content})
 }
 
 /// Escapes every string of a value for a chat.
