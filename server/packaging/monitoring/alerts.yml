@@ -45,6 +45,13 @@ groups:
         annotations:
           summary: "{{ $labels.node }} of {{ $labels.job }} is near its limit on open files."
           action: "Raise the hard limit of the process."
+      - alert: TandemMemoryMaps
+        expr: max by (job, node) (tandem_node_memory_maps / (tandem_node_memory_maps_limit > 0)) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} of {{ $labels.job }} is near its limit on memory maps."
+          action: "Raise `vm.max_map_count` on its machine."
       - alert: TandemBreakerTripping
         expr: max by (job, node, breaker) (increase(tandem_node_breaker_tripped_total[5m])) > 0
         for: 5m

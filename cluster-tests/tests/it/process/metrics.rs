@@ -28,6 +28,10 @@ fn a_scrape_has_every_series_of_the_dashboard_and_the_alerts() {
     ] {
         assert!(text.lines().any(|found| found == line), "{line}\n{text}");
     }
+    let stats = node.must(200, "GET", "/_nodes/stats/process", None);
+    let maps = &stats["nodes"].as_object().unwrap().values().next().unwrap()["process"]["tandem"];
+    let limit = std::fs::read_to_string("/proc/sys/vm/max_map_count").unwrap();
+    assert!(maps["memory_maps"].as_u64() > Some(10) && maps["max_memory_maps"].as_u64() == limit.trim().parse().ok(), "{maps}");
     for file in ["alerts.yml", "dashboard.json"] {
         let used = std::fs::read_to_string(crate_path("../server/packaging/monitoring").join(file)).unwrap();
         for series in used.split(|letter: char| !letter.is_ascii_lowercase() && letter != '_').filter(|word| word.starts_with("tandem_")) {

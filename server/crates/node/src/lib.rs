@@ -162,6 +162,7 @@ impl Node {
             tandem_replication::follower::start(&services, &services.tasks);
             tandem_action::read::contexts::start(&services);
             tandem_action::monitor::disk_watch::start(&services);
+            tandem_action::monitor::map_watch::start(&services);
             tandem_action::snapshots::start(&services);
             tandem_action::security::start(&services);
             tandem_action::certificates::start(&services);

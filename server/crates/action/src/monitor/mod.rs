@@ -6,6 +6,7 @@ pub mod disk_watch;
 pub mod health;
 pub mod hot_threads;
 pub mod listing;
+pub mod map_watch;
 pub mod node_stats;
 pub mod nodes;
 pub mod pending_tasks;

@@ -6,6 +6,7 @@ use crate::answer::{entries, items, number, reason, text, texts};
 use crate::words::{counted, grouped, listed};
 use std::collections::BTreeMap;
 use tandem_common::Settings;
+use tandem_common::env::machine::MemoryMaps;
 use tandem_common::settings::catalogue::{DISK_FLOOD, DISK_HIGH, DISK_LOW, HTTP_ALLOWED_HOSTS};
 use tandem_common::units::{format_bytes, iso_time};
 use tandem_state::DiskLevel;
@@ -32,6 +33,7 @@ pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
     }
     disks(facts, report);
     files(facts, report);
+    memory_maps(facts, report);
     hosts(facts, report);
     versions(facts, report);
     certificates(facts, report);
@@ -100,6 +102,22 @@ fn files(facts: &Facts, report: &mut Report<'_>) {
             report.add(if is_near { Problem } else { Warning }, "file_limit", message);
             report
                 .advise("Raise the limit to 65535 and restart the node: LimitNOFILE in systemd, --ulimit nofile in Docker, or ulimit -n.");
+        }
+    }
+}
+
+fn memory_maps(facts: &Facts, report: &mut Report<'_>) {
+    for (_, node) in entries(&facts.node_stats["nodes"]) {
+        let own = &node["process"]["tandem"];
+        let maps = MemoryMaps { count: number(&own["memory_maps"]), max: number(&own["max_memory_maps"]) };
+        if maps.is_near_limit() {
+            let message =
+                format!("{} has {} memory maps, and may have only {}", text(&node["name"]), grouped(maps.count), grouped(maps.max));
+            report.add(Problem, "map_limit", message);
+            report.advise(&format!(
+                "Raise the limit on its machine, which needs no restart: sysctl -w vm.max_map_count={}",
+                maps.max.saturating_mul(4)
+            ));
         }
     }
 }

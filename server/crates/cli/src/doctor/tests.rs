@@ -55,6 +55,17 @@ fn unresponsive_nodes_low_file_limits_and_old_versions_are_reported() {
 }
 
 #[test]
+fn memory_maps_near_their_limit_are_reported() {
+    let with_maps = |name: &str, count: u64| {
+        let mut node = node(name, 500, 9, 65_535);
+        node["process"]["tandem"] = json!({"memory_maps": count, "max_memory_maps": 65_530});
+        node
+    };
+    let nodes = json!({"1": with_maps("a", 52_000), "2": with_maps("b", 53_000), "3": node("older", 500, 9, 65_535)});
+    assert_finds(&Facts { node_stats: json!({"nodes": nodes}), ..Facts::default() }, &[&["problem map_limit", "b has 53,000"]]);
+}
+
+#[test]
 fn a_certificate_is_named_once_unless_its_node_renews_it() {
     let own =
         json!({"subject_dn": "CN=n", "issuer_dn": "CN=ca,O=Tandem", "has_private_key": true, "not_after": "1970-01-02T00:00:00.000Z"});

@@ -4,6 +4,7 @@ use crate::log;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::io::{BufRead as _, BufReader};
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -41,6 +42,32 @@ pub struct MachineStats {
     pub open_files: u64,
     /// The limit on open file descriptors.
     pub open_files_max: u64,
+    /// The memory maps of this process.
+    #[serde(default)]
+    pub memory_maps: MemoryMaps,
+}
+
+/// The memory maps of a process. Each large file of a segment is one. At the limit, neither files nor memory can be mapped.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MemoryMaps {
+    /// How many there are.
+    pub count: u64,
+    /// `vm.max_map_count`; 0 if it is not known.
+    pub max: u64,
+}
+
+impl MemoryMaps {
+    /// Counts those of this process. Blocking: the kernel writes a line for each.
+    pub fn of_process() -> Self {
+        let lines = |file| BufReader::new(file).split(b'\n').map_while(Result::ok).count() as u64;
+        let max = std::fs::read_to_string("/proc/sys/vm/max_map_count").ok().and_then(|text| text.trim().parse().ok());
+        Self { count: std::fs::File::open("/proc/self/maps").map_or(0, lines), max: max.unwrap_or(0) }
+    }
+
+    /// Whether four fifths of the limit are in use.
+    pub fn is_near_limit(self) -> bool {
+        self.max > 0 && self.count >= self.max - self.max / 5
+    }
 }
 
 /// Samples the kernel's statistics. It keeps the last sample, because CPU usage is computed from differences.
@@ -73,7 +100,7 @@ impl Machine {
         self.started.elapsed()
     }
 
-    /// Returns the current statistics. Reads a few small files in `/proc`, which never block on disk I/O.
+    /// Returns the current statistics. Reads a few files in `/proc`, which never block on disk I/O.
     pub fn stats(&self) -> MachineStats {
         let text = |path: &str| std::fs::read_to_string(path).unwrap_or_default();
         let (meminfo, status, stat) = (text("/proc/meminfo"), text("/proc/self/status"), text("/proc/self/stat"));
@@ -93,6 +120,7 @@ impl Machine {
             threads: number(&status, "Threads:"),
             open_files: open_files() as u64,
             open_files_max: open_files_max(&text("/proc/self/limits")),
+            memory_maps: MemoryMaps::of_process(),
         }
     }
 

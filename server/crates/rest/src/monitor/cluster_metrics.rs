@@ -30,6 +30,8 @@ const OF_NODE: &[NodeSeries] = &[
     ("memory_limit_bytes", "The memory that the process may use.", |of| of.node.memory_max as f64),
     ("open_files", "The open file descriptors.", |of| of.node.machine.open_files as f64),
     ("open_files_limit", "The limit on open file descriptors.", |of| of.node.machine.open_files_max as f64),
+    ("memory_maps", "The memory maps of the process.", |of| of.node.machine.memory_maps.count as f64),
+    ("memory_maps_limit", "The limit on memory maps, vm.max_map_count.", |of| of.node.machine.memory_maps.max as f64),
     ("disk_size_bytes", "The size of the disk of the data folder.", |of| of.node.disk.total as f64),
     ("disk_available_bytes", "The available space on that disk.", |of| of.node.disk.available as f64),
     ("http_connections", "The open connections of clients.", |of| of.node.connections_open as f64),

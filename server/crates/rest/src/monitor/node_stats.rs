@@ -230,6 +230,7 @@ fn metric_json(metric: &str, stats: &NodeStats) -> Value {
             "timestamp": now, "open_file_descriptors": machine.open_files, "max_file_descriptors": machine.open_files_max,
             "cpu": {"percent": machine.process_cpu_percent, "total_in_millis": machine.process_cpu_millis},
             "mem": {"total_virtual_in_bytes": machine.virtual_size},
+            "tandem": {"memory_maps": machine.memory_maps.count, "max_memory_maps": machine.memory_maps.max},
         }),
         // The resident memory of the process is reported as the heap.
         "jvm" => json!({
