@@ -39,3 +39,26 @@ fn a_scrape_has_every_series_of_the_dashboard_and_the_alerts() {
         }
     }
 }
+
+#[test]
+fn the_counters_of_a_node_do_not_fall_when_an_index_goes() {
+    let node = TestNode::start(NODE, "c");
+    let figures = || {
+        let stats = node.must(200, "GET", "/_nodes/stats/indices", None);
+        let of = &stats["nodes"].as_object().unwrap().values().next().unwrap()["indices"];
+        json!([of["indexing"]["index_total"], of["search"]["query_total"], of["docs"]["count"]])
+    };
+    for index in ["deleted", "closed", "kept"] {
+        node.must(201, "PUT", &format!("/{index}/_doc/1?refresh"), Some(&json!({})));
+        node.must(200, "GET", &format!("/{index}/_search"), None);
+    }
+    assert_eq!(figures(), json!([3, 3, 3]));
+    node.must(200, "DELETE", "/deleted", None);
+    node.must(200, "POST", "/closed/_close", None);
+    assert_eq!(figures(), json!([3, 3, 1]));
+    node.must(200, "POST", "/closed/_open?wait_for_active_shards=1", None);
+    node.must(201, "PUT", "/closed/_doc/2?refresh", Some(&json!({})));
+    assert_eq!(figures(), json!([4, 3, 3]));
+    assert!(node.scrape().contains("tandem_node_indexing_operations_total{node=\"c-1\"} 4\n"));
+    assert_eq!(node.must(200, "GET", "/_cat/nodes?format=json&h=indexing.index_total", None)[0]["indexing.index_total"], "4");
+}

@@ -92,6 +92,8 @@ pub struct ServiceParts {
     pub machine: Arc<Machine>,
     /// Counts the requests that this node has coordinated.
     pub requests: Arc<monitor::request_stats::RequestCounter>,
+    /// The sums over the shard copies that this node has and had.
+    pub shard_totals: Arc<monitor::shard_totals::ShardTotals>,
     /// The connection counts of the REST listener.
     pub connections: Arc<ConnectionCounts>,
     /// The requests that a shutdown waits for.

@@ -119,6 +119,7 @@ impl Node {
             history,
             machine: Arc::default(),
             requests: Arc::default(),
+            shard_totals: Arc::default(),
             connections: Arc::default(),
             drain: Arc::default(),
             response_times: Arc::default(),
@@ -163,6 +164,7 @@ impl Node {
             tandem_action::read::contexts::start(&services);
             tandem_action::monitor::disk_watch::start(&services);
             tandem_action::monitor::map_watch::start(&services);
+            tandem_action::monitor::shard_totals::start(&services);
             tandem_action::snapshots::start(&services);
             tandem_action::security::start(&services);
             tandem_action::certificates::start(&services);

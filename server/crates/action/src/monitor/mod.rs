@@ -14,6 +14,7 @@ pub mod recovery;
 pub mod remote_info;
 pub mod request_stats;
 pub mod segments;
+pub mod shard_totals;
 pub mod slow_log;
 pub mod stats;
 pub mod stores;

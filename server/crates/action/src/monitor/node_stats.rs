@@ -2,6 +2,7 @@
 
 use super::nodes::{self, NodeDescription};
 use super::request_stats::RequestStats;
+use super::shard_totals;
 use super::stats::{self, IndexStats};
 use super::volume::{self, Volume};
 use crate::Services;
@@ -20,11 +21,12 @@ use tandem_common::build::Build;
 use tandem_common::env::machine::MachineStats;
 use tandem_common::env::{clock, fs, memory, net};
 use tandem_common::settings::catalogue::{DATA_PATH, INDEX_BUFFER_SIZE};
-use tandem_common::{Context, Result, blocking};
+use tandem_common::{Context, NodeId, Result, blocking};
 use tandem_indices::history::reads::Readers;
+use tandem_shard::ShardStats;
 use tandem_state::resolve::{IndexNames, IndicesOptions};
 
-/// The statistics of one node, excluding shard statistics.
+/// The statistics of one node.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct NodeStats {
     /// The time of the sample, in epoch milliseconds.
@@ -98,6 +100,16 @@ pub struct NodeStats {
     /// The use of vectors.
     #[serde(default)]
     pub vectors: VectorStats,
+    /// The sums over its shard copies, with the counters of former ones. Nodes before 0.11.0 do not send them.
+    #[serde(default)]
+    pub shards: Option<ShardStats>,
+}
+
+impl NodeStats {
+    /// Returns the sums over the shard copies of this node, which is `node`.
+    pub fn shard_sums(&self, node: &NodeId, indices: &[IndexStats]) -> ShardStats {
+        self.shards.clone().unwrap_or_else(|| stats::sum_on(node, indices))
+    }
 }
 
 /// The traffic of a node's transport port and of its own connections.
@@ -159,11 +171,13 @@ pub async fn local_stats(services: &Services) -> Result<NodeStats> {
         Ok((machine.stats(), Disk { path, total: space.total, available: space.available }, volume, os_version))
     })
     .await?;
+    let shards = Some(shard_totals::sum(services).await?);
     let (in_flight, writes) = services.memory_use();
     let total = memory::total();
     let buffer = INDEX_BUFFER_SIZE.text(&services.settings);
     let (state, transport) = (services.cluster.state(), net::transport_stats());
     Ok(NodeStats {
+        shards,
         usage: services.task_manager.usage(),
         traffic: Traffic {
             accepted_open: transport.server_open,

@@ -10,9 +10,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 use tandem_action::monitor::node_stats::{self, NodeStats};
 use tandem_action::monitor::nodes::{NodeDescription, host_of};
-use tandem_action::monitor::stats::IndexStats;
 use tandem_common::{Action, Result};
-use tandem_shard::ShardStats;
 
 /// The heap columns show the resident memory of the process.
 const OF_NODE: &[Column] = &[
@@ -82,7 +80,7 @@ async fn table(app: App, call: Call) -> Result<Response> {
         let mut row = described(&call, &node, stats)?;
         row.extend(measured(stats));
         row.extend(named(&node));
-        let done = sums(&node, &indices);
+        let done = stats.map(|stats| stats.shard_sums(&node.id, &indices)).unwrap_or_default();
         row.extend(STATISTICS.into_iter().flat_map(|list| statistics::cells(list, Some(&done))));
         let (compilations, evictions) = stats.map(|stats| stats.scripts).unwrap_or_default();
         for (column, cell) in COLUMNS.iter().zip(&mut row) {
@@ -95,16 +93,6 @@ async fn table(app: App, call: Call) -> Result<Response> {
         rows.push(row);
     }
     Table::new(&COLUMNS, rows).answer(&call, &[])
-}
-
-/// Sums the statistics of all shard copies on a node.
-fn sums(node: &NodeDescription, indices: &[IndexStats]) -> ShardStats {
-    let mut sum = ShardStats::default();
-    let copies = indices.iter().flat_map(|index| &index.copies).filter(|copy| copy.node.as_ref() == Some(&node.id));
-    for stats in copies.filter_map(|copy| copy.stats.as_ref()) {
-        sum += stats;
-    }
-    sum
 }
 
 /// The columns from `id` to `jdk`.

@@ -4,7 +4,6 @@ use super::prometheus::{labels, write_series};
 use tandem_action::Services;
 use tandem_action::memory::MemoryUse;
 use tandem_action::monitor::node_stats::{self, NodeStats};
-use tandem_action::monitor::stats::sum_on;
 use tandem_action::snapshots::SnapshotState;
 use tandem_action::snapshots::listings::Summary;
 use tandem_common::{Context, Result};
@@ -79,7 +78,7 @@ pub(crate) async fn render(services: &Services, context: &Context) -> Result<Str
         let name = name_of(&node.name, node.id.as_str());
         up.push((labels(&[("node", &name)]), u8::from(stats.is_ok())));
         let copies = indices.iter().flat_map(|index| &index.copies).filter(|copy| copy.node.as_ref() == Some(&node.id)).count();
-        samples.extend(stats.ok().map(|stats| NodeSample { name, node: stats, shards: sum_on(&node.id, &indices), copies }));
+        samples.extend(stats.ok().map(|stats| NodeSample { name, shards: stats.shard_sums(&node.id, &indices), node: stats, copies }));
     }
     write_series(&mut text, "tandem_node_up", "gauge", "Whether a member has answered the scraped node.", up);
     nodes(&mut text, &samples);

@@ -11,7 +11,6 @@ use serde_json::{Map, Value, json};
 use tandem_action::memory::{MemoryUse, OVERHEAD};
 use tandem_action::monitor::node_stats::{self, NodeStats};
 use tandem_action::monitor::nodes::{NodeDescription, host_of};
-use tandem_action::monitor::request_stats::RequestStats;
 use tandem_action::monitor::stats::{IndexStats, ShardCopy, sum_on};
 use tandem_action::monitor::stores;
 use tandem_action::monitor::volume::DeviceStats;
@@ -149,8 +148,8 @@ fn stats_json(node: &NodeDescription, stats: &NodeStats, indices: &[IndexStats],
     body["attributes"] = attributes_json(node).into();
     for metric in &wanted.metrics {
         let (key, part) = match *metric {
-            "indices" => ("indices", indices_json(node, &stats.requests, indices, wanted, sees)),
-            "caches" => ("caches", caches_json(&sum_on(&node.id, indices))),
+            "indices" => ("indices", indices_json(node, stats, indices, wanted, sees)),
+            "caches" => ("caches", caches_json(&stats.shard_sums(&node.id, indices))),
             "resource_usage_stats" => (*metric, json!({node.id.as_str(): resource_usage_json(stats)})),
             "breaker" => ("breakers", breakers_json(stats, sum_on(&node.id, indices).field_data.values().sum())),
             other => (other, metric_json(other, stats)),
@@ -162,13 +161,13 @@ fn stats_json(node: &NodeDescription, stats: &NodeStats, indices: &[IndexStats],
     body
 }
 
-fn indices_json(node: &NodeDescription, requests: &RequestStats, indices: &[IndexStats], wanted: &Wanted, sees: Sees<'_>) -> Value {
+fn indices_json(node: &NodeDescription, of_node: &NodeStats, indices: &[IndexStats], wanted: &Wanted, sees: Sees<'_>) -> Value {
     let here = |index: &IndexStats| -> Vec<ShardCopy> {
         index.copies.iter().filter(|copy| copy.node.as_ref() == Some(&node.id)).cloned().collect()
     };
     let mut held: Vec<(&str, Vec<ShardCopy>)> =
         indices.iter().map(|index| (index.index.as_str(), here(index))).filter(|(_, copies)| !copies.is_empty()).collect();
-    let mut body = stats::sum_json(held.iter().flat_map(|(_, copies)| copies), &wanted.asked);
+    let (mut body, requests) = (stats::metrics_json(&of_node.shard_sums(&node.id, indices), &wanted.asked), &of_node.requests);
     if let Some(indexing) = body.get_mut("indexing") {
         indexing["doc_status"] = requests.doc_status.iter().map(|(class, count)| (format!("{class}xx"), *count)).collect();
     }

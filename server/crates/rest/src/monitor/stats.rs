@@ -156,7 +156,7 @@ pub(crate) fn sum_json<'a>(copies: impl Iterator<Item = &'a ShardCopy>, asked: &
     metrics_json(&stats::sum_of(copies).unwrap_or_default(), asked)
 }
 
-fn metrics_json(stats: &ShardStats, asked: &StatsSelection) -> Map<String, Value> {
+pub(super) fn metrics_json(stats: &ShardStats, asked: &StatsSelection) -> Map<String, Value> {
     asked.metrics.iter().map(|at| (METRICS[*at].1.to_owned(), metric_json(METRICS[*at].0, stats, asked))).collect()
 }
 
