@@ -1,7 +1,7 @@
 //! Snapshots and cross-cluster replication.
 
 use super::{LIMIT, Store, create_index, restore, snapshot, write};
-use serde_json::json;
+use serde_json::{Value, json};
 use tandem_cluster_tests::process::{assert_same, eventually, follow, level, replication_status};
 
 #[test]
@@ -38,4 +38,27 @@ fn the_follower_of_a_restored_leader_pauses_and_recovers_by_delta_resync() {
     assert_same(&follower.documents("regular"), &leader.documents("a"));
     write(&follower, "regular", 300..301, 100);
     assert!(follower.must(200, "GET", "/regular/_settings", None)["regular"]["settings"]["index"]["plugins"].is_null());
+}
+
+#[test]
+fn a_restore_of_the_global_state_leaves_the_connections_and_consents_of_a_cluster() {
+    const CONSENT: &str = "plugins.replication.leader.may_hold_writes";
+    let store = Store::folder();
+    let node = store.node("snapshot-peers");
+    store.register(&node, json!({}));
+    let set = |settings: &Value| node.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": settings})));
+    let restored = || {
+        node.must(200, "POST", "/_snapshot/r/s/_restore", Some(&json!({"include_global_state": true})));
+        node.must(200, "GET", "/_cluster/settings?flat_settings=true", None)["persistent"].take()
+    };
+    let then = json!({"cluster.remote.old.seeds": [node.seed()], CONSENT: ["old"], "search.max_buckets": "77"});
+    set(&then);
+    node.must(200, "PUT", "/_snapshot/r/s?wait_for_completion=true", None);
+    set(
+        &json!({"cluster.remote.old.seeds": null, "cluster.remote.west.seeds": [node.seed()], CONSENT: ["west"], "search.max_buckets": 88}),
+    );
+    assert_eq!(restored(), json!({"cluster.remote.west.seeds": [node.seed()], CONSENT: ["west"], "search.max_buckets": "77"}));
+    // As on a rebuilt cluster.
+    set(&json!({"cluster.remote.west.seeds": null, CONSENT: null}));
+    assert_eq!(restored(), then);
 }

@@ -1,7 +1,7 @@
 //! `cluster:admin/snapshot/restore`: restores indices and the global state from a snapshot.
 
 use super::restore_plan::{Selected, select, settings_of};
-use super::{completion, submit};
+use super::{completion, submit, with_time};
 use crate::Services;
 use crate::admin::create_index::check_version;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +14,7 @@ use tandem_mapping::{Mapping, MappingRules};
 use tandem_repository::layout::{self, IndexRecord, Manifest};
 use tandem_script::renaming::Renaming;
 use tandem_security::access;
-use tandem_state::command::snapshots::{SnapshotCommand, StartRestore};
+use tandem_state::command::snapshots::{GlobalState, SnapshotCommand, StartRestore};
 use tandem_state::resolve::{self, IndexNames};
 use tandem_state::snapshots::{ShardOutcome, SnapshotSource};
 use tandem_state::{ClusterState, IndexMetadata, IndexOrigin, IndexState, ShardMetadata, index_names};
@@ -93,7 +93,10 @@ pub async fn execute(services: &Services, context: &Context, request: RestoreReq
     let mut aliases = indices.iter().flat_map(|index| index.aliases.keys());
     aliases.try_for_each(|alias| access::refuse_private(&services.access, context, "indices:admin/aliases", alias))?;
     let global_state = match request.include_global_state && manifest.header.include_global_state {
-        true => Some(repository.require(&layout::global_key(&manifest.header.uuid)).await?),
+        true => {
+            let stored: GlobalState = repository.require(&layout::global_key(&manifest.header.uuid)).await?;
+            Some(stored.keeping_peers_of(&*services.cluster.read_index(&with_time(context, context.timeout)).await?))
+        }
         false => None,
     };
     let shards = indices.iter().map(IndexMetadata::number_of_shards).sum();

@@ -9,12 +9,20 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::script::StoredScripts;
 use tandem_common::security::User;
-use tandem_common::settings::catalogue::STANDBY_ALLOWED_CLUSTERS;
+use tandem_common::settings::catalogue::{
+    ALLOWED_FOLLOWERS, ALLOWED_FORWARDERS, MAY_HOLD_WRITES, STANDBY_ALLOWED_CLUSTERS, WITNESS_ALLOWED_CLUSTERS,
+};
 use tandem_common::{Result, Settings};
 
 /// Whether a setting decides who gets in, or who gets the users. Those are neither saved nor replaced.
 fn is_of_security(key: &str) -> bool {
     key.starts_with("plugins.security.") || key == STANDBY_ALLOWED_CLUSTERS.key
+}
+
+/// Whether a setting is a connection to another cluster, or a consent to one.
+fn is_of_peers(key: &str) -> bool {
+    let consents = [ALLOWED_FOLLOWERS.key, ALLOWED_FORWARDERS.key, MAY_HOLD_WRITES.key, WITNESS_ALLOWED_CLUSTERS.key];
+    key.starts_with("cluster.remote.") || key == "console.clusters" || consents.contains(&key)
 }
 
 /// The global state of a snapshot. It is a stored format: a new field needs a default.
@@ -50,6 +58,20 @@ impl GlobalState {
                 .map(|(id, kept)| (id.clone(), Policy { definition: kept.definition.clone(), user: kept.user.clone() }))
                 .collect(),
         }
+    }
+
+    /// Puts the connections and consents that a cluster has now in the place of the snapshot's, which are of another time or of the other
+    /// cluster of a pair. A cluster that has none takes the snapshot's, as a rebuilt one needs to.
+    ///
+    /// This is done before the command is submitted, so that nodes of earlier releases apply it alike.
+    #[must_use]
+    pub fn keeping_peers_of(mut self, state: &ClusterState) -> Self {
+        let own = filtered(&state.persistent, &is_of_peers);
+        if !own.is_empty() || state.transient.iter().any(|(key, _)| is_of_peers(key)) {
+            self.persistent = filtered(&self.persistent, &|key| !is_of_peers(key));
+            self.persistent.apply(&own);
+        }
+        self
     }
 
     /// Restores it as OpenSearch does. Persistent settings are replaced. Legacy templates and policies are added by name. Every other kind
