@@ -11,13 +11,27 @@ use tandem_common::{Error, Settings, checked_file};
 use tandem_state::snapshots::{RepositoryMetadata, SnapshotHeader};
 use tempfile::TempDir;
 
-async fn open(folder: &TempDir) -> Arc<Repository> {
+async fn unregistered(folder: &TempDir) -> Arc<Repository> {
     let (mut node, mut settings) = (Settings::new(), Settings::new());
     node.set("path.repo", folder.path().to_str().unwrap());
+    node.set("path.data", folder.path().join("node").to_str().unwrap());
     settings.set("location", "r");
-    let repository = Repositories::new(Arc::new(node)).open("r", &RepositoryMetadata { kind: "fs".into(), settings }).await.unwrap();
+    Repositories::new(Arc::new(node)).open("r", &RepositoryMetadata { kind: "fs".into(), settings }).await.unwrap()
+}
+
+async fn open(folder: &TempDir) -> Arc<Repository> {
+    let repository = unregistered(folder).await;
     repository.create(None).await.unwrap();
     repository
+}
+
+#[tokio::test]
+async fn a_folder_is_begun_only_by_a_node_that_has_never_seen_it() {
+    let folder = tempfile::tempdir().unwrap();
+    take(&unregistered(&folder).await, "a").await;
+    tandem_common::env::fs::remove_folder(&folder.path().join("r")).unwrap();
+    let refusal = unregistered(&folder).await.write_probe().await.map(drop).unwrap_err();
+    assert!(refusal.to_string().contains("mount its file system"), "{refusal}");
 }
 
 fn file(uuid: &str) -> String {

@@ -2,7 +2,8 @@
 //!
 //! Every access resolves symlinks again and rejects a path outside `path.repo`, so a symlink that is created later cannot escape either.
 //!
-//! Only a registration creates the folder. If any write did, the snapshots of a node whose mount is absent would go to its own disk.
+//! Once a node has seen the folder, only a registration creates it again. If any write did, the snapshots of a node whose mount is absent
+//! would go to its own disk. A promoted standby with a disk of its own has never seen it, and begins a new one.
 //! A mount can also hang, so nothing here touches it on a thread that requests need.
 
 use super::http::time_limit;
@@ -15,12 +16,12 @@ use std::path::{Component, Path, PathBuf};
 use tandem_common::env::fs::{self, File};
 use tandem_common::ids::random_text_id;
 use tandem_common::outside::Outside;
-use tandem_common::settings::catalogue::REPOSITORY_PATHS;
-use tandem_common::{Error, Result, Settings, blocking, log};
+use tandem_common::settings::catalogue::{DATA_PATH, REPOSITORY_PATHS};
+use tandem_common::{Error, Result, Settings, blocking, hash, log};
 
 /// The size of each write of an upload, in bytes.
 const WRITE_BYTES: u64 = 4 << 20;
-/// The listing of all snapshots' files asks for the length of each. It gets the time of this many bytes, which is over an hour.
+/// A listing of snapshots' files asks for the length of each. It gets the time of this many bytes, which is over an hour.
 const DATA_LISTING_BYTES: u64 = 256 << 20;
 /// How many levels of folders a listing descends. The layout has one below `data`.
 const DEPTH_MAX: usize = 1;
@@ -34,8 +35,8 @@ pub(super) struct Folder {
     root: PathBuf,
     /// The entry of `path.repo` that holds it, resolved.
     allowed: PathBuf,
-    /// Whether it is an error if the folder is missing. Otherwise it is then empty.
-    must_exist: bool,
+    /// Exists in the data directory once this node has seen the folder. From then on a missing folder is an error, and not empty.
+    seen_mark: Option<PathBuf>,
 }
 
 impl Folder {
@@ -45,7 +46,7 @@ impl Folder {
         for path in paths.iter().filter(|path| !path.is_empty()) {
             let Ok(allowed) = resolved(Path::new(path)) else { continue };
             if let Some(root) = resolved(&allowed.join(location)).ok().filter(|root| root.starts_with(&allowed)) {
-                return Ok(Self { root, allowed, must_exist: false });
+                return Ok(Self { root, allowed, seen_mark: None });
             }
         }
         let hint = if paths.is_empty() { " because this setting is empty" } else { "" };
@@ -53,9 +54,10 @@ impl Folder {
         Err(Error::illegal_argument(format!("location [{location}] doesn't match any of the locations specified by path.repo{hint}")))
     }
 
-    /// Makes every access fail while the folder that [`Store::create`] has made is missing.
-    pub(super) fn that_must_exist(self) -> Self {
-        Self { must_exist: true, ..self }
+    /// Makes every access fail if this node has seen the folder, and it is missing now.
+    pub(super) fn that_must_stay(self, node: &Settings) -> Self {
+        let name = format!("{:016x}", hash::murmur3(self.root.as_os_str().as_encoded_bytes()));
+        Self { seen_mark: Some(Path::new(&DATA_PATH.get(node)).join("repositories").join(name)), ..self }
     }
 
     /// Runs `work` on the resolved path of `key`, on a thread that may block.
@@ -79,12 +81,21 @@ impl Folder {
         Box::pin(async move { MOUNTS.run(&target, time_limit(bytes), work).await? })
     }
 
-    fn path(&self, key: &str) -> Result<PathBuf> {
+    fn check_still_there(&self) -> Result<()> {
+        let Some(mark) = &self.seen_mark else { return Ok(()) };
         let own = self.root.join(ROOT);
-        if self.must_exist && length_of(&own)?.is_none() {
+        if length_of(&own)?.is_some() {
+            // A full data disk must not stop a snapshot. The next access tries again.
+            fs::create_folders(mark).ok();
+        } else if fs::exists(mark) {
             let cure = "mount its file system, or unregister the repository and register it again to begin an empty one";
             return Err(Error::Io { reason: format!("the folder [{}] is missing: {cure}", own.display()) });
         }
+        Ok(())
+    }
+
+    fn path(&self, key: &str) -> Result<PathBuf> {
+        self.check_still_there()?;
         let path = resolved(&self.root.join(key))?;
         if path.starts_with(&self.allowed) {
             return Ok(path);
@@ -182,7 +193,7 @@ fn replace(path: &Path, bytes: &[u8]) -> Result<()> {
 
 impl Store for Folder {
     fn create(&self) -> BoxFuture<'_, Result<()>> {
-        Self { must_exist: false, ..self.clone() }.at(ROOT, |path| Ok(fs::create_folders(&path)?))
+        Self { seen_mark: None, ..self.clone() }.at(ROOT, |path| Ok(fs::create_folders(&path)?))
     }
 
     fn get<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<Bytes>>> {
@@ -204,7 +215,7 @@ impl Store for Folder {
 
     fn list<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<Vec<(String, u64)>>> {
         let prefix = folder.to_owned();
-        self.moving(if folder == DATA { DATA_LISTING_BYTES } else { 0 }, folder, move |path| {
+        self.moving(if folder.starts_with(DATA) { DATA_LISTING_BYTES } else { 0 }, folder, move |path| {
             let mut found = Vec::new();
             walk(&path, &prefix, 0, &mut found)?;
             Ok(found)

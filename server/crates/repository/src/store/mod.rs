@@ -96,7 +96,7 @@ fn open_blocking(metadata: &RepositoryMetadata, options: Options, node: &Setting
         "url" => url::open(required(settings, "url")?, node),
         _ => {
             let folder = folder::Folder::open(required(settings, "location")?.as_ref(), node)?;
-            Ok(Box::new(if options.readonly { folder } else { folder.that_must_exist() }))
+            Ok(Box::new(if options.readonly { folder } else { folder.that_must_stay(node) }))
         }
     }
 }
