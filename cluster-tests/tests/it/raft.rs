@@ -102,6 +102,7 @@ fn raft_snapshots_and_entries_cross_a_slow_link() {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn a_node_whose_log_was_purged_for_a_snapshot_that_it_lacks_rejoins() {
     let mut cluster = TestCluster::start(NODE, "stranded", 3);
     let manager = cluster.manager();
