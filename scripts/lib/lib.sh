@@ -47,7 +47,7 @@ copy_dictionaries() {
 }
 
 # static_binary: prints the path of the program to distribute: $STATIC_TANDEM, or the release build, linked statically
-# against this machine's C library, so that no other compiler is needed. Only `main.rs` is compiled again for it.
+# against this machine's C library, so that no other compiler is needed. It shares all libraries with `cargo install`, and repeats the LTO.
 static_binary() {
   if [[ -n ${STATIC_TANDEM:-} ]]; then
     echo "$STATIC_TANDEM"
