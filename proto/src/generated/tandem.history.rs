@@ -22,6 +22,9 @@ pub struct DescribeIndexRequest {
     /// The user who starts a replication, as JSON. It must have the role on the leader.
     #[prost(bytes = "bytes", tag = "3")]
     pub user: ::prost::bytes::Bytes,
+    /// The feature level of the caller's cluster, which must be able to use the mapping. Releases before level 11 leave it 0.
+    #[prost(uint32, tag = "4")]
+    pub feature_level: u32,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DescribeIndexResponse {
@@ -161,6 +164,9 @@ pub struct ReadOperationsRequest {
     /// Set when a node of this cluster relays the request for another cluster.
     #[prost(bool, tag = "11")]
     pub relayed: bool,
+    /// As in DescribeIndexRequest. It counts only if the mapping is newer than the caller's.
+    #[prost(uint32, tag = "12")]
+    pub feature_level: u32,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ReadOperationsResponse {

@@ -18,6 +18,9 @@ pub struct TakeMomentRequest {
     pub known: ::prost::alloc::vec::Vec<KnownIndex>,
     #[prost(enumeration = "take_moment_request::Purpose", tag = "6")]
     pub purpose: i32,
+    /// The feature level of the caller's cluster, which must be able to use the mappings. Releases before level 11 leave it 0.
+    #[prost(uint32, tag = "7")]
+    pub feature_level: u32,
 }
 /// Nested message and enum types in `TakeMomentRequest`.
 pub mod take_moment_request {
@@ -146,6 +149,9 @@ pub struct WatchGroupRequest {
     /// The indices of that response that the caller could not take.
     #[prost(string, repeated, tag = "7")]
     pub unfollowed: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The feature level of the caller's cluster, which must be able to use the mappings. Releases before level 11 leave it 0.
+    #[prost(uint32, tag = "8")]
+    pub feature_level: u32,
     /// For a group with the option `standby`: whether the caller has security on, and the digest of its definitions of each kind.
     #[prost(bool, tag = "16")]
     pub is_secured: bool,

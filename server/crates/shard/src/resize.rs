@@ -33,7 +33,7 @@ enum Treatment {
     /// Reads the shard's own documents, and deletes those that do not belong to it.
     Sift(Belongs),
     /// Adds the documents to the shard. The searcher holds the shard's existing documents, to detect duplicate ids.
-    Add(ShardSearcher),
+    Add(Box<ShardSearcher>),
 }
 
 impl Treatment {
@@ -134,7 +134,7 @@ impl IndexShard {
     #[tandem_common::boxed]
     pub async fn absorb(&self, other: ShardSearcher) -> Result<u64> {
         self.refresh().await?;
-        self.append_all(other, Treatment::Add(self.searcher())).await
+        self.append_all(other, Treatment::Add(Box::new(self.searcher()))).await
     }
 
     async fn append_all(&self, searcher: ShardSearcher, treatment: Treatment) -> Result<u64> {

@@ -23,9 +23,10 @@ pub(super) fn listing_fault(body: &str) -> Option<&'static str> {
     let first = tags.next().unwrap_or_default();
     let root = first.split(|letter: char| letter.is_whitespace() || "/>".contains(letter)).next().unwrap_or_default();
     let name = root.rsplit(':').next().unwrap_or_default();
+    let is_closed = body.ends_with(&format!("</{root}>")) || (first.ends_with("/>") && tags.next().is_none());
     if !name.starts_with("List") && name != "EnumerationResults" {
         Some("the answer is not a listing")
-    } else if !body.ends_with(&format!("</{root}>")) && !(first.ends_with("/>") && tags.next().is_none()) {
+    } else if !is_closed {
         Some("the listing is cut short")
     } else if element(body, "IsTruncated").is_some_and(|flag| flag.trim().eq_ignore_ascii_case("true"))
         && element(body, "NextContinuationToken").is_none_or(|token| token.trim().is_empty())
