@@ -28,7 +28,7 @@ async fn open(folder: &TempDir) -> Arc<Repository> {
 #[tokio::test]
 async fn a_folder_is_begun_only_by_a_node_that_has_never_seen_it() {
     let folder = tempfile::tempdir().unwrap();
-    take(&unregistered(&folder).await, "a").await;
+    take(&*unregistered(&folder).await, "a").await;
     tandem_common::env::fs::remove_folder(&folder.path().join("r")).unwrap();
     let refusal = unregistered(&folder).await.write_probe().await.map(drop).unwrap_err();
     assert!(refusal.to_string().contains("mount its file system"), "{refusal}");
