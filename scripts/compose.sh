@@ -18,7 +18,9 @@ else
   need docker-compose "Compose: sudo apt-get install docker-compose"
   compose=(docker-compose)
 fi
-refusal=$(docker info 2>&1 > /dev/null) || die "the container engine cannot be used: $refusal"
+refusal=$(docker ps 2>&1 > /dev/null) || die "$refusal"$'\n'"Start the container engine, and run this with sudo or as a member of the group docker."
+# What root writes here is for the user who has called sudo.
+[[ -z ${SUDO_UID:-} ]] || trap '[[ ! -d dist ]] || chown -R -P "$SUDO_UID:${SUDO_GID:-}" dist' EXIT
 
 if [[ -z $binary ]]; then
   for built in "${CARGO_TARGET_DIR:-target}"/{release,debug}/tandem; do
@@ -35,7 +37,7 @@ STATIC_TANDEM=$binary scripts/release/image.sh > /dev/null
 
 # sign_in CLUSTER PORT: waits for the cluster, and prints how to reach it.
 sign_in() {
-  local node banner folder=dist/compose/$1
+  local node banner folder=dist/${COMPOSE_PROJECT_NAME:-compose}/$1
   node=$("${compose[@]}" ps --quiet "$1-1")
   docker exec "$node" /tandem health --wait yellow --timeout 2m > /dev/null || die "the $1 is not ready; see: ${compose[*]} logs $1-1"
   rm -rf "$folder"

@@ -8,6 +8,8 @@ source scripts/lib/lib.sh
 
 need docker "the package docker.io"
 docker compose version > /dev/null 2>&1 || need docker-compose "the package docker-compose"
+# It removes its volumes at the end, so they must not be those of scripts/compose.sh in this checkout.
+export COMPOSE_PROJECT_NAME=tandem-compose-check
 unavailable() { echo "compose: $1" >&2; exit 69; }
 engine=
 finish() {
@@ -41,6 +43,7 @@ dist/tandem --version
 docker run --rm tandem:latest --version || unavailable "the container engine here cannot run containers"
 scripts/check/container-check.sh
 if docker compose version > /dev/null 2>&1; then compose="docker compose"; else compose=docker-compose; fi
+$compose down --volumes --timeout 1
 scripts/compose.sh "$binary" > dist/compose-up.log
 # The commands that it prints must sign in.
 [[ $(grep '^  curl ' dist/compose-up.log | bash 2> /dev/null | grep -c '"cluster_name"') == 2 ]] || die "no sign-in by: $(< dist/compose-up.log)"

@@ -14,12 +14,15 @@ cargo_test() { cargo test --locked "$@"; }
 
 # reasons [OPTION...]: prints the name and the reason of each ignored test. Only a run shows reasons, and this one runs no test.
 reasons() {
-  local names
+  local names run
   mapfile -t names < <(cargo_test --quiet "$@" -- --list --ignored | test_names)
   [[ ${#names[@]} -gt 0 ]] || die "no ignored tests are listed"
-  cargo_test "$@" -- --exact "${names[@]}" 2> /dev/null | sed -n 's/^test \([^ ]*\) \.\.\. ignored, /\1 /p'
+  run=$(cargo_test "$@" -- --exact "${names[@]}" 2>&1) || die "the reasons cannot be listed: $run"
+  ! grep ' \.\.\. ignored$' <<< "$run" >&2 || die "these tests are ignored without a reason"
+  sed -n 's/^test \([^ ]*\) \(- should panic \)\?\.\.\. ignored, /\1 /p' <<< "$run"
 }
 names() { cut -d' ' -f1; }
+drawable() { awk '/runs a share$/ { print $1 }'; }
 
 turn=$(scripts/check/share.sh tests 1000000)
 all=$(reasons | grep -v ' the other tests run it')
@@ -28,8 +31,8 @@ if [[ $turn == all ]]; then
 else
   chosen=$(
     grep -Ev 'runs a share$|TANDEM_ROUNDS=full$' <<< "$all" | names
-    reasons --test it | grep 'runs a share$' | names | in_turn "$turn" 3
-    reasons --test sim | grep 'runs a share$' | names | in_turn "$turn" 2
+    reasons --test it | drawable | in_turn "$turn" 3
+    reasons --test sim | drawable | in_turn "$turn" 2
   )
   names <<< "$all" | grep -vxF -- "$chosen" | sed 's/^/check: leaves out /'
   # Tests that divide their cases take the first part in `cargo test`, and this one here.

@@ -64,7 +64,7 @@ elif [[ ! -e /dev/loop-control ]]; then
   missing+=("loop devices: modprobe loop")
 fi
 if ! has cargo; then
-  missing+=("Rust: sudo apt-get install rustup && rustup default stable")
+  missing+=("Rust 1.95 or newer: rustup default stable, with rustup from https://rustup.rs")
 else
   cargo fmt --version > /dev/null 2>&1 || missing+=("rustfmt: rustup component add rustfmt")
   cargo clippy --version > /dev/null 2>&1 || missing+=("Clippy: rustup component add clippy")

@@ -2,8 +2,9 @@
 # Tests the current release against an earlier one: a rolling upgrade, a mixed cluster, replication in both directions, and a group with
 # automatic failover whose clusters are upgraded in every order.
 #
-#   scripts/check/upgrade-check.sh [COMMIT]     without a commit: the previous release, and then one of each earlier data format
-#   scripts/check/upgrade-check.sh --if-kept    the previous release, and only if it needs no build
+#   scripts/check/upgrade-check.sh [COMMIT]         without a commit: the previous release, and then one of each earlier data format
+#   scripts/check/upgrade-check.sh --if-kept        the previous release, and only if it needs no build
+#   scripts/check/upgrade-check.sh --if-not-kept    the previous release, and only if --if-kept would leave it out
 #
 # An earlier release is built from the repository's history once. Its binary is kept in ~/.cache/tandem, for every checkout.
 set -euo pipefail
@@ -36,10 +37,16 @@ check() {
   PREVIOUS_TANDEM=$kept/$commit/tandem cargo test --locked --test upgrade -- "${with_groups[@]}"
 }
 
+is_kept() {
+  local commit
+  commit=$(git rev-parse --verify --quiet "$previous^{commit}") && [[ -x $kept/$commit/tandem ]]
+}
+
 case $* in
   '') for commit in "$previous" "${earlier[@]}"; do check "$commit"; done ;;
+  --if-not-kept) is_kept || check "$previous" ;;
   --if-kept)
-    if commit=$(git rev-parse --verify --quiet "$previous^{commit}") && [[ -x $kept/$commit/tandem ]]; then
+    if is_kept; then
       check "$previous"
     else
       echo "upgrade: NOT TESTED. Every check tests it once this has built the previous release: scripts/check/upgrade-check.sh $previous"

@@ -1,6 +1,9 @@
 # shellcheck shell=bash
 # How scripts build the program, start processes and send requests. Sourced from the root of the repository.
 
+# Debian leaves these out of a user's PATH, which sudo may keep.
+[[ :$PATH: == *:/usr/sbin:* ]] || PATH=$PATH:/usr/sbin:/sbin
+
 die() { printf '%s: %s\n' "${0##*/}" "$*" >&2; exit 1; }
 
 # need COMMAND WHAT: fails unless the command is there, and says what to install.
