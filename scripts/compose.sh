@@ -20,13 +20,15 @@ else
 fi
 refusal=$(docker ps 2>&1 > /dev/null) || die "$refusal"$'\n'"Start the container engine, and run this with sudo or as a member of the group docker."
 # What root writes here is for the user who has called sudo.
-[[ -z ${SUDO_UID:-} ]] || trap '[[ ! -d dist ]] || chown -R -P "$SUDO_UID:${SUDO_GID:-}" dist' EXIT
+[[ -z ${SUDO_UID:-} ]] || trap '[[ ! -d dist ]] || chown -R -P "$SUDO_UID" dist' EXIT
 
 if [[ -z $binary ]]; then
   for built in "${CARGO_TARGET_DIR:-target}"/{release,debug}/tandem; do
     if [[ -x $built && $built -nt $binary ]]; then binary=$built; fi
   done
-  [[ -n $binary ]] || binary=$(command -v tandem || quick_binary)
+  [[ -n $binary ]] || binary=$(command -v tandem || true)
+  [[ -n $binary || -z ${SUDO_UID:-} ]] || die "nothing is built yet; first run, without sudo: cargo build --bin tandem"
+  [[ -n $binary ]] || { need cargo "Rust"; binary=$(quick_binary); }
 fi
 version=$("$binary" --version 2> /dev/null) || version=
 [[ $version == tandem\ * ]] || die "$binary is not a Tandem binary that runs on this machine"
@@ -37,7 +39,7 @@ STATIC_TANDEM=$binary scripts/release/image.sh > /dev/null
 
 # sign_in CLUSTER PORT: waits for the cluster, and prints how to reach it.
 sign_in() {
-  local node banner folder=dist/${COMPOSE_PROJECT_NAME:-compose}/$1
+  local node banner folder=dist/compose/${COMPOSE_PROJECT_NAME:+$COMPOSE_PROJECT_NAME-}$1
   node=$("${compose[@]}" ps --quiet "$1-1")
   docker exec "$node" /tandem health --wait yellow --timeout 2m > /dev/null || die "the $1 is not ready; see: ${compose[*]} logs $1-1"
   rm -rf "$folder"

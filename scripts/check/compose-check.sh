@@ -40,7 +40,11 @@ fi
 STATIC_TANDEM=$binary scripts/release/image.sh
 # The binary itself must work. An engine that cannot run it is not a failure of this project.
 dist/tandem --version
-docker run --rm tandem:latest --version || unavailable "the container engine here cannot run containers"
+ran=0
+docker run --rm tandem:latest --version || ran=$?
+# Docker exits with 125 for errors of its own.
+[[ $ran -ne 125 ]] || unavailable "the container engine here cannot run containers"
+[[ $ran -eq 0 ]] || die "the image does not run"
 scripts/check/container-check.sh
 if docker compose version > /dev/null 2>&1; then compose="docker compose"; else compose=docker-compose; fi
 $compose down --volumes --timeout 1

@@ -9,20 +9,21 @@ set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 source scripts/lib/lib.sh
+[[ $# -eq 0 ]] || usage scripts/check/ignored-tests.sh
 
 cargo_test() { cargo test --locked "$@"; }
 
-# reasons [OPTION...]: prints the name and the reason of each ignored test. Only a run shows reasons, and this one runs no test.
+# reasons: prints the name and the reason of each ignored test. Only a run shows reasons, and this one runs no test.
 reasons() {
-  local names run
-  mapfile -t names < <(cargo_test --quiet "$@" -- --list --ignored | test_names)
-  [[ ${#names[@]} -gt 0 ]] || die "no ignored tests are listed"
-  run=$(cargo_test "$@" -- --exact "${names[@]}" 2>&1) || die "the reasons cannot be listed: $run"
+  local listed names run
+  listed=$(cargo_test --quiet -- --list --ignored | test_names)
+  [[ -n $listed ]] || die "no ignored tests are listed"
+  mapfile -t names <<< "$listed"
+  run=$(cargo_test -- --exact "${names[@]}" 2>&1) || die "the reasons cannot be listed: $run"
   ! grep ' \.\.\. ignored$' <<< "$run" >&2 || die "these tests are ignored without a reason"
   sed -n 's/^test \([^ ]*\) \(- should panic \)\?\.\.\. ignored, /\1 /p' <<< "$run"
 }
 names() { cut -d' ' -f1; }
-drawable() { awk '/runs a share$/ { print $1 }'; }
 
 turn=$(scripts/check/share.sh tests 1000000)
 all=$(reasons | grep -v ' the other tests run it')
@@ -31,10 +32,9 @@ if [[ $turn == all ]]; then
 else
   chosen=$(
     grep -Ev 'runs a share$|TANDEM_ROUNDS=full$' <<< "$all" | names
-    reasons --test it | drawable | in_turn "$turn" 3
-    reasons --test sim | drawable | in_turn "$turn" 2
+    awk '/runs a share$/ { print $1 }' <<< "$all" | in_turn "$turn" 3
   )
-  names <<< "$all" | grep -vxF -- "$chosen" | sed 's/^/check: leaves out /'
+  names <<< "$all" | { grep -vxF -- "$chosen" || true; } | sed 's/^/check: leaves out /'
   # Tests that divide their cases take the first part in `cargo test`, and this one here.
   export TANDEM_ROUNDS=$turn
   cargo_test --test sim

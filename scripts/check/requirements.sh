@@ -59,7 +59,7 @@ missing=()
 [[ ${#packages[@]} -eq 0 ]] || missing+=("packages: sudo apt-get install ${packages[*]}")
 if [[ $EUID -ne 0 ]]; then
   # shellcheck disable=SC2016 # The reader's shell expands it.
-  missing+=('root, for network namespaces and loop devices: sudo --preserve-env env "PATH=$PATH" scripts/check.sh')
+  missing+=('root, for network namespaces and loop devices: sudo env "PATH=$PATH" "RUSTUP_HOME=${RUSTUP_HOME:-$HOME/.rustup}" CARGO_TARGET_DIR=/var/cache/tandem-check scripts/check.sh')
 elif [[ ! -e /dev/loop-control ]]; then
   missing+=("loop devices: modprobe loop")
 fi
