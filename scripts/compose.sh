@@ -39,7 +39,7 @@ STATIC_TANDEM=$binary scripts/release/image.sh > /dev/null
 
 # sign_in CLUSTER PORT: waits for the cluster, and prints how to reach it.
 sign_in() {
-  local node banner folder=dist/compose/${COMPOSE_PROJECT_NAME:+$COMPOSE_PROJECT_NAME-}$1
+  local node banner folder=$PWD/dist/compose/${COMPOSE_PROJECT_NAME:+$COMPOSE_PROJECT_NAME-}$1
   node=$("${compose[@]}" ps --quiet "$1-1")
   docker exec "$node" /tandem health --wait yellow --timeout 2m > /dev/null || die "the $1 is not ready; see: ${compose[*]} logs $1-1"
   rm -rf "$folder"
@@ -53,9 +53,9 @@ sign_in() {
   printf '\n%s  https://127.0.0.1:%s/_console\n' "$1" "$2"
   if docker cp "$node:/data/security/admin-password" "$folder" > /dev/null 2>&1; then
     echo "  Sign in as admin with $(< "$folder/admin-password"), unless you have changed that password."
-    echo "  curl --cacert $folder/ca.pem -u \"admin:\$(cat $folder/admin-password)\" https://127.0.0.1:$2"
+    printf '  curl --cacert %q -u "admin:%s" https://127.0.0.1:%s\n' "$folder/ca.pem" "\$(cat $(printf %q "$folder/admin-password"))" "$2"
   else
-    echo "  Sign in as admin with the password that you have set. Clients trust $folder/ca.pem."
+    echo "  The node has no file with a first password; sign in as admin with your own. Clients trust $folder/ca.pem."
   fi
 }
 sign_in leader 9200

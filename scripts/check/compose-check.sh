@@ -29,8 +29,8 @@ if ! docker info > /dev/null 2>&1 && [[ $(id -u) -eq 0 ]] && command -v dockerd 
   done
 fi
 docker info > /dev/null 2>&1 || unavailable "no container engine can be used here"
-docker network create tandem-compose-check > /dev/null 2>&1 || unavailable "the container engine here has no networks"
-docker network rm tandem-compose-check > /dev/null
+docker network create "tandem-probe-$$" > /dev/null 2>&1 || unavailable "the container engine here has no networks"
+docker network rm "tandem-probe-$$" > /dev/null
 # A static binary needs a build of its own, so only a full check pays for it. Others use the binary that the tests have built.
 if [[ ${TANDEM_ROUNDS:-} == full || -n ${STATIC_TANDEM:-} ]]; then
   binary=$(static_binary)
@@ -57,7 +57,7 @@ demo failover
 mapfile -t nodes < <($compose ps -q leader-{1,2,3} follower-{1,2,3})
 states() { docker inspect --format '{{.State.Health.Status}} {{.Config.User}} {{.HostConfig.ReadonlyRootfs}} {{.HostConfig.CapDrop}}' "${nodes[@]}"; }
 end=$((SECONDS + 30))
-until [[ $(states | sort -u) == "healthy 1000:1000 true [ALL]" ]]; do
+until [[ $(states | grep -cxF "healthy 1000:1000 true [ALL]") == 6 ]]; do
   [[ $SECONDS -lt $end ]] || { echo "compose: not every node is healthy and confined: $(states)"; exit 1; }
   sleep 0.5
 done

@@ -59,7 +59,7 @@ missing=()
 [[ ${#packages[@]} -eq 0 ]] || missing+=("packages: sudo apt-get install ${packages[*]}")
 if [[ $EUID -ne 0 ]]; then
   # shellcheck disable=SC2016 # The reader's shell expands it.
-  missing+=('root, for network namespaces and loop devices: sudo env "PATH=$PATH" "RUSTUP_HOME=${RUSTUP_HOME:-$HOME/.rustup}" CARGO_TARGET_DIR=/var/cache/tandem-check scripts/check.sh')
+  missing+=('root, for network namespaces and loop devices: sudo env "PATH=$PATH" "RUSTUP_HOME=${RUSTUP_HOME:-$HOME/.rustup}" CARGO_TARGET_DIR=/var/cache/tandem-check '"${TANDEM_ROUNDS:+TANDEM_ROUNDS=$TANDEM_ROUNDS }scripts/check.sh")
 elif [[ ! -e /dev/loop-control ]]; then
   missing+=("loop devices: modprobe loop")
 fi
@@ -73,10 +73,10 @@ if has node && ! node -e 'process.exit(parseInt(process.versions.node) < 20 ? 1 
   missing+=("Node 20 or newer, and $(node --version) is installed: sudo npm install --global n && sudo n 20")
 fi
 if has python3 && ! python3 -c 'import sys; sys.exit(sys.version_info < (3, 11))'; then
-  missing+=("Python 3.11 or newer as python3: sudo apt-get install python3.11 python3.11-venv")
+  missing+=("Python 3.11 or newer as python3, such as that of Debian 12")
 fi
 if has openssl && [[ $(openssl version) == "OpenSSL 1."* ]]; then
-  missing+=("OpenSSL 3: sudo apt-get install --only-upgrade openssl")
+  missing+=("OpenSSL 3, such as that of Debian 12")
 fi
 if has git && ! git rev-parse --git-dir > /dev/null 2>&1; then
   missing+=("a git checkout that this user owns, to list the files: git clone")

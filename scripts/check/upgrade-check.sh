@@ -28,11 +28,12 @@ build() {
 }
 
 check() {
-  local commit with_groups=()
-  commit=$(git rev-parse --verify --quiet "$1^{commit}") || die "the history of this checkout has no commit $1"
+  local commit lacking with_groups=()
+  commit=$(git rev-parse --verify --quiet "$1^{commit}") || die "the history of this checkout has no commit $1; a shallow clone needs: git fetch --unshallow"
   [[ -x $kept/$commit/tandem ]] || build "$commit" "$kept/$commit/tandem"
   # The ignored tests need format 5, which is that of 533172f.
-  if git merge-base --is-ancestor 533172f "$commit"; then with_groups=(--include-ignored); fi
+  lacking=$(git rev-list --count "$commit..533172f")
+  if [[ $lacking == 0 ]]; then with_groups=(--include-ignored); fi
   echo "upgrade: from $1"
   PREVIOUS_TANDEM=$kept/$commit/tandem cargo test --locked --test upgrade -- "${with_groups[@]}"
 }
@@ -49,7 +50,7 @@ case $* in
     if is_kept; then
       check "$previous"
     else
-      echo "upgrade: NOT TESTED. Every check tests it once this has built the previous release: scripts/check/upgrade-check.sh $previous"
+      echo "upgrade: NOT TESTED. Every check tests it once this, run by the same user, has built the previous release: scripts/check/upgrade-check.sh $previous"
     fi
     ;;
   -* | *' '*) usage scripts/check/upgrade-check.sh ;;
