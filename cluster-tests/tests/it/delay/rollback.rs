@@ -8,7 +8,7 @@ use tandem_cluster_tests::process::{assert_same, eventually};
 /// The mistaken change stays held back through a crash. A promotion undoes it, although it first fails to save the dropped operations and
 /// then crashes.
 pub(super) fn undo_through_crashes(bug: &str) {
-    let mut regions = Regions::start("1h", 1, bug);
+    let mut regions = Regions::start("1h", 1, "");
     write(&regions.east, "shop-orders", 0..20, "good");
     regions.east.must(200, "PUT", "/shop-orders/_alias/orders", None);
     write(&regions.east, "shop-users", 0..5, "good");
@@ -20,8 +20,14 @@ pub(super) fn undo_through_crashes(bug: &str) {
     regions.wait_until_held("held_operations", &json!(46));
     regions.east.kill();
     regions.west.nodes[0].kill();
+    // Planted only now: before, a bug might keep the test from getting here.
+    regions.west.nodes[0].set_variable("PLANTED_BUG", bug);
     regions.west.nodes[0].restart();
     regions.wait_until_active(&["shop-orders", "shop-users"]);
+    eventually(LIMIT, "the operations are held again, or released", || {
+        let status = ask(regions.west(), "GET", &format!("{GROUP}/_status"), None).unwrap_or_default();
+        status["tandem"]["delay"]["held_operations"] == 46 || count(regions.west(), "shop-orders").is_some_and(|count| count > 0)
+    });
     assert_eq!(settled_count(regions.west(), "shop-orders"), 0, "released before its time");
 
     let target = json!({"at": moment["at"]});
