@@ -16,6 +16,7 @@ mod participation;
 mod runtime;
 mod snapshot_file;
 mod state_machine;
+mod trial;
 
 use crate::transport::Peers;
 use log_store::LogStore;
@@ -36,6 +37,7 @@ use tandem_proto::cluster::RaftKind;
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
 use tokio::sync::watch;
+use trial::{Trials, Tried};
 
 pub(crate) use participation::{LogPosition, Owed};
 
@@ -108,6 +110,7 @@ pub(crate) struct RaftNode {
     state: watch::Receiver<Arc<ClusterState>>,
     confirmed: watch::Receiver<Confirmed>,
     part: Arc<Participation>,
+    trials: Arc<Trials>,
     /// Where the log of this node ended when it started.
     remembered: Option<LogPosition>,
     /// How far the log had reached before that, if it was purged for a snapshot that is missing.
@@ -158,7 +161,7 @@ impl RaftNode {
         let part = Arc::new(Participation::silent());
         let network = network::Network { peers, part: Arc::clone(&part), state: state.clone() };
         let raft = Raft::new(me, config, network, log, machine).await.map_err(fatal)?;
-        let raft = Self { raft, state, confirmed, part, remembered, lost, led, me };
+        let raft = Self { raft, state, confirmed, part, trials: Arc::default(), remembered, lost, led, me };
         if !raft.is_initialized().await? {
             raft.take_part(false, None).await;
         }
@@ -319,9 +322,18 @@ impl RaftNode {
         })
     }
 
-    /// Commits a batch and returns one outcome per submission, in order.
+    /// Commits a batch and returns one outcome per submission, in order. A command that fails its [trial] stays out of the log.
     pub(crate) async fn propose(&self, submissions: Vec<Submission>) -> Result<BatchOutcome> {
         let batch = Batch { submissions, seed: rng::next_u64(), at_millis: clock::wall_millis(), confirmed: self.confirmed_now() };
+        let Tried { batch, refusals, expected } = self.trials.run(batch, &self.state).await?;
+        let written = if batch.submissions.is_empty() { BatchOutcome::default() } else { self.write(batch).await? };
+        drop(expected);
+        let mut applied = written.outcomes.into_iter();
+        let outcomes = refusals.into_iter().filter_map(|refusal| refusal.map(Err).or_else(|| applied.next())).collect();
+        Ok(BatchOutcome { outcomes, version: written.version })
+    }
+
+    async fn write(&self, batch: Batch) -> Result<BatchOutcome> {
         match self.raft.client_write(batch).await {
             Ok(response) => Ok(response.data),
             Err(error) => {

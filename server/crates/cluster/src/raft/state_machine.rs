@@ -194,8 +194,9 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         let mut applied = std::mem::take(&mut self.applied);
         let work = move || Ok((entries.into_iter().map(|entry| applied.apply(entry)).collect(), applied));
         let outcomes;
-        (outcomes, self.applied) =
-            if takes_long { blocking::run_in(Lane::Express, work).await } else { work() }.map_err(|error| machine_error(&error))?;
+        // A panic stops this node, as a failed disk does. Going on without the entry would leave it with another state than its peers.
+        (outcomes, self.applied) = if takes_long { blocking::run_in(Lane::Express, work).await } else { blocking::here(work) }
+            .map_err(|error| machine_error(&error))?;
         self.publish_confirmed.send_replace(self.applied.confirmed.clone());
         if self.applied.state.version != before {
             self.publish.send_replace(Arc::new(self.applied.state.clone()));

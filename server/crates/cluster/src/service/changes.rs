@@ -59,15 +59,19 @@ fn is_written_by_client(command: &Command) -> bool {
     )
 }
 
-/// Applies a command to a copy of the state, within the budget of its request. Once it is committed, every node must apply it whatever that
-/// costs, and again after a restart.
-async fn rehearse(command: Command, state: Arc<ClusterState>) -> Result<Command> {
+/// Applies a large command to a copy of the state. Once it is committed, every node must apply it whatever that costs, and again after a
+/// restart. So that of a client must fit the budget of its request, and one that the cluster manager sees only in chunks must not panic.
+async fn rehearse(command: Command, bytes: usize, state: Arc<ClusterState>) -> Result<Command> {
+    let is_budgeted = bytes >= REHEARSED_BYTES_MIN && budget::limits().is_some() && is_written_by_client(&command);
+    if !is_budgeted && bytes <= CHUNK_BYTES {
+        return Ok(command);
+    }
     let apply = move || {
         // The command's own errors are for the real state to decide.
         command.apply(&mut ClusterState::clone(&state), &mut Facts::new(0, clock::wall_millis())).ok();
         Ok(command)
     };
-    blocking::run_stoppable(Lane::Short, apply).await
+    if is_budgeted { blocking::run_stoppable(Lane::Short, apply).await } else { blocking::run_in(Lane::Express, apply).await }
 }
 
 impl ClusterService {
@@ -85,8 +89,7 @@ impl ClusterService {
         }
         let awaited = confirmed::Change::of(self.state(), context, &command);
         let (command, json) = blocking::run_in(Lane::Express, move || command.encode().map(|json| (command, json))).await?;
-        let is_rehearsed = json.len() >= REHEARSED_BYTES_MIN && budget::limits().is_some() && is_written_by_client(&command);
-        let command = if is_rehearsed { rehearse(command, self.state()).await? } else { command };
+        let command = rehearse(command, json.len(), self.state()).await?;
         let applied = async {
             let version = self.commit(rng::next_u64(), command, &json)?.await?;
             let mut states = self.watch();
