@@ -2,6 +2,7 @@
 
 mod operations;
 pub(crate) mod regions;
+mod rejoin;
 
 use regions::{FAILOVER, GROUP, LIMIT, Regions, failover, leads, start_witness, wait_for_lead, write, write_eventually};
 use serde_json::json;

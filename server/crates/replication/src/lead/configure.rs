@@ -184,7 +184,7 @@ pub(crate) async fn check_here(services: &CcrServices, other: &Peer, witness: &P
 }
 
 /// The other contender can stop this cluster's writes, so it needs the same permission as a synchronous follower.
-fn check_consent(state: &ClusterState, other: &Peer) -> Result<()> {
+pub(super) fn check_consent(state: &ClusterState, other: &Peer) -> Result<()> {
     if is_among(other, &MAY_HOLD_WRITES.get(state)) {
         return Ok(());
     }

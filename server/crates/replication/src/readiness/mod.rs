@@ -16,7 +16,7 @@ use super::{CcrServices, groups, lead, roles, standby, stats, synchronous};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::{Context, Result};
+use tandem_common::{Context, Error, Result};
 use tandem_proto::history::WatchedIndex;
 use tandem_security::access;
 use tandem_state::groups::{Group, Peer};
@@ -40,7 +40,8 @@ pub struct Problem {
 
 impl Problem {
     /// The kinds of problem.
-    pub const KINDS: [&'static str; 7] = ["leader", "lag", "not_covered", "not_followed", "definitions", "synchronous", "takeover"];
+    pub const KINDS: [&'static str; 8] =
+        ["leader", "lag", "not_covered", "not_followed", "definitions", "synchronous", "takeover", "rejoin"];
 }
 
 /// What is reported both of a group and of a leader.
@@ -98,6 +99,8 @@ struct Survey {
     peer: Peer,
     indices: Vec<WatchedIndex>,
     differences: Result<BTreeMap<String, Differences>>,
+    /// Why it could not follow this cluster after a takeover, by group.
+    rejoin_obstacles: BTreeMap<String, Error>,
 }
 
 /// Returns the readiness of a followed group.
@@ -157,7 +160,14 @@ async fn survey(services: &CcrServices, context: &Context, alias: &str, use_role
     if !access::is_unlimited(&services.access, context) {
         differences.iter_mut().for_each(digests::withhold_security);
     }
-    Ok(Survey { peer, indices, differences })
+    let (mut followed, mut asked) = (Vec::new(), Vec::new());
+    for group in state.groups.values().filter(|group| group.is_followed() && group.rule.leader_alias == alias) {
+        followed.push(group.name.clone());
+        asked.push(lead::check_rejoin(services, group, ASK_LIMIT));
+    }
+    let outcomes = tandem_common::join_all(asked).await;
+    let rejoin_obstacles = followed.into_iter().zip(outcomes).filter_map(|(name, outcome)| Some((name, outcome.err()?))).collect();
+    Ok(Survey { peer, indices, differences, rejoin_obstacles })
 }
 
 #[tandem_common::boxed]
@@ -247,6 +257,9 @@ async fn check_group(
     }
     if takeover.is_automatic && !takeover.would_happen {
         findings.add("takeover", format!("this cluster would not take over: {}", takeover.reason));
+    }
+    if let Some(error) = survey.as_ref().ok().and_then(|survey| survey.rejoin_obstacles.get(&group.name)) {
+        findings.add("rejoin", format!("the leader would not rejoin after a takeover: {error}"));
     }
     GroupReadiness { name: group.name.clone(), findings, synchronous, takeover }
 }

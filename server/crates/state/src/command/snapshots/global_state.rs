@@ -67,7 +67,7 @@ impl GlobalState {
     #[must_use]
     pub fn keeping_peers_of(mut self, state: &ClusterState) -> Self {
         let own = filtered(&state.persistent, &is_of_peers);
-        if !own.is_empty() || state.transient.iter().any(|(key, _)| is_of_peers(key)) {
+        if !own.is_empty() || state.transient.iter().chain(state.configured.iter()).any(|(key, _)| is_of_peers(key)) {
             self.persistent = filtered(&self.persistent, &|key| !is_of_peers(key));
             self.persistent.apply(&own);
         }
