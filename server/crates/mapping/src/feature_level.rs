@@ -28,6 +28,14 @@ pub fn level_11_dotted_name(body: &Value) -> Option<String> {
     })
 }
 
+/// Names the first field in the JSON of a template's mapping from which a release below feature level 11 could make no working index.
+pub fn level_11_template_field(body: &Value) -> Option<String> {
+    let root = body.get("_doc").unwrap_or(body);
+    let mut names = root["properties"].as_object().into_iter().flat_map(|properties| properties.keys());
+    let fatal = names.find(|name| name.starts_with('-') || name.as_str() == "_primary_term");
+    fatal.map(|name| format!("the field name [{name}]")).or_else(|| level_11_dotted_name(root))
+}
+
 /// Visits the definitions of all fields and dynamic templates.
 fn find_in_fields(body: &Value, feature: impl Fn(&Value) -> Option<String>) -> Option<String> {
     let mut pending = vec![body];
@@ -83,18 +91,33 @@ impl Mapping {
     pub fn level_11_field(&self, known: &Mapping) -> Option<String> {
         let is_known = |leaf: &&LeafField| known.field(&leaf.path).is_some_and(|(_, same)| known.needs_level_11(same));
         let leaf = self.leaves.iter().filter(|leaf| self.needs_level_11(leaf)).find(|leaf| !is_known(leaf))?;
-        let start: String = leaf.path.chars().take(100).collect();
-        Some(format!("the field name [{}]", start.replace('\0', "\\0")))
+        Some(described(leaf))
+    }
+
+    /// Names the first field that can fail a shard below feature level 11. The other fields of that level only lose their doc values.
+    pub fn level_11_fatal_field(&self) -> Option<String> {
+        self.leaves.iter().find(|leaf| self.is_fatal_below_level_11(leaf)).map(described)
     }
 
     fn needs_level_11(&self, leaf: &LeafField) -> bool {
-        let is_new = match &*leaf.path {
+        let has_no_column = leaf.path.contains('\0') || leaf.path.len() > PLAIN_PATH_BYTES_MAX;
+        (has_no_column && leaf.is_in_index()) || self.is_fatal_below_level_11(leaf)
+    }
+
+    /// tantivy panics on a name that begins with a dash, and on one that is added twice: as a leaf, and as a metadata field.
+    fn is_fatal_below_level_11(&self, leaf: &LeafField) -> bool {
+        let is_fatal = match &*leaf.path {
             "_primary_term" => true,
             "_root" => !self.nested_paths().is_empty(),
-            path => path.starts_with('-') || path.contains('\0') || path.len() > PLAIN_PATH_BYTES_MAX,
+            path => path.starts_with('-'),
         };
-        is_new && leaf.is_in_index()
+        is_fatal && leaf.is_in_index()
     }
+}
+
+fn described(leaf: &LeafField) -> String {
+    let start: String = leaf.path.chars().take(100).collect();
+    format!("the field name [{}]", start.replace('\0', "\\0"))
 }
 
 #[cfg(test)]
@@ -127,6 +150,16 @@ mod tests {
             let mapping = Mapping::parse(&json!({"properties": properties}), &MappingRules::default()).unwrap();
             assert_eq!(mapping.level_11_field(&Mapping::default()).is_some(), is_new, "{properties}");
             assert_eq!(mapping.level_11_field(&mapping), None);
+        }
+    }
+
+    #[test]
+    fn a_name_that_only_loses_its_doc_values_is_not_fatal() {
+        for (name, is_fatal) in [("-a", true), ("_primary_term", true), ("a\0", false), ("_root", false), ("a.-b", false)] {
+            let body = json!({"properties": {name: {"type": "long"}}});
+            let mapping = Mapping::parse(&body, &MappingRules::default()).unwrap();
+            assert_eq!(mapping.level_11_fatal_field().is_some(), is_fatal, "{name}");
+            assert_eq!(level_11_template_field(&body).is_some(), is_fatal, "{name}");
         }
     }
 

@@ -35,7 +35,7 @@ pub use derived::{DerivedField, DerivedFields};
 pub use document::DocumentLimits;
 pub use feature_level::{
     PLAIN_PATH_BYTES_MAX, level_3_feature, level_7_feature, level_8_field_type, level_8_vector_engine, level_11_dotted_name,
-    plugin_analyzers,
+    level_11_template_field, plugin_analyzers,
 };
 pub use field_types::{FieldType, RangeBounds};
 pub use leaf::{IndexOptions, LeafField, LeafOptions};

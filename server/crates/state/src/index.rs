@@ -116,8 +116,20 @@ impl IndexMetadata {
     /// # Errors
     /// The mapping needs a higher level. Followers of every release pause on this error.
     pub fn check_follower_level(&self, level: u32) -> Result<()> {
+        self.refuse_field(level, Mapping::level_11_fatal_field)
+    }
+
+    /// As [`Self::check_follower_level`], for a copy of the files. They may hold a field under a name by which the follower cannot find it.
+    ///
+    /// # Errors
+    /// The mapping needs a higher level.
+    pub fn check_copy_level(&self, level: u32) -> Result<()> {
+        self.refuse_field(level, |mapping| mapping.level_11_field(&Mapping::default()))
+    }
+
+    fn refuse_field(&self, level: u32, find: fn(&Mapping) -> Option<String>) -> Result<()> {
         let needed = feature_level::FIELD_NAMES;
-        let Some(field) = (level < needed).then(|| self.mapping.level_11_field(&Mapping::default())).flatten() else { return Ok(()) };
+        let Some(field) = (level < needed).then(|| find(&self.mapping)).flatten() else { return Ok(()) };
         Err(Error::illegal_argument(format!(
             "[{}] cannot be followed until all nodes of the follower cluster are upgraded: {field} requires feature level [{needed}]",
             self.name

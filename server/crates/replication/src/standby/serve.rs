@@ -61,10 +61,9 @@ impl Offer {
 
     /// Returns the kinds that the caller does not have as they are here; nothing if it has no standby group.
     pub(crate) fn into_bytes(mut self, request: &wire::WatchGroupRequest) -> Result<Bytes> {
-        if self.source.is_none() {
-            return Ok(Bytes::new());
-        }
+        let Some((state, _)) = self.source.take() else { return Ok(Bytes::new()) };
         self.definitions.retain_kinds(&|kind| self.digests.get(kind) != request.known_definitions.get(kind));
+        state.templates.check_follower_level(&self.definitions, request.feature_level)?;
         to_bytes(&self.definitions)
     }
 }

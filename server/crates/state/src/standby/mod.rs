@@ -1,6 +1,7 @@
 //! A standby of the whole cluster: the follower of a group with the option `standby`, which also has its leader's [`Definitions`].
 
 mod definitions;
+mod follower_level;
 mod kind;
 mod own;
 
