@@ -106,3 +106,23 @@ fn the_folder_of_an_absent_mount_is_not_made_anew() {
     store.register(&node, json!({}));
     snapshot(&node, "s", "a");
 }
+
+#[test]
+fn a_node_that_has_never_seen_a_used_folder_does_not_make_it_anew() {
+    let store = Store::folder();
+    let mut node = store.node("never-mounted");
+    store.register(&node, json!({}));
+    create_index(&node, "a", 1, 0);
+    snapshot(&node, "s", "a");
+    node.kill();
+    let mount = store.folder.path().join("r");
+    std::fs::remove_dir_all(&mount).unwrap();
+    // Without its marks it is like a node that has joined since.
+    std::fs::remove_dir_all(node.data().join("repositories")).unwrap();
+    node.restart();
+    for (method, target) in [("PUT", "t?wait_for_completion=true"), ("POST", "_verify")] {
+        fails(&node, method, &format!("/_snapshot/r/{target}"), "mount its file system");
+    }
+    node.must(500, "PUT", "/_snapshot/second", Some(&json!({"type": "fs", "settings": {"location": "r"}})));
+    assert!(!mount.exists());
+}

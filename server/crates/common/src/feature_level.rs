@@ -113,3 +113,5 @@ pub const BRIDGE_OPTIONS: u32 = 10;
 
 /// Field names that tantivy does not take as they are, or that the index uses itself.
 pub const FIELD_NAMES: u32 = 11;
+/// The cluster state knows which folders of repositories have held a snapshot.
+pub const USED_FOLDERS: u32 = 11;

@@ -74,9 +74,10 @@ impl Repositories {
         let metadata = state.snapshots.repository(name)?;
         let known = self.opened.lock().get(name).filter(|open| open.metadata == **metadata).cloned();
         if let Some(open) = known {
+            open.note_use(state);
             return Ok(open);
         }
-        let open = self.open(name, metadata).await?;
+        let open = self.open(state, name, metadata).await?;
         let mut opened = self.opened.lock();
         opened.retain(|name, open| state.snapshots.repositories.get(name).is_some_and(|metadata| **metadata == open.metadata));
         // If it was opened twice concurrently, only one instance may be used, because each has its own rate limit.
@@ -84,7 +85,7 @@ impl Repositories {
     }
 
     /// Checks the settings of a repository against this node's and opens it. Neither reads nor writes its store.
-    pub async fn open(&self, name: &str, metadata: &RepositoryMetadata) -> Result<Arc<Repository>> {
+    pub async fn open(&self, state: &ClusterState, name: &str, metadata: &RepositoryMetadata) -> Result<Arc<Repository>> {
         if !store::KINDS.contains(&metadata.kind.as_str()) {
             return Err(failure(name, format!("repository type [{}] does not exist", metadata.kind)));
         }
@@ -96,7 +97,7 @@ impl Repositories {
         };
         let options = Options::parse(metadata).map_err(unusable)?;
         let store = store::open(metadata, options, &self.settings).await.map_err(unusable)?;
-        Ok(Arc::new(Repository {
+        let repository = Repository {
             name: name.to_owned(),
             metadata: metadata.clone(),
             readonly: options.readonly,
@@ -104,7 +105,9 @@ impl Repositories {
             snapshot_throttle: throttle(options.snapshot_rate),
             restore_throttle: throttle(options.restore_rate),
             manifests: Mutex::new(LruCache::new(CACHED_MANIFESTS)),
-        }))
+        };
+        repository.note_use(state);
+        Ok(Arc::new(repository))
     }
 }
 
@@ -117,6 +120,11 @@ impl Repository {
     /// Whether this cluster may only read it.
     pub fn is_readonly(&self) -> bool {
         self.readonly
+    }
+
+    /// Keeps a folder that has held a snapshot from being made anew, also on a node that has never seen it.
+    fn note_use(&self, state: &ClusterState) {
+        self.store.set_used(!self.readonly && self.metadata.folder().is_some_and(|location| state.snapshots.is_used_folder(location)));
     }
 
     /// Prepares the store of a repository that is being registered. `former` is what was registered under its name so far: a folder that

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use tandem_common::env::clock;
 use tandem_common::env::disk::{TestDisk, Variant};
 use tandem_common::{Error, Settings, checked_file};
+use tandem_state::ClusterState;
 use tandem_state::snapshots::{RepositoryMetadata, SnapshotHeader};
 use tempfile::TempDir;
 
@@ -16,7 +17,10 @@ async fn unregistered(folder: &TempDir) -> Arc<Repository> {
     node.set("path.repo", folder.path().to_str().unwrap());
     node.set("path.data", folder.path().join("node").to_str().unwrap());
     settings.set("location", "r");
-    Repositories::new(Arc::new(node)).open("r", &RepositoryMetadata { kind: "fs".into(), settings }).await.unwrap()
+    Repositories::new(Arc::new(node))
+        .open(&ClusterState::default(), "r", &RepositoryMetadata { kind: "fs".into(), settings })
+        .await
+        .unwrap()
 }
 
 async fn open(folder: &TempDir) -> Arc<Repository> {

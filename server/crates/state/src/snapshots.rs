@@ -32,6 +32,9 @@ pub struct Snapshots {
     /// The latest execution of each workflow, by the name of its policy.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub executions: BTreeMap<String, BTreeMap<Workflow, Execution>>,
+    /// The locations of the `fs` repositories that are known to have held a snapshot, by name.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub used_folders: BTreeMap<String, String>,
 }
 
 /// A registered repository. Its settings hold no credentials.
@@ -230,6 +233,12 @@ impl Snapshots {
         self.repositories.get(name).ok_or_else(|| Error::named("repository_missing_exception", 404, format!("[{name}] missing")))
     }
 
+    /// Whether a repository that is still registered at this location has held a snapshot there. Its folder must then not be made anew.
+    pub fn is_used_folder(&self, location: &str) -> bool {
+        let is_there = |name: &String| self.repositories.get(name).is_some_and(|metadata| metadata.folder() == Some(location));
+        self.used_folders.iter().any(|(name, used)| used == location && is_there(name))
+    }
+
     /// Looks up a policy of snapshot management.
     ///
     /// # Errors
@@ -255,6 +264,11 @@ impl Snapshots {
 }
 
 impl RepositoryMetadata {
+    /// Returns the location of an `fs` repository.
+    pub fn folder(&self) -> Option<&str> {
+        self.settings.text("location").filter(|_| self.kind == "fs")
+    }
+
     /// Names the type of the repository if it needs feature level 7.
     pub fn level_7_feature(&self) -> Option<String> {
         ["gcs", "azure"].contains(&self.kind.as_str()).then(|| format!("repository type [{}]", self.kind))

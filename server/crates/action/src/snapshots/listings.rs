@@ -1,15 +1,17 @@
 //! Lists each repository in the background, so that a scrape of the metrics neither waits for a store nor adds to the calls that hang.
 
-use super::SnapshotState;
 use super::get::SnapshotInfo;
+use super::{SnapshotState, jobs};
 use crate::Services;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::pin::pin;
+use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Reconciler, Result, log};
+use tandem_common::{Reconciler, Result, feature_level, log};
 use tandem_state::ClusterState;
+use tandem_state::command::snapshots::SnapshotCommand;
 
 /// How often a repository is listed while this cluster does not change it.
 const INTERVAL: Duration = Duration::from_secs(60);
@@ -76,7 +78,8 @@ async fn keep_listing(services: Services, name: String) {
     let mut states = services.cluster.watch();
     services.listings.0.lock().remove(&name);
     loop {
-        let seen = last_outcome(&states.borrow_and_update());
+        let before = Arc::clone(&states.borrow_and_update());
+        let seen = last_outcome(&before);
         let mut listing = pin!(list(&services, &name));
         let listed = match clock::timeout(PATIENCE, &mut listing).await {
             Some(listed) => listed,
@@ -85,11 +88,27 @@ async fn keep_listing(services: Services, name: String) {
                 listing.await
             }
         };
+        let has_snapshots = listed.as_ref().is_ok_and(|snapshots| !snapshots.is_empty());
         note(listed.inspect_err(|error| log::debug!(repository = name, %error, "a repository was not listed")).ok());
+        if has_snapshots {
+            note_used_folder(&services, &before, &name).await;
+        }
+        drop(before);
         let changed = async { states.wait_for(|state| last_outcome(state) != seen).await.is_ok() };
         if clock::timeout(INTERVAL, changed).await == Some(false) {
             return;
         }
+    }
+}
+
+/// Tells the cluster of a folder with snapshots that another cluster or an earlier release has taken.
+async fn note_used_folder(services: &Services, state: &ClusterState, name: &str) {
+    let Some(location) = state.snapshots.repositories.get(name).and_then(|metadata| metadata.folder()) else { return };
+    if state.feature_level < feature_level::USED_FOLDERS || state.snapshots.is_used_folder(location) {
+        return;
+    }
+    if let Err(error) = jobs::commit(services, SnapshotCommand::NoteUsedFolder(name.to_owned(), location.to_owned())).await {
+        log::debug!(repository = name, %error, "the use of a folder was not recorded; the next listing tries again");
     }
 }
 

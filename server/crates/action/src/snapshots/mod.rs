@@ -42,7 +42,7 @@ crate::requests! {
 
     /// Opens a repository and, if it is writable, reads the probe at this key.
     VerifyRepository(name: String, metadata: RepositoryMetadata, probe: Option<String>) -> (), "Snapshot/Verify" => "Snapshot/Done" {
-        let repository = services.repositories.open(&name, &metadata).await?;
+        let repository = services.repositories.open(&services.cluster.state(), &name, &metadata).await?;
         if let Some(key) = probe {
             Box::pin(repository.check_probe(&key)).await?;
         }

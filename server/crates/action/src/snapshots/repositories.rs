@@ -48,7 +48,7 @@ pub async fn put(
     if let Some(detail) = name_fault(name) {
         return Err(failure(name, detail));
     }
-    let repository = services.repositories.open(name, &metadata).await?;
+    let repository = services.repositories.open(&state, name, &metadata).await?;
     let created = repository.create(state.snapshots.repositories.get(name).map(Arc::as_ref)).await;
     if verification == Verification::AllNodes {
         created.map_err(|error| inaccessible(services, name, &error))?;
@@ -127,7 +127,7 @@ pub async fn verify(services: &Services, context: &Context, name: &str) -> Resul
 /// Writes a probe file. Each data node and cluster-manager-eligible node must read it and write a file of its own.
 async fn verify_on_nodes(services: &Services, context: &Context, name: &str, metadata: &RepositoryMetadata) -> Result<Vec<DiscoveryNode>> {
     let failed = |detail: String| unverified(name, &detail);
-    let repository = services.repositories.open(name, metadata).await?;
+    let repository = services.repositories.open(&services.cluster.state(), name, metadata).await?;
     let probe = match repository.is_readonly() {
         // A `url` repository is not contacted until a snapshot is requested.
         true if metadata.kind == "url" => Ok(None),

@@ -2,8 +2,9 @@
 //!
 //! Every access resolves symlinks again and rejects a path outside `path.repo`, so a symlink that is created later cannot escape either.
 //!
-//! Once a node has seen the folder, only a registration creates it again. If any write did, the snapshots of a node whose mount is absent
-//! would go to its own disk. A promoted standby with a disk of its own has never seen it, and begins a new one.
+//! Once this node has seen the folder, or the cluster knows of a snapshot in it, only a new registration creates it again. If any write
+//! did, the snapshots of a node whose mount is absent would go to its own disk. A promoted standby with a disk of its own knows neither,
+//! and begins a new one.
 //! A mount can also hang, so nothing here touches it on a thread that requests need.
 
 use super::http::time_limit;
@@ -13,6 +14,8 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use tandem_common::env::fs::{self, File};
 use tandem_common::ids::random_text_id;
 use tandem_common::outside::Outside;
@@ -37,6 +40,8 @@ pub(super) struct Folder {
     allowed: PathBuf,
     /// Exists in the data directory once this node has seen the folder. From then on a missing folder is an error, and not empty.
     seen_mark: Option<PathBuf>,
+    /// Whether the cluster knows that the folder has held a snapshot. A missing folder is an error then, too.
+    is_used: Arc<AtomicBool>,
 }
 
 impl Folder {
@@ -46,7 +51,7 @@ impl Folder {
         for path in paths.iter().filter(|path| !path.is_empty()) {
             let Ok(allowed) = resolved(Path::new(path)) else { continue };
             if let Some(root) = resolved(&allowed.join(location)).ok().filter(|root| root.starts_with(&allowed)) {
-                return Ok(Self { root, allowed, seen_mark: None });
+                return Ok(Self { root, allowed, seen_mark: None, is_used: Arc::default() });
             }
         }
         let hint = if paths.is_empty() { " because this setting is empty" } else { "" };
@@ -82,12 +87,17 @@ impl Folder {
     }
 
     fn check_still_there(&self) -> Result<()> {
-        let Some(mark) = &self.seen_mark else { return Ok(()) };
+        let is_used = self.is_used.load(Ordering::Relaxed);
+        if self.seen_mark.is_none() && !is_used {
+            return Ok(());
+        }
         let own = self.root.join(ROOT);
         if length_of(&own)?.is_some() {
-            // A full data disk must not stop a snapshot. The next access tries again.
-            fs::create_folders(mark).ok();
-        } else if fs::exists(mark) {
+            if let Some(mark) = &self.seen_mark {
+                // A full data disk must not stop a snapshot. The next access tries again.
+                fs::create_folders(mark).ok();
+            }
+        } else if is_used || self.seen_mark.as_ref().is_some_and(|mark| fs::exists(mark)) {
             let cure = "mount its file system, or unregister the repository and register it again to begin an empty one";
             return Err(Error::Io { reason: format!("the folder [{}] is missing: {cure}", own.display()) });
         }
@@ -194,6 +204,10 @@ fn replace(path: &Path, bytes: &[u8]) -> Result<()> {
 impl Store for Folder {
     fn create(&self) -> BoxFuture<'_, Result<()>> {
         Self { seen_mark: None, ..self.clone() }.at(ROOT, |path| Ok(fs::create_folders(&path)?))
+    }
+
+    fn set_used(&self, is_used: bool) {
+        self.is_used.store(is_used, Ordering::Relaxed);
     }
 
     fn get<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<Bytes>>> {

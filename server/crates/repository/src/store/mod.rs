@@ -29,6 +29,9 @@ pub(crate) trait Store: Send + Sync {
         Box::pin(async { Ok(()) })
     }
 
+    /// Tells the store whether the cluster knows it to have held a snapshot. Only a file system can then be missing without an error.
+    fn set_used(&self, _is_used: bool) {}
+
     /// Reads a whole object; `None` if there is none.
     fn get<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<Bytes>>>;
 

@@ -19,7 +19,7 @@ use crate::snapshots::{Deletion, FailedSnapshot, Outcome, RepositoryMetadata, Ru
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::settings::catalogue::MAX_SNAPSHOT_OPERATIONS;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, feature_level};
 
 /// How many failed snapshots are remembered.
 const FAILED_MAX: usize = 100;
@@ -62,6 +62,8 @@ pub enum SnapshotCommand {
     EndRestore(String),
     /// Changes the policy of snapshot management with this name.
     Policy(String, PolicyCommand),
+    /// Records that a node has found snapshots in the repository of this name, at this location. Needs feature level 11.
+    NoteUsedFolder(String, String),
 }
 
 impl SnapshotCommand {
@@ -69,6 +71,7 @@ impl SnapshotCommand {
     pub(super) fn source(&self) -> String {
         match self {
             Self::PutRepository(name, _) => format!("put_repository [{name}]"),
+            Self::NoteUsedFolder(name, _) => format!("update_repository [{name}]"),
             Self::DeleteRepositories(names) => format!("delete_repository [{}]", names.join(",")),
             Self::Start(snapshot) => format!("create_snapshot [{}]", snapshot.header.name),
             Self::FinishShard { .. } | Self::Stop(..) => "update snapshot state".to_owned(),
@@ -92,7 +95,15 @@ impl SnapshotCommand {
         let mut snapshots = Snapshots::clone(&state.snapshots);
         match self {
             Self::PutRepository(name, metadata) => put_repository(&mut snapshots, name, metadata)?,
-            Self::DeleteRepositories(names) => names.iter().try_for_each(|name| remove_repository(&mut snapshots, name))?,
+            Self::DeleteRepositories(names) => {
+                names.iter().try_for_each(|name| remove_repository(&mut snapshots, name))?;
+                snapshots.used_folders.retain(|name, _| !names.contains(name));
+            }
+            Self::NoteUsedFolder(name, location) => {
+                if snapshots.repository(name)?.folder() == Some(location.as_str()) {
+                    note_used_folder(&mut snapshots, name);
+                }
+            }
             Self::Start(snapshot) => start(state, &mut snapshots, snapshot)?,
             Self::FinishShard { snapshot, index, shard, outcome } => {
                 finish_shard(running(&mut snapshots, snapshot)?, index, *shard, outcome);
@@ -102,7 +113,10 @@ impl SnapshotCommand {
             }
             Self::Succeed(uuid) => {
                 let succeeded = snapshots.running.remove(uuid).filter(|snapshot| snapshot.stopped.is_none());
-                succeeded.ok_or_else(|| not_running(uuid))?;
+                let succeeded = succeeded.ok_or_else(|| not_running(uuid))?;
+                if state.feature_level >= feature_level::USED_FOLDERS {
+                    note_used_folder(&mut snapshots, &succeeded.repository);
+                }
                 note(&mut snapshots, Outcome { id: uuid.clone(), error: None, failed_shards: 0 });
             }
             Self::Discard(uuid) => discard(&mut snapshots, uuid, facts)?,
@@ -130,6 +144,12 @@ fn put_repository(snapshots: &mut Snapshots, name: &str, metadata: &RepositoryMe
     }
     snapshots.repositories.insert(name.to_owned(), Arc::new(metadata.clone()));
     Ok(())
+}
+
+fn note_used_folder(snapshots: &mut Snapshots, name: &str) {
+    if let Some(location) = snapshots.repositories.get(name).and_then(|metadata| metadata.folder()).map(str::to_owned) {
+        snapshots.used_folders.insert(name.to_owned(), location);
+    }
 }
 
 fn remove_repository(snapshots: &mut Snapshots, name: &str) -> Result<()> {

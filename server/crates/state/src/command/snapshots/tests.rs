@@ -131,3 +131,26 @@ fn the_global_state_leaves_security_settings_alone() {
     let keys: Vec<&str> = target.persistent.iter().map(|(key, _)| key).collect();
     assert_eq!(keys, ["plugins.security.b", "search.max_buckets"]);
 }
+
+#[test]
+fn a_folder_counts_as_used_from_its_first_snapshot_until_it_is_unregistered() {
+    let put = |chunk_size: &str| {
+        let mut settings = Settings::new();
+        settings.set("location", "backups").set("chunk_size", chunk_size);
+        SnapshotCommand::PutRepository("r".into(), RepositoryMetadata { kind: "fs".into(), settings })
+    };
+    for (level, is_noted) in [(10, false), (11, true)] {
+        let mut state = ClusterState { feature_level: level, ..cluster() };
+        for command in [put("1gb"), started("s", false), SnapshotCommand::Succeed("s".into()), put("2gb")] {
+            apply(&mut state, command).unwrap();
+        }
+        assert_eq!(state.snapshots.is_used_folder("backups"), is_noted);
+        for command in [SnapshotCommand::DeleteRepositories(vec!["r".into()]), put("2gb")] {
+            apply(&mut state, command).unwrap();
+        }
+        apply(&mut state, SnapshotCommand::NoteUsedFolder("r".into(), "elsewhere".into())).unwrap();
+        assert!(!state.snapshots.is_used_folder("backups"));
+        apply(&mut state, SnapshotCommand::NoteUsedFolder("r".into(), "backups".into())).unwrap();
+        assert!(state.snapshots.is_used_folder("backups"));
+    }
+}
