@@ -79,6 +79,11 @@ impl Bucket {
         self.state.lock().unwrap().archived = files.map(|key| (key, header)).collect();
     }
 
+    /// Moves all files back from the archive class.
+    pub(super) fn thaw(&self) {
+        self.state.lock().unwrap().archived.clear();
+    }
+
     pub(super) fn keys(&self) -> Vec<String> {
         self.state.lock().unwrap().objects.keys().cloned().collect()
     }

@@ -68,7 +68,7 @@ fn a_snapshot_fails_if_its_uploads_were_only_acknowledged() {
 }
 
 #[test]
-fn an_archived_file_is_not_shared_with_a_new_snapshot() {
+fn an_archived_file_is_not_shared_with_a_new_snapshot_until_it_is_thawed() {
     let (bucket, node) = with_snapshot("archived");
     for (name, header) in [("t", "x-amz-storage-class: GLACIER"), ("u", "x-amz-archive-status: DEEP_ARCHIVE_ACCESS")] {
         bucket.archive(header);
@@ -78,6 +78,10 @@ fn an_archived_file_is_not_shared_with_a_new_snapshot() {
     let clone = node.must(500, "PUT", "/_snapshot/r/s/_clone/c", Some(&json!({"indices": "a"})));
     assert!(clone.to_string().contains("archive class"), "{clone}");
     assert_eq!(node.must(200, "POST", "/_snapshot/r/s/_verify", None)["damaged"][0]["reason"], "it is in an archive class");
+
+    bucket.thaw();
+    assert_eq!(node.must(200, "POST", "/_snapshot/r/s/_verify", None)["intact"], true);
+    node.must(200, "PUT", "/_snapshot/r/s/_clone/d", Some(&json!({"indices": "a"})));
 }
 
 #[test]

@@ -14,6 +14,9 @@ use std::collections::BTreeSet;
 use tandem_common::{Error, Result};
 use tandem_state::snapshots::{FileCount, ShardOutcome};
 
+/// The one fault that passes: the object is whole, and can be read again once it is thawed.
+const ARCHIVED: &str = "it is in an archive class";
+
 /// What reading a snapshot has found.
 #[derive(Debug, Default)]
 pub struct Integrity {
@@ -119,9 +122,9 @@ impl Repository {
         }
     }
 
-    /// Keeps later snapshots from reusing the damaged objects.
+    /// Keeps later snapshots from reusing the damaged objects. A mark is for good, so an archived object gets none.
     pub async fn mark_damaged(&self, damaged: &[Damage]) -> Result<()> {
-        for damage in damaged {
+        for damage in damaged.iter().filter(|damage| damage.reason != ARCHIVED) {
             self.put(&layout::damage_key(&damage.key), Bytes::new()).await?;
         }
         Ok(())
@@ -139,6 +142,6 @@ fn fault_in(head: Option<Head>, file: &StoredFile) -> Option<&'static str> {
         None => Some("it is missing"),
         Some(head) if head.length < file.length => Some("it is cut short"),
         Some(head) if head.length > file.length => Some("it is too long"),
-        Some(head) => head.is_archived.then_some("it is in an archive class"),
+        Some(head) => head.is_archived.then_some(ARCHIVED),
     }
 }
