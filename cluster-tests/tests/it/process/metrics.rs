@@ -2,7 +2,10 @@
 
 use crate::NODE;
 use serde_json::json;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
+use tandem_cluster_tests::link::{Link, Shape};
 use tandem_cluster_tests::process::{TestNode, crate_path, eventually};
 
 #[test]
@@ -61,4 +64,33 @@ fn the_counters_of_a_node_do_not_fall_when_an_index_goes() {
     assert_eq!(figures(), json!([4, 3, 3]));
     assert!(node.scrape().contains("tandem_node_indexing_operations_total{node=\"c-1\"} 4\n"));
     assert_eq!(node.must(200, "GET", "/_cat/nodes?format=json&h=indexing.index_total", None)[0]["indexing.index_total"], "4");
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_scrape_calls_no_other_cluster() {
+    const SCRAPES: usize = 200;
+    const LIMIT: Duration = Duration::from_secs(60);
+    let (mut leader, follower) = (TestNode::start(NODE, "asked"), TestNode::start(NODE, "scraped"));
+    let link = Link::to(&mut leader, Shape { delay: Duration::ZERO, megabits_per_second: 10_000 });
+    leader.kill();
+    leader.restart();
+    leader.must(201, "PUT", "/a/_doc/1", Some(&json!({})));
+    follower.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote.east.seeds": [link.address()]}})));
+    follower.must(200, "PUT", "/_plugins/_replication/a/_start", Some(&json!({"leader_alias": "east", "leader_index": "a"})));
+    let shows = |line: &str| follower.scrape().contains(line);
+    eventually(LIMIT, "the follower is ready", || shows(r#"tandem_replication_ready{leader_alias="east",group=""} 1"#));
+    follower.must(200, "POST", "/_plugins/_replication/a/_pause", Some(&json!({})));
+
+    let writes = Arc::new(AtomicUsize::new(0));
+    let counted = Arc::clone(&writes);
+    link.filter(move |_| {
+        counted.fetch_add(1, Ordering::Relaxed);
+        true
+    });
+    (0..SCRAPES).for_each(|_| drop(follower.scrape()));
+    // The calls in the background fall among them.
+    assert!(writes.load(Ordering::Relaxed) < SCRAPES, "{writes:?}");
+    leader.kill();
+    eventually(LIMIT, "the leader is missed", || shows(r#"leader_reachable{index="a",leader_alias="east"} 0"#));
 }

@@ -41,6 +41,8 @@ pub struct CcrServices {
     pub(crate) rest_followers: Arc<super::bridge::follower::Memory>,
     /// The in-memory state of pushes.
     pub(crate) pushes: Arc<super::bridge::push::PushMemory>,
+    /// What this node last saw of other clusters, for the metrics.
+    pub(crate) last_seen: Arc<super::readiness::LastSeen>,
     progress: Arc<Mutex<ProgressByCopy>>,
     /// The turns of delta resyncs, by the alias of the leader.
     delta_turns: Arc<Mutex<BTreeMap<String, Arc<Semaphore>>>>,
@@ -64,6 +66,7 @@ impl CcrServices {
             connections: Arc::default(),
             rest_followers: Arc::default(),
             pushes: Arc::default(),
+            last_seen: Arc::default(),
             progress: Arc::default(),
             delta_turns: Arc::default(),
         }

@@ -3,10 +3,13 @@
 //! Whatever cannot be checked is a problem, so `ready` never rests on a guess.
 
 mod digests;
+mod last_seen;
 mod members;
 
 pub use digests::Differences;
 pub(crate) use digests::Digests;
+pub(crate) use last_seen::LastSeen;
+pub use last_seen::{remotes_as_last_seen, start};
 pub(crate) use members::{Members, Source, list_leader, refuse_halted, refuse_halted_index, unfollowed};
 
 use super::definitions::Lacks;
@@ -24,7 +27,7 @@ use tandem_state::{ClusterState, UseRoles};
 
 /// The lag that is no problem, unless a request says otherwise.
 pub const LAG_MAX: Duration = Duration::from_secs(30);
-/// The timeout of a call to the leader. A scrape waits for it, so it is short.
+/// The timeout of a call to the leader. A client waits for it, so it is short.
 const ASK_LIMIT: Duration = Duration::from_secs(2);
 /// How many names a reason lists.
 const NAMED_MAX: usize = 5;
@@ -95,6 +98,7 @@ impl LeaderReadiness {
 }
 
 /// What a leader has answered.
+#[derive(Clone)]
 struct Survey {
     peer: Peer,
     indices: Vec<WatchedIndex>,
@@ -121,7 +125,7 @@ pub async fn of_cluster(services: &CcrServices, context: &Context, lag_max: Dura
     check_leaders(services, context, lag_max, Source::Leader).await
 }
 
-/// As [`of_cluster`], with the progress that the shards have last heard of. The calls to a leader then do not grow with its shards.
+/// As [`of_cluster`], from what the shards and the task behind [`remotes_as_last_seen`] last heard. It calls no leader.
 #[tandem_common::boxed]
 pub async fn of_cluster_as_last_heard(services: &CcrServices, context: &Context) -> Vec<LeaderReadiness> {
     let stats = stats::stats_by_follower(services, context).await;
@@ -131,16 +135,19 @@ pub async fn of_cluster_as_last_heard(services: &CcrServices, context: &Context)
 #[tandem_common::boxed]
 async fn check_leaders(services: &CcrServices, context: &Context, lag_max: Duration, source: Source<'_>) -> Vec<LeaderReadiness> {
     let state = services.cluster.state();
-    // A rule's roles come last, so that they are preferred: they reach further than those of one index.
-    let of_entries = state.replications.values().map(|entry| (&entry.leader_alias, entry.roles.as_ref()));
-    let rules = state.all_follow_rules().map(|(_, rule)| rule).filter(|rule| !rule.paused || !state.follow_rules.contains_key(&rule.key()));
-    let leaders: BTreeMap<&String, Option<&UseRoles>> =
-        of_entries.chain(rules.map(|rule| (&rule.leader_alias, rule.roles.as_ref()))).collect();
     let mut asked = Vec::new();
-    for (alias, use_roles) in leaders {
+    for (alias, use_roles) in leaders_of(&state) {
         asked.push(check_leader(services, context, alias, use_roles, lag_max, source));
     }
     tandem_common::join_all(asked).await
+}
+
+/// Returns the aliases of the clusters that are followed, each with the roles to ask it with.
+fn leaders_of(state: &ClusterState) -> BTreeMap<&String, Option<&UseRoles>> {
+    // A rule's roles come last, so that they are preferred: they reach further than those of one index.
+    let of_entries = state.replications.values().map(|entry| (&entry.leader_alias, entry.roles.as_ref()));
+    let rules = state.all_follow_rules().map(|(_, rule)| rule).filter(|rule| !rule.paused || !state.follow_rules.contains_key(&rule.key()));
+    of_entries.chain(rules.map(|rule| (&rule.leader_alias, rule.roles.as_ref()))).collect()
 }
 
 #[tandem_common::boxed]
@@ -179,7 +186,11 @@ async fn check_leader(
     lag_max: Duration,
     source: Source<'_>,
 ) -> LeaderReadiness {
-    let (survey, state) = (survey(services, context, alias, use_roles).await, services.cluster.state());
+    let survey = match source {
+        Source::Leader => survey(services, context, alias, use_roles).await,
+        Source::LastHeard(_) => last_seen::last_survey(services, context, alias),
+    };
+    let state = services.cluster.state();
     let followed: Vec<&Arc<Group>> =
         state.groups.values().filter(|group| group.is_followed() && group.rule.leader_alias == alias).collect();
     let entries = || state.replications.iter().filter(|(_, entry)| entry.leader_alias == alias);

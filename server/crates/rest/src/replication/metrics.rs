@@ -7,7 +7,7 @@ use crate::monitor::prometheus::{labels, write_series};
 use crate::{App, Call};
 use http::Method;
 use std::collections::BTreeMap;
-use tandem_action::monitor::remote_info::{self, RemoteInfo};
+use tandem_action::monitor::remote_info::RemoteInfo;
 use tandem_common::{Action, Context, Result};
 use tandem_replication::followers::{self, Follower};
 use tandem_replication::readiness::{self, LeaderReadiness, Problem};
@@ -59,18 +59,18 @@ pub(crate) fn is_metrics_path(app: &App, context: &Context, index: &str, accept:
 pub(crate) async fn metrics(app: App, call: Call) -> Result<Response> {
     let (services, context) = (&app.services, &call.context);
     access::require_cluster(&services.access, context, &[ACTION.0])?;
-    let (leaders, followers, rules, kept, remotes, ready, general) = tokio::join!(
+    let remotes = readiness::remotes_as_last_seen(services).await;
+    let (leaders, followers, rules, kept, ready, general) = tokio::join!(
         stats::leader_stats(services, context),
         stats::follower_stats(services, context),
         stats::rule_stats(services, context),
         followers::all(services, context),
-        remote_info::execute(services, context),
         readiness::of_cluster_as_last_heard(services, context),
         crate::monitor::cluster_metrics::render(services, context)
     );
     let mut text = Text(general?);
     text.followers(&followers);
-    text.reachable(&followers, &remotes?);
+    text.reachable(&followers, &remotes);
     text.leaders(&leaders);
     text.kept(&kept);
     text.synchronous(&kept);
