@@ -119,6 +119,17 @@ impl Engine {
         committed
     }
 
+    /// Has tantivy consider its merges again if one is still due since the last look. It reports no failed merge, and starts merges only
+    /// after a commit. Without this empty one, a merge that has failed would count as running, and hold the writer until the next write.
+    pub(crate) fn retry_merges(&mut self) -> Result<()> {
+        if !self.merging || self.writer.is_none() || self.uncommitted || self.has_merged() {
+            return Ok(());
+        }
+        let payload = CommitPayload::of_meta(&self.directory.meta().unwrap_or_default())?;
+        self.uncommitted = true;
+        self.commit(|_| payload)
+    }
+
     /// Starts the merges that brief writers have left undone, if a writer can be kept now. Returns whether some are still waiting.
     pub(crate) fn resume_merges(&mut self) -> Result<bool> {
         if !self.share.has_postponed || self.writer.is_some() {

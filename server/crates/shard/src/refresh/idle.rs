@@ -39,6 +39,7 @@ impl Inner {
         self.with_engine(|inner, engine| {
             let (now, gc_deletes) = (clock::now(), inner.settings.load().gc_deletes);
             let recheck = now + RECHECK_INTERVAL;
+            engine.retry_merges()?;
             let is_merge_waiting = engine.resume_merges()?;
             inner.release_writer(engine)?;
             let writer = (is_merge_waiting || engine.has_writer()).then_some(recheck);

@@ -43,6 +43,22 @@ async fn the_failing_merge_of_a_brief_writer_stops_neither_the_shard_nor_other_m
 }
 
 #[tokio::test]
+async fn a_background_merge_that_fails_does_not_hold_its_writer() {
+    let store = TestStore::new().with("index.refresh_interval", "-1");
+    let shard = unmergeable(&store).await;
+    add_segments(&shard, 7, "{}").await;
+    let released = async {
+        while shard.inner.engine.lock().await.has_writer() {
+            shard.inner.retire().await.unwrap();
+            clock::sleep(Duration::from_millis(10)).await;
+        }
+    };
+    assert!(clock::timeout(Duration::from_secs(60), released).await.is_some());
+    let stats = shard.stats();
+    assert_eq!((shard.failure(), stats.docs, stats.segments), (None, 8, 8));
+}
+
+#[tokio::test]
 async fn no_merge_makes_a_column_longer_than_its_limit() {
     let store = TestStore::new().with("index.refresh_interval", "-1");
     let shard = store.with_type_of_n("long").await;
