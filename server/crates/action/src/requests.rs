@@ -4,7 +4,7 @@ use super::Services;
 use super::ask::{Handler, STATS_TIMEOUT, ask};
 use super::certificates::{self, NodeCertificates};
 use super::monitor::hot_threads::{self, BusyThreads};
-use super::monitor::node_stats::{NodeStats, local_stats};
+use super::monitor::node_stats::{NodeStats, local_stats, local_stats_without_shards};
 use super::monitor::stores::{self, Store};
 use super::monitor::tasks::{self, NodeTasksRequest, Task, TaskInfo};
 use serde::{Deserialize, Serialize};
@@ -53,6 +53,8 @@ crate::requests! {
     }
     /// The node statistics.
     GetNodeStats -> NodeStats, "NodeFigures" => "NodeFigures" { local_stats(services).await }
+    /// The same without the sums over its shard copies. From feature level 11 on.
+    GetNodeStatsWithoutShards -> NodeStats, "NodeFiguresWithoutShards" => "NodeFigures" { local_stats_without_shards(services).await }
     /// The recovery progress of the copies of these indices.
     GetRecoveries(uuids: Vec<IndexUuid>) -> Vec<(ShardKey, RecoveryCounters)>, "Recoveries" => "Recoveries" {
         Ok(services.indices.recoveries(&uuids))

@@ -115,3 +115,5 @@ pub const BRIDGE_OPTIONS: u32 = 10;
 pub const FIELD_NAMES: u32 = 11;
 /// The cluster state knows which folders of repositories have held a snapshot.
 pub const USED_FOLDERS: u32 = 11;
+/// The request for the statistics of a node without those of its shards.
+pub const STATS_WITHOUT_SHARDS: u32 = 11;

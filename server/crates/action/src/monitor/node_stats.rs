@@ -9,7 +9,7 @@ use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
 use crate::memory::MemoryUse;
 use crate::read::replica_selection::ResponseStats;
-use crate::requests::GetNodeStats;
+use crate::requests::{GetNodeStats, GetNodeStatsWithoutShards};
 use crate::task_manager::Usage;
 use crate::vectors::VectorStats;
 use serde::{Deserialize, Serialize};
@@ -21,7 +21,7 @@ use tandem_common::build::Build;
 use tandem_common::env::machine::MachineStats;
 use tandem_common::env::{clock, fs, memory, net};
 use tandem_common::settings::catalogue::{DATA_PATH, INDEX_BUFFER_SIZE};
-use tandem_common::{Context, NodeId, Result, blocking};
+use tandem_common::{Context, NodeId, Result, blocking, feature_level};
 use tandem_indices::history::reads::Readers;
 use tandem_shard::ShardStats;
 use tandem_state::resolve::{IndexNames, IndicesOptions};
@@ -100,7 +100,8 @@ pub struct NodeStats {
     /// The use of vectors.
     #[serde(default)]
     pub vectors: VectorStats,
-    /// The sums over its shard copies, with the counters of former ones. Nodes before 0.11.0 do not send them.
+    /// The sums over its shard copies, with the counters of former ones. Only [`with_shards`] asks for them, and nodes below
+    /// feature level 11 do not send them.
     #[serde(default)]
     pub shards: Option<ShardStats>,
 }
@@ -139,12 +140,29 @@ pub struct Disk {
 /// A node with its statistics, or the error from fetching them.
 pub type NodeStatsResult = (NodeDescription, Result<NodeStats>);
 
-/// Returns the statistics of the nodes that match `filter`.
+/// Returns the statistics of the nodes that match `filter`, without the sums over their shards, which take a look at each copy.
 ///
 /// # Errors
 /// Never fails: a node that does not respond has an error in its own entry.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, filter: &str) -> Result<Vec<NodeStatsResult>> {
+    if services.cluster.state().feature_level < feature_level::STATS_WITHOUT_SHARDS {
+        return with_shards(services, context, filter).await;
+    }
+    let (nodes, mut asked) = (nodes::pick(&services.cluster, filter), Vec::new());
+    for node in &nodes {
+        asked.push(ask(services, context, &node.id, GetNodeStatsWithoutShards, STATS_TIMEOUT));
+    }
+    let answers = tandem_common::join_all(asked).await;
+    Ok(nodes.iter().cloned().zip(answers).collect())
+}
+
+/// As [`execute`], with what [`NodeStats::shard_sums`] needs.
+///
+/// # Errors
+/// As [`execute`].
+#[tandem_common::boxed]
+pub async fn with_shards(services: &Services, context: &Context, filter: &str) -> Result<Vec<NodeStatsResult>> {
     Ok(collect_from_nodes(services, context, nodes::pick(&services.cluster, filter)).await)
 }
 
@@ -163,6 +181,13 @@ pub(crate) async fn collect_from_nodes(services: &Services, context: &Context, n
 /// The disk space of the data directory cannot be read.
 #[tandem_common::boxed]
 pub async fn local_stats(services: &Services) -> Result<NodeStats> {
+    let shards = Some(shard_totals::sum(services).await?);
+    Ok(NodeStats { shards, ..local_stats_without_shards(services).await? })
+}
+
+/// As [`local_stats`], without the sums over the shard copies.
+#[tandem_common::boxed]
+pub(crate) async fn local_stats_without_shards(services: &Services) -> Result<NodeStats> {
     let path = data_path(services);
     let machine = services.machine.clone();
     let (stats, disk, volume, os_version) = blocking::run(move || {
@@ -171,13 +196,12 @@ pub async fn local_stats(services: &Services) -> Result<NodeStats> {
         Ok((machine.stats(), Disk { path, total: space.total, available: space.available }, volume, os_version))
     })
     .await?;
-    let shards = Some(shard_totals::sum(services).await?);
     let (in_flight, writes) = services.memory_use();
     let total = memory::total();
     let buffer = INDEX_BUFFER_SIZE.text(&services.settings);
     let (state, transport) = (services.cluster.state(), net::transport_stats());
     Ok(NodeStats {
-        shards,
+        shards: None,
         usage: services.task_manager.usage(),
         traffic: Traffic {
             accepted_open: transport.server_open,

@@ -75,7 +75,7 @@ async fn table(app: App, call: Call) -> Result<Response> {
     }
     let indices = node_stats::all_indices(&app.services, &call.context).await?;
     let mut rows = Vec::new();
-    for (node, stats) in node_stats::execute(&app.services, &call.context, "").await? {
+    for (node, stats) in node_stats::with_shards(&app.services, &call.context, "").await? {
         let stats = stats.as_ref().ok();
         let mut row = described(&call, &node, stats)?;
         row.extend(measured(stats));

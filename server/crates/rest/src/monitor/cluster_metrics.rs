@@ -62,7 +62,7 @@ const OF_BREAKER: [BreakerSeries; 3] = [
 #[tandem_common::boxed]
 pub(crate) async fn render(services: &Services, context: &Context) -> Result<String> {
     let state = services.cluster.state();
-    let (responses, indices) = tokio::join!(node_stats::execute(services, context, ""), node_stats::all_indices(services, context));
+    let (responses, indices) = tokio::join!(node_stats::with_shards(services, context, ""), node_stats::all_indices(services, context));
     let (responses, indices, mut text) = (responses?, indices?, String::new());
     cluster(&mut text, &state);
     let has_manager = [(String::new(), u8::from(services.cluster.manager_known()))];

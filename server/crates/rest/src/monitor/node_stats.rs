@@ -131,8 +131,13 @@ fn path_of(call: &Call) -> String {
 
 async fn node_stats(app: App, call: Call) -> Result<Response> {
     let wanted = wanted(&call)?;
-    let responses = node_stats::execute(&app.services, &call.context, call.value("node")).await?;
-    let mut indices = node_stats::all_indices(&app.services, &call.context).await?;
+    let (services, context, filter) = (&app.services, &call.context, call.value("node"));
+    let needs_shards = wanted.metrics.iter().any(|metric| ["indices", "caches", "breaker"].contains(metric));
+    let (responses, mut indices) = if needs_shards {
+        (node_stats::with_shards(services, context, filter).await?, node_stats::all_indices(services, context).await?)
+    } else {
+        (node_stats::execute(services, context, filter).await?, Vec::new())
+    };
     if wanted.level == Level::Shards {
         stores::describe(&app.services, &call.context, &mut indices).await;
     }
