@@ -79,20 +79,23 @@ pub(crate) async fn record_format(data: PathBuf, mut states: watch::Receiver<Arc
     if states.wait_for(|state| state.feature_level == FEATURE_LEVEL).await.is_err() {
         return;
     }
-    let recorded = blocking::run(move || {
-        if check_format(&data)? < FEATURE_LEVEL {
-            fs::write_durably(&data.join(VERSION), FEATURE_LEVEL.to_string().as_bytes())?;
-        }
-        Ok(())
-    });
-    if let Err(error) = recorded.await {
+    if let Err(error) = blocking::run(move || raise_format(&data)).await {
         log::warn!(%error, "the data format was not recorded; the next start tries again");
     }
+}
+
+fn raise_format(data: &Path) -> Result<()> {
+    if check_format(data)? < FEATURE_LEVEL {
+        fs::write_durably(&data.join(VERSION), FEATURE_LEVEL.to_string().as_bytes())?;
+    }
+    Ok(())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::collections::BTreeMap;
+    use tandem_common::env::disk::{TestDisk, Variant};
 
     fn add_metadata(data: &Path) {
         fs::create_folders(&data.join("raft")).unwrap();
@@ -127,5 +130,37 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         fs::write_durably(&folder.path().join("VERSION"), b"99").unwrap();
         assert!(prepare(folder.path()).expect_err("refused").to_string().contains("version [99]"));
+    }
+
+    #[test]
+    fn a_crash_at_any_file_operation_leaves_a_directory_that_opens_with_its_identity_and_format() {
+        let folder = tempfile::tempdir().unwrap();
+        let disk = TestDisk::install(folder.path()).unwrap();
+        let (_, id) = prepare(folder.path()).unwrap();
+        add_metadata(folder.path());
+        let has_metadata = disk.position();
+        raise_format(folder.path()).unwrap();
+        let has_format = disk.position();
+        drop(prepare(folder.path()).unwrap());
+        let (mut replay, mut states) = (disk.replay(), BTreeMap::new());
+        for position in 0..=replay.len() {
+            replay.advance(position);
+            for variant in Variant::all(position as u64) {
+                let state = replay.state(variant);
+                states.insert(state.digest(), (state, position));
+            }
+        }
+        for (state, position) in states.into_values() {
+            let (crashed, what) = (tempfile::tempdir().unwrap(), replay.describe(position));
+            state.write_to(crashed.path()).unwrap();
+            let data = crashed.path();
+            let _unsynced = TestDisk::install(data).unwrap();
+            let (_lock, found) = prepare(data).unwrap_or_else(|error| panic!("{what}: {error}"));
+            let is_used = fs::exists(&data.join("raft/log"));
+            assert!(is_used || position < has_metadata, "{what}");
+            assert_eq!(found == id, is_used, "{what}");
+            assert!(check_format(data).unwrap() == FEATURE_LEVEL || position < has_format, "{what}");
+            assert!(fs::exists(&data.join("CREATED")), "{what}");
+        }
     }
 }

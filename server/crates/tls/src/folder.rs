@@ -13,6 +13,8 @@ use tandem_common::{Error, Result};
 pub const PASSWORD_FILE: &str = "security/admin-password";
 /// A marker file next to the `tls` folder. It lets an open node listen on non-loopback addresses, as `--insecure` does.
 const STAYS_OPEN: &str = "stays-open";
+/// A marker file next to the `tls` folder, from before an open node gets that folder until its dual mode is stored.
+const WAS_OPEN: &str = "was-open";
 const DUAL_MODE: &str = "dual-mode";
 const TOKEN_PREFIX: &str = "token-";
 
@@ -72,9 +74,17 @@ impl Folder {
     /// # Errors
     /// The directory cannot be written.
     pub fn secure(&self) -> Result<()> {
-        let was_open = self.is_used() && !self.is_secured();
+        let was_open = self.data.join(WAS_OPEN);
+        if self.is_used() && !self.is_secured() {
+            fs::write_durably(&was_open, b"")?;
+        }
         self.secure_alone()?;
-        if was_open { self.remember_dual_mode("true") } else { Ok(()) }
+        if fs::exists(&was_open) {
+            self.remember_dual_mode("true")?;
+            fs::remove_file(&was_open)?;
+            fs::sync_folder(&self.data)?;
+        }
+        Ok(())
     }
 
     /// Marks the directory as secured without starting dual mode, for a node that has no peers.
@@ -168,6 +178,8 @@ fn is_valid(token: &Path) -> Result<bool> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::collections::BTreeMap;
+    use tandem_common::env::disk::{TestDisk, Variant};
 
     #[test]
     fn a_token_is_single_use_and_expires() {
@@ -189,6 +201,38 @@ mod tests {
             let folder = Folder::of(data.path());
             folder.secure().unwrap();
             assert_eq!(folder.dual_mode().unwrap(), expected);
+        }
+    }
+
+    #[test]
+    fn a_crash_at_any_file_operation_leaves_an_open_node_that_can_be_secured_with_dual_mode() {
+        let data = tempfile::tempdir().unwrap();
+        let disk = TestDisk::install(data.path()).unwrap();
+        fs::create_folders(&data.path().join("raft/log")).unwrap();
+        let (folder, authority, is_used) = (Folder::of(data.path()), Authority::generate().unwrap(), disk.position());
+        folder.secure().unwrap();
+        folder.store(&authority).unwrap();
+        let has_authority = disk.position();
+        let token = folder.new_token(&authority, Duration::from_secs(600)).unwrap();
+        let has_token = disk.position();
+        let (mut replay, mut states) = (disk.replay(), BTreeMap::new());
+        for position in 0..=replay.len() {
+            replay.advance(position);
+            for variant in Variant::all(position as u64) {
+                let state = replay.state(variant);
+                states.insert(state.digest(), (state, position));
+            }
+        }
+        for (state, position) in states.into_values() {
+            let (crashed, what) = (tempfile::tempdir().unwrap(), replay.describe(position));
+            state.write_to(crashed.path()).unwrap();
+            let _unsynced = TestDisk::install(crashed.path()).unwrap();
+            let folder = Folder::of(crashed.path());
+            folder.secure().unwrap_or_else(|error| panic!("{what}: {error}"));
+            assert!(folder.dual_mode().unwrap() == Some(true) || position < is_used, "{what}");
+            let found = folder.authority().unwrap_or_else(|error| panic!("{what}: {error}"));
+            assert!(found.is_some() || position < has_authority, "{what}");
+            assert!(folder.redeem(&token.secret).unwrap() || position < has_token, "{what}");
         }
     }
 }

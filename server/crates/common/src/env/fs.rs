@@ -2,6 +2,7 @@
 
 use super::disk::{self, FileId};
 use std::io::{self, Read as _, Seek as _, Write as _};
+use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
@@ -41,6 +42,11 @@ impl File {
     /// Creates a file that must not exist.
     pub fn create_new(path: &Path) -> io::Result<File> {
         Self::make(path, std::fs::OpenOptions::new().read(true).write(true).create_new(true))
+    }
+
+    /// Creates a file that must not exist, and that only its owner may read.
+    pub(super) fn create_secret(path: &Path) -> io::Result<File> {
+        Self::make(path, std::fs::OpenOptions::new().write(true).create_new(true).mode(0o600))
     }
 
     /// Creates a file, emptied when it exists.

@@ -2,8 +2,8 @@
 
 use super::fs;
 use nix::unistd::{self, AccessFlags, Gid, Uid};
-use std::io::{self, Write as _};
-use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _, lchown};
+use std::io;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, lchown};
 use std::path::Path;
 
 /// A numeric user id and group id.
@@ -40,7 +40,7 @@ pub fn write_secret(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let temporary = path.with_extension("secret");
     fs::create_folders(folder)?;
     fs::remove_file_if_exists(&temporary)?;
-    let created = std::fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&temporary);
+    let created = fs::File::create_secret(&temporary);
     let written = created.and_then(|mut file| file.write_all(bytes).and_then(|()| file.sync_all()));
     written.map_err(|error| write_error(path, &error))?;
     fs::rename(&temporary, path)?;
