@@ -36,6 +36,7 @@ mod migration;
 mod missing_copies;
 mod nesting;
 mod notifications;
+mod odd_inputs;
 mod openapi;
 mod pre_filter;
 mod process;
