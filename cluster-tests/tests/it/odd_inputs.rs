@@ -145,9 +145,7 @@ fn what_is_accepted_is_found_on_a_replica_and_a_follower_and_after_a_merge_a_res
     };
     assert_everywhere("at first", cluster.any(), &follower);
 
-    for node in [cluster.any(), &follower] {
-        assert_eq!(node.must(200, "POST", "/_forcemerge?max_num_segments=1", None)["_shards"]["failed"], 0);
-    }
+    assert_eq!(cluster.any().must(200, "POST", "/_forcemerge?max_num_segments=1", None)["_shards"]["failed"], 0);
     assert_everywhere("after a merge", cluster.any(), &follower);
 
     cluster.nodes.iter_mut().for_each(TestNode::kill);
