@@ -19,7 +19,7 @@ impl Templates {
         let check = |kind: Kind, name: &str, mappings: Option<&Value>| -> Result<()> {
             let Some(field) = sent.get(kind, name).and(mappings).and_then(level_11_template_field) else { return Ok(()) };
             Err(Error::illegal_argument(format!(
-                "template [{name}] cannot be replicated until all nodes of the standby are upgraded: {field} requires feature level [{needed}]"
+                "template [{name}] cannot be replicated until the standby is upgraded: {field} requires feature level [{needed}]"
             )))
         };
         for (name, component) in &self.components {
