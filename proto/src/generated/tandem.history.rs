@@ -25,6 +25,9 @@ pub struct DescribeIndexRequest {
     /// The feature level of the caller's cluster, which must be able to use the mapping. Releases before level 11 leave it 0.
     #[prost(uint32, tag = "4")]
     pub feature_level: u32,
+    /// A state of the called cluster that the caller has taken metadata from, in JSON. A cluster that does not descend from it refuses.
+    #[prost(bytes = "bytes", tag = "5")]
+    pub position: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DescribeIndexResponse {
@@ -44,6 +47,9 @@ pub struct DescribeIndexResponse {
     /// The lifecycle policy that manages the index; empty when none does.
     #[prost(string, tag = "6")]
     pub policy: ::prost::alloc::string::String,
+    /// Names the cluster state that this was read from, in JSON. Empty below feature level 11.
+    #[prost(bytes = "bytes", tag = "7")]
+    pub position: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ShardRef {
@@ -350,6 +356,9 @@ pub struct WatchIndicesRequest {
     /// Whether to watch and return ingest pipelines, stored scripts and lifecycle policies too.
     #[prost(bool, tag = "7")]
     pub with_definitions: bool,
+    /// A state of the called cluster that the caller has taken metadata from, in JSON. A cluster that does not descend from it refuses.
+    #[prost(bytes = "bytes", tag = "8")]
+    pub position: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct WatchIndicesResponse {
@@ -368,6 +377,9 @@ pub struct WatchIndicesResponse {
     /// The ingest pipelines, stored scripts and lifecycle policies, as JSON, if the request asked for them.
     #[prost(bytes = "bytes", tag = "6")]
     pub definitions: ::prost::bytes::Bytes,
+    /// Names the cluster state that this was read from, in JSON. Empty below feature level 11.
+    #[prost(bytes = "bytes", tag = "7")]
+    pub position: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct WatchedIndex {

@@ -21,6 +21,9 @@ pub struct TakeMomentRequest {
     /// The feature level of the caller's cluster, which must be able to use the mappings. Releases before level 11 leave it 0.
     #[prost(uint32, tag = "7")]
     pub feature_level: u32,
+    /// A state of the called cluster that the caller has taken metadata from, in JSON. A cluster that does not descend from it refuses.
+    #[prost(bytes = "bytes", tag = "8")]
+    pub position: ::prost::bytes::Bytes,
 }
 /// Nested message and enum types in `TakeMomentRequest`.
 pub mod take_moment_request {
@@ -99,6 +102,9 @@ pub struct TakeMomentResponse {
     /// Whether this cluster follows a group of that name from the cluster that asks.
     #[prost(bool, tag = "8")]
     pub follows_caller: bool,
+    /// For CHECK by a former leader: the templates and the other definitions that this cluster kept as its follower, as a rule in JSON.
+    #[prost(bytes = "bytes", tag = "9")]
+    pub kept: ::prost::bytes::Bytes,
     /// A fingerprint of the cluster's state and writes. If two calls get the same, a moment that was taken between them was still current when
     /// the second arrived. Absent if the cluster cannot tell.
     #[prost(fixed64, optional, tag = "15")]
@@ -146,12 +152,15 @@ pub struct WatchGroupRequest {
     /// The `version` of the previous response, if the caller has committed it; otherwise zero.
     #[prost(uint64, tag = "6")]
     pub taken_version: u64,
-    /// The indices of that response that the caller could not take.
+    /// The indices of that response that the caller could not take, or whose aliases wait until it has caught up.
     #[prost(string, repeated, tag = "7")]
     pub unfollowed: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
     /// The feature level of the caller's cluster, which must be able to use the mappings. Releases before level 11 leave it 0.
     #[prost(uint32, tag = "8")]
     pub feature_level: u32,
+    /// A state of the called cluster that the caller has taken metadata from, in JSON. A cluster that does not descend from it refuses.
+    #[prost(bytes = "bytes", tag = "9")]
+    pub position: ::prost::bytes::Bytes,
     /// For a group with the option `standby`: whether the caller has security on, and the digest of its definitions of each kind.
     #[prost(bool, tag = "16")]
     pub is_secured: bool,
@@ -176,6 +185,9 @@ pub struct WatchGroupResponse {
     /// The UUIDs of the caller's own indices that this cluster follows.
     #[prost(string, repeated, tag = "6")]
     pub followed_from_caller: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Names the cluster state that this was read from, in JSON. Empty below feature level 11.
+    #[prost(bytes = "bytes", tag = "7")]
+    pub position: ::prost::bytes::Bytes,
     /// For a group with the option `standby`: the definitions of the kinds whose digests differ from the caller's, in JSON.
     #[prost(bytes = "bytes", tag = "16")]
     pub definitions: ::prost::bytes::Bytes,

@@ -93,3 +93,34 @@ fn a_recreated_index_is_promoted_in_its_old_state_while_the_others_keep_followin
     west.must(200, "POST", &promote, Some(&json!({"indices": ["shop-users"], "seq_no": {"0": 2}})));
     assert_eq!((settled_count(west, "shop-users"), saved(&regions.west, "shop-users")), (3, dropped(3..5)));
 }
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn the_group_follows_an_index_again_whose_mistake_was_undone_from_its_promoted_follower() {
+    let regions = Regions::start("1h", 1, "");
+    let (east, west) = (&regions.east, regions.west());
+    write(east, "shop-users", 0..20, "good");
+    let moment = regions.moment_with(20);
+    east.must(200, "POST", "/shop-users/_refresh", None);
+    east.must(200, "POST", "/shop-users/_delete_by_query", Some(&json!({"query": {"match_all": {}}})));
+    regions.wait_until_held("held_operations", &json!(40));
+    west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({"moment": moment["moment"], "indices": ["shop-users"]})));
+
+    super::connect(east, west, "west");
+    let start = json!({"leader_alias": "west", "leader_index": "shop-users"});
+    east.must(200, "PUT", "/_plugins/_replication/shop-users/_start?wait_for_restore=true", Some(&start));
+    east.must(200, "POST", "/_plugins/_replication/_promote", Some(&json!({"indices": ["shop-users"]})));
+    assert_eq!(settled_count(east, "shop-users"), 20);
+    west.must(200, "DELETE", "/shop-users", None);
+
+    regions.wait_until_active(&["shop-users"]);
+    write(east, "shop-users", 20..25, "good");
+    let promote = json!({"indices": ["shop-users"]});
+    eventually(LIMIT, "the new writes have arrived", || {
+        let report = ask(west, "POST", &format!("{GROUP}/_promote?dry_run=true"), Some(&promote)).unwrap_or_default();
+        let shard = &report["indices"]["shop-users"]["shards"][0];
+        shard["leader_checkpoint"].as_i64() >= Some(24) && shard["missing_operations"] == 0
+    });
+    west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&promote));
+    assert_eq!(settled_count(west, "shop-users"), 25);
+}

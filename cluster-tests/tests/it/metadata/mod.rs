@@ -4,7 +4,10 @@ mod acknowledgements;
 mod active_active;
 mod analysis;
 mod closed;
+pub(crate) mod deleted;
 mod further_followers;
+mod old_leader;
+mod replacements;
 mod retired;
 mod takeovers;
 

@@ -135,3 +135,21 @@ fn a_write_block_holds_after_a_takeover_until_it_is_lifted() {
     switch_to(&regions, EAST);
     write(&regions.sides[EAST], "shop-orders", "2");
 }
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_group_keeps_pipelines_and_templates_in_the_other_direction_after_a_takeover() {
+    let mut regions = Regions::start();
+    create(&regions.sides[EAST], "shop-orders");
+    let mut group = json!({"leader_alias": "east", "pattern": "shop-*", "pipelines": ["*"], "templates": ["*"], "synchronous": true});
+    group["failover"] = json!({"witnesses": ["w"], "lease": LEASE});
+    put(&regions.sides[WEST], GROUP, &group);
+    assert_eq!(regions.leader_with_heir(), EAST);
+    lose(&mut regions, EAST);
+    rejoin(&mut regions, EAST);
+    let [east, west] = &regions.sides;
+    put(west, "/_ingest/pipeline/later", &json!({"processors": []}));
+    put_stream_template(west);
+    becomes(true, || get(east, "/_ingest/pipeline/later")["later"].is_object());
+    becomes(true, || get(east, "/_index_template/logs")["index_templates"][0].is_object());
+}

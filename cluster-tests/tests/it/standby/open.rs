@@ -168,3 +168,19 @@ fn a_group_without_indices_does_not_give_its_standby_up() {
     west.resume();
     eventually(LIMIT, "the script arrives", || get(&west, "/_scripts/s").0 == 200);
 }
+
+#[test]
+fn a_standby_creates_no_index_that_its_leader_may_create() {
+    let [east, west] = start(|_| {});
+    connect(&east, &west);
+    allow(&east, &west);
+    put(&east, "/_index_template/logs", &json!({"index_patterns": ["logs"], "data_stream": {}}));
+    put(&west, GROUP, &json!({"leader_alias": "east", "pattern": "*", "filters": {"exclude_index": ["own-*"]}, "standby": true}));
+    for request in ["PUT /tomorrow/_doc/1", "POST /logs/_doc"] {
+        refused(&west, 403, request, &json!({"@timestamp": 1}), "the standby of [east]");
+    }
+    refused(&west, 403, "PUT /tomorrow", &json!({}), "the standby of [east]");
+    put(&west, "/own-1/_doc/1", &json!({}));
+    promote(&west);
+    put(&west, "/tomorrow/_doc/1", &json!({}));
+}

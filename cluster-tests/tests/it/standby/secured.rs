@@ -210,3 +210,43 @@ fn after_a_failover_dashboards_finds_its_tenants_and_channels() {
     private(&west, "ann").must(201, "PUT", "/.kibana/_doc/new", Some(&json!({})));
     west.must(200, "GET", "/_plugins/_notifications/configs/team", None);
 }
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn deleted_definitions_are_restored_in_either_cluster_by_whoever_may_create_them() {
+    let [mut east, west] = start(TestNode::secure);
+    pair(&east, &west);
+    allow(&east, &west);
+    put_user(&west, "of-west", "readall");
+    put(&east, &format!("{API}/roles/pipelines"), &json!({"cluster_permissions": ["cluster:admin/ingest/pipeline/put"]}));
+    put_user(&east, "maker", "pipelines");
+    put_user(&east, "app", "readall");
+    put(&east, "/_ingest/pipeline/stamp", &json!({"processors": []}));
+    put(&east, "/shop-a", &json!({}));
+    west.must(200, "PUT", GROUP, Some(&under(FOLLOWER_ROLE, "east")));
+    protected(&east, &west, &["shop-a"]);
+    east.must(200, "DELETE", &format!("{API}/internalusers/app"), None);
+    east.must(200, "DELETE", "/_ingest/pipeline/stamp", None);
+    assert!(!signs_in(&west, "app"));
+
+    let restore = |node: &TestNode, name: &str| format!("{}/_restore", crate::metadata::deleted::deleted_path(node, name));
+    let maker = west.client_as("maker", PASSWORD);
+    let listed = maker.must(200, "GET", "/_plugins/_replication/_deleted", None)["deleted"].take();
+    assert_eq!((listed.as_array().unwrap().len(), &listed[0]["name"]), (1, &json!("stamp")));
+    maker.must(403, "POST", &restore(&west, "app"), None);
+    maker.must(403, "DELETE", &crate::metadata::deleted::deleted_path(&west, "stamp"), None);
+    maker.must(200, "POST", &restore(&west, "stamp"), None);
+    east.must(200, "POST", &restore(&east, "app"), None);
+    for side in [&east, &west] {
+        assert!(signs_in(side, "app") && get(side, "/_ingest/pipeline/stamp").0 == 200);
+    }
+
+    // The leader never had this user, and does not take its standby's word for it.
+    refused(&west, 403, &format!("POST {}", restore(&west, "of-west")), &Value::Null, "has no record of user [of-west]");
+    east.kill();
+    promote(&west);
+    let definition = json!({"index.plugins.replication.leader.alone_after": "1s"});
+    west.must(200, "PUT", "/shop-a/_settings?accept_data_loss=true", Some(&definition));
+    west.must(200, "POST", &restore(&west, "of-west"), None);
+    assert!(signs_in(&west, "of-west"));
+}

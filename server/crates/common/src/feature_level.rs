@@ -117,3 +117,11 @@ pub const FIELD_NAMES: u32 = 11;
 pub const USED_FOLDERS: u32 = 11;
 /// The request for the statistics of a node without those of its shards.
 pub const STATS_WITHOUT_SHARDS: u32 = 11;
+/// The lineage of the cluster state, and the positions in it that followers keep.
+pub const STATE_LINEAGE: u32 = 11;
+/// Followers keep what they delete on their leader's word.
+pub const KEPT_DELETIONS: u32 = 11;
+/// A follower keeps the sources of an index until it has copied that index.
+pub const REPLACEMENTS: u32 = 11;
+/// A standby creates no index that its group covers.
+pub const STANDBY_PATTERN: u32 = 11;

@@ -176,6 +176,7 @@ impl Node {
             tandem_replication::bridge::migrate::start_driver(&services);
             tandem_replication::delay::start(&services);
             tandem_replication::readiness::start(&services);
+            tandem_replication::deleted::start(&services);
             tandem_replication::groups::start(&services);
             tandem_replication::synchronous::start(&services);
             tandem_replication::follower::autofollow::start(&services, &services.tasks, lifecycle::policies::check);

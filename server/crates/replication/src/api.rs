@@ -120,7 +120,8 @@ pub(crate) async fn ask_leader(
     let state = services.cluster.state();
     let remote = services.remotes.get(&state, alias)?;
     let (role, user) = (roles::leader_role(request.roles.as_ref()), roles::user_of(context)?);
-    let asked = wire::DescribeIndexRequest { index: leader.to_owned(), role, user, feature_level: state.feature_level };
+    let asked =
+        wire::DescribeIndexRequest { index: leader.to_owned(), role, user, feature_level: state.feature_level, ..Default::default() };
     let response = remote.describe_index(asked, ASK_LIMIT).await?;
     let mut described = leader::metadata_of(&response)?;
     check_leader(&state, alias, leader, &response, &described, request)?;
@@ -143,6 +144,7 @@ pub(crate) fn new_follower(
     StartReplication {
         roles: request.roles.clone(),
         leader_policy: leader_policy(state, &response),
+        leader_position: crate::lineage::read(state, &response.position),
         rest: None,
         follower_index: request.follower_index.clone(),
         leader_alias: alias,

@@ -1,6 +1,7 @@
 //! Serves the metadata requests of follower clusters: the cluster's nodes, its indices, and the upstream leaders of an index.
 
 use super::definitions::Definitions;
+use super::lineage;
 use super::status::describe_request;
 use bytes::Bytes;
 use std::hash::{Hash as _, Hasher as _};
@@ -36,6 +37,7 @@ pub fn describe_cluster(cluster: &ClusterService, _context: &Context) -> wire::D
 #[tandem_common::boxed]
 pub async fn describe(services: &Services, context: &Context, request: wire::DescribeIndexRequest) -> Result<wire::DescribeIndexResponse> {
     Follower::of(&services.access, context, &request.role, &request.user)?.require(VALIDATE, &request.index)?;
+    lineage::require_known(&services.cluster, context, &request.position).await?;
     let state = services.cluster.state();
     if !state.indices.contains_key(&request.index)
         && let Some(aliased) = state.alias(&request.index).first()
@@ -56,6 +58,7 @@ pub async fn describe(services: &Services, context: &Context, request: wire::Des
 #[tandem_common::boxed]
 pub async fn watch(services: &Services, context: &Context, request: wire::WatchIndicesRequest) -> Result<wire::WatchIndicesResponse> {
     let follower = watcher(services, context, &request)?;
+    lineage::require_known(&services.cluster, context, &request.position).await?;
     if request.current {
         services.cluster.read_index(context).await?;
     }
@@ -73,6 +76,7 @@ pub async fn watch(services: &Services, context: &Context, request: wire::WatchI
         known,
         cluster_uuid: state.cluster_uuid.clone(),
         cluster_name: state.cluster_name.clone(),
+        position: lineage::write(state.position().as_ref()),
         indices,
         templates: if request.with_templates { to_bytes(&*state.templates)? } else { Bytes::new() },
         definitions: if request.with_definitions { to_bytes(&Definitions::of(&state))? } else { Bytes::new() },
@@ -136,6 +140,7 @@ async fn describe_index(services: &Services, index: &IndexMetadata) -> Result<wi
         primaries_active: primaries_active(&state, index),
         cluster_uuid: state.cluster_uuid.clone(),
         cluster_name: state.cluster_name.clone(),
+        position: lineage::write(state.position().as_ref()),
         follows: chain(services, index).await,
         policy: state.lifecycle.managed.get(&index.uuid).map(|managed| managed.policy.id.clone()).unwrap_or_default(),
     })

@@ -244,6 +244,7 @@ pub(crate) fn command(state: &ClusterState, here: &IndexMetadata, request: &Star
         delta_id: rng::next_u64(),
         roles: request.roles.clone(),
         leader_policy: leader_policy(state, leader.answer),
+        leader_position: crate::lineage::read(state, &leader.answer.position),
     })
 }
 

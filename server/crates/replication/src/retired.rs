@@ -30,7 +30,16 @@ pub struct RetiredIndex {
 pub async fn list(services: &CcrServices, context: &Context, group: Option<&str>) -> Vec<RetiredIndex> {
     let (state, is_shown) = (services.cluster.state(), roles::shown(services, context));
     let is_meant = |retired: &Retired| group.is_none_or(|group| retired.group == group) && is_shown(&retired.index);
-    let found: Vec<_> = state.retired.iter().filter(|(_, retired)| is_meant(retired)).collect();
+    with_sizes(services, context, &state, state.retired_indices().filter(|(_, retired)| is_meant(retired)).collect()).await
+}
+
+/// Lists retired or deleted indices of `state`, oldest first.
+pub(crate) async fn with_sizes(
+    services: &CcrServices,
+    context: &Context,
+    state: &ClusterState,
+    found: Vec<(&IndexUuid, &Arc<Retired>)>,
+) -> Vec<RetiredIndex> {
     let shards_of = |uuid: &IndexUuid| (0u32..).zip(state.shards(uuid)).map(|(number, _)| (uuid.clone(), number)).collect::<Vec<_>>();
     let mut by_node: BTreeMap<&NodeId, Vec<ShardKey>> = BTreeMap::new();
     for key in found.iter().flat_map(|(uuid, _)| shards_of(uuid)) {
@@ -71,7 +80,7 @@ fn size_of(path: &Path) -> u64 {
 fn find<'a>(services: &CcrServices, context: &Context, state: &'a ClusterState, id: &IndexUuid) -> Result<&'a Retired> {
     resolve::refuse_read_only(state)?;
     let missing = || Error::ResourceNotFound { reason: format!("no retired index has the id [{id}]") };
-    let retired = state.retired.get(id).ok_or_else(missing)?;
+    let retired = state.retired.get(id).filter(|retired| !retired.expires).ok_or_else(missing)?;
     roles::require_each(services, context, context.action.0, std::slice::from_ref(&retired.index))?;
     Ok(retired)
 }
@@ -85,14 +94,20 @@ pub async fn restore(services: &CcrServices, context: &Context, id: &IndexUuid, 
     let state = services.cluster.state();
     let retired = find(services, context, &state, id)?;
     let name = name.unwrap_or_else(|| retired.index.clone());
+    reinstate(services, context, retired, RestoreRetired { uuid: id.clone(), name, with_aliases: false }).await
+}
+
+/// Restores a retired or deleted index, and returns its name. The caller has checked the permission on the name that it had.
+pub(crate) async fn reinstate(services: &CcrServices, context: &Context, retired: &Retired, command: RestoreRetired) -> Result<String> {
+    let (id, name) = (&command.uuid.clone(), command.name.clone());
     if name != retired.index {
         index_names::validate(&name)?;
         // Under another name, other roles apply to the documents.
         roles::require_each(services, context, "indices:data/read/search", std::slice::from_ref(&retired.index))?;
         roles::require_each(services, context, "indices:admin/create", std::slice::from_ref(&name))?;
     }
-    publish::publish(services, context, Command::RestoreRetired(RestoreRetired { uuid: id.clone(), name: name.clone() })).await?;
-    log::info!(index = name, "a retired index is restored");
+    publish::publish(services, context, Command::RestoreRetired(command)).await?;
+    log::info!(index = name, "a retired or deleted index is restored");
     create_index::wait_for_copies(services, context, id, 1).await;
     Ok(name)
 }

@@ -15,7 +15,7 @@ pub(crate) const START: &str = "indices:admin/plugins/replication/index/start";
 /// The permission to write what was pulled.
 const CHANGES: &str = "indices:data/write/plugins/replication/changes";
 /// The permission to store the leader's templates, ingest pipelines, stored scripts and policies.
-const PUT_DEFINITIONS: &str = "cluster:admin/plugins/replication/definitions/put";
+pub(crate) const PUT_DEFINITIONS: &str = "cluster:admin/plugins/replication/definitions/put";
 
 /// Returns the roles to store with a new replication or rule. Without security they are ignored.
 ///

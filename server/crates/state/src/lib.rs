@@ -11,6 +11,7 @@
 pub mod allocation;
 pub mod command;
 pub mod delay;
+pub mod deleted;
 mod disk;
 pub mod document_routing;
 pub mod encoding;
@@ -21,6 +22,7 @@ mod index;
 pub mod index_names;
 pub mod lead;
 pub mod lifecycle;
+pub mod lineage;
 pub mod migration;
 pub mod nesting;
 pub mod notifications;
@@ -74,6 +76,9 @@ pub struct ClusterState {
     pub cluster_uuid: String,
     /// Incremented by each batch of commands that changes the state.
     pub version: u64,
+    /// Who has proposed the versions so far.
+    #[serde(default, skip_serializing_if = "lineage::StateLineage::is_empty")]
+    pub lineage: Arc<lineage::StateLineage>,
     /// The lowest feature level among the nodes. It gates the behaviour of `apply`.
     pub feature_level: u32,
     /// The members, by id.
@@ -97,10 +102,16 @@ pub struct ClusterState {
     /// Replication groups, by name.
     #[serde(default)]
     pub groups: BTreeMap<String, Arc<groups::Group>>,
+    /// The newest state of its leader that each group and rule has taken anything from, by [`FollowRule::position_key`].
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub leader_positions: BTreeMap<String, lineage::StatePosition>,
     /// The synchronous followers of the indices that this cluster leads.
     #[serde(default)]
     pub synchronous: Arc<synchronous::Synchronous>,
-    /// The retired indices.
+    /// The definitions of a standby group that were deleted and can be restored. They hold secrets.
+    #[serde(default, skip_serializing_if = "deleted::DeletedDefinitions::is_empty")]
+    pub deleted_definitions: Arc<deleted::DeletedDefinitions>,
+    /// The retired indices, and the deleted ones that can be restored.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub retired: BTreeMap<IndexUuid, Arc<retired::Retired>>,
     /// The closed indices whose stores stay open, because a group replicates them.

@@ -44,6 +44,9 @@ pub struct ReplicationEntry {
     /// The lifecycle policy that the leader index had when the replication began.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader_policy: Option<String>,
+    /// A state of the leader cluster that had the leader index. The members of a group have the group's position instead.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub leader_position: Option<super::lineage::StatePosition>,
     /// Present if the index takes its metadata with its group, and not by itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub taken: Option<super::groups::TakenMetadata>,

@@ -1,8 +1,9 @@
 //! Retired indices: those that a group covers and its leader does not have. They are closed, renamed, and matched by no name or pattern,
-//! and they stay until somebody restores or purges them.
+//! and they stay until somebody restores or purges them. [Deleted](crate::deleted) indices are stored in the same way.
 
-use super::{ClusterState, IndexMetadata};
+use super::{AliasMetadata, ClusterState, IndexMetadata};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::IndexUuid;
 
@@ -10,11 +11,11 @@ use tandem_common::IndexUuid;
 pub(crate) const RETIRED_PREFIX: &str = ".retired-";
 
 /// Where a retired index comes from.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Retired {
     /// The name that it had.
     pub index: String,
-    /// The group that retired it.
+    /// The group that retired it; empty for a deleted index that was in none.
     pub group: String,
     /// Why.
     pub reason: RetiredReason,
@@ -22,6 +23,12 @@ pub struct Retired {
     pub at_millis: i64,
     /// The connection and the name of the index that it followed, if it was a follower.
     pub leader: Option<(String, String)>,
+    /// Whether it counts as deleted, and is purged after a while.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub expires: bool,
+    /// The aliases that a deleted index had.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub aliases: BTreeMap<String, AliasMetadata>,
 }
 
 /// Why an index was retired.
@@ -64,7 +71,7 @@ impl ClusterState {
 
     /// Returns the follower that was last retired under this name.
     pub fn retired_follower(&self, name: &str) -> Option<(&IndexUuid, &Retired)> {
-        let followers = self.retired.iter().filter(|(_, retired)| retired.index == name && retired.leader.is_some());
+        let followers = self.retired_indices().filter(|(_, retired)| retired.index == name && retired.leader.is_some());
         followers.max_by_key(|(_, retired)| retired.at_millis).map(|(uuid, retired)| (uuid, &**retired))
     }
 }

@@ -7,7 +7,7 @@ use super::groups::Group;
 use super::streams::split_backing_name;
 use super::{ClusterState, FollowRule, IndexMetadata};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::settings::catalogue::{MAY_HOLD_WRITES, SYNCHRONOUS_FOLLOWERS};
 use tandem_common::{IndexUuid, pattern};
 
@@ -23,6 +23,10 @@ pub struct Synchronous {
     pub rules: BTreeMap<String, SynchronousRule>,
     /// The state that the leaders last reported for the follower indices of this cluster.
     pub noted: BTreeMap<IndexUuid, NotedPart>,
+    /// The resized and restored indices of synchronous groups that the follower has yet to copy, and that have taken no write. The
+    /// follower has all acknowledged writes without them, so it stays an heir.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub unwritten: BTreeSet<IndexUuid>,
 }
 
 /// Records whether the writes of one index wait for one follower cluster.

@@ -105,6 +105,11 @@ fn require_full_admin(services: &Services, context: &Context) -> Result<(), Refu
     if Caller::of(services, context)?.is_admin(services, context, CONFIG_UPDATE) { Ok(()) } else { Err(Refusal::denied()) }
 }
 
+/// Whether only a user with the admin level may turn one document into the other.
+pub fn needs_admin_level(services: &Services, before: &SecurityDocument, after: &SecurityDocument) -> bool {
+    before.changes_to(after).iter().any(|change| concerns_admin_level(services, [before, after], change))
+}
+
 /// Whether the entry grants or has the admin level, before the change or after it.
 fn concerns_admin_level(services: &Services, documents: [&SecurityDocument; 2], change: &Change) -> bool {
     documents.into_iter().any(|document| {

@@ -19,6 +19,7 @@ pub mod transfer;
 
 pub use bootstrap::given_password;
 pub use bootstrap::open;
+pub use edit::needs_admin_level;
 pub use entries::Kind;
 
 use super::Services;

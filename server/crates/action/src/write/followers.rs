@@ -9,6 +9,8 @@ use tandem_common::settings::catalogue::ALONE_AFTER;
 use tandem_common::{Context, Error, Result, SeqNo, units};
 use tandem_indices::history::confirmations::{Awaited, Link, ShardFollowers};
 use tandem_shard::IndexShard;
+use tandem_state::command::Command;
+use tandem_state::command::synchronous::SynchronousCommand;
 use tandem_state::{ClusterState, IndexMetadata};
 
 /// How long requests wait for a disconnected follower. After that they are rejected at once. It covers a failover on either side.
@@ -83,7 +85,14 @@ impl<'a> FollowerWait<'a> {
             }
             Ok(Step::Done)
         };
-        self.until(&look).await?.map_or(Ok(()), |name| Err(unwritten(self.disconnected(&name))))
+        self.until(&look).await?.map_or(Ok(()), |name| Err(unwritten(self.disconnected(&name))))?;
+        // This makes the cluster manager tell the voters that the follower is no heir. The acknowledgement waits for that.
+        let index = &self.shard.shard_id().index_uuid;
+        if self.services.cluster.state().synchronous.unwritten.contains(index) {
+            let command = Command::Synchronous(Box::new(SynchronousCommand::FirstWrite(index.clone())));
+            self.services.cluster.submit(self.context, command).await?;
+        }
+        Ok(())
     }
 
     /// Waits until every required follower has confirmed `seq_no`. Warns the client about synchronous followers that were not waited for.

@@ -14,7 +14,13 @@ pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
     synchronous(facts, report);
     for group in &facts.replication.groups {
         let name = &group.name;
-        if group.state() == "PAUSED" {
+        if group.state() == "PAUSED" && text(&group.status["reason"]).contains("was put back to an older state") {
+            report.add(Problem, "leader_put_back", format!("the group {name} is paused: {}", text(&group.status["reason"])));
+            report
+                .advise("This cluster has the newer state. To go on with it:")
+                .command(&format!("replication promote --group {}", quoted(name)));
+            report.advise("If the older state is what you want, resume the group with --force. What it gives up can be restored.");
+        } else if group.state() == "PAUSED" {
             report.add(Warning, "group_paused", format!("the group {name} is paused: {}", text(&group.status["reason"])));
             report.advise("Resume it before its retention leases at the leader expire:");
             report.command(&format!("replication resume --group {}", quoted(name)));
@@ -22,6 +28,10 @@ pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
         for (index, why) in group.not_followed() {
             report.add(Problem, "group_incomplete", format!("the group {name} does not follow {index}: {why}"));
             report.advise("A promotion would lack that index. The group tries again by itself once the cause is gone.");
+        }
+        for (index, why) in group.missing().into_iter().filter(|(index, _)| facts.health["indices"][*index].is_null()) {
+            report.add(Warning, "missing_index", format!("the group {name} was promoted without {index}: {why}"));
+            report.advise("Make it again, or take it from the former leader, which retires it when it follows.");
         }
         for index in group.held_deletions() {
             let (word, delay) = (quoted(index), text(&group.status["tandem"]["delay"]["apply_delay"]));

@@ -69,6 +69,16 @@ impl Group {
         texts(&self.status["tandem"]["delay"]["held_deletions"])
     }
 
+    /// Whether an index stays only until what replaces it is copied.
+    pub(crate) fn keeps_as_source(&self, index: &str) -> bool {
+        entries(&self.status["tandem"]["group"]["replacing"]).any(|(_, sources)| texts(sources).contains(&index))
+    }
+
+    /// The indices of the former leader that it lacks since its promotion, each with what became of it.
+    pub(crate) fn missing(&self) -> Vec<(&str, &str)> {
+        entries(&self.status["tandem"]["group"]["missing"]).map(|(index, why)| (index, text(why))).collect()
+    }
+
     /// Whether it is paused, or a member is paused or has failed.
     pub(super) fn is_halted(&self) -> bool {
         let deleted = self.held_deletions();
@@ -102,6 +112,10 @@ impl Group {
     fn notes(&self) -> Vec<String> {
         let (name, delay, mut notes) = (&self.name, &self.status["tandem"]["delay"], Vec::new());
         notes.extend(self.not_followed().iter().map(|(index, why)| format!("{name} does not follow {index}: {why}")));
+        notes.extend(self.missing().iter().map(|(index, why)| format!("{name} was promoted without {index}: {why}")));
+        for (index, sources) in entries(&self.status["tandem"]["group"]["replacing"]) {
+            notes.push(format!("{name} keeps {} until it has copied {index}", listed(&texts(sources))));
+        }
         if let Some(earliest) = delay["earliest"]["at"].as_str() {
             let held = counted(number(&delay["held_operations"]), "operation");
             notes.push(format!("{name} holds back {held}, and can be promoted to a time from {earliest} on"));

@@ -2,6 +2,7 @@
 
 mod change;
 mod define;
+mod deleted;
 mod follower;
 mod group;
 mod operations;
@@ -78,6 +79,9 @@ enum Verb {
     /// Lists, restores and purges the indices that groups have retired
     #[command(subcommand)]
     Retired(retired::Retired),
+    /// Lists, restores and purges the indices and definitions that replication has deleted
+    #[command(subcommand)]
+    Deleted(deleted::Deleted),
 }
 
 /// Runs the command.
@@ -96,6 +100,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         Verb::Operations(operations) => Box::pin(operations.run(&api, output)).await,
         Verb::Readiness(readiness) => Box::pin(readiness.run(&api, output)).await,
         Verb::Group(group) => Box::pin(group.run(&api, output)).await,
+        Verb::Deleted(deleted) => Box::pin(deleted.run(&api, output)).await,
         Verb::Retired(retired) => Box::pin(retired.run(&api, output)).await,
     }
 }

@@ -60,7 +60,7 @@ impl Overview {
 
     /// Whether a delayed group keeps this follower although its leader index is deleted.
     pub(crate) fn is_held_deletion(&self, follower: &Follower) -> bool {
-        self.groups.iter().any(|group| group.held_deletions().contains(&follower.index.as_str()))
+        self.groups.iter().any(|group| group.held_deletions().contains(&follower.index.as_str()) || group.keeps_as_source(&follower.index))
     }
 
     /// Returns the synchronous state in a status or an entry of `_followers`. It is `away` if writes are rejected because that follower is

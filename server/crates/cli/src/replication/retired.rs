@@ -83,15 +83,19 @@ fn table(all: &[Value]) -> Page {
     page
 }
 
-/// Finds a retired index by its id, or by a name that only one has had.
 fn find<'a>(all: &'a [Value], wanted: &str) -> Result<&'a Value> {
-    let found: Vec<&Value> = all.iter().filter(|one| one["id"] == wanted || one["index"] == wanted).collect();
+    find_by(all, "index", wanted, ("retired index", "retired indices"))
+}
+
+/// Finds an entry of a list by its id, or by a name under `key` that only one has. `what` names one entry and several.
+pub(super) fn find_by<'a>(all: &'a [Value], key: &str, wanted: &str, what: (&str, &str)) -> Result<&'a Value> {
+    let found: Vec<&Value> = all.iter().filter(|one| one["id"] == wanted || one[key] == wanted).collect();
     match found.as_slice() {
         [one] => Ok(one),
-        [] => Err(Error::ResourceNotFound { reason: format!("[{wanted}] is no retired index") }),
+        [] => Err(Error::ResourceNotFound { reason: format!("[{wanted}] is no {}", what.0) }),
         several => {
             let ids: Vec<&str> = several.iter().map(|one| text(&one["id"])).collect();
-            Err(Error::illegal_argument(format!("several retired indices were called [{wanted}]; name one by its id: {}", listed(&ids))))
+            Err(Error::illegal_argument(format!("several {} were called [{wanted}]; name one by its id: {}", what.1, listed(&ids))))
         }
     }
 }

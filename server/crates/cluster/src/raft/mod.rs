@@ -58,6 +58,9 @@ pub(crate) struct Batch {
     /// The last entry that each node had acknowledged when the batch was proposed.
     #[serde(default)]
     confirmed: Confirmed,
+    /// The random id of the process that proposed it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    proposer: Option<u64>,
 }
 
 /// Acknowledged log positions by Raft node id.
@@ -118,6 +121,8 @@ pub(crate) struct RaftNode {
     /// Whether this node was the Raft leader when it last stopped.
     led: bool,
     me: u64,
+    /// Tells this process from every other, also from one that was started on a copy of its data.
+    proposer: u64,
 }
 
 /// A raft leader, as far as this node knows.
@@ -161,7 +166,7 @@ impl RaftNode {
         let part = Arc::new(Participation::silent());
         let network = network::Network { peers, part: Arc::clone(&part), state: state.clone() };
         let raft = Raft::new(me, config, network, log, machine).await.map_err(fatal)?;
-        let raft = Self { raft, state, confirmed, part, trials: Arc::default(), remembered, lost, led, me };
+        let raft = Self { raft, state, confirmed, part, trials: Arc::default(), remembered, lost, led, me, proposer: rng::next_u64() };
         if !raft.is_initialized().await? {
             raft.take_part(false, None).await;
         }
@@ -324,7 +329,8 @@ impl RaftNode {
 
     /// Commits a batch and returns one outcome per submission, in order. A command that fails its [trial] stays out of the log.
     pub(crate) async fn propose(&self, submissions: Vec<Submission>) -> Result<BatchOutcome> {
-        let batch = Batch { submissions, seed: rng::next_u64(), at_millis: clock::wall_millis(), confirmed: self.confirmed_now() };
+        let (confirmed, proposer) = (self.confirmed_now(), Some(self.proposer));
+        let batch = Batch { submissions, seed: rng::next_u64(), at_millis: clock::wall_millis(), confirmed, proposer };
         let Tried { batch, refusals, expected } = self.trials.run(batch, &self.state).await?;
         let written = if batch.submissions.is_empty() { BatchOutcome::default() } else { self.write(batch).await? };
         drop(expected);

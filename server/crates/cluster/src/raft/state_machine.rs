@@ -142,6 +142,9 @@ impl Applied {
             self.state.note_metadata_changes(&before);
         }
         self.state.version += u64::from(changed);
+        if let Some(proposer) = batch.proposer.filter(|_| changed) {
+            self.state.note_proposer(proposer);
+        }
         BatchOutcome { outcomes, version: self.state.version }
     }
 

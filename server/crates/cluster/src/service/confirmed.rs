@@ -114,7 +114,7 @@ impl ClusterService {
 /// group's if they are new. `None` if one of them is strict, or if the group has none that could say otherwise. Pure.
 fn patience(after: &ClusterState, group: &Group, members: &[(&ClusterState, &IndexMetadata)]) -> Option<Duration> {
     let holds_writes = |(state, index): &(&ClusterState, &IndexMetadata)| {
-        let mut parts = state.synchronous.parts_of(&index.uuid);
+        let mut parts = state.synchronous.parts_of(&index.uuid).filter(|_| !state.is_unwritten(group, index));
         parts.find(|(key, _)| **key == group.peer.uuid).map(|(_, part)| part.state.holds_writes())
     };
     let mut deciding = members.to_vec();
@@ -143,7 +143,8 @@ struct Wait<'a> {
 }
 
 impl Wait<'_> {
-    /// A restored or resized index has documents that the follower has yet to copy. Until it has, it must not be an heir.
+    /// A restored or resized index has documents that the follower has yet to copy. Until it has, it must not be an heir, unless
+    /// the index has taken no write.
     async fn for_copies(&self, before: &ClusterState) -> Result<()> {
         let (group, peer) = (self.group, &self.group.peer.uuid);
         let has_copies = |now: &ClusterState| {
@@ -152,11 +153,16 @@ impl Wait<'_> {
         if has_copies(&self.cluster.state()) {
             return Ok(());
         }
-        if before.is_group_complete(&group.name, peer) {
+        let was_unwritten = |name: &&str| before.indices.get(*name).is_some_and(|index| before.is_unwritten(group, index));
+        if before.is_group_complete(&group.name, peer) && !self.names.iter().any(was_unwritten) {
             let is_heir = |now: &ClusterState| now.seat(&group.name).is_none_or(|seat| seat.is_settled() && seat.other_may_be_heir());
             self.until(Some(COPY_WAIT.min(self.context.remaining() / 2)), &|now| has_copies(now) && is_heir(now)).await?;
         }
-        self.until(None, &|now| has_copies(now) || !may_be_heir(now, group)).await?;
+        let needs_no_copies = |now: &ClusterState| {
+            let mut indices = self.names.iter().filter_map(|name| now.indices.get(*name));
+            indices.all(|index| now.is_follower_complete(index, peer) || now.is_unwritten(group, index))
+        };
+        self.until(None, &|now| needs_no_copies(now) || !may_be_heir(now, group)).await?;
         if !has_copies(&self.cluster.state()) {
             self.warn();
         }

@@ -2,7 +2,7 @@
 
 use super::status::primaries;
 use super::successors;
-use crate::{CcrServices, roles};
+use crate::{CcrServices, lineage, roles};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
@@ -123,11 +123,13 @@ async fn release(services: &CcrServices, context: &Context, state: &ClusterState
             }
         }
     }
+    let uuids: Vec<_> = deleted.iter().map(|(_, uuid)| uuid.clone()).collect();
     let command = ReleaseMoment {
         group: group.name.clone(),
         epoch: group.epoch,
         moment: due.map(|due| due.id),
-        deleted: deleted.iter().map(|(_, uuid)| uuid.clone()).collect(),
+        highest_op_terms: crate::deleted::op_terms(services, context, uuids.clone()).await,
+        deleted: uuids,
     };
     services.cluster.submit(context, Command::Delay(Box::new(DelayCommand::ReleaseMoment(command)))).await?;
     for (index, _) in deleted {
@@ -149,9 +151,10 @@ pub(super) fn missing_at<'a>(state: &'a ClusterState, group: &Group, moment: &Mo
 /// Returns whether the original leader cluster of a replication confirms that the leader index is gone.
 pub(crate) async fn is_leader_deleted(services: &CcrServices, entry: &ReplicationEntry) -> Result<bool> {
     // Request the current state: the responding node may lag behind the one that reported the deletion.
-    let request =
-        wire::WatchIndicesRequest { current: true, role: roles::leader_role(entry.roles.as_ref()), ..wire::WatchIndicesRequest::default() };
+    let (role, known) = (roles::leader_role(entry.roles.as_ref()), services.cluster.state().position_of_follower(entry).cloned());
+    let request = wire::WatchIndicesRequest { current: true, role, position: lineage::write(known.as_ref()), ..Default::default() };
     let there = crate::bridge::follower::watch_indices(services, &entry.leader_alias, request, CALL_LIMIT).await?;
+    lineage::require_answered(known.as_ref(), (&there.cluster_uuid, &there.cluster_name), &there.position)?;
     let same_cluster = there.cluster_uuid == entry.leader_cluster;
     Ok(same_cluster && !there.indices.iter().any(|index| index.uuid == entry.leader_uuid.as_str()))
 }

@@ -1,7 +1,7 @@
 //! Pauses a follower that cannot continue, with a reason. If so configured, deletes a follower whose leader index was deleted.
 
 use super::shard_task::{ACTION, CALL_LIMIT, backoff};
-use crate::{CcrServices, delay};
+use crate::{CcrServices, delay, deleted, lineage};
 use tandem_cluster::ClusterService;
 use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
 use tandem_common::{Context, Error, Result, Subject, log, retry};
@@ -37,13 +37,21 @@ async fn command(services: &CcrServices, index: &str, entry: &ReplicationEntry, 
         match fate_of_follower(services, entry).await {
             Ok(Fate::Deleted) => {
                 log::warn!(index, "the leader index was deleted; deleting its follower");
-                return Command::AbandonReplication(AbandonReplication { follower_index, epoch: entry.epoch });
+                let terms = deleted::op_terms(services, &Context::background(ACTION), vec![entry.follower_uuid.clone()]).await;
+                let highest_op_term = terms.into_values().next();
+                return Command::AbandonReplication(AbandonReplication { follower_index, epoch: entry.epoch, highest_op_term });
             }
             Ok(Fate::WithoutAliases) => drop_aliases(&services.cluster, entry).await,
             Ok(Fate::Unchanged) => {}
+            Err(error) if lineage::is_mismatch(&error) => return pause(index, entry, Cause::Failed(0, &error)),
             Err(error) => log::warn!(index, %error, "cannot tell whether the leader index is deleted; keeping its follower"),
         }
     }
+    pause(index, entry, cause)
+}
+
+fn pause(index: &str, entry: &ReplicationEntry, cause: Cause<'_>) -> Command {
+    let follower_index = index.to_owned();
     // The messages match those of the OpenSearch replication plugin.
     let reason = match cause {
         Cause::Cancelled => format!("{REASON_PREFIX}Index replication task was cancelled by user"),
@@ -53,6 +61,12 @@ async fn command(services: &CcrServices, index: &str, entry: &ReplicationEntry, 
         }
     };
     Command::PauseReplication(PauseReplication { follower_index, state: ReplicationState::Paused, reason, epoch: Some(entry.epoch) })
+}
+
+/// Whether a follower has paused itself because its leader has lost what it has. It may be the only copy of that.
+pub(crate) fn has_lost_history(entry: &ReplicationEntry) -> bool {
+    let class = class_name(&Error::HistoryMismatch { seq_no: 0, detail: String::new() });
+    entry.state == ReplicationState::Paused && entry.reason.starts_with(REASON_PREFIX) && entry.reason.contains(&class)
 }
 
 /// What becomes of a follower whose leader index is not found.

@@ -4,13 +4,14 @@
 //! derives the indices to start from the states of both clusters, so a task can restart on another node without a handover.
 
 use super::super::api::{self, StartRequest};
-use super::super::{names, resync, roles};
+use super::super::{lineage, names, resync, roles};
 use super::{definitions, templates};
 use crate::CcrServices;
 use crate::bridge::Connection;
 use crate::bridge::migrate::{self, PolicyCheck};
 use crate::rule_progress::Attempt;
 use std::collections::BTreeMap;
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
@@ -18,7 +19,7 @@ use tandem_common::settings::catalogue::{AUTOFOLLOW_RETRY, AUTOFOLLOW_STARTS};
 use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Reconciler, Result, Subject, Tasks, log, retry};
 use tandem_proto::history as wire;
 use tandem_state::command::groups::{GroupCommand, PauseGroup};
-use tandem_state::command::{Command, PauseFollowRule};
+use tandem_state::command::{Command, NoteLeaderPosition, PauseFollowRule};
 use tandem_state::{ClusterState, FollowRule, PersistentTask};
 
 const ACTION: Action = Action("cluster:admin/plugins/replication/autofollow");
@@ -112,7 +113,7 @@ impl RuleTask {
 
     async fn carry_out(&self) {
         let progress = &self.services.rules;
-        let (mut known, mut definitions_due) = (String::new(), clock::now());
+        let (mut known, mut definitions_due, mut noted) = (String::new(), clock::now(), None);
         let mut backoff = Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD);
         loop {
             match self.ask(&known).await {
@@ -120,7 +121,7 @@ impl RuleTask {
                     progress.record_poll(&self.key, None);
                     progress.keep(&self.key, |leader, _| response.indices.iter().any(|index| index.name == leader));
                     backoff.reset();
-                    self.take_definitions(&response, &mut definitions_due).await;
+                    self.take_definitions(&response, &mut definitions_due, &mut noted).await;
                     tokio::join!(self.report_taken(&response), self.follow_new(&response));
                     known = response.known;
                 }
@@ -136,13 +137,28 @@ impl RuleTask {
     }
 
     async fn ask(&self, known: &str) -> Result<wire::WatchIndicesResponse> {
-        let wait = self.poll_wait();
+        let (wait, taken) = (self.poll_wait(), self.services.cluster.state().position_of_rule(&self.rule).cloned());
         let request = wire::WatchIndicesRequest {
             known: known.to_owned(),
             wait_millis: u32::try_from(wait.as_millis()).unwrap_or(u32::MAX),
+            position: lineage::write(taken.as_ref()),
             ..crate::rules::watch_request(&self.rule)
         };
-        crate::bridge::follower::watch_indices(&self.services, &self.rule.leader_alias, request, wait + POLL_GRACE).await
+        let there = crate::bridge::follower::watch_indices(&self.services, &self.rule.leader_alias, request, wait + POLL_GRACE).await?;
+        lineage::require_answered(taken.as_ref(), (&there.cluster_uuid, &there.cluster_name), &there.position).map(|()| there)
+    }
+
+    /// Records which state of the leader the definitions are from, unless that of the last record had the same. `noted` is their hash.
+    async fn note_position(&self, there: &wire::WatchIndicesResponse, noted: &mut Option<u64>) -> Result<()> {
+        let state = self.services.cluster.state();
+        let hash = Some(BuildHasherDefault::<DefaultHasher>::default().hash_one((&there.templates, &there.definitions)));
+        let is_noted = *noted == hash && state.position_of_rule(&self.rule).is_some();
+        if let Some(position) = lineage::read(&state, &there.position).filter(|_| !is_noted) {
+            let note = Command::NoteLeaderPosition(NoteLeaderPosition { rule: self.rule.position_key(), position });
+            self.services.cluster.submit(&Context::with_timeout(Subject::Node, ACTION, START_LIMIT), note).await?;
+            *noted = hash;
+        }
+        Ok(())
     }
 
     /// Returns the wait for the long poll, capped at the time until the next retry is due.
@@ -156,12 +172,13 @@ impl RuleTask {
 
     /// Syncs the rule's templates, pipelines, scripts and policies from the leader, so that indices behave the same after a promotion.
     /// A REST leader does not tell when they change, so it is asked when that is `due`.
-    async fn take_definitions(&self, there: &wire::WatchIndicesResponse, due: &mut Instant) {
+    async fn take_definitions(&self, there: &wire::WatchIndicesResponse, due: &mut Instant, noted: &mut Option<u64>) {
         let (services, rule) = (&self.services, &*self.rule);
         if (rule.templates.is_empty() && rule.kept.is_empty()) || clock::now() < *due {
             return;
         }
         let allowed = roles::require_definitions(services, &Context::background(ACTION), rule.roles.as_ref());
+        let allowed = allowed.and(self.note_position(there, noted).await);
         let taken = match (allowed, Connection::get(services, &rule.leader_alias).ok()) {
             (Ok(()), Some(connection)) => {
                 *due = clock::now() + connection.poll_interval() * POLLS_PER_DEFINITIONS;

@@ -120,7 +120,9 @@ async fn cross(task: &ShardTask, entry: &ReplicationEntry, fork: LeaderFork, lea
 
 /// Fetches the metadata of the leader index. A restore from a snapshot is a fork too, but an operator decides whether to follow it.
 async fn describe(task: &ShardTask, entry: &ReplicationEntry) -> Result<IndexMetadata> {
-    let leader = task.describe_leader(entry).await?;
+    // An old copy of the leader forks too, when it is promoted a second time.
+    let position = crate::lineage::write(task.services.cluster.state().position_of_follower(entry));
+    let leader = task.describe_leader_at(entry, position).await?;
     if leader.is_restored() { Err(resync::restored(&task.index)) } else { Ok(leader) }
 }
 

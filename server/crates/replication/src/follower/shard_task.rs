@@ -347,9 +347,15 @@ impl ShardTask {
 
     /// Fetches the current metadata of the leader index.
     pub(super) async fn describe_leader(&self, entry: &ReplicationEntry) -> Result<IndexMetadata> {
+        self.describe_leader_at(entry, bytes::Bytes::new()).await
+    }
+
+    /// As [`Self::describe_leader`], from a leader that descends from `position`.
+    pub(super) async fn describe_leader_at(&self, entry: &ReplicationEntry, position: bytes::Bytes) -> Result<IndexMetadata> {
         let state = self.services.cluster.state();
         let remote = self.services.remotes.get(&state, &entry.leader_alias)?;
-        let response = remote.describe_index(describe_request(&state, entry), CALL_LIMIT).await?;
+        let response =
+            remote.describe_index(wire::DescribeIndexRequest { position, ..describe_request(&state, entry) }, CALL_LIMIT).await?;
         let leader = leader::metadata_of(&response)?;
         if leader.uuid != entry.leader_uuid {
             return Err(Error::IndexNotFound { index: entry.leader_index.clone() });

@@ -99,7 +99,7 @@ pub async fn put(services: &CcrServices, context: &Context, request: GroupReques
     publish(services, context, GroupCommand::Put(put)).await?;
     standby::log_replaced(&group, &replaced);
     let after = services.cluster.state();
-    let retired = after.retired.iter().filter(|(uuid, retired)| retired.group == group.name && !state.retired.contains_key(*uuid));
+    let retired = after.retired_indices().filter(|(uuid, retired)| retired.group == group.name && !state.retired.contains_key(*uuid));
     let retired = retired.map(|(_, retired)| retired.index.clone()).collect();
     group.metadata_serial = after.groups.get(&group.name).map_or(0, |stored| stored.metadata_serial);
     log::info!(group = group.name, leader = group.peer.name, "a replication group is stored");

@@ -1,7 +1,7 @@
 //! The follower's calls of `Region.TakeMoment`.
 
 use super::serve::DEFINITION_BYTES_MAX;
-use crate::{CcrServices, roles};
+use crate::{CcrServices, lineage, roles};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -41,6 +41,7 @@ pub(super) async fn take_moment(services: &CcrServices, state: &ClusterState, gr
     let request = wire::TakeMomentRequest {
         with_metadata: group.may_hold_back(),
         known: known(state, group),
+        position: lineage::write(state.position_of_rule(&group.rule)),
         ..request(state, group, Purpose::Moment)?
     };
     let response = services.remotes.get(state, &group.rule.leader_alias)?.take_moment(request, limit).await?;

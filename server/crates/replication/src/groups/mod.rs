@@ -20,6 +20,7 @@ mod verbs;
 
 pub use define::{GroupRequest, Joined, delete, put};
 pub use metadata::answer_watch_group;
+pub(crate) use metadata::removals;
 pub(crate) use promote::open;
 pub use promote::{GroupPromotion, PromotedGroup, promote};
 pub(crate) use rejoin::follow_again;

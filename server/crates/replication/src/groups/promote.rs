@@ -8,6 +8,7 @@ use crate::delay::{self, Target};
 use crate::promote::{OPEN_LIMIT, PROMOTE, Promoted};
 use crate::{CcrServices, api, lead, promote as single, synchronous};
 use serde_json::Value;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::requests::copy_stats;
@@ -133,6 +134,9 @@ async fn drain_and_open(services: &CcrServices, context: &Context, name: &str, r
     }
     let mut not_promoted = left_out(&planned);
     if request.target.is_none() {
+        let is_new = |name: &&String| !planned.before.replications.contains_key(*name);
+        let known = planned.before.groups.get(name).filter(|_| planned.command.whole).into_iter().flat_map(|group| group.unfollowed.keys());
+        let unfollowed: BTreeSet<String> = known.filter(is_new).cloned().chain(unfollowed).collect();
         not_promoted.extend(unfollowed.into_iter().map(|leader| (leader, "the leader has it, and it was not followed")));
     }
     Ok(PromotedGroup { indices, not_promoted, way_back: planned.way_back })
@@ -159,6 +163,9 @@ async fn commit(services: &CcrServices, context: &Context, name: &str, request: 
             outcome => {
                 let after = outcome?;
                 log::info!(group = name, indices = planned.opened.len(), whole = planned.command.whole, "a replication group is promoted");
+                for (index, why) in after.groups.get(name).into_iter().flat_map(|group| &group.missing) {
+                    log::warn!(group = name, index, why, "a promoted group lacks an index of its former leader");
+                }
                 return Ok((planned, after));
             }
         }
@@ -196,9 +203,11 @@ async fn plan(services: &CcrServices, context: &Context, name: &str, request: &G
         }
     };
     let is_opened = |index: &IndexMetadata| cut.as_ref().map_or(before.can_be_promoted(index), |cut| cut.indices.contains(&index.name));
-    // All that has arrived includes the deletions.
+    // All that has arrived includes the deletions, except those of indices that take the place of an unfinished copy.
+    let unfinished = before.unfinished_replacements(group);
     let is_deleted = |index: &IndexMetadata| {
         cut.is_none()
+            && !unfinished.values().any(|replacement| replacement.sources.contains_key(&index.uuid))
             && before.replications.get(&index.name).is_some_and(|entry| entry.taken.as_ref().is_some_and(|taken| taken.is_deleted))
     };
     let (deleted, mut opened): (Vec<Arc<IndexMetadata>>, Vec<_>) =

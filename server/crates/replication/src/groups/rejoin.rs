@@ -7,9 +7,11 @@ use crate::resync::{self, Leader, Obstacle};
 use crate::{CcrServices, names, overrides, roles, rules, standby};
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_common::security::{User, UserKind};
 use tandem_common::settings::catalogue::BLOCK_START;
 use tandem_common::{Context, Error, Result, log};
 use tandem_proto::history as wire;
+use tandem_security::access::REPLICATION_USER;
 use tandem_state::command::FollowAgain;
 use tandem_state::command::groups::{GroupCommand, PutGroup};
 use tandem_state::groups::{Group, Peer, Side};
@@ -45,6 +47,17 @@ pub(crate) async fn follow_again(
         return Err(Error::ShardNotReady {
             reason: format!("cluster [{}] has not promoted replication group [{name}] yet", leader.cluster_name),
         });
+    }
+    // The definition is that of the last follower. The first leader of a group has never been told what the follower keeps.
+    if let Ok(last) = serde_json::from_slice::<FollowRule>(&leader.kept) {
+        let rule = Arc::make_mut(&mut group.rule);
+        (rule.templates, rule.kept) = (last.templates, last.kept);
+        // Nobody has put the group here, so its policies run under the follower role.
+        let as_role = |roles: &UseRoles| {
+            let roles = [roles.follower.clone()].into();
+            User { name: REPLICATION_USER.to_owned(), roles, kind: UserKind::Injected, ..User::default() }
+        };
+        rule.user = rule.user.take().or_else(|| rule.roles.as_ref().map(as_role)).filter(|_| !rule.kept.policies.is_empty());
     }
     group.promotions = group.promotions.max(leader.promotions);
     group.peer = Peer { uuid: leader.cluster_uuid, name: leader.cluster_name };

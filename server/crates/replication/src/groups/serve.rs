@@ -2,7 +2,7 @@
 
 use super::{publish, submit, take};
 use crate::follower::metadata;
-use crate::{CcrServices, activity, names, standby, synchronous};
+use crate::{CcrServices, activity, lineage, names, standby, synchronous};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use tandem_proto::region as wire;
 use tandem_proto::region::take_moment_request::Purpose;
 use tandem_state::command::groups::{AdoptGroup, GroupCommand, WithdrawGroup};
 use tandem_state::groups::{Group, Peer};
-use tandem_state::{ClusterState, IndexMetadata, LeaderVersions, ReplicationState};
+use tandem_state::{ClusterState, FollowRule, IndexMetadata, LeaderVersions, ReplicationState};
 
 /// The largest definition of a group that a leader reads.
 pub(super) const DEFINITION_BYTES_MAX: usize = 64 * 1024;
@@ -35,6 +35,7 @@ pub async fn answer_take_moment(
 ) -> Result<wire::TakeMomentResponse> {
     let follower = Follower::of(&services.access, context, &request.role, &request.user)?;
     follower.require_listing()?;
+    lineage::require_known(&services.cluster, context, &request.position).await?;
     let state = services.cluster.state();
     state.require_feature_level(feature_level::REPLICATION_GROUPS, "replication groups")?;
     let group = read_group(context, &request.group)?;
@@ -47,6 +48,10 @@ pub async fn answer_take_moment(
         ..wire::TakeMomentResponse::default()
     };
     let is_announced = own.is_some_and(|own| !own.is_followed() && own.peer.uuid == group.peer.uuid);
+    if let Some(own) = own.filter(|own| is_announced && own.promotions > 0 && request.purpose == i32::from(Purpose::Check)) {
+        response.kept =
+            to_bytes(&FollowRule { templates: own.rule.templates.clone(), kept: own.rule.kept.clone(), ..FollowRule::default() })?;
+    }
     match Purpose::try_from(request.purpose).map_err(|_| Error::illegal_argument("the purpose of the call is unknown"))? {
         Purpose::Moment => Asked::new(&group, &follower, &request).moment(services, &state, &mut response).await?,
         Purpose::Activity => {

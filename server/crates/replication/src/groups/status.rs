@@ -159,7 +159,11 @@ fn summary(group: &Group, indices: &[(String, ReplicationStatus)], progress: &Gr
         GroupState::Paused
     } else if any(&[FollowerState::Paused, FollowerState::Failed]) || !progress.not_followed.is_empty() {
         GroupState::Degraded
-    } else if any(&[FollowerState::Bootstrapping, FollowerState::Running]) || is_resyncing || awaits_moment {
+    } else if any(&[FollowerState::Bootstrapping, FollowerState::Running])
+        || is_resyncing
+        || awaits_moment
+        || !group.replacements.is_empty()
+    {
         GroupState::Bootstrapping
     } else {
         GroupState::Syncing

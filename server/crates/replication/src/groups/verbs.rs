@@ -2,12 +2,15 @@
 
 use super::{require_whole, submit};
 use crate::verify::{Depth, VerifiedShard, verify_index};
-use crate::{CcrServices, api, roles};
+use crate::{CcrServices, api, lineage, roles};
 use std::time::Duration;
-use tandem_common::{Context, Error, Result};
+use tandem_common::{Context, Error, Result, log};
 use tandem_proto::history as wire;
 use tandem_state::command::groups::{GroupCommand, PauseGroup, ResumeGroup};
 use tandem_state::command::{ResumeReplication, WantedDeltas};
+use tandem_state::groups::Group;
+use tandem_state::lineage::StatePosition;
+use tandem_state::retired::RetiredReason;
 use tandem_state::{ClusterState, ReplicationState, resolve};
 
 /// The timeout for listing the leader's indices.
@@ -33,8 +36,8 @@ pub async fn pause(services: &CcrServices, context: &Context, name: &str, reason
     submit(services, context, GroupCommand::Pause(PauseGroup { group: name.to_owned(), reason })).await.map(drop)
 }
 
-/// Resumes a group, and the members that have paused themselves. `force` is as for a single index. Returns the members that stay paused
-/// because their leader index is deleted or closed.
+/// Resumes a group, and the members that have paused themselves. `force` is as for a single index, and also accepts a leader
+/// that was put back to an older state. Returns the members that stay paused because their leader index is deleted or closed.
 ///
 /// # Errors
 /// Nothing is paused; the leader is unreachable; a member cannot be resumed, and then none is.
@@ -49,8 +52,10 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
     if paused.is_empty() && !group.is_paused() {
         return Err(Error::AlreadyExists { reason: format!("replication group [{name}] is already running") });
     }
-    let listing = wire::WatchIndicesRequest { current: true, role: roles::leader_role(group.rule.roles.as_ref()), ..Default::default() };
-    let there = crate::bridge::follower::watch_indices(services, &group.rule.leader_alias, listing, ASK_LIMIT).await?;
+    let (there, is_rewound) = match list_leader(services, group, state.position_of_rule(&group.rule)).await {
+        Err(error) if force && lineage::is_mismatch(&error) => (list_leader(services, group, None).await?, true),
+        there => (there?, false),
+    };
     let (mut going_on, mut staying) = (Vec::new(), Vec::new());
     for (member, entry) in paused {
         let is_there =
@@ -60,7 +65,13 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
         let list = if is_there || is_replaced { &mut going_on } else { &mut staying };
         list.push(member.clone());
     }
-    let mut command = ResumeGroup { group: name.to_owned(), epoch: group.epoch, resumed: Vec::new(), replaced: Vec::new() };
+    let mut command = ResumeGroup { group: name.to_owned(), epoch: group.epoch, resumed: Vec::new(), replaced: Vec::new(), rewound: None };
+    if is_rewound {
+        log::warn!(group = name, "a replication group takes the older state of its leader, on request");
+        let lacking = staying.drain(..).filter_map(|member| state.replications.get(&member));
+        let lacking = lacking.map(|entry| (entry.follower_uuid.clone(), Some(RetiredReason::NotOnLeader))).collect();
+        command.rewound = Some(super::removals(services, context, lacking).await);
+    }
     let mut anew = Vec::new();
     for some in going_on.chunks(AT_ONCE) {
         let planned =
@@ -78,6 +89,14 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
     }
     submit(services, context, GroupCommand::Resume(command)).await?;
     Ok(staying)
+}
+
+/// Lists the present indices of a leader that descends from `position`.
+async fn list_leader(services: &CcrServices, group: &Group, position: Option<&StatePosition>) -> Result<wire::WatchIndicesResponse> {
+    let role = roles::leader_role(group.rule.roles.as_ref());
+    let listing = wire::WatchIndicesRequest { current: true, role, position: lineage::write(position), ..Default::default() };
+    let there = crate::bridge::follower::watch_indices(services, &group.rule.leader_alias, listing, ASK_LIMIT).await?;
+    lineage::require_answered(position, (&there.cluster_uuid, &there.cluster_name), &there.position).map(|()| there)
 }
 
 /// Plans the resume of a member. One that was paused during its bootstrap has no checkpoints to compare yet.

@@ -32,8 +32,12 @@ pub(super) fn unfitness(state: &ClusterState, group: &Group) -> Option<String> {
         return Some("the group is delayed by more than a minute".into());
     }
     state.followers_of(group).into_iter().find_map(|(name, entry)| {
-        // An index with no shard that has ever started has confirmed no writes, so an heir does not need it.
+        // An index with no shard that has ever started has confirmed no writes, so an heir does not need it. Nor does it need one whose
+        // first copy is under way: before that takes a write, the leader tells the voters.
         let index = state.index_by_uuid(&entry.follower_uuid).filter(|index| index.shards.iter().any(|shard| !shard.in_sync.is_empty()))?;
+        if !state.can_be_promoted(index) && !state.synchronous.noted.get(&index.uuid).is_some_and(|noted| noted.state.holds_writes()) {
+            return None;
+        }
         let problem = if entry.state != ReplicationState::Running {
             "is paused"
         } else if entry.deltas.values().any(|delta| delta.wanted().is_some()) {

@@ -9,6 +9,7 @@ use tandem_cluster::transport::REGION_UNSUPPORTED;
 use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_proto::region as wire;
+use tandem_state::command::standby::RestoreDefinition;
 use tandem_state::groups::Peer;
 use tandem_state::operations::{Definition, Operation, Outcome, Scope};
 use tandem_state::{LeaderVersions, UseRoles};
@@ -39,6 +40,8 @@ pub(crate) enum Call {
     Digests(String),
     /// The same for the standby of the called cluster, of all that it takes.
     StandbyDigests(String),
+    /// Restores a deleted definition, for the standby with this `leader_cluster_role`: `()`.
+    RestoreDefinition(String, RestoreDefinition),
 }
 
 /// The `leader_cluster_role` of a call, and the user who asks, as JSON. Both are empty without security.

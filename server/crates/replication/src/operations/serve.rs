@@ -2,7 +2,7 @@
 
 use super::calls::{Call, Status};
 use super::{change, handover, rebuilt, require_level, switch};
-use crate::{CcrServices, readiness, standby};
+use crate::{CcrServices, deleted, readiness, standby};
 use bytes::Bytes;
 use std::sync::Arc;
 use tandem_common::json::to_bytes;
@@ -11,7 +11,7 @@ use tandem_indices::history::guard::Follower;
 use tandem_proto::region as wire;
 use tandem_state::ClusterState;
 use tandem_state::command::operations::Progress;
-use tandem_state::groups::Peer;
+use tandem_state::groups::{Group, Peer};
 use tandem_state::operations::{Kind, Operation, Outcome, Step};
 
 /// The largest call that is read. A handover is stored, so this also bounds what a follower adds to the cluster state.
@@ -51,10 +51,11 @@ async fn answer(services: &CcrServices, context: &Context, state: &Arc<ClusterSt
             to_bytes(&readiness::Digests::of(state))
         }
         Call::StandbyDigests(role) => {
-            let group = state.standby_group().filter(|group| !group.is_followed() && group.peer.uuid == caller.uuid);
-            let group = group.ok_or_else(|| Error::illegal_argument(format!("cluster [{}] is not the leader's standby", caller.name)))?;
-            standby::check_caller(services, state, group, &Follower::of(&services.access, context, &role, &[])?)?;
-            to_bytes(&standby::definitions(state, group).await?.without_contents())
+            to_bytes(&standby::definitions(state, standby_group(services, context, state, caller, &role)?).await?.without_contents())
+        }
+        Call::RestoreDefinition(role, command) => {
+            standby_group(services, context, state, caller, &role)?;
+            to_bytes(&deleted::restore_for_standby(services, context, command).await?)
         }
         Call::Describe(group) => to_bytes(&rebuilt::describe(services, context, state, caller, &group)?),
         Call::Remember(definition) => to_bytes(&rebuilt::remember(services, context, state, caller, definition).await?),
@@ -89,6 +90,14 @@ async fn answer(services: &CcrServices, context: &Context, state: &Arc<ClusterSt
         }
         Call::Status(id) => to_bytes(&status(state, caller, &id)?),
     }
+}
+
+/// Returns the group through which the caller is the standby of this cluster.
+fn standby_group<'a>(services: &CcrServices, context: &Context, state: &'a ClusterState, caller: &Peer, role: &str) -> Result<&'a Group> {
+    let group = state.standby_group().filter(|group| !group.is_followed() && group.peer.uuid == caller.uuid);
+    let group = group.ok_or_else(|| Error::illegal_argument(format!("cluster [{}] is not the leader's standby", caller.name)))?;
+    standby::check_caller(services, state, group, &Follower::of(&services.access, context, role, &[])?)?;
+    Ok(group)
 }
 
 /// Returns an operation that the caller is the other cluster of.

@@ -49,8 +49,12 @@ impl Members {
     ) -> Members {
         let followers = state.followers_of(group);
         let there: BTreeSet<&str> = listed.iter().map(|index| index.uuid.as_str()).collect();
-        // A delayed group keeps the followers of deleted indices on purpose.
-        let is_kept = |entry: &ReplicationEntry| group.may_hold_back() && !listed.is_empty() && !there.contains(entry.leader_uuid.as_str());
+        // A delayed group keeps the followers of deleted indices on purpose, and every group the sources of unfinished copies.
+        let is_kept = |entry: &ReplicationEntry| {
+            (group.may_hold_back() || group.has_source(&entry.follower_uuid))
+                && !listed.is_empty()
+                && !there.contains(entry.leader_uuid.as_str())
+        };
         let names: Vec<String> = followers.iter().filter(|(_, entry)| !is_kept(entry)).map(|(name, _)| (*name).clone()).collect();
         let mut members = Self::of_followers(services, state, &names, source).await;
         let followed: BTreeSet<&str> = followers.iter().map(|(_, entry)| entry.leader_uuid.as_str()).collect();
@@ -60,6 +64,9 @@ impl Members {
                     .not_followed
                     .insert(group.rule.follower_of(&index.name).unwrap_or_else(|| index.name.clone()), "has no follower yet".into());
             }
+        }
+        for replacement in group.replacements.values() {
+            members.not_followed.entry(replacement.index.clone()).or_insert_with(|| "does not have its aliases yet".into());
         }
         members.not_followed.extend(unfollowed(state, group));
         members

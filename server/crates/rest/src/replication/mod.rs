@@ -3,6 +3,7 @@
 mod autofollow;
 mod bulk;
 mod changes;
+mod deleted;
 mod failover;
 mod followers;
 mod groups;
@@ -32,6 +33,7 @@ pub(crate) fn routes() -> Vec<Route> {
         groups::routes(),
         lead::routes(),
         retired::routes(),
+        deleted::routes(),
         operations::routes(),
         readiness::routes(),
         changes::routes(),

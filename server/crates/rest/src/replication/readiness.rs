@@ -67,7 +67,7 @@ fn group_json(app: &App, call: &Call, group: &GroupReadiness) -> Value {
 /// Lists the retired indices that the caller may see, of one group or of all.
 fn retired(app: &App, call: &Call, group: Option<&str>) -> Value {
     let state = app.services.cluster.state();
-    let shown = state.retired.iter().filter(|(_, retired)| {
+    let shown = state.retired_indices().filter(|(_, retired)| {
         group.is_none_or(|group| retired.group == group)
             && access::allows_index(&app.services.access, &call.context, &[STATUS.0], &retired.index)
     });

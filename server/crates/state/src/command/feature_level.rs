@@ -31,6 +31,9 @@ impl Command {
         if matches!(self, Command::StartReplication(command) if command.rest.is_some()) {
             state.require_feature_level(feature_level::REST_FOLLOWING, "leaders in rest mode")?;
         }
+        if matches!(self, Command::NoteLeaderPosition(_) | Command::RestoreDefinition(_) | Command::PurgeDefinitions(_)) {
+            state.require_feature_level(feature_level::KEPT_DELETIONS, "deleted indices and definitions")?;
+        }
         if let Command::Snapshot(command) = self {
             command
                 .level_7_feature()

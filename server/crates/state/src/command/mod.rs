@@ -62,7 +62,7 @@ pub use put_mapping::{PutMapping, ReplaceMapping};
 pub use replication::{PauseReplication, ResumeReplication, StartReplication, StopReplication};
 pub use replication_delta::{FinishDelta, FollowAgain, FollowFork, WantedDeltas};
 pub use replication_metadata::{AbandonReplication, ChangeOverrides, SyncFollower};
-pub use replication_rules::{DeleteFollowRule, PauseFollowRule, PutFollowRule};
+pub use replication_rules::{DeleteFollowRule, NoteLeaderPosition, PauseFollowRule, PutFollowRule};
 pub use reroute::{Reroute, RerouteCommand, RerouteExplanation};
 pub use retired::RestoreRetired;
 pub use scripts::{DeleteScript, PutScript};
@@ -181,6 +181,12 @@ pub enum Command {
     Push(Box<ChangePush>),
     /// Changes a migration.
     Migration(Box<ChangeMigration>),
+    /// Records how far a rule has taken the definitions of its leader.
+    NoteLeaderPosition(NoteLeaderPosition),
+    /// Brings back a deleted definition.
+    RestoreDefinition(Box<standby::RestoreDefinition>),
+    /// Drops the deleted definitions with these ids.
+    PurgeDefinitions(Vec<String>),
     /// A part of another command, which is too large for one log entry.
     Chunk(Chunk),
 }
@@ -233,6 +239,9 @@ impl Command {
             | Command::Delay(_)
             | Command::Lead(_)
             | Command::RestoreRetired(_)
+            | Command::NoteLeaderPosition(_)
+            | Command::RestoreDefinition(_)
+            | Command::PurgeDefinitions(_)
             | Command::Operation(_)
             | Command::Push(_)
             | Command::Migration(_)
@@ -247,7 +256,11 @@ impl Command {
         self.check_standby(state)?;
         operations::refuse_fenced(state, self)?;
         let had_copies_as_standby = state.followed_standby_group().is_some() && !state.analysis_files.is_empty();
+        let definitions = standby::definitions_before(state, self);
         self.dispatch(state, facts)?;
+        if let Some(before) = definitions {
+            standby::keep_deleted(state, facts, &before, false);
+        }
         if had_copies_as_standby && state.followed_standby_group().is_none() {
             std::sync::Arc::make_mut(&mut state.analysis_files).standby_until_millis = facts.at_millis;
         }
@@ -283,7 +296,7 @@ impl Command {
             Command::FollowFork(command) => command.apply(state),
             Command::SyncFollower(command) => command.apply(state, facts),
             Command::ChangeOverrides(command) => command.apply(state),
-            Command::AbandonReplication(command) => command.apply(state),
+            Command::AbandonReplication(command) => command.apply(state, facts),
             Command::PutFollowRule(command) => command.apply(state),
             Command::PauseFollowRule(command) => command.apply(state),
             Command::DeleteFollowRule(command) => command.apply(state),
@@ -307,6 +320,9 @@ impl Command {
             Command::Channel(command) => command.apply(state),
             Command::Push(command) => command.apply(state),
             Command::Migration(command) => command.apply(state),
+            Command::NoteLeaderPosition(command) => command.apply(state),
+            Command::RestoreDefinition(command) => command.apply(state),
+            Command::PurgeDefinitions(ids) => standby::purge(state, ids),
             Command::Chunk(_) => Err(Error::internal("a chunk cannot be applied by itself")),
         }
     }

@@ -43,6 +43,9 @@ pub struct StartReplication {
     /// The lifecycle policy of the leader index.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader_policy: Option<String>,
+    /// The state of the leader cluster that its index was described in.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub leader_position: Option<crate::lineage::StatePosition>,
     /// Present if the leader is followed over its REST API.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rest: Option<RestLeader>,
@@ -161,6 +164,7 @@ impl StartReplication {
             deltas: Default::default(),
             roles: self.roles.clone(),
             leader_policy: self.leader_policy.clone(),
+            leader_position: self.leader_position.clone(),
             taken: None,
             rest: self.rest.clone(),
         }
@@ -212,6 +216,10 @@ impl ResumeReplication {
         entry.reason = "User initiated".into();
         entry.still_since_millis = None;
         entry.epoch += 1;
+        if !self.deltas.shards.is_empty() {
+            // The follower takes the leader's state, whatever history that has.
+            entry.leader_position = None;
+        }
         if let Some(uuid) = &self.restored_leader {
             // The restored leader is a different index, so the recorded settings and alias versions no longer apply.
             (entry.leader_uuid, entry.taken_over) = (uuid.clone(), LeaderVersions::default());

@@ -44,6 +44,9 @@ pub struct FollowAgain {
     /// The lifecycle policy of the leader index.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader_policy: Option<String>,
+    /// The state of the leader cluster that its index was described in.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub leader_position: Option<crate::lineage::StatePosition>,
 }
 
 /// Records that a follower shard has finished its delta resync. Only the primary holds the new state, so the other copies leave the in-sync
@@ -108,6 +111,7 @@ impl FollowAgain {
             deltas: (0..shards).map(|shard| (shard, ShardDelta::Wanted { id: self.delta_id })).collect(),
             roles: self.roles.clone(),
             leader_policy: self.leader_policy.clone(),
+            leader_position: self.leader_position.clone(),
             taken: None,
             rest: None,
         };
@@ -212,6 +216,7 @@ mod tests {
         Command::FollowAgain(Box::new(FollowAgain {
             roles: None,
             leader_policy: None,
+            leader_position: None,
             follower_index: name.into(),
             follower_uuid: IndexUuid(format!("u-{name}")),
             leader_alias: "west".into(),

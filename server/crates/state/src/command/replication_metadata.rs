@@ -13,7 +13,7 @@ use tandem_common::settings::catalogue::{
     RETENTION_LEASE_PERIOD, SYNCHRONOUS_FOLLOWERS, WAIT_FOR_ACTIVE_SHARDS, scope_of,
 };
 use tandem_common::settings::{Definition, SettingScope, SettingValue};
-use tandem_common::{Error, Result, Settings};
+use tandem_common::{Error, PrimaryTerm, Result, Settings};
 
 /// Leader settings that are never replicated, because they are about its own nodes and followers. Overrides may set some of them.
 const NOT_COPIED: &[&Definition] = &[
@@ -133,6 +133,9 @@ pub struct AbandonReplication {
     pub follower_index: String,
     /// The epoch of the replication entry that the submitter saw.
     pub epoch: u64,
+    /// The highest op term in its translogs. With it, the index is kept as deleted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub highest_op_term: Option<PrimaryTerm>,
 }
 
 impl SyncFollower {
@@ -195,13 +198,21 @@ impl ChangeOverrides {
 }
 
 impl AbandonReplication {
-    pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
+    pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         let entry = entry_of(state, &self.follower_index)?;
         if entry.epoch != self.epoch {
             return Err(stale(&self.follower_index));
         }
         let uuid = entry.follower_uuid.clone();
-        state.replications.remove(&self.follower_index);
-        DeleteIndex { uuids: vec![uuid] }.apply(state)
+        let Some(term) = self.highest_op_term else {
+            state.replications.remove(&self.follower_index);
+            return DeleteIndex { uuids: vec![uuid] }.apply(state);
+        };
+        let group = state.group_of_follower(&self.follower_index).map(|group| group.name.clone()).unwrap_or_default();
+        let mut changed = state.clone();
+        super::retired::delete_with_leader(&mut changed, facts, (&uuid, term), &group)?;
+        changed.replications.remove(&self.follower_index);
+        *state = changed;
+        Ok(())
     }
 }

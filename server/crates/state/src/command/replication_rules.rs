@@ -1,5 +1,6 @@
 //! The commands of auto-follow rules, which follow matching indices of a remote cluster as soon as they exist.
 
+use crate::lineage::StatePosition;
 use crate::{ClusterState, FollowRule};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -32,6 +33,25 @@ pub struct PauseFollowRule {
     pub paused: bool,
 }
 
+/// Records that a rule, which may be a group's, is about to take definitions from a state of its leader.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct NoteLeaderPosition {
+    /// The rule's [`FollowRule::position_key`].
+    pub rule: String,
+    /// The state.
+    pub position: StatePosition,
+}
+
+impl NoteLeaderPosition {
+    pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
+        if !state.all_follow_rules().any(|(_, rule)| rule.position_key() == self.rule) {
+            return Err(Error::IllegalState { reason: format!("the rule [{}] was deleted meanwhile", self.rule) });
+        }
+        state.advance_position(self.rule.clone(), &self.position);
+        Ok(())
+    }
+}
+
 impl PauseFollowRule {
     pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
         let key = FollowRule::key_of(&self.leader_alias, &self.name);
@@ -54,7 +74,9 @@ impl PutFollowRule {
 
 impl DeleteFollowRule {
     pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
-        state.follow_rules.remove(&FollowRule::key_of(&self.leader_alias, &self.name));
+        let key = FollowRule::key_of(&self.leader_alias, &self.name);
+        state.follow_rules.remove(&key);
+        state.leader_positions.remove(&key);
         Ok(())
     }
 }

@@ -1,4 +1,4 @@
-//! Retires an index, and restores a retired one. Purging is an ordinary deletion.
+//! Retires an index or keeps it as deleted, and restores either. Purging is an ordinary deletion.
 
 use super::{DeleteIndex, Facts, SetIndexState, StopReplication, leader_metadata, synchronous};
 use crate::retired::{RETIRED_PREFIX, Retired, RetiredReason};
@@ -8,32 +8,71 @@ use std::sync::Arc;
 use tandem_common::settings::catalogue::{INDEX_HIDDEN, PROVIDED_NAME};
 use tandem_common::{Error, IndexUuid, PrimaryTerm, Result};
 
-/// Makes a retired index a regular, open index without aliases.
+/// Makes a retired or deleted index a regular, open index.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct RestoreRetired {
     /// The index.
     pub uuid: IndexUuid,
     /// The name that it gets. The submitter has validated it.
     pub name: String,
+    /// Whether a deleted index gets its aliases back.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub with_aliases: bool,
 }
 
 impl RestoreRetired {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
-        let missing = || Error::ResourceNotFound { reason: format!("no retired index has the id [{}]", self.uuid) };
-        let stored = state.index_by_uuid(&self.uuid).filter(|index| state.is_retired(index)).ok_or_else(missing)?.name.clone();
-        index_names::refuse_taken(state, &self.name)?;
-        let mut changed = state.clone();
-        changed.retired.remove(&self.uuid);
-        // An entry without an index is left by a failed start.
-        changed.replications.remove(&self.name);
-        if let Some(index) = rename(&mut changed, &stored, &self.name) {
-            Arc::make_mut(&mut index.settings).set(PROVIDED_NAME.key, self.name.as_str());
+        let aliases = state.retired.get(&self.uuid).filter(|_| self.with_aliases).map(|retired| retired.aliases.clone());
+        reinstate(state, facts, &self.uuid, &self.name, false)?;
+        for (name, mut alias) in aliases.into_iter().flatten() {
+            if state.indices.contains_key(&name) || state.data_streams.contains_key(&name) {
+                continue;
+            }
+            // Another index may have become the write index meanwhile, by its flag or by being the only one.
+            if std::mem::take(&mut alias.writes_when_promoted) {
+                let writes = |index: &&Arc<IndexMetadata>| {
+                    index.aliases[&name].is_write_index != Some(false) || index.aliases[&name].writes_when_promoted
+                };
+                alias.is_write_index = Some(!state.alias(&name).iter().any(writes));
+            }
+            if let Some(index) = state.indices.get_mut(&self.name).map(Arc::make_mut) {
+                index.aliases.insert(name, alias);
+                index.aliases_version += 1;
+            }
         }
-        changed.adopt_backing_index(&self.name);
-        SetIndexState { uuids: vec![self.uuid.clone()], state: IndexState::Open }.apply(&mut changed, facts)?;
-        *state = changed;
         Ok(())
     }
+}
+
+/// Makes a retired index a regular one without aliases. On error, the state is unchanged.
+pub(super) fn reinstate(state: &mut ClusterState, facts: &mut Facts, uuid: &IndexUuid, name: &str, stays_closed: bool) -> Result<()> {
+    let missing = || Error::ResourceNotFound { reason: format!("no retired index has the id [{uuid}]") };
+    let stored = state.index_by_uuid(uuid).filter(|index| state.is_retired(index)).ok_or_else(missing)?.name.clone();
+    index_names::refuse_taken(state, name)?;
+    let mut changed = state.clone();
+    changed.retired.remove(uuid);
+    // An entry without an index is left by a failed start.
+    changed.replications.remove(name);
+    if let Some(index) = rename(&mut changed, &stored, name) {
+        Arc::make_mut(&mut index.settings).set(PROVIDED_NAME.key, name);
+    }
+    changed.adopt_backing_index(name);
+    if !stays_closed {
+        SetIndexState { uuids: vec![uuid.clone()], state: IndexState::Open }.apply(&mut changed, facts)?;
+    }
+    *state = changed;
+    Ok(())
+}
+
+/// Deletes a follower because its leader index is deleted. It can be restored, with its aliases, until it expires.
+pub(super) fn delete_with_leader(state: &mut ClusterState, facts: &mut Facts, index: (&IndexUuid, PrimaryTerm), group: &str) -> Result<()> {
+    let Some(aliases) = state.live_index(index.0).map(|index| index.aliases.clone()) else { return Ok(()) };
+    retire(state, facts, index, group, RetiredReason::Deleted)?;
+    state.pushes.remove(index.0);
+    if let Some(retired) = state.retired.get_mut(index.0).map(Arc::make_mut) {
+        (retired.expires, retired.aliases) = (true, aliases);
+    }
+    Ok(())
 }
 
 /// Takes an index out of its name, its aliases, its data stream, its replication and its policy, and closes it. `highest_op_term` is as for
@@ -67,7 +106,8 @@ pub(super) fn retire(
     lifecycle.managed.remove(uuid);
     lifecycle.removed.insert(uuid.clone());
     let leader = entry.map(|entry| (entry.leader_alias.clone(), entry.leader_index.clone()));
-    let retired = Retired { index: index.wanted_name().to_owned(), group: group.to_owned(), reason, at_millis: facts.at_millis, leader };
+    let (index, group, at_millis) = (index.wanted_name().to_owned(), group.to_owned(), facts.at_millis);
+    let retired = Retired { index, group, reason, at_millis, leader, expires: false, aliases: Default::default() };
     state.retired.insert(uuid.clone(), Arc::new(retired));
     Ok(())
 }

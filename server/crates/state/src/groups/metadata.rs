@@ -2,9 +2,9 @@
 
 use super::Group;
 use crate::standby::Definitions;
-use crate::{ClusterState, IndexMetadata, differing_keys};
+use crate::{AliasMetadata, ClusterState, IndexMetadata, differing_keys};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use tandem_common::HistoryId;
@@ -21,10 +21,13 @@ pub struct MetadataPart {
     pub unfollowed: BTreeSet<String>,
     /// Whether no change has been acknowledged without the follower since it last had all of them.
     pub is_awaited: bool,
+    /// Whether it keeps the sources of an index until it has copied that index. Releases below feature level 11 do not.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub keeps_sources: bool,
 }
 
 /// On the follower: the metadata that a member has from its leader index.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct TakenMetadata {
     /// The leader's [`ClusterState::metadata_digest`].
     pub digest: u64,
@@ -32,8 +35,11 @@ pub struct TakenMetadata {
     pub history: Option<HistoryId>,
     /// Whether the leader has waited for this index from its first write on, so that a shard without a copy has no acknowledged write.
     pub opens_empty: bool,
-    /// Whether the leader index is gone. Only a delayed member outlives it.
+    /// Whether the leader index is gone. Only a delayed member and the source of a replacement outlive it.
     pub is_deleted: bool,
+    /// The aliases of the leader index, while a replacement gives the member others.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub aliases_due: Option<BTreeMap<String, AliasMetadata>>,
 }
 
 impl MetadataPart {
@@ -55,7 +61,7 @@ impl MetadataPart {
             return self.clone();
         }
         let is_awaited = self.is_awaited || version >= self.changed;
-        Self { changed: self.changed, confirmed: version, unfollowed: unfollowed.clone(), is_awaited }
+        Self { confirmed: version, unfollowed: unfollowed.clone(), is_awaited, ..*self }
     }
 }
 

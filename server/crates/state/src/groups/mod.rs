@@ -5,10 +5,12 @@
 
 mod metadata;
 mod moments;
+mod replacements;
 mod thinning;
 
 pub use metadata::{MetadataPart, TakenMetadata};
 pub use moments::{IndexPosition, IndexPositions, MOMENTS_MAX, Moment, Moments, SEQ_NOS_MAX};
+pub use replacements::{Replacement, Replacements, Source};
 
 use super::streams::split_backing_name;
 use super::{ClusterState, FollowRule, IndexMetadata, ReplicationEntry};
@@ -57,6 +59,12 @@ pub struct Group {
     /// On the follower: the leader's indices that it lacks, or whose metadata it could not take, by follower name, each with the reason.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub unfollowed: BTreeMap<String, String>,
+    /// On the follower: the leader's indices that are not complete here, and that replace others.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub replacements: Replacements,
+    /// On a leader that was promoted: the former leader's indices that it did not have in full, each with what became of it.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub missing: BTreeMap<String, String>,
     /// On the leader: what the follower has confirmed of the metadata; `None` if it is not known to confirm any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub confirmed: Option<MetadataPart>,

@@ -113,13 +113,18 @@ impl ClusterState {
         groups.filter_map(|group| self.seat(&group.name)).find(|seat| self.enforces_lead(*seat))
     }
 
+    /// Whether the follower of a led group may take over without this index, with the indices that it was made from.
+    pub fn is_unwritten(&self, group: &super::groups::Group, index: &super::IndexMetadata) -> bool {
+        self.synchronous.unwritten.contains(&index.uuid) && group.awaited_metadata().is_some_and(|part| part.keeps_sources)
+    }
+
     /// Whether the cluster `follower` has every acknowledged write and change of a synchronous group, and all further ones wait for it.
     pub fn is_group_complete(&self, name: &str, follower: &str) -> bool {
         self.groups.get(name).is_some_and(|group| {
             group.options.synchronous
                 && !group.is_followed()
                 && group.confirmed.as_ref().is_none_or(super::groups::MetadataPart::is_complete)
-                && self.members_of(group).iter().all(|index| self.is_follower_complete(index, follower))
+                && self.members_of(group).iter().all(|index| self.is_follower_complete(index, follower) || self.is_unwritten(group, index))
         })
     }
 }

@@ -73,6 +73,13 @@ impl Definitions {
     /// Collects the definitions of a cluster on either side of `group`. The analysis files are the copies in the state; a leader puts
     /// the files of its nodes in their place with [`Self::set_files`].
     pub fn of(state: &ClusterState, group: &Group) -> Self {
+        let mut all = Self::of_cluster(state);
+        all.add(Kind::Member, state.indices.values().filter_map(|index| Member::of(state, group, index)));
+        all
+    }
+
+    /// As [`Self::of`], without the members of a group.
+    pub fn of_cluster(state: &ClusterState) -> Self {
         let mut all = Self::default();
         if let Some(document) = &state.security {
             all.add(Kind::User, document.users.iter().filter(|(name, _)| *name != OWN_ADMINISTRATOR));
@@ -92,7 +99,6 @@ impl Definitions {
         all.add(Kind::SearchPipeline, &state.search_pipelines);
         all.add(Kind::Script, state.scripts.iter());
         all.add(Kind::Policy, &state.lifecycle.policies);
-        all.add(Kind::Member, state.indices.values().filter_map(|index| Member::of(state, group, index)));
         all.add(Kind::WorkloadGroup, &state.workload_groups);
         all.add(Kind::Repository, &state.snapshots.repositories);
         if state.feature_level >= feature_level::SNAPSHOT_MANAGEMENT {

@@ -72,6 +72,11 @@ kinds! {
 }
 
 impl Kind {
+    /// Whether a definition of this kind is kept when it is deleted. The others are not made by requests.
+    pub fn is_restorable(self) -> bool {
+        !matches!(self, Kind::Salt | Kind::AwaitedPipeline | Kind::Member | Kind::AnalysisFile)
+    }
+
     /// Looks up a kind by its name. A leader of a later release may have kinds that this one does not know.
     pub fn named(name: &str) -> Option<Kind> {
         Kind::ALL.iter().copied().find(|kind| kind.name() == name)

@@ -1,6 +1,7 @@
 //! Compares the indices of this cluster with the leader's, and decides what becomes of each. Pure.
 
 use super::watch::{LeaderIndex, LeaderState};
+use crate::follower::auto_pause::has_lost_history;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::IndexUuid;
@@ -20,7 +21,7 @@ const RETRY_MILLIS: i64 = 5_000;
 pub(super) struct Differences<'a> {
     /// The followers that leave their names, each with the reason to retire it; without one it is deleted.
     pub(super) removed: Vec<(IndexUuid, Option<RetiredReason>)>,
-    /// The delayed members whose leader index is gone.
+    /// The members that stay although their leader index is gone.
     pub(super) deleted: Vec<IndexUuid>,
     /// The leader indices to take.
     pub(super) wanted: Vec<Wanted<'a>>,
@@ -80,6 +81,7 @@ pub(super) fn compare<'a>(
             (None, Some(index)) if state.holds_back(index) && group.has_follower(name, entry) => {
                 found.deleted.extend(entry.taken.as_ref().is_none_or(|taken| !taken.is_deleted).then(|| index.uuid.clone()));
             }
+            (None, Some(_)) if has_lost_history(entry) => remove(Some(RetiredReason::Deleted)),
             (None, Some(_)) => remove((!DELETE_WITH_LEADER.get(state)).then_some(RetiredReason::Deleted)),
             // A delayed member has paused itself. Until the delay has passed, a promotion can still undo the restore.
             (Some(listed), Some(index)) if was_restored(entry, listed) && state.holds_back(index) && !has_waited(entry) => {
@@ -121,7 +123,8 @@ impl<'a> Differences<'a> {
         let is_removed = |index: &IndexMetadata| self.removed.iter().any(|(uuid, _)| *uuid == index.uuid);
         let present = state.indices.get(&name).filter(|index| !is_removed(index));
         let entry = present.and_then(|index| state.replications.get(&name).filter(|entry| entry.follows(index)));
-        let is_promoted = !is_first && group.promoted.contains(&listed.uuid);
+        // Once the promoted index is deleted, the group follows its leader index again.
+        let is_promoted = !is_first && group.promoted.contains(&listed.uuid) && present.is_some();
         if is_promoted || listed.leader_cluster == state.cluster_uuid || state.lifecycle.was_deleted(&listed.uuid) {
             self.spared.extend(present.map(|index| index.uuid.clone()));
             return;

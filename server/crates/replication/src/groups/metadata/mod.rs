@@ -2,14 +2,16 @@
 //!
 //! The follower's cluster manager long-polls the leader (`task`, `watch`), which answers with all indices of the group at one version of its
 //! cluster state (`serve`). The follower compares them with its own (`compare`, `plan`) and commits the difference in one command. So it only ever has
-//! metadata that the leader had, in the leader's order. The next poll confirms the version.
+//! metadata that the leader had, in the leader's order, except that an index stays until what replaces it is copied (`replacements`).
+//! The next poll confirms the version.
 
 mod compare;
 mod plan;
+mod replacements;
 mod serve;
 mod task;
 mod watch;
 
-pub(super) use plan::removals;
+pub(crate) use plan::removals;
 pub use serve::answer_watch_group;
 pub(super) use task::{first_plan, run, take_now};

@@ -2,6 +2,7 @@
 
 use super::super::submit;
 use super::compare::{Here, LACKS, Wanted, compare};
+use super::replacements;
 use super::watch::LeaderState;
 use crate::api::{self, StartRequest};
 use crate::resync::{self, Leader};
@@ -61,6 +62,7 @@ pub(super) async fn plan(
     is_first: bool,
 ) -> Result<Plan> {
     let mut found = compare(state, group, there, is_first, clock::wall_millis());
+    let replacements = replacements::plan(services, context, (state, group), there, &mut found).await;
     let (mut plan, mut created) = (Plan::default(), 0);
     found.wanted.retain(|wanted| {
         created += usize::from(matches!(wanted.here, Here::Nothing));
@@ -112,17 +114,15 @@ pub(super) async fn plan(
         spared: is_first.then_some(found.spared),
         deleted: found.deleted,
         unfollowed: found.unfollowed,
+        replacements,
+        position: there.position.clone(),
         ..plan.command
     };
     Ok(plan)
 }
 
 /// Adds to each index the highest op term that its copies have.
-pub(in crate::groups) async fn removals(
-    services: &CcrServices,
-    context: &Context,
-    indices: Vec<(IndexUuid, Option<RetiredReason>)>,
-) -> Vec<Removal> {
+pub(crate) async fn removals(services: &CcrServices, context: &Context, indices: Vec<(IndexUuid, Option<RetiredReason>)>) -> Vec<Removal> {
     let copies = copy_stats(services, context, indices.iter().map(|(uuid, _)| uuid.clone()).collect()).await;
     let removal = |(uuid, reason): (IndexUuid, _)| {
         let op_terms = copies.values().filter(|copy| copy.uuid == uuid).filter_map(|copy| copy.last_op_term);

@@ -2,7 +2,7 @@
 
 use super::super::serve::{read_group, visible_indices};
 use super::super::submit;
-use crate::{CcrServices, standby};
+use crate::{CcrServices, lineage, standby};
 use bytes::Bytes;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
@@ -41,11 +41,13 @@ pub async fn answer_watch_group(
     state
         .require_feature_level(feature_level::GROUP_METADATA, "the metadata of replication groups")
         .map_err(|error| Error::named(REGION_UNSUPPORTED, 400, error.to_string()))?;
+    lineage::require_known(&services.cluster, &own(), &request.position).await?;
     let confirmation = ConfirmMetadata {
         group: group.name.clone(),
         follower: group.peer.uuid.clone(),
         version: request.taken_version,
         unfollowed: request.unfollowed.iter().filter(|name| state.indices.contains_key(*name)).cloned().collect(),
+        keeps_sources: state.feature_level.min(request.feature_level) >= feature_level::REPLACEMENTS,
     };
     if request.taken_version > 0 && confirmation.next_part(&state).is_some() {
         submit(services, &own(), GroupCommand::ConfirmMetadata(confirmation)).await?;
@@ -66,6 +68,7 @@ pub async fn answer_watch_group(
             cluster_uuid: state.cluster_uuid.clone(),
             cluster_name: state.cluster_name.clone(),
             version: state.version,
+            position: lineage::write(state.position().as_ref()),
             fingerprint: fingerprint(&state, &group, &indices),
             ..wire::WatchGroupResponse::default()
         };

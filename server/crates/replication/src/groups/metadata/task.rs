@@ -3,13 +3,14 @@
 use super::super::{moment_task, submit};
 use super::plan::{Plan, plan};
 use super::watch::{Cursor, LeaderState, known, watch};
-use crate::{CcrServices, standby, synchronous};
+use crate::follower::auto_pause::REASON_PREFIX;
+use crate::{CcrServices, lineage, standby, synchronous};
 use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_cluster::transport::REGION_UNSUPPORTED;
 use tandem_common::env::clock;
 use tandem_common::{Action, Context, Error, IndexUuid, Result, Subject, feature_level, log, planted};
-use tandem_state::command::groups::{GroupCommand, TakeMetadata, TakeStep};
+use tandem_state::command::groups::{GroupCommand, PauseGroup, TakeMetadata, TakeStep};
 use tandem_state::groups::Group;
 use tandem_state::standby::Kind;
 use tandem_state::{ClusterState, resolve};
@@ -17,7 +18,7 @@ use tandem_state::{ClusterState, resolve};
 const ACTION: Action = Action("internal:replication/group/metadata");
 /// How long the leader holds a poll. It is short, because changes on the leader wait while a poll hangs on a node that is cut off.
 const POLL_WAIT: Duration = Duration::from_secs(5);
-/// The same while an index is not followed. Each such poll ends with another attempt.
+/// The same while an index is not followed, or replaces another. Each such poll ends with another attempt.
 const RETRY_WAIT: Duration = Duration::from_secs(2);
 /// The pause after a failure.
 const FAILURE_PAUSE: Duration = Duration::from_millis(250);
@@ -27,7 +28,7 @@ const UPGRADE_PAUSE: Duration = Duration::from_secs(2);
 const LOOK_PAUSE: Duration = Duration::from_millis(200);
 /// The timeout for planning and committing one response.
 const ROUND_LIMIT: Duration = Duration::from_secs(120);
-/// How long aliases wait before they move to a member whose first copy is not complete.
+/// Below feature level 11: how long aliases wait before they move to a member whose first copy is not complete.
 const COPY_WAIT: Duration = Duration::from_secs(10);
 
 /// Runs until it is cancelled or the group is no longer followed.
@@ -51,11 +52,26 @@ pub(in crate::groups) async fn run(services: &CcrServices, name: &str) {
         }
         logged = message;
         if let Err(error) = outcome {
+            if lineage::is_mismatch(&error) {
+                pause(services, name, &error).await;
+            }
             // The leader may have been put back to an older state meanwhile, in which the version would mean something else.
             cursor = Cursor::default();
             clock::sleep(if error.is_unsupported() { UPGRADE_PAUSE } else { FAILURE_PAUSE }).await;
         }
     }
+}
+
+/// Leaves it to a person what becomes of a group whose leader was put back. If the commit fails, the next round tries again.
+async fn pause(services: &CcrServices, name: &str, error: &Error) {
+    let command = GroupCommand::Pause(PauseGroup { group: name.to_owned(), reason: format!("{REASON_PREFIX}{error}") });
+    log::error!(group = name, %error, "a replication group is paused");
+    _ = submit(services, &Context::with_timeout(Subject::Node, ACTION, ROUND_LIMIT), command).await;
+}
+
+/// Whether the plan for a group depends on something that the leader does not report as a change.
+fn is_unsettled(group: &Group) -> bool {
+    !(group.unfollowed.is_empty() && group.replacements.is_empty() && group.promoted.is_empty())
 }
 
 fn unsupported() -> Error {
@@ -65,7 +81,7 @@ fn unsupported() -> Error {
 /// Confirms the previous response, waits for the next, and takes it.
 #[tandem_common::boxed]
 async fn round(services: &CcrServices, state: &ClusterState, group: &Group, cursor: &mut Cursor) -> Result<()> {
-    let wait = if group.unfollowed.is_empty() { POLL_WAIT } else { RETRY_WAIT };
+    let wait = if is_unsettled(group) { RETRY_WAIT } else { POLL_WAIT };
     let there = tokio::select! {
         biased;
         there = watch(services, state, group, cursor, wait) => there?,
@@ -76,13 +92,14 @@ async fn round(services: &CcrServices, state: &ClusterState, group: &Group, curs
     };
     match there {
         Some(there) => *cursor = take(services, state, &group.name, &there).await?,
-        None if !group.unfollowed.is_empty() || cursor.is_deferred => cursor.seen = 0,
+        None if is_unsettled(group) || cursor.is_deferred => cursor.seen = 0,
         None => {}
     }
     Ok(())
 }
 
-/// Returns once a member needs the leader's metadata for a reason of its own, such as a failed bootstrap or changed overrides.
+/// Returns once a member needs the leader's metadata for a reason of its own, such as a failed bootstrap, a finished copy or changed
+/// overrides.
 async fn members_change(cluster: &ClusterService, state: &ClusterState, group: &Group) {
     let mut states = cluster.watch();
     let mut before = None;
@@ -90,7 +107,8 @@ async fn members_change(cluster: &ClusterService, state: &ClusterState, group: &
         clock::sleep(LOOK_PAUSE).await;
         let now = states.borrow_and_update().clone();
         let before = before.get_or_insert_with(|| known(state, group));
-        if now.groups.get(&group.name).is_none_or(|same| same.deleted != group.deleted || known(&now, same) != *before) {
+        let has_copied = now.unfinished_replacements(group).len() < state.unfinished_replacements(group).len();
+        if has_copied || now.groups.get(&group.name).is_none_or(|same| same.deleted != group.deleted || known(&now, same) != *before) {
             return;
         }
     }
@@ -108,12 +126,14 @@ async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &
     }
     let mut plan = plan(services, &context, (&state, group), there, false).await?;
     planted!(AliasesOneByOne, {
-        if !plan.command.is_empty_for(group) {
+        if !plan.command.is_empty_for(&state, group) {
             take_late_and_in_part(&mut plan).await;
         }
     });
     let mut unfollowed = plan.command.unfollowed.clone();
-    if !plan.command.is_empty_for(group) {
+    // Until the aliases of such a copy are in place, the leader must not count on this cluster to have its writes.
+    let behind: Vec<String> = plan.command.replacements.values().filter(|one| one.awaited.is_some()).map(|one| one.index.clone()).collect();
+    if !plan.command.is_empty_for(&state, group) {
         resolve::refuse_read_only(&state)?;
         prepare(services, &state, group, &plan).await?;
         log(&state, &plan.command);
@@ -123,7 +143,8 @@ async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &
     if plan.is_partial {
         return Ok(Cursor::default());
     }
-    let is_unfollowed = |leader: &&String| group.rule.follower_of(leader).is_some_and(|follower| unfollowed.contains_key(&follower));
+    let is_unfollowed =
+        |leader: &&String| group.rule.follower_of(leader).is_some_and(|name| unfollowed.contains_key(&name) || behind.contains(&name));
     let unfollowed = there.indices.iter().map(|index| &index.name).filter(is_unfollowed).cloned().collect();
     Ok(Cursor { seen: there.fingerprint, taken_version: there.version, unfollowed, is_deferred: plan.standby.is_deferred })
 }
@@ -141,6 +162,9 @@ async fn take_late_and_in_part(plan: &mut Plan) {
 async fn prepare(services: &CcrServices, state: &ClusterState, group: &Group, plan: &Plan) -> Result<()> {
     for (index, follower) in &plan.given_up {
         synchronous::give_up(services, &group.rule.leader_alias, index.clone(), follower.clone()).await?;
+    }
+    if state.feature_level >= feature_level::REPLACEMENTS {
+        return Ok(());
     }
     // Otherwise readers of the alias, and a promotion, would find neither the old index nor the new one.
     let gaining = plan.command.taken.iter().filter_map(|taken| {
@@ -165,6 +189,10 @@ fn log(state: &ClusterState, command: &TakeMetadata) {
     }
     for taken in command.taken.iter().filter(|taken| !matches!(taken.step, TakeStep::Update(_))) {
         log::info!(group, leader_index = taken.leader.name, "a new index is followed");
+    }
+    let is_known = |leader| state.groups.get(group).is_some_and(|group| group.replacements.contains_key(leader));
+    for (_, replacement) in command.replacements.iter().filter(|(leader, _)| !is_known(*leader)) {
+        log::info!(group, index = replacement.index, "the sources of an index stay until it is copied");
     }
     // Members change with every step of a policy.
     for change in command.definitions.iter().filter(|change| change.kind != Kind::Member.name()) {

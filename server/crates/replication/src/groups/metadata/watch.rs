@@ -1,13 +1,14 @@
 //! The follower's call of `Region.WatchGroup`.
 
 use super::super::leader_calls;
-use crate::{CcrServices, leader, roles, standby};
+use crate::{CcrServices, leader, lineage, roles, standby};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::{IndexUuid, Result};
 use tandem_proto::region as wire;
 use tandem_state::groups::Group;
+use tandem_state::lineage::StatePosition;
 use tandem_state::standby::Definitions;
 use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry, ReplicationState};
 
@@ -21,7 +22,7 @@ pub(super) struct Cursor {
     pub(super) seen: u64,
     /// Its version, if it is committed here; otherwise zero.
     pub(super) taken_version: u64,
-    /// Its indices that were not taken, by their names on the leader.
+    /// Its indices that were not taken, or whose aliases wait until they have caught up, by their names on the leader.
     pub(super) unfollowed: Vec<String>,
     /// Whether a definition of it is left for later.
     pub(super) is_deferred: bool,
@@ -31,6 +32,7 @@ pub(super) struct Cursor {
 #[derive(Debug, Default)]
 pub(super) struct LeaderState {
     pub(super) version: u64,
+    pub(super) position: Option<StatePosition>,
     pub(super) fingerprint: u64,
     pub(super) indices: Vec<LeaderIndex>,
     /// The indices of this cluster that the leader follows.
@@ -76,7 +78,9 @@ pub(super) async fn watch(
     cursor: &Cursor,
     wait: Duration,
 ) -> Result<Option<LeaderState>> {
+    let taken = state.position_of_rule(&group.rule);
     let mut request = wire::WatchGroupRequest {
+        position: lineage::write(taken),
         group: leader_calls::announced(state, group)?,
         role: roles::leader_role(group.rule.roles.as_ref()),
         known: known(state, group).into_iter().collect(),
@@ -90,11 +94,13 @@ pub(super) async fn watch(
     let own = standby::ask(services, state, group, &mut request)?;
     let response = services.remotes.get(state, &group.rule.leader_alias)?.watch_group(request, wait + CALL_LIMIT).await?;
     leader_calls::check_peer(group, &response.cluster_uuid, &response.cluster_name)?;
+    lineage::require_answered(taken, (&response.cluster_uuid, &response.cluster_name), &response.position)?;
     if response.fingerprint == cursor.seen {
         return Ok(None);
     }
     Ok(Some(LeaderState {
         version: response.version,
+        position: lineage::read(state, &response.position),
         fingerprint: response.fingerprint,
         definitions: own.map(|own| standby::read(own, &response.definitions)).transpose()?,
         indices: response.indices.into_iter().map(read).collect::<Result<_>>()?,

@@ -73,6 +73,9 @@ pub(super) fn status(status: &GroupStatus, verbose: bool) -> Value {
     if !status.retired.is_empty() {
         own.entry("group").or_insert_with(|| json!({}))["retired"] = super::super::retired::render(&status.retired);
     }
+    if !group.missing.is_empty() {
+        own.entry("group").or_insert_with(|| json!({}))["missing"] = json!(group.missing);
+    }
     own.extend(status.synchronous.clone().map(|part| ("synchronous".to_owned(), part)));
     own.extend(status.delay.clone().map(|part| ("delay".to_owned(), part)));
     own.extend(status.lead.as_ref().map(|lead| ("lead".to_owned(), render_lead(lead))));
@@ -96,6 +99,9 @@ fn progress(status: &GroupStatus) -> Value {
     if !progress.not_followed.is_empty() {
         body["not_followed"] =
             progress.not_followed.iter().map(|(name, why)| (name.clone(), errors::item(why))).collect::<Map<_, _>>().into();
+    }
+    for replacement in status.group.replacements.values() {
+        body["replacing"][&replacement.index] = replacement.sources.values().map(|source| source.index.clone()).collect();
     }
     if let Some((error, at_millis)) = &progress.failure {
         body["last_failure"] = errors::item(error);

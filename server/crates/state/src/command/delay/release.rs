@@ -1,12 +1,14 @@
 //! Releases what a delayed group holds back: deletions, metadata and operations, in one step.
 
+use super::super::retired::delete_with_leader;
 use super::super::{DeleteIndex, Facts};
 use super::{journal, metadata, names};
 use crate::ClusterState;
 use crate::groups::Moment;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_common::{Error, IndexUuid, Result};
+use tandem_common::{Error, IndexUuid, PrimaryTerm, Result};
 
 /// Brings the members of a group to the state that their leaders had at a moment.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -20,6 +22,9 @@ pub struct ReleaseMoment {
     pub moment: Option<u64>,
     /// The follower indices to delete: the moment lacks their leader indices, and the leader cluster has confirmed that they are gone.
     pub deleted: Vec<IndexUuid>,
+    /// The highest op term in the translogs of each of them. With it, the index is kept as deleted.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub highest_op_terms: BTreeMap<IndexUuid, PrimaryTerm>,
 }
 
 impl ReleaseMoment {
@@ -37,7 +42,9 @@ impl ReleaseMoment {
         }
         for name in journal::members(state, &self.group) {
             let Some(uuid) = state.indices.get(&name).map(|index| index.uuid.clone()) else { continue };
-            if self.deleted.contains(&uuid) {
+            if let Some(term) = self.highest_op_terms.get(&uuid) {
+                delete_with_leader(state, facts, (&uuid, *term), &self.group)?;
+            } else if self.deleted.contains(&uuid) {
                 state.replications.remove(&name);
                 DeleteIndex { uuids: vec![uuid] }.apply(state)?;
             }

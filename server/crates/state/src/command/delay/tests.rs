@@ -80,7 +80,8 @@ impl West {
 
     fn release(&mut self, moment: Option<u64>, deleted: &[&str]) -> Result<()> {
         let deleted = deleted.iter().map(|follower| uuid(follower)).collect();
-        let release = ReleaseMoment { group: "g".into(), epoch: self.0.groups["g"].epoch, moment, deleted };
+        let release =
+            ReleaseMoment { group: "g".into(), epoch: self.0.groups["g"].epoch, moment, deleted, highest_op_terms: Default::default() };
         self.apply(Command::Delay(Box::new(DelayCommand::ReleaseMoment(release))))
     }
 

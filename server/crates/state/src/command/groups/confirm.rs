@@ -17,6 +17,9 @@ pub struct ConfirmMetadata {
     pub version: u64,
     /// The indices that it could not take.
     pub unfollowed: BTreeSet<String>,
+    /// As [`MetadataPart::keeps_sources`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub keeps_sources: bool,
 }
 
 impl ConfirmMetadata {
@@ -31,6 +34,7 @@ impl ConfirmMetadata {
             // The follower has just been upgraded. It stays an heir, and changes wait for it from now on.
             None => MetadataPart { is_awaited: true, unfollowed: self.unfollowed.clone(), ..MetadataPart::joining(state.version) },
         };
+        let next = MetadataPart { keeps_sources: self.keeps_sources, ..next };
         (Some(&next) != group.confirmed.as_ref()).then_some(next)
     }
 

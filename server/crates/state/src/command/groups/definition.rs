@@ -1,7 +1,7 @@
 //! Creates, changes and deletes the definition of a group, on the follower's and on the leader's side.
 
 use super::super::{Facts, FollowAgain, synchronous};
-use super::{TakeMetadata, TakeStep, member_names, raise_epochs, stale, write_aliases};
+use super::{TakeMetadata, TakeStep, member_names, raise_epochs, set_positions, stale, write_aliases};
 use crate::groups::{Group, MetadataPart, Side};
 use crate::{ClusterState, FollowRule, ReplicationState};
 use serde::{Deserialize, Serialize};
@@ -108,6 +108,8 @@ fn follow(state: &mut ClusterState, mut group: Group) -> Result<()> {
     group.deleted.clear();
     group.promoted.clear();
     group.unfollowed.clear();
+    group.replacements.clear();
+    group.missing.clear();
     (group.metadata_serial, group.confirmed) = (0, None);
     let rule = Arc::make_mut(&mut group.rule);
     (rule.name, rule.paused) = (Group::rule_name(&group.name), false);
@@ -132,6 +134,7 @@ fn change(state: &mut ClusterState, before: &Group, wanted: Group) -> Result<()>
     // Another leader may be of an earlier release.
     if group.peer.uuid != before.peer.uuid {
         group.metadata_serial = 0;
+        state.leader_positions.remove(&group.rule.position_key());
     }
     insert(state, group)
 }
@@ -159,6 +162,8 @@ impl DeleteGroup {
         if group.is_followed() {
             let members = member_names(state, &self.group)?;
             raise_epochs(state, &members);
+            let position = state.leader_positions.remove(&Group::rule_name(&self.group));
+            set_positions(state, &members, position.as_ref());
         }
         remove(state, &self.group);
         release_former_members(state);

@@ -6,6 +6,7 @@ mod definition;
 mod note_moment;
 mod pause;
 mod promote;
+mod replacements;
 mod take_metadata;
 mod write_aliases;
 
@@ -17,6 +18,7 @@ pub use promote::{OpenedIndex, PromoteGroup};
 pub use take_metadata::{Removal, TakeMetadata, TakeStep, TakenIndex};
 
 use super::Facts;
+use crate::lineage::StatePosition;
 use crate::{ClusterState, IndexState};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -105,6 +107,15 @@ fn raise_epochs(state: &mut ClusterState, names: &[String]) {
     for name in names {
         if let Some(entry) = state.replications.get_mut(name) {
             Arc::make_mut(entry).epoch += 1;
+        }
+    }
+}
+
+/// Sets the positions that followers have of their own.
+fn set_positions(state: &mut ClusterState, names: &[String], position: Option<&StatePosition>) {
+    for name in names {
+        if let Some(entry) = state.replications.get_mut(name) {
+            Arc::make_mut(entry).leader_position = position.cloned();
         }
     }
 }

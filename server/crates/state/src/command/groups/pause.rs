@@ -1,7 +1,8 @@
 //! Pauses and resumes all members of a group, and its rule.
 
 use super::super::{Facts, ResumeReplication, StartReplication};
-use super::{member_names, stale};
+use super::{Removal, member_names, set_positions, stale};
+use crate::groups::Group;
 use crate::{ClusterState, ReplicationState};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -27,6 +28,9 @@ pub struct ResumeGroup {
     pub resumed: Vec<ResumeReplication>,
     /// The members that share no history with their leader any more, and are replaced by a new bootstrap.
     pub replaced: Vec<StartReplication>,
+    /// Present if the group follows a leader that was put back to an older state: the members that it lacks, which are retired.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rewound: Option<Vec<Removal>>,
 }
 
 impl PauseGroup {
@@ -65,7 +69,25 @@ impl ResumeGroup {
         Arc::make_mut(&mut group.rule).paused = false;
         group.reason.clear();
         group.epoch += 1;
+        if let Some(lacking) = &self.rewound {
+            lacking.iter().try_for_each(|removal| removal.apply(state, facts, &self.group))?;
+            self.forget_leader(state)?;
+        }
         self.resumed.iter().try_for_each(|resume| resume.apply(state))?;
         self.replaced.iter().try_for_each(|start| start.apply(state, facts))
+    }
+
+    /// Makes the members take all metadata anew. In another history, the same versions stand for other metadata.
+    fn forget_leader(&self, state: &mut ClusterState) -> Result<()> {
+        state.leader_positions.remove(&Group::rule_name(&self.group));
+        state.group_mut(&self.group)?.moments.clear();
+        let members = member_names(state, &self.group)?;
+        set_positions(state, &members, None);
+        for name in members {
+            let Some(entry) = state.replications.get_mut(&name).map(Arc::make_mut) else { continue };
+            entry.taken_over = Default::default();
+            entry.taken.iter_mut().for_each(|taken| taken.digest = 0);
+        }
+        Ok(())
     }
 }

@@ -3,11 +3,12 @@
 use super::super::delay::{self, PromotionTarget};
 use super::super::{Facts, StopReplication};
 use super::pause::pause_entry;
-use super::{Removal, member_names, stale, write_aliases};
+use super::{Removal, member_names, replacements, stale, write_aliases};
 use crate::allocation::{Scope, allocate};
-use crate::groups::{MetadataPart, Side};
+use crate::groups::{Group, MetadataPart, Replacements, Side};
 use crate::{ClusterState, FollowRule, ShardRouting, Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::{IndexUuid, PrimaryTerm, Result, feature_level};
 
@@ -27,7 +28,7 @@ pub struct PromoteGroup {
     pub whole: bool,
     /// Where a delayed group is truncated; `None` to keep everything that was received.
     pub way_back: Option<PromotionTarget>,
-    /// The delayed members that are retired instead, because the leader has deleted their indices.
+    /// The members that are retired instead, because the leader has deleted their indices.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub removed: Vec<Removal>,
 }
@@ -51,6 +52,11 @@ impl PromoteGroup {
             state.leads.refuse_while_on(&self.group, "be promoted in part")?;
         }
         self.removed.iter().try_for_each(|removal| removal.apply(state, facts, &self.group))?;
+        let mut unfinished = Replacements::new();
+        if self.whole && !group.replacements.is_empty() {
+            replacements::lift(state, &group, &[]);
+            unfinished.extend(state.unfinished_replacements(&group).into_iter().filter(|_| self.way_back.is_none()));
+        }
         let (mut stops, mut leaders) = (Vec::new(), Vec::new());
         for opened in &self.indices {
             let index = state.index_by_uuid(&opened.uuid).filter(|index| state.can_be_promoted(index)).ok_or_else(|| stale(&self.group))?;
@@ -84,8 +90,11 @@ impl PromoteGroup {
             }
         }
         if self.whole {
+            let mut missing = self.missing(state, &group, &stops);
+            replacements::keep_aliases(state, &unfinished);
             self.leave_behind(state, facts)?;
-            lead(state, &self.group)?;
+            missing.extend(replacements::fall_back(state, facts, &unfinished));
+            lead(state, &self.group, missing)?;
         } else {
             state.group_mut(&self.group)?.promoted.extend(leaders);
         }
@@ -93,6 +102,17 @@ impl PromoteGroup {
         promotion.finish(state);
         write_aliases::resume(state);
         Ok(())
+    }
+
+    /// Returns the leader's indices that the promoted group will lack. `opened` no longer follow.
+    fn missing(&self, state: &ClusterState, group: &Group, opened: &[StopReplication]) -> BTreeMap<String, String> {
+        if self.way_back.is_some() || state.feature_level < feature_level::REPLACEMENTS {
+            return BTreeMap::new();
+        }
+        let unfollowed = group.unfollowed.iter().filter(|(name, _)| !opened.iter().any(|stop| stop.follower_index == **name));
+        let unfollowed = unfollowed.map(|(name, why)| (name.clone(), format!("it was not followed: {why}")));
+        let dropped = state.followers_of(group).into_iter().map(|(name, _)| (name.clone(), "its first copy was not complete".to_owned()));
+        dropped.chain(unfollowed).collect()
     }
 
     /// Handles the members that a promotion of the whole group has left out.
@@ -128,13 +148,16 @@ fn start_empty(state: &mut ClusterState, facts: &mut Facts, name: &str) {
 }
 
 /// Turns a followed group into one that this cluster leads, and translates its patterns to the local index names.
-fn lead(state: &mut ClusterState, name: &str) -> Result<()> {
+fn lead(state: &mut ClusterState, name: &str, missing: BTreeMap<String, String>) -> Result<()> {
     let version = state.version;
+    state.leader_positions.remove(&Group::rule_name(name));
     let group = state.group_mut(name)?;
     group.rule = Arc::new(FollowRule { paused: false, ..group.local_rule() });
     group.confirmed = group.takes_metadata().then(|| MetadataPart::joining(version));
     group.metadata_serial = 0;
     group.unfollowed.clear();
+    group.replacements.clear();
+    group.missing = missing;
     group.side = Side::Leader;
     group.promotions += 1;
     group.reason.clear();

@@ -1,17 +1,18 @@
 //! Brings all indices of a followed group to the metadata that their leader had at one version of its cluster state, in one step.
 
-use super::super::retired::retire;
+use super::super::retired::{delete_with_leader, retire};
 use super::super::{DeleteIndex, Facts, FollowAgain, StartReplication, delay, leader_metadata, standby};
 use super::pause::pause_entry;
-use super::stale;
-use crate::groups::{Group, TakenMetadata};
+use super::{replacements, stale};
+use crate::groups::{Group, Replacements, TakenMetadata};
+use crate::lineage::StatePosition;
 use crate::retired::RetiredReason;
 use crate::standby::Change;
 use crate::{ClusterState, IndexMetadata, ReplicationState};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_common::{IndexUuid, PrimaryTerm, Result, planted};
+use tandem_common::{IndexUuid, PrimaryTerm, Result, feature_level, planted};
 
 /// Takes the leader's metadata. The submitter has compared it with this cluster's.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -29,7 +30,7 @@ pub struct TakeMetadata {
     pub spared: Option<Vec<IndexUuid>>,
     /// The members that are new or have changed.
     pub taken: Vec<TakenIndex>,
-    /// The delayed members whose leader index is gone.
+    /// The members that stay although their leader index is gone: delayed ones, and sources.
     pub deleted: Vec<IndexUuid>,
     /// The members that pause, each with the reason.
     pub paused: Vec<(IndexUuid, String)>,
@@ -38,6 +39,12 @@ pub struct TakeMetadata {
     /// The changes of a standby's definitions.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub definitions: Vec<Change>,
+    /// As [`Group::replacements`].
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub replacements: Replacements,
+    /// The state of the leader that all this is from.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub position: Option<StatePosition>,
 }
 
 /// An index that leaves its name.
@@ -82,9 +89,15 @@ pub enum TakeStep {
 
 impl TakeMetadata {
     /// Whether the command would leave a group as it is.
-    pub fn is_empty_for(&self, group: &Group) -> bool {
+    pub fn is_empty_for(&self, state: &ClusterState, group: &Group) -> bool {
         let has_steps = !(self.removed.is_empty() && self.taken.is_empty() && self.deleted.is_empty() && self.paused.is_empty());
-        !has_steps && self.definitions.is_empty() && self.spared.is_none() && self.unfollowed == group.unfollowed && group.takes_metadata()
+        let has_notes = self.unfollowed != group.unfollowed || self.replacements != group.replacements;
+        !has_steps && !has_notes && self.definitions.is_empty() && !self.is_first(state, group) && group.takes_metadata()
+    }
+
+    /// Whether the group has taken nothing from this history of its leader yet.
+    fn is_first(&self, state: &ClusterState, group: &Group) -> bool {
+        self.spared.is_some() || (self.position.is_some() && state.position_of_rule(&group.rule).is_none())
     }
 
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
@@ -97,7 +110,12 @@ impl TakeMetadata {
 
     /// Applies the steps. An alias or an index may take a name that another gives up, so all names are freed first.
     pub(super) fn take(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
+        let before = Arc::clone(state.group(&self.group)?);
+        let has_replacements = !(before.replacements.is_empty() && self.replacements.is_empty());
         self.removed.iter().try_for_each(|removal| removal.apply(state, facts, &self.group))?;
+        if has_replacements {
+            replacements::lift(state, &before, &self.deleted);
+        }
         let mut members = Vec::new();
         for taken in &self.taken {
             let name = match &taken.step {
@@ -129,10 +147,19 @@ impl TakeMetadata {
             let name = name_of_follower(state, uuid).ok_or_else(|| stale(&self.group))?;
             pause_entry(state, facts, &name, reason);
         }
-        standby::take(state, &self.group, &self.definitions)?;
+        let is_first = self.is_first(state, &before);
+        standby::take(state, facts, &self.group, &self.definitions, is_first)?;
+        if let Some(position) = &self.position {
+            state.advance_position(before.rule.position_key(), position);
+        }
         let group = state.group_mut(&self.group)?;
         group.metadata_serial += 1;
         group.unfollowed = unfollowed;
+        if has_replacements {
+            group.replacements.clone_from(&self.replacements);
+            let group = Arc::clone(state.group(&self.group)?);
+            replacements::impose(state, &group, &self.taken);
+        }
         Ok(())
     }
 
@@ -150,10 +177,14 @@ impl TakeMetadata {
 
 impl Removal {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts, group: &str) -> Result<()> {
-        // An index that is in a running snapshot cannot be deleted, and must not hold up the rest.
-        let may_be_deleted = state.check_delete_during_snapshots(std::slice::from_ref(&self.uuid)).is_ok();
-        match self.reason.clone().or((!may_be_deleted).then_some(RetiredReason::Deleted)) {
-            Some(reason) => retire(state, facts, (&self.uuid, self.highest_op_term), group, reason)?,
+        let index = (&self.uuid, self.highest_op_term);
+        match self.reason.clone() {
+            Some(reason) => retire(state, facts, index, group, reason)?,
+            None if state.feature_level >= feature_level::KEPT_DELETIONS => delete_with_leader(state, facts, index, group)?,
+            // An index that is in a running snapshot cannot be deleted, and must not hold up the rest.
+            None if state.check_delete_during_snapshots(std::slice::from_ref(&self.uuid)).is_err() => {
+                retire(state, facts, index, group, RetiredReason::Deleted)?;
+            }
             None => DeleteIndex { uuids: vec![self.uuid.clone()] }.remove(state)?,
         }
         state.replications.retain(|_, entry| entry.follower_uuid != self.uuid);
@@ -175,7 +206,7 @@ impl TakenIndex {
             _ => entry.taken.as_ref().is_some_and(|before| before.opens_empty),
         };
         let history = leader.shards.first().map(|shard| shard.history.clone());
-        entry.taken = Some(TakenMetadata { digest: self.digest, history, opens_empty, is_deleted: false });
+        entry.taken = Some(TakenMetadata { digest: self.digest, history, opens_empty, ..TakenMetadata::default() });
         entry.leader_policy.clone_from(&self.policy);
         if !matches!(self.step, TakeStep::Update(_)) {
             // A task of the index that had this name before must not take the entry for its own.
@@ -201,11 +232,12 @@ impl TakenIndex {
         if matches!(self.step, TakeStep::Resync(_)) {
             delay::note_following_again(state, name);
         }
+        let was_promoted = !matches!(self.step, TakeStep::Update(_)) && forget_promotion(state, name, &leader.uuid);
         let next_moment = state.group_of_follower(name).map_or(0, |group| group.moments.last_id + 1);
         match state.journal_mut(&uuid) {
             Some(journal) => {
-                // Earlier moments may have the index as it was before a restore.
-                if leader.is_restored() {
+                // Earlier moments may have the index as it was before a restore, or before a mistake was undone.
+                if leader.is_restored() || was_promoted {
                     journal.first_moment = journal.first_moment.max(next_moment);
                 }
                 journal.metadata = vec![Arc::clone(leader)];
@@ -214,6 +246,13 @@ impl TakenIndex {
             None => leader_metadata::take_aliases(state, name, leader),
         }
     }
+}
+
+/// Notes that a leader index has a member again. Returns whether its earlier follower was promoted alone.
+fn forget_promotion(state: &mut ClusterState, member: &str, leader: &IndexUuid) -> bool {
+    let group = state.group_of_follower(member).filter(|group| group.promoted.contains(leader)).map(|group| group.name.clone());
+    let group = group.filter(|_| state.feature_level >= feature_level::REPLACEMENTS);
+    group.is_some_and(|group| state.group_mut(&group).is_ok_and(|group| group.promoted.remove(leader)))
 }
 
 fn name_of_follower(state: &ClusterState, uuid: &IndexUuid) -> Option<String> {
@@ -231,7 +270,6 @@ fn free_aliases(state: &mut ClusterState, name: &str, leader: &IndexMetadata) {
 
 fn mark_deleted(state: &mut ClusterState, name: &str) {
     if let Some(entry) = state.replications.get_mut(name).map(Arc::make_mut) {
-        let unknown = || TakenMetadata { digest: 0, history: None, opens_empty: false, is_deleted: true };
-        entry.taken.get_or_insert_with(unknown).is_deleted = true;
+        entry.taken.get_or_insert_default().is_deleted = true;
     }
 }

@@ -87,7 +87,7 @@ fn a_group_is_paused_and_resumed_whole() {
         let one =
             |name: &&str| ResumeReplication { follower_index: (*name).into(), deltas: WantedDeltas::default(), restored_leader: None };
         let (epoch, resumed) = (state.groups["shop"].epoch, names.iter().map(one).collect());
-        GroupCommand::Resume(ResumeGroup { group: "shop".into(), epoch, resumed, replaced: Vec::new() })
+        GroupCommand::Resume(ResumeGroup { group: "shop".into(), epoch, resumed, replaced: Vec::new(), rewound: None })
     };
     let (bad, good) = (resume(&state, &["shop-a", "shop-x"]), resume(&state, &["shop-a", "shop-b"]));
     assert!(apply(&mut state, bad).is_err());

@@ -5,11 +5,15 @@ use crate::ClusterState;
 use crate::command::lifecycle::LifecycleCommand;
 use crate::command::security::SecurityCommand;
 use crate::command::snapshots::{PolicyCommand, SnapshotCommand};
-use crate::command::{Command, UpdateClusterSettings};
+use crate::command::streams::StreamCommand;
+use crate::command::{Command, CreateIndex, UpdateClusterSettings};
 use crate::groups::Group;
 use crate::security::Change;
 use crate::standby::{OWN_ADMINISTRATOR, OwnEntries, holds_saved_objects, is_carried_setting};
-use tandem_common::{Error, IndexUuid, Result};
+use crate::streams::split_backing_name;
+use std::sync::Arc;
+use tandem_common::settings::catalogue::INDEX_HIDDEN;
+use tandem_common::{Error, IndexUuid, Result, feature_level};
 
 impl Command {
     /// Names the carried definitions that the command changes. `None` if there are none, or no group has the option `standby`.
@@ -23,6 +27,7 @@ impl Command {
             Command::Ingest(_) => named("ingest pipelines"),
             Command::Workload(_) => named("workload groups"),
             Command::Channel(_) => named("notification channels"),
+            Command::RestoreDefinition(command) => Some(format!("{} [{}]", command.definition.kind, command.definition.name)),
             Command::CreateIndex(index) if holds_saved_objects(&index.name) => named("saved objects"),
             Command::UpdateClusterSettings(command) => in_settings(state, command),
             Command::Security(command) => in_security(state, group, command),
@@ -59,7 +64,32 @@ impl Command {
         if !group.is_followed() {
             return Ok(());
         }
-        self.carried_definitions(state).map_or(Ok(()), |what| state.refuse_on_standby(&what))
+        self.carried_definitions(state).map_or(Ok(()), |what| state.refuse_on_standby(&what))?;
+        // The leader may create an index of that name at any time. This one would then be retired, with the writes that it has taken.
+        let is_covered = |index: &&CreateIndex| state.feature_level >= feature_level::STANDBY_PATTERN && group.would_cover(index);
+        self.created_index().filter(is_covered).map_or(Ok(()), |index| state.refuse_on_standby(&format!("index [{}]", index.name)))
+    }
+
+    /// Returns the regular index that the command creates, unless it is restored.
+    pub fn created_index(&self) -> Option<&CreateIndex> {
+        match self {
+            Command::CreateIndex(index) => Some(index),
+            Command::Stream(command) => match &**command {
+                StreamCommand::Create { index, .. } => Some(index),
+                StreamCommand::Rollover(command) => Some(&command.index),
+                StreamCommand::Resize(command) => Some(&command.index),
+                StreamCommand::Delete { .. } => None,
+            },
+            _ => None,
+        }
+    }
+}
+
+impl Group {
+    /// Whether a new index of this cluster has a name that a member could need.
+    pub fn would_cover(&self, index: &CreateIndex) -> bool {
+        let is_hidden = INDEX_HIDDEN.get(&index.settings) && split_backing_name(&index.name).is_none();
+        !is_hidden && Group { rule: Arc::new(self.local_rule()), ..Group::default() }.covers_name(&index.name)
     }
 }
 

@@ -1,8 +1,11 @@
 //! The definitions of a standby: it takes its leader's, and refuses to change them itself.
 
 mod carried;
+mod deleted;
 mod take;
 
+pub use deleted::RestoreDefinition;
+pub(super) use deleted::{definitions_before, keep_deleted, purge};
 pub(super) use take::take;
 
 #[cfg(test)]

@@ -1,27 +1,32 @@
 //! Gives a standby the definitions of its leader. They are not validated again: the leader has done that, and works with them.
 
 use crate::ClusterState;
+use crate::command::Facts;
 use crate::command::groups::stale;
 use crate::lifecycle::Lifecycle;
 use crate::security::SecurityDocument;
-use crate::standby::{Change, Kind, Member, OWN_ADMINISTRATOR, OwnEntries};
+use crate::standby::{Change, Definitions, Kind, Member, OWN_ADMINISTRATOR, OwnEntries};
 use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::settings::catalogue::CREATION_DATE;
-use tandem_common::{Error, Result, planted};
+use tandem_common::{Error, Result, feature_level, planted};
 
 /// The built-in roles with which the own administrator may do everything, whatever the leader's role mappings say.
 const ADMINISTRATOR_ROLES: [&str; 2] = ["all_access", "security_rest_api_full_access"];
 
-/// Applies the changes, after those of the indices. On error the state is partly changed, so it must be a copy.
-pub(in crate::command) fn take(state: &mut ClusterState, group: &str, changes: &[Change]) -> Result<()> {
+/// Applies the changes, after those of the indices. On error the state is partly changed, so it must be a copy. `is_first` says that
+/// the definitions of this cluster are not earlier versions of the leader's, so those that are replaced are kept like deleted ones.
+pub(in crate::command) fn take(state: &mut ClusterState, facts: &mut Facts, group: &str, changes: &[Change], is_first: bool) -> Result<()> {
     if changes.is_empty() {
         return Ok(());
     }
     let followed = state.followed_standby_group().filter(|followed| followed.name == group).ok_or_else(|| stale(group))?;
     state.check_standby_consent(&followed.peer)?;
-    let own = OwnEntries::of(state);
+    let (own, security_before) = (OwnEntries::of(state), state.security.as_ref().map(|document| document.version));
+    let may_delete =
+        state.feature_level >= feature_level::KEPT_DELETIONS && changes.iter().any(|change| change.kind != Kind::Member.name());
+    let before = may_delete.then(|| Definitions::of_cluster(state));
     for change in changes.iter().filter(|change| !own.keeps(&change.kind, &change.name)) {
         planted!(StandbyKeepsDeleted, {
             if change.text.is_none() {
@@ -29,13 +34,20 @@ pub(in crate::command) fn take(state: &mut ClusterState, group: &str, changes: &
             }
         });
         if let Some(kind) = Kind::named(&change.kind) {
-            apply(state, kind, change)?;
+            set_definition(state, kind, change)?;
         }
+    }
+    if let Some(document) = state.security.as_mut().filter(|document| Some(document.version) != security_before) {
+        free_own_administrator(Arc::make_mut(document));
+    }
+    if let Some(before) = before {
+        super::keep_deleted(state, facts, &before, is_first);
     }
     Ok(())
 }
 
-fn apply(state: &mut ClusterState, kind: Kind, change: &Change) -> Result<()> {
+/// Stores or deletes one definition.
+pub(super) fn set_definition(state: &mut ClusterState, kind: Kind, change: &Change) -> Result<()> {
     let name = &change.name;
     match kind {
         Kind::User => set(&mut security(state)?.users, change)?,
@@ -94,11 +106,16 @@ fn set<T: DeserializeOwned>(entries: &mut BTreeMap<String, T>, change: &Change) 
     Ok(())
 }
 
-/// Returns the security document for a change, and makes the own administrator independent of all that is carried.
+/// Returns the security document for a change.
 fn security(state: &mut ClusterState) -> Result<&mut SecurityDocument> {
     let open = || Error::illegal_argument("a cluster without security cannot take the users of its leader");
     let document = Arc::make_mut(state.security.as_mut().ok_or_else(open)?);
     document.version += 1;
+    Ok(document)
+}
+
+/// Makes the own administrator independent of all that is carried.
+fn free_own_administrator(document: &mut SecurityDocument) {
     document.admits_own_administrator = true;
     if let Some(administrator) = document.users.get_mut(OWN_ADMINISTRATOR) {
         for role in ADMINISTRATOR_ROLES.map(str::to_owned) {
@@ -107,7 +124,6 @@ fn security(state: &mut ClusterState) -> Result<&mut SecurityDocument> {
             }
         }
     }
-    Ok(document)
 }
 
 /// Keeps the numbers that this cluster gives out after a promotion above those of its leader.

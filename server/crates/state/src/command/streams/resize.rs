@@ -1,6 +1,6 @@
 //! Creates the target of a shrink, split or clone. Its primaries recover from the source, which must exist until they have started.
 
-use crate::command::{CreateIndex, Facts};
+use crate::command::{CreateIndex, Facts, synchronous};
 use crate::{ClusterState, IndexMetadata, IndexOrigin, IndexState};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -46,7 +46,12 @@ impl Resize {
         };
         let source = Arc::clone(state.index_by_uuid(uuid).ok_or_else(|| Error::IndexNotFound { index: name.clone() })?);
         Self::check_source(state, &source)?;
+        let before = state.clone();
         self.index.apply(state, facts)?;
+        // The follower does not have a source from outside the group.
+        if state.indices.get(&self.index.name).is_some_and(|target| group_name(state, target) == group_name(state, &source)) {
+            synchronous::index_filled(state, &before, &self.index.name, facts);
+        }
         if let Some(target) = state.indices.get_mut(&self.index.name).map(Arc::make_mut) {
             // The copied segments need the source's current mapping, which an in-flight write may just have extended.
             target.mapping = Arc::clone(&source.mapping);
@@ -56,6 +61,10 @@ impl Resize {
         }
         Ok(())
     }
+}
+
+fn group_name<'a>(state: &'a ClusterState, index: &IndexMetadata) -> Option<&'a String> {
+    state.group_of_leader(index).map(|group| &group.name)
 }
 
 /// Refuses to delete or close the source of an unfinished resize, unless the request includes the target.

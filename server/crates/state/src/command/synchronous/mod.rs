@@ -27,6 +27,8 @@ pub enum SynchronousCommand {
     Note(NotePart),
     /// Drops the parts of indices that this cluster no longer leads, and the recorded states of indices that are no longer followers.
     Prune,
+    /// On the leader: an index is about to take its first write, although the follower has not copied it.
+    FirstWrite(IndexUuid),
 }
 
 /// Creates, changes or removes one part.
@@ -66,6 +68,7 @@ impl SynchronousCommand {
             }
             SynchronousCommand::DeleteRule(key) => drop(Arc::make_mut(&mut state.synchronous).rules.remove(key)),
             SynchronousCommand::Note(note) => note.apply(state)?,
+            SynchronousCommand::FirstWrite(index) => drop(Arc::make_mut(&mut state.synchronous).unwritten.remove(index)),
             SynchronousCommand::Prune => {
                 let (parts, notes) = state.obsolete_synchronous();
                 let synchronous = Arc::make_mut(&mut state.synchronous);
@@ -85,6 +88,13 @@ impl SetFollowerPart {
             return;
         }
         let synchronous = Arc::make_mut(&mut state.synchronous);
+        let is_complete = |state: Option<PartState>| state == Some(PartState::Complete);
+        match (is_complete(before.as_ref().map(|part| part.state)), is_complete(self.next.as_ref().map(|(next, _)| *next))) {
+            // The follower may lose the source of any of them.
+            (true, false) => synchronous.unwritten.clear(),
+            (false, true) => drop(synchronous.unwritten.remove(&self.index)),
+            _ => {}
+        }
         match &self.next {
             // A follower can be known to have every write only if writes already wait for it.
             Some((PartState::Complete, _)) if !before.as_ref().is_some_and(|part| part.state.holds_writes()) => {}
@@ -150,6 +160,27 @@ pub(in crate::command) fn index_created(state: &mut ClusterState, name: &str, fa
     }
 }
 
+/// Records that a resize or a restore has made the index `name`. If the follower of its group was complete in `before`, it stays so until the
+/// index takes a write.
+pub(in crate::command) fn index_filled(state: &mut ClusterState, before: &ClusterState, name: &str, facts: &Facts) {
+    let Some(index) = state.indices.get(name).cloned() else { return };
+    let Some(group) = state.group_of_leader(&index).cloned() else { return };
+    if !group.awaited_metadata().is_some_and(|part| part.keeps_sources) || !before.is_group_complete(&group.name, &group.peer.uuid) {
+        return;
+    }
+    let synchronous = Arc::make_mut(&mut state.synchronous);
+    synchronous.unwritten.insert(index.uuid.clone());
+    // A restore has replaced the index that the follower has.
+    if let Some(part) = synchronous.parts.get(&index.uuid).and_then(|parts| parts.get(&group.peer.uuid)).cloned() {
+        insert(
+            synchronous,
+            &index.uuid,
+            &group.peer.uuid,
+            FollowerPart { state: PartState::Joining, since_millis: facts.at_millis, ..part },
+        );
+    }
+}
+
 /// Makes `indices` stop waiting for a cluster, without asking it. Skips an index for which a setting, rule or group still names the
 /// cluster.
 pub(in crate::command) fn release(state: &mut ClusterState, indices: &[IndexUuid], cluster_uuid: &str) {
@@ -163,8 +194,10 @@ pub(in crate::command) fn release(state: &mut ClusterState, indices: &[IndexUuid
 
 /// Drops what is stored about an index that is deleted, or that becomes a follower.
 pub(in crate::command) fn forget_index(state: &mut ClusterState, uuid: &IndexUuid) {
-    if state.synchronous.parts.contains_key(uuid) || state.synchronous.noted.contains_key(uuid) {
+    let known = &state.synchronous;
+    if known.parts.contains_key(uuid) || known.noted.contains_key(uuid) || known.unwritten.contains(uuid) {
         let synchronous = Arc::make_mut(&mut state.synchronous);
+        synchronous.unwritten.remove(uuid);
         synchronous.parts.remove(uuid);
         synchronous.noted.remove(uuid);
     }

@@ -1,0 +1,131 @@
+//! A leader that is started from an old copy of its disks.
+
+use super::deleted::deleted_path;
+use super::*;
+use crate::groups::{clusters, create, definition, has, status_when, syncing, write};
+use crate::lead::regions::{failover, write_eventually};
+use tandem_cluster_tests::process::{copy_folder, follow, replication_status};
+use tempfile::TempDir;
+
+fn copy_disks(node: &mut TestNode) -> TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    node.pause();
+    copy_folder(&node.data(), &folder.path().join("data"));
+    node.resume();
+    folder
+}
+
+fn put_back(node: &mut TestNode, copy: &TempDir) {
+    node.kill();
+    node.wipe();
+    copy_folder(&copy.path().join("data"), &node.data());
+    node.restart();
+}
+
+fn set(node: &TestNode, persistent: &Value) {
+    put(node, "/_cluster/settings", &json!({"persistent": persistent}));
+}
+
+fn put_pipeline(node: &TestNode, id: &str, description: &str) {
+    put(node, &format!("/_ingest/pipeline/{id}"), &json!({"description": description, "processors": []}));
+}
+
+fn pipelines(node: &TestNode) -> Vec<String> {
+    let all = get(node, "/_ingest/pipeline");
+    all.as_object().unwrap().iter().map(|(id, pipeline)| format!("{id} {}", pipeline["description"].as_str().unwrap())).collect()
+}
+
+fn allow_standby(east: &TestNode, west: &TestNode) {
+    set(east, &json!({"plugins.replication.standby.allowed_clusters": ["west"]}));
+    set(west, &json!({"plugins.replication.standby.allowed_clusters": ["east"], "plugins.replication.replicate.delete_index": true}));
+}
+
+/// Copies east's disks, changes indices and definitions, and starts east from the copy.
+fn lose_a_week(east: &mut TestNode, west: &TestNode) {
+    put_pipeline(east, "changed", "old");
+    put_pipeline(east, "dropped", "old");
+    let copy = copy_disks(east);
+    create_behind(east, "shop-new", "new");
+    write(east, "shop-new", "1");
+    east.must(200, "DELETE", "/_ingest/pipeline/dropped", None);
+    put_pipeline(east, "changed", "new");
+    put_pipeline(east, "made", "new");
+    becomes(["changed new", "made new"], || pipelines(west));
+    becomes(true, || has(west, "new", "1"));
+    put_back(east, &copy);
+    // The versions of the old copy pass those that the standby has seen.
+    (0..40).for_each(|turn| set(east, &json!({"cluster.routing.allocation.node_concurrent_recoveries": 2 + turn})));
+    let status = status_when(west, "the group is paused", |status| status["status"] == "PAUSED");
+    assert!(status["reason"].as_str().unwrap().contains("put back to an older state"), "{status}");
+    assert_eq!(pipelines(west), ["changed new", "made new"]);
+    assert!(has(west, "new", "1"));
+    west.must(400, "POST", &format!("{GROUP}/_resume"), None);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_protected_standby_keeps_what_it_has_until_it_is_promoted() {
+    let mut regions = Regions::start();
+    let [east, west] = &mut regions.sides;
+    allow_standby(east, west);
+    create(east, "shop-orders");
+    let failover_of = json!({"witnesses": ["w"], "lease": "30s"});
+    put(west, GROUP, &json!({"leader_alias": "east", "pattern": "shop-*", "standby": true, "synchronous": true, "failover": failover_of}));
+    assert_eq!(regions.leader_with_heir(), EAST);
+    let [east, west] = &mut regions.sides;
+    lose_a_week(east, west);
+    assert_eq!(failover(west)["takeover"]["eligible"], false);
+
+    switch_to(&regions, WEST);
+    write_eventually(&regions.sides[WEST], 1);
+    for side in &regions.sides {
+        assert_eq!(pipelines(side), ["changed new", "made new"]);
+        assert!(has(side, "new", "1"));
+    }
+}
+
+#[test]
+fn a_forced_resume_takes_the_older_state_and_what_it_gives_up_can_be_restored() {
+    let [mut east, west] = clusters(["east", "west"]);
+    allow_standby(&east, &west);
+    create(&east, "shop-orders");
+    let mut group = definition(&east, &west);
+    group["standby"] = json!(true);
+    put(&west, GROUP, &group);
+    syncing(&west, 1);
+    lose_a_week(&mut east, &west);
+
+    west.must(200, "POST", &format!("{GROUP}/_resume"), Some(&json!({"force_resume": true})));
+    becomes(["changed old", "dropped old"], || pipelines(&west));
+    syncing(&west, 1);
+    assert_eq!(retired_names(&west), ["shop-new"]);
+    west.must(200, "POST", &format!("{}/_restore", deleted_path(&west, "made")), None);
+    let restore = format!("{}/_restore", deleted_path(&west, "changed"));
+    west.must(400, "POST", &restore, None);
+    west.must(200, "POST", &restore, Some(&json!({"overwrite": true})));
+    assert_eq!(pipelines(&east), ["changed new", "dropped old", "made new"]);
+    assert_eq!(pipelines(&west), pipelines(&east));
+}
+
+#[test]
+fn a_single_follower_and_a_rule_keep_their_index_and_their_pipelines() {
+    let [mut east, west] = clusters(["east", "west"]);
+    set(&west, &json!({"plugins.replication.replicate.delete_index": true}));
+    put_pipeline(&east, "changed", "old");
+    let copy = copy_disks(&mut east);
+    create_behind(&east, "orders", "new");
+    write(&east, "orders", "1");
+    follow(&east, &west, "orders", "orders");
+    put_pipeline(&east, "changed", "new");
+    let mut rule = definition(&east, &west);
+    (rule["name"], rule["pipelines"]) = (json!("shop"), json!(["*"]));
+    west.must(200, "POST", &format!("{CCR}/_autofollow"), Some(&rule));
+    becomes(["changed new"], || pipelines(&west));
+    becomes(true, || has(&west, "new", "1"));
+
+    put_back(&mut east, &copy);
+    becomes(true, || replication_status(&west, "orders")["reason"].as_str().is_some_and(|why| why.contains("put back")));
+    becomes(true, || get(&west, &format!("{CCR}/autofollow_stats")).to_string().contains("put back"));
+    assert!(has(&west, "new", "1"));
+    assert_eq!(pipelines(&west), ["changed new"]);
+}

@@ -1,0 +1,163 @@
+//! An index stays on the follower, with its aliases, until what replaces it is complete there.
+
+use super::*;
+use crate::groups::{clusters, definition, status_when, syncing};
+use crate::lead::regions::failover;
+use tandem_cluster_tests::process::replication_status;
+
+const DOCUMENTS: u64 = 600;
+
+fn set(node: &TestNode, key: &str, value: impl Into<Value>) {
+    put(node, "/_cluster/settings", &json!({"persistent": {key: value.into()}}));
+}
+
+/// At this rate no copy ends while a test runs.
+fn throttle(west: &TestNode) {
+    set(west, "plugins.replication.replicate.delete_index", true);
+    set(west, "indices.recovery.max_bytes_per_sec", "200b");
+}
+
+fn fill(east: &TestNode, index: &str) {
+    let lines: String = (0..DOCUMENTS).map(|id| format!("{{\"index\":{{\"_id\":\"{id}\"}}}}\n{{\"n\":{id}}}\n")).collect();
+    east.bulk(index, &lines).unwrap();
+    east.must(200, "POST", &format!("/{index}/_flush"), None);
+}
+
+/// Creates `shop-big`, with two shards behind the alias `big`.
+fn create_source(east: &TestNode) {
+    put(east, "/shop-big", &json!({"settings": {"number_of_shards": 2, "number_of_replicas": 0}, "aliases": {"big": {}}}));
+    fill(east, "shop-big");
+}
+
+/// Does what a policy does: shrinks `shop-big` into `shop-small`, moves the alias and deletes the source.
+fn shrink(east: &TestNode) {
+    east.must(200, "PUT", "/shop-big/_block/write", None);
+    let settings = json!({"settings": {"number_of_shards": 1, "number_of_replicas": 0, "index.blocks.write": null}});
+    east.must(200, "POST", "/shop-big/_shrink/shop-small", Some(&settings));
+    east.must(200, "GET", "/_cluster/health/shop-small?wait_for_status=green", None);
+    replace(east, "shop-small");
+}
+
+fn replace(east: &TestNode, index: &str) {
+    let actions = json!([{"remove": {"index": "shop-big", "alias": "big"}}, {"add": {"index": index, "alias": "big"}}]);
+    east.must(200, "POST", "/_aliases", Some(&json!({"actions": actions})));
+    east.must(200, "DELETE", "/shop-big", None);
+}
+
+fn holders(node: &TestNode, alias: &str) -> Vec<String> {
+    texts(&get(node, &format!("/_cat/aliases/{alias}?format=json")), "index")
+}
+
+fn following() -> [TestNode; 2] {
+    let [east, west] = clusters(["east", "west"]);
+    create_source(&east);
+    put(&west, GROUP, &definition(&east, &west));
+    syncing(&west, 1);
+    [east, west]
+}
+
+/// Waits until west has taken all that east has changed so far.
+fn await_metadata(east: &TestNode, west: &TestNode, index: &str) {
+    put(east, &format!("/{index}/_settings"), &json!({"index.gc_deletes": "77s"}));
+    becomes("77s", || get(west, &format!("/{index}/_settings"))[index]["settings"]["index"]["gc_deletes"].clone());
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_standby_takes_over_with_the_source_of_a_shrink_and_names_the_copy_as_missing() {
+    let mut regions = protected(|east, _| create_source(east));
+    throttle(&regions.sides[WEST]);
+    let policy =
+        json!({"policy": {"description": "", "default_state": "hot", "states": [{"name": "hot", "actions": [], "transitions": []}]}});
+    regions.sides[WEST].must(201, "PUT", "/_plugins/_ism/policies/next", Some(&policy));
+    regions.sides[WEST].must(200, "POST", "/_plugins/_ism/add/shop-big", Some(&json!({"policy_id": "next"})));
+    shrink(&regions.sides[EAST]);
+    assert_eq!(count(&regions.sides[WEST], "big"), Some(DOCUMENTS));
+    assert_eq!(regions.leader_with_heir(), EAST);
+
+    lose(&mut regions, EAST);
+    let west = &regions.sides[WEST];
+    assert_eq!((indices(west), count(west, "big")), (vec!["shop-big".to_owned(), "shop-orders".to_owned()], Some(DOCUMENTS)));
+    let missing = &get(west, &format!("{GROUP}/_status"))["tandem"]["group"]["missing"];
+    assert!(missing["shop-small"].as_str().is_some_and(|why| why.contains("[shop-big], whose policy is removed")), "{missing}");
+
+    rejoin(&mut regions, EAST);
+    assert_eq!(retired_names(&regions.sides[EAST]), ["shop-small"]);
+    assert_eq!(count(&regions.sides[EAST], "big"), Some(DOCUMENTS));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn the_first_write_to_an_unfinished_copy_is_acknowledged_only_when_the_standby_is_no_heir() {
+    let regions = protected(|east, _| create_source(east));
+    let [east, west] = &regions.sides;
+    throttle(west);
+    shrink(east);
+    assert_eq!(failover(east)["heirs"], json!(["east", "west"]));
+    assert_eq!(written_to(east, "big"), "shop-small");
+    assert_eq!(failover(east)["heirs"], json!(["east"]));
+
+    set(west, "indices.recovery.max_bytes_per_sec", Value::Null);
+    assert_eq!(regions.leader_with_heir(), EAST);
+    becomes(["shop-orders", "shop-small"], || indices(west));
+    assert_eq!(count(west, "big"), Some(DOCUMENTS + 1));
+}
+
+#[test]
+fn the_source_goes_with_its_alias_when_the_copy_is_complete_whatever_the_time_to_keep_it() {
+    let [east, west] = following();
+    throttle(&west);
+    set(&west, "plugins.replication.keep_deleted", "0s");
+    shrink(&east);
+    await_metadata(&east, &west, "shop-small");
+    assert_eq!((holders(&west, "big"), count(&west, "big")), (vec!["shop-big".to_owned()], Some(DOCUMENTS)));
+    let status = status_when(&west, "it is copying", |status| status["status"] == "BOOTSTRAPPING");
+    assert_eq!(status["tandem"]["group"]["replacing"], json!({"shop-small": ["shop-big"]}));
+
+    set(&west, "indices.recovery.max_bytes_per_sec", Value::Null);
+    syncing(&west, 1);
+    assert_eq!((holders(&west, "big"), count(&west, "big")), (vec!["shop-small".to_owned()], Some(DOCUMENTS)));
+    assert_eq!(indices(&west), ["shop-small"]);
+}
+
+#[test]
+fn an_index_stays_while_the_one_that_it_was_reindexed_into_lags() {
+    let [mut east, west] = following();
+    set(&west, "plugins.replication.replicate.delete_index", true);
+    put(&east, "/shop-new", &json!({"settings": {"number_of_replicas": 0}}));
+    syncing(&west, 2);
+    // As on a full disk, the follower stores no operation, and tries again.
+    put(&west, "/shop-new/_settings", &json!({"index.blocks.read_only_allow_delete": true}));
+    fill(&east, "shop-new");
+    replace(&east, "shop-new");
+    await_metadata(&east, &west, "shop-new");
+    assert_eq!((holders(&west, "big"), count(&west, "big")), (vec!["shop-big".to_owned()], Some(DOCUMENTS)));
+
+    east.kill();
+    west.must(200, "POST", &format!("{GROUP}/_promote"), None);
+    assert_eq!((holders(&west, "big"), count(&west, "big")), (vec!["shop-big".to_owned()], Some(DOCUMENTS)));
+}
+
+#[test]
+fn a_promotion_brings_back_the_index_that_an_unfinished_restore_has_replaced() {
+    let folder = tempfile::tempdir().unwrap();
+    let [mut east, west] = following();
+    east.kill();
+    east.configure([format!("path.repo={}", folder.path().display())]);
+    east.restart();
+    east.must(200, "GET", "/_cluster/health?wait_for_status=green", None);
+    put(&east, "/_snapshot/r", &json!({"type": "fs", "settings": {"location": "r"}}));
+    put(&east, "/_snapshot/r/s?wait_for_completion=true", &json!({}));
+    throttle(&west);
+    east.must(200, "POST", "/shop-big/_close", None);
+    becomes("close", || state_of(&west, "shop-big"));
+    east.must(200, "POST", "/_snapshot/r/s/_restore?wait_for_completion=true", None);
+    becomes("BOOTSTRAPPING", || replication_status(&west, "shop-big")["status"].clone());
+
+    east.kill();
+    let report = west.must(200, "POST", &format!("{GROUP}/_promote"), None);
+    assert!(report["not_promoted"]["shop-big"].is_string(), "{report}");
+    assert_eq!(state_of(&west, "shop-big"), "close");
+    west.must(200, "POST", "/shop-big/_open", None);
+    becomes(Some(DOCUMENTS), || count(&west, "big"));
+}

@@ -1,0 +1,215 @@
+//! Finds the leader indices that take the place of members and are not complete here. Those members stay, with their aliases.
+//!
+//! An index replaces a member if it was resized from it, if it has an alias that the member loses, or if it was restored or resized under
+//! the member's name. It is complete when its files are copied, and it has the operations that the leader had when that was first seen.
+
+use super::compare::Differences;
+use super::watch::{LeaderIndex, LeaderState};
+use crate::CcrServices;
+use crate::promote::{LOOK_INTERVAL, Promoted, observe};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use tandem_common::settings::catalogue::RESIZE_SOURCE_UUID;
+use tandem_common::{Context, IndexUuid, feature_level, poll_until};
+use tandem_state::groups::{Group, Replacement, Replacements, Source};
+use tandem_state::{ClusterState, IndexMetadata, IndexState, ReplicationEntry};
+
+/// How long a plan waits for a copy to catch up. An ordinary swap of aliases then arrives in one step.
+const CATCH_UP_WAIT: Duration = Duration::from_millis(500);
+/// How many copies are compared with their leader indices at once.
+const AT_ONCE: usize = 64;
+
+type Sources = BTreeMap<IndexUuid, Source>;
+type Checkpoints = BTreeMap<String, i64>;
+
+/// Returns the replacements of a group, and takes their sources out of the removals.
+#[tandem_common::boxed]
+pub(super) async fn plan(
+    services: &CcrServices,
+    context: &Context,
+    (state, group): (&ClusterState, &Group),
+    there: &LeaderState,
+    found: &mut Differences<'_>,
+) -> Replacements {
+    if state.feature_level < feature_level::REPLACEMENTS {
+        return Replacements::new();
+    }
+    let (mut unfinished, mut copied) = (Replacements::new(), Vec::new());
+    let view = View::of(state, group, there, found);
+    for listed in &there.indices {
+        let Some(replacement) = view.replacement_by(listed) else { continue };
+        match view.members.get(&listed.uuid).filter(|(index, _)| state.can_be_promoted(index)) {
+            // The leader has acknowledged no write that this follower lacks, or a delay releases nothing before it has arrived.
+            Some((index, _)) if listed.awaited.as_ref().is_some_and(|awaited| awaited.is_empty() || awaited == index.uuid.as_str()) => {}
+            Some((index, _)) if state.holds_back(index) => {}
+            Some(_) => copied.push((listed.uuid.clone(), replacement)),
+            None if listed.awaited.as_ref().is_some_and(String::is_empty) => {}
+            None => drop(unfinished.insert(listed.uuid.clone(), Replacement { awaited: None, ..replacement })),
+        }
+    }
+    for some in copied.chunks(AT_ONCE) {
+        let lags = tandem_common::join_all(some.iter().map(|(_, replacement)| lag(services, context, replacement))).await;
+        for ((leader, replacement), awaited) in some.iter().zip(lags).filter(|(_, awaited)| awaited.is_some()) {
+            unfinished.insert(leader.clone(), Replacement { awaited, ..replacement.clone() });
+        }
+    }
+    keep_sources(state, group, there, &unfinished, found);
+    unfinished
+}
+
+/// Returns the checkpoints that a copy has yet to reach, or `None` if it has reached them.
+async fn lag(services: &CcrServices, context: &Context, replacement: &Replacement) -> Option<Checkpoints> {
+    let look = || observe(services, context, &replacement.index);
+    let awaited = match replacement.awaited.clone().filter(|awaited| !awaited.is_empty()) {
+        Some(awaited) => awaited,
+        None => {
+            let seen = poll_until(LOOK_INTERVAL, CATCH_UP_WAIT, look, |seen: &Promoted| seen.leader_answered).await;
+            let shards = services.cluster.state().indices.get(&replacement.index).map(|index| index.shards.len());
+            if !seen.leader_answered || shards != Some(seen.shards.len()) {
+                return Some(Checkpoints::new());
+            }
+            seen.shards.into_iter().map(|shard| (shard.shard_id, shard.leader_checkpoint)).collect()
+        }
+    };
+    let has_reached = |seen: &Promoted| {
+        awaited
+            .iter()
+            .all(|(id, checkpoint)| seen.shards.iter().any(|shard| shard.shard_id == *id && shard.follower_checkpoint >= *checkpoint))
+    };
+    let seen = poll_until(LOOK_INTERVAL, CATCH_UP_WAIT, look, has_reached).await;
+    (!has_reached(&seen)).then_some(awaited)
+}
+
+/// Marks the sources whose leader index is gone instead of removing them. One whose name is needed still goes; a promotion brings it back.
+fn keep_sources(state: &ClusterState, group: &Group, there: &LeaderState, unfinished: &Replacements, found: &mut Differences<'_>) {
+    let is_needed = |name: &String| {
+        there.indices.iter().any(|listed| {
+            let is_alias = !unfinished.contains_key(&listed.uuid) && listed.metadata.iter().any(|leader| leader.aliases.contains_key(name));
+            is_alias || group.rule.follower_of(&listed.name).as_ref() == Some(name)
+        })
+    };
+    for (uuid, reason) in std::mem::take(&mut found.removed) {
+        let is_source = unfinished.values().any(|replacement| replacement.sources.contains_key(&uuid));
+        match state.index_by_uuid(&uuid).filter(|index| is_source && !is_needed(&index.name)) {
+            Some(index) if state.replications.get(&index.name).is_some_and(|entry| is_marked(entry)) => {}
+            Some(_) => found.deleted.push(uuid),
+            None => found.removed.push((uuid, reason)),
+        }
+    }
+}
+
+fn is_marked(entry: &ReplicationEntry) -> bool {
+    entry.taken.as_ref().is_some_and(|taken| taken.is_deleted)
+}
+
+/// What the members lose with a response of the leader. Pure.
+struct View<'a> {
+    state: &'a ClusterState,
+    group: &'a Group,
+    /// The replacements before the response.
+    earlier: &'a Replacements,
+    /// The members that remain, by their leader indices.
+    members: BTreeMap<&'a IndexUuid, (&'a IndexMetadata, &'a ReplicationEntry)>,
+    /// The members that have all their files, by their leader indices.
+    whole: BTreeMap<&'a IndexUuid, &'a IndexMetadata>,
+    /// The members that lose each alias, or a name that an alias may take.
+    losers: BTreeMap<&'a str, Sources>,
+    /// The members that lose their names.
+    leaving: BTreeMap<&'a str, &'a IndexMetadata>,
+    /// The aliases that have been rolled over.
+    rolled_over: BTreeSet<&'a String>,
+}
+
+impl<'a> View<'a> {
+    fn of(state: &'a ClusterState, group: &'a Group, there: &'a LeaderState, found: &Differences<'_>) -> Self {
+        let earlier = state.groups.get(&group.name).map_or(&group.replacements, |stored| &stored.replacements);
+        let (members, whole, losers, leaving) = Default::default();
+        let known = there.indices.iter().filter_map(|listed| listed.metadata.as_ref()).chain(state.indices.values());
+        let rolled_over = known.flat_map(|index| index.rollover_info.keys()).collect();
+        let mut view = View { state, group, earlier, members, whole, losers, leaving, rolled_over };
+        let listed: BTreeMap<&IndexUuid, &LeaderIndex> = there.indices.iter().map(|index| (&index.uuid, index)).collect();
+        let removed: BTreeSet<&IndexUuid> = found.removed.iter().map(|(uuid, _)| uuid).collect();
+        for (_, entry) in state.replications.iter().filter(|(name, entry)| group.would_start(name, entry)) {
+            let Some(index) = state.index_by_uuid(&entry.follower_uuid) else { continue };
+            if !removed.contains(&index.uuid) {
+                view.members.insert(&entry.leader_uuid, (index, entry));
+            }
+            if !index.all_shards_have_started() || entry.leader_cluster != group.peer.uuid {
+                continue;
+            }
+            view.whole.insert(&entry.leader_uuid, index);
+            let lost: Vec<&String> = match listed.get(&entry.leader_uuid).map(|listed| listed.metadata.as_ref()) {
+                _ if is_marked(entry) => continue,
+                Some(Some(leader)) if !removed.contains(&index.uuid) => {
+                    index.aliases.keys().filter(|alias| !leader.aliases.contains_key(*alias)).collect()
+                }
+                Some(None) => continue,
+                _ => {
+                    view.leaving.insert(&index.name, index);
+                    index.aliases.keys().chain([&index.name]).collect()
+                }
+            };
+            lost.into_iter().for_each(|alias| view.losers.entry(alias).or_default().extend([source(index)]));
+        }
+        // An alias may move on before the copy that it went to is complete.
+        for (leader, replacement) in earlier {
+            let now = listed.get(leader).map(|listed| view.aliases_of(listed)).unwrap_or_default();
+            for alias in replacement.aliases.iter().filter(|alias| !now.contains(*alias)) {
+                view.losers.entry(alias).or_default().extend(replacement.sources.clone());
+            }
+        }
+        view
+    }
+
+    /// Returns the aliases of a leader index.
+    fn aliases_of(&self, listed: &LeaderIndex) -> BTreeSet<String> {
+        let of_member = || {
+            let (index, entry) = self.members.get(&listed.uuid)?;
+            Some(entry.taken.as_ref().and_then(|taken| taken.aliases_due.as_ref()).unwrap_or(&index.aliases).keys().cloned().collect())
+        };
+        let sent = listed.metadata.as_ref().map(|leader| leader.aliases.keys().cloned().collect());
+        sent.or_else(|| Some(self.earlier.get(&listed.uuid)?.aliases.clone())).or_else(of_member).unwrap_or_default()
+    }
+
+    /// Returns what a leader index replaces, if anything.
+    fn replacement_by(&self, listed: &LeaderIndex) -> Option<Replacement> {
+        let (earlier, is_new) = (self.earlier.get(&listed.uuid), !self.members.contains_key(&listed.uuid));
+        if earlier.is_none() && !is_new && self.losers.is_empty() {
+            return None;
+        }
+        let index = self.group.rule.follower_of(&listed.name)?;
+        let mut replacement = Replacement { index, aliases: self.aliases_of(listed), ..earlier.cloned().unwrap_or_default() };
+        let resized = listed.metadata.as_ref().map(|leader| IndexUuid(RESIZE_SOURCE_UUID.text(&leader.settings).to_owned()));
+        let resized = resized.filter(|uuid| !uuid.as_str().is_empty());
+        let is_filled = earlier.is_some() || resized.is_some() || listed.metadata.as_ref().is_some_and(|leader| leader.is_restored());
+        let mut sources = Sources::new();
+        if let Some(uuid) = resized.filter(|_| is_new) {
+            sources.extend(self.earlier.get(&uuid).into_iter().flat_map(|replacement| replacement.sources.clone()));
+            sources.extend(self.whole.get(&uuid).map(|index| source(index)));
+        }
+        sources.extend(self.leaving.get(replacement.index.as_str()).filter(|_| is_filled).map(|index| source(index)));
+        // A rollover begins an empty index beside the old one.
+        for alias in replacement.aliases.iter().filter(|alias| self.losers.contains_key(alias.as_str())) {
+            if is_filled || !self.rolled_over.contains(alias) {
+                sources.extend(self.losers[alias.as_str()].clone());
+            }
+        }
+        for (uuid, new) in sources {
+            replacement.sources.entry(uuid).or_insert(new);
+        }
+        // A source is a member, or has had to give up its name. It may have gained aliases since it became one.
+        let own = self.members.get(&listed.uuid).map(|(index, _)| &index.uuid);
+        replacement.sources.retain(|uuid, source| match self.state.index_by_uuid(uuid).filter(|_| Some(uuid) != own) {
+            Some(index) if !self.state.is_leader_index(index) => {
+                source.aliases.extend(index.aliases.clone());
+                true
+            }
+            index => index.is_some_and(|index| self.state.is_retired(index)),
+        });
+        (!replacement.sources.is_empty()).then_some(replacement)
+    }
+}
+
+fn source(index: &IndexMetadata) -> (IndexUuid, Source) {
+    (index.uuid.clone(), Source { index: index.name.clone(), aliases: index.aliases.clone(), is_closed: index.state == IndexState::Close })
+}

@@ -1,0 +1,91 @@
+//! Keeps the definitions that either cluster of a standby group deletes, and brings them back.
+//!
+//! The leader keeps its own, because definitions change only there. So it need not take a standby's word for what it has deleted.
+
+use super::take::set_definition;
+use crate::ClusterState;
+use crate::command::lifecycle::LifecycleCommand;
+use crate::command::{Command, Facts, NewTemplate, PutTemplate};
+use crate::deleted::DeletedDefinition;
+use crate::standby::{Change, Definitions, Kind, Mismatch};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use tandem_common::{Error, Result, feature_level};
+
+/// Stores a definition as it was before it was deleted.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct RestoreDefinition {
+    /// The definition.
+    pub definition: Change,
+    /// Whether it may replace another of its name.
+    pub overwrite: bool,
+}
+
+impl RestoreDefinition {
+    /// Applies the command. On error, the state is unchanged.
+    ///
+    /// # Errors
+    /// Another definition has the name; a template conflicts with the others.
+    pub fn apply(&self, state: &mut ClusterState) -> Result<()> {
+        let Change { kind: kind_name, name, text } = &self.definition;
+        let unknown = || Error::illegal_argument(format!("{kind_name} [{name}] cannot be restored"));
+        let (kind, text) = Kind::named(kind_name).filter(|kind| kind.is_restorable()).zip(text.as_ref()).ok_or_else(unknown)?;
+        if !self.overwrite && Definitions::of_cluster(state).get(kind, name).is_some_and(|present| present != text) {
+            let reason = format!("{kind_name} [{name}] exists; set [overwrite] to replace it");
+            return Err(Error::AlreadyExists { reason });
+        }
+        let mut changed = state.clone();
+        match kind {
+            Kind::IndexTemplate => {
+                let template = NewTemplate::Composable(serde_json::from_slice(text.as_bytes()).map_err(|_| unknown())?);
+                PutTemplate { name: name.clone(), create: false, template }.apply(&mut changed)?;
+            }
+            Kind::Repository if state.snapshots.is_in_use(name) => return Err(unknown()),
+            _ => set_definition(&mut changed, kind, &self.definition)?,
+        }
+        if kind == Kind::IngestPipeline {
+            changed.awaited_pipelines.remove(name);
+        }
+        *state = changed;
+        Ok(())
+    }
+}
+
+/// Returns the definitions, if `command` may delete one or bring one back on the leader of a standby, or on a former standby.
+pub(in crate::command) fn definitions_before(state: &ClusterState, command: &Command) -> Option<Definitions> {
+    let may_delete = match command {
+        _ if state.feature_level < feature_level::KEPT_DELETIONS => false,
+        Command::RestoreDefinition(_) => true,
+        Command::Lifecycle(command) if !matches!(**command, LifecycleCommand::DeletePolicy(_)) => false,
+        Command::PutTemplate(_) | Command::PutScript(_) | Command::PutSearchPipeline(_) | Command::CreateIndex(_) => false,
+        _ => command.carried_definitions(state).is_some(),
+    };
+    may_delete.then(|| Definitions::of_cluster(state))
+}
+
+/// Keeps the definitions of `before` that the state has lost, and with `keeps_replaced` those that it has another version of. Drops the
+/// kept ones that are back.
+pub(in crate::command) fn keep_deleted(state: &mut ClusterState, facts: &mut Facts, before: &Definitions, keeps_replaced: bool) {
+    let (now, mut deleted) = (Definitions::of_cluster(state), Vec::new());
+    for difference in before.differences(&now) {
+        let is_replaced = difference.mismatch == Mismatch::Changed;
+        let is_lost = difference.mismatch == Mismatch::Missing || (is_replaced && keeps_replaced);
+        if is_lost && Kind::named(&difference.kind).is_some_and(Kind::is_restorable) {
+            let definition = before.change(&difference.kind, &difference.name);
+            deleted.push(DeletedDefinition { id: facts.allocation_id().0, definition, is_replaced, at_millis: facts.at_millis });
+        }
+    }
+    let is_back = |one: &Arc<DeletedDefinition>| now.change(&one.definition.kind, &one.definition.name) == one.definition;
+    if !deleted.is_empty() || state.deleted_definitions.0.iter().any(is_back) {
+        let kept = Arc::make_mut(&mut state.deleted_definitions);
+        kept.0.retain(|one| !is_back(one));
+        kept.extend(deleted);
+    }
+}
+
+/// Drops deleted definitions.
+pub(in crate::command) fn purge(state: &mut ClusterState, ids: &[String]) -> Result<()> {
+    let ids: std::collections::BTreeSet<&String> = ids.iter().collect();
+    Arc::make_mut(&mut state.deleted_definitions).0.retain(|one| !ids.contains(&one.id));
+    Ok(())
+}

@@ -1,0 +1,86 @@
+//! What replication has deleted and can still bring back. A deleted index is stored as a [retired](crate::retired) one that expires.
+
+use super::retired::Retired;
+use super::standby::Change;
+use super::{ClusterState, DiskLevel};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
+use tandem_common::settings::catalogue::KEEP_DELETED;
+use tandem_common::{IndexUuid, NodeId};
+
+/// The most bytes of deleted definitions in the cluster state. Beyond that the oldest go.
+const BYTES_MAX: usize = 32 << 20;
+/// What an entry costs besides its name and its text.
+const ENTRY_BYTES: usize = 128;
+
+/// The deleted definitions, oldest first.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeletedDefinitions(pub VecDeque<Arc<DeletedDefinition>>);
+
+/// A definition as it was before it was deleted or replaced.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeletedDefinition {
+    /// A random id.
+    pub id: String,
+    /// The change that brings it back.
+    pub definition: Change,
+    /// Whether the leader's definition of that name took its place.
+    pub is_replaced: bool,
+    /// When, in epoch milliseconds.
+    pub at_millis: i64,
+}
+
+impl DeletedDefinitions {
+    /// Whether there are none.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Adds definitions, and drops the oldest beyond the limit.
+    pub(crate) fn extend(&mut self, deleted: Vec<DeletedDefinition>) {
+        self.0.extend(deleted.into_iter().map(Arc::new));
+        let size = |Change { name, text, .. }: &Change| ENTRY_BYTES + name.len() + text.as_ref().map_or(0, |text| text.len());
+        let mut bytes: usize = self.0.iter().map(|one| size(&one.definition)).sum();
+        while bytes > BYTES_MAX
+            && let Some(oldest) = self.0.pop_front()
+        {
+            bytes -= size(&oldest.definition);
+        }
+    }
+}
+
+impl ClusterState {
+    /// Iterates over the deleted indices that can be restored.
+    pub fn deleted_indices(&self) -> impl Iterator<Item = (&IndexUuid, &Arc<Retired>)> {
+        self.retired.iter().filter(|(_, retired)| retired.expires)
+    }
+
+    /// Iterates over the retired indices, which stay until they are purged.
+    pub fn retired_indices(&self) -> impl Iterator<Item = (&IndexUuid, &Arc<Retired>)> {
+        self.retired.iter().filter(|(_, retired)| !retired.expires)
+    }
+
+    /// Returns when something that was deleted at this time is purged, in epoch milliseconds; `None` if it is kept.
+    pub fn expiry_of(&self, at_millis: i64) -> Option<i64> {
+        Some(at_millis.saturating_add(i64::try_from(KEEP_DELETED.get(self)?.as_millis()).ok()?))
+    }
+
+    /// Returns the deleted indices that may be purged without a person, oldest first, each with the time of its deletion. The source of
+    /// an unfinished copy is not among them.
+    pub fn purgeable_indices(&self) -> Vec<(i64, &IndexUuid)> {
+        let is_source = |uuid: &IndexUuid| self.groups.values().any(|group| group.has_source(uuid));
+        let is_free = |uuid: &IndexUuid| !is_source(uuid) && !self.snapshots.is_snapshotting(uuid);
+        let free = self.deleted_indices().filter(|(uuid, _)| is_free(uuid));
+        Vec::from_iter(free.map(|(uuid, retired)| (retired.at_millis, uuid)).collect::<BTreeSet<_>>())
+    }
+
+    /// Returns the nodes that need room on their disks: those at the high watermark, and those that the low one keeps from taking a copy.
+    pub fn nodes_in_need_of_room(&self) -> BTreeSet<&NodeId> {
+        let could_take_copy = |node: &NodeId| {
+            let mut shards = self.routing.iter().filter(|(uuid, _)| !self.retired.contains_key(*uuid)).flat_map(|(_, index)| &index.shards);
+            shards.any(|copies| copies.iter().any(|copy| !copy.is_assigned()) && copies.iter().all(|copy| copy.node.as_ref() != Some(node)))
+        };
+        self.disks.iter().filter(|(node, disk)| disk.level >= DiskLevel::High || could_take_copy(node)).map(|(node, _)| node).collect()
+    }
+}

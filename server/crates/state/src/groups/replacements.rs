@@ -1,0 +1,58 @@
+//! Indices that the follower of a group has yet to copy, and that take the place of others.
+
+use super::Group;
+use crate::{AliasMetadata, ClusterState, IndexMetadata};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use tandem_common::IndexUuid;
+
+/// The replacements of a group, by the UUID of the new index on the leader.
+pub type Replacements = BTreeMap<IndexUuid, Replacement>;
+
+/// A leader index that is not complete here, and whose sources stay until it is.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Replacement {
+    /// The name of its follower.
+    pub index: String,
+    /// Its aliases on the leader.
+    pub aliases: BTreeSet<String>,
+    /// The followers that it was resized from, or whose name or aliases it has taken, by their own UUIDs.
+    pub sources: BTreeMap<IndexUuid, Source>,
+    /// Present once its files are copied: the leader's checkpoint that each shard has to reach, by shard id. Empty while they are unknown.
+    pub awaited: Option<BTreeMap<String, i64>>,
+}
+
+/// A follower as it was before it was replaced.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Source {
+    /// Its name.
+    pub index: String,
+    /// Its aliases.
+    pub aliases: BTreeMap<String, AliasMetadata>,
+    /// Whether it was closed.
+    pub is_closed: bool,
+}
+
+impl Group {
+    /// Whether an index of this cluster is the source of a replacement.
+    pub fn has_source(&self, index: &IndexUuid) -> bool {
+        self.replacements.values().any(|replacement| replacement.sources.contains_key(index))
+    }
+}
+
+impl ClusterState {
+    /// Returns the member of a followed group that follows a leader index.
+    pub fn member_following(&self, group: &Group, leader: &IndexUuid) -> Option<&IndexMetadata> {
+        let (_, entry) = self.replications.iter().find(|(name, entry)| entry.leader_uuid == *leader && group.would_start(name, entry))?;
+        self.index_by_uuid(&entry.follower_uuid).map(|index| &**index)
+    }
+
+    /// Returns the replacements whose sources a promotion would open in the place of the new index. The others have just been copied.
+    pub fn unfinished_replacements(&self, group: &Group) -> Replacements {
+        let is_copied = |leader| self.member_following(group, leader).is_some_and(|index| self.can_be_promoted(index));
+        let unfinished = group.replacements.iter().filter(|(leader, replacement)| replacement.awaited.is_some() || !is_copied(leader));
+        unfinished.map(|(leader, replacement)| (leader.clone(), replacement.clone())).collect()
+    }
+}
