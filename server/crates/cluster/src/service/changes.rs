@@ -74,6 +74,15 @@ async fn rehearse(command: Command, bytes: usize, state: Arc<ClusterState>) -> R
     if is_budgeted { blocking::run_stoppable(Lane::Short, apply).await } else { blocking::run_in(Lane::Express, apply).await }
 }
 
+/// Warns of a new index whose name a followed group may come to need. A standby refuses it instead.
+fn warn_if_covered(state: &ClusterState, context: &Context, command: &Command) {
+    let Some(index) = command.created_index() else { return };
+    for group in state.groups.values().filter(|group| group.is_followed() && !group.options.standby && group.would_cover(index)) {
+        let (index, name, leader) = (&index.name, &group.name, &group.peer.name);
+        context.warnings.extend([format!("[{index}] is retired if [{leader}] creates that index: replication group [{name}] covers it")]);
+    }
+}
+
 impl ClusterService {
     /// Submits a command and returns the cluster state once this node has applied it.
     ///
@@ -87,6 +96,7 @@ impl ClusterService {
         for index in &guarded {
             self.wait_for_lead(context, index).await?;
         }
+        warn_if_covered(&self.state(), context, &command);
         let awaited = confirmed::Change::of(self.state(), context, &command);
         let (command, json) = blocking::run_in(Lane::Express, move || command.encode().map(|json| (command, json))).await?;
         let command = rehearse(command, json.len(), self.state()).await?;
