@@ -235,6 +235,23 @@ static IN_PROCESS: OnceLock<Bug> = OnceLock::new();
 static IN_FOLDERS: Mutex<Vec<(Bug, PathBuf)>> = Mutex::new(Vec::new());
 /// Spares the lock in processes that never plant by folder.
 static HAS_FOLDERS: AtomicBool = AtomicBool::new(false);
+static FAILS_ON_MARK: AtomicBool = AtomicBool::new(false);
+
+/// The field that makes indexing panic after [`fail_on_mark`], if a document begins with it.
+pub const FAILING_FIELD: &str = "planted_failure";
+
+/// Makes indexing panic on marked documents for the rest of this process. Unlike a bug, the node must survive it.
+pub fn fail_on_mark() {
+    FAILS_ON_MARK.store(true, Ordering::Relaxed);
+}
+
+/// Returns whether indexing this `_source` is to panic.
+#[inline]
+pub fn fails_on(source: &[u8]) -> bool {
+    cfg!(debug_assertions)
+        && FAILS_ON_MARK.load(Ordering::Relaxed)
+        && source.strip_prefix(b"{\"").is_some_and(|rest| rest.starts_with(FAILING_FIELD.as_bytes()))
+}
 
 /// Plants a bug for the rest of this process. Only the first call counts.
 pub fn in_process(bug: Bug) {

@@ -65,6 +65,7 @@ impl Engine {
     /// Returns the tantivy documents of a record with all its fields. Parses the source unless `parsed` is given.
     pub(super) fn with_fields(&self, record: &Record<'_>, parsed: Option<ParsedDocument>) -> Vec<IndexDocument> {
         let Record { meta, mapping_version, origin } = record;
+        assert!(!planted::fails_on(&meta.source), "a planted failure in indexing");
         let parse = || self.schema.mapping().parse_document(meta.id, &meta.source, ParseMode::Replay(*mapping_version)).unwrap_or_default();
         let mut parsed = parsed.unwrap_or_else(parse);
         self.schema.analyze_values(&mut parsed, self.index.tokenizers(), &self.analysis);
