@@ -120,9 +120,9 @@ fn the_source_goes_with_its_alias_when_the_copy_is_complete_whatever_the_time_to
     assert_eq!(indices(&west), ["shop-small"]);
 }
 
-#[test]
-fn an_index_stays_while_the_one_that_it_was_reindexed_into_lags() {
-    let [mut east, west] = following();
+/// East has moved `big` to `shop-new`, of which west has no document, and has deleted `shop-big`.
+fn reindexed() -> [TestNode; 2] {
+    let [east, west] = following();
     set(&west, "plugins.replication.replicate.delete_index", true);
     put(&east, "/shop-new", &json!({"settings": {"number_of_replicas": 0}}));
     syncing(&west, 2);
@@ -132,10 +132,24 @@ fn an_index_stays_while_the_one_that_it_was_reindexed_into_lags() {
     replace(&east, "shop-new");
     await_metadata(&east, &west, "shop-new");
     assert_eq!((holders(&west, "big"), count(&west, "big")), (vec!["shop-big".to_owned()], Some(DOCUMENTS)));
+    [east, west]
+}
 
+#[test]
+fn an_index_stays_while_the_one_that_it_was_reindexed_into_lags() {
+    let [mut east, west] = reindexed();
     east.kill();
     west.must(200, "POST", &format!("{GROUP}/_promote"), None);
     assert_eq!((holders(&west, "big"), count(&west, "big")), (vec!["shop-big".to_owned()], Some(DOCUMENTS)));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_promotion_that_catches_up_moves_the_alias() {
+    let [_east, west] = reindexed();
+    put(&west, "/shop-new/_settings", &json!({"index.blocks.read_only_allow_delete": null}));
+    west.must(200, "POST", &format!("{GROUP}/_promote?drain_timeout=90s"), None);
+    assert_eq!((holders(&west, "big"), count(&west, "big")), (vec!["shop-new".to_owned()], Some(DOCUMENTS)));
 }
 
 #[test]

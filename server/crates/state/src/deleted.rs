@@ -67,11 +67,13 @@ impl ClusterState {
     }
 
     /// Returns the deleted indices that may be purged without a person, oldest first, each with the time of its deletion. The source of
-    /// an unfinished copy is not among them.
+    /// an unfinished copy is not among them, nor an index whose name such a copy has taken.
     pub fn purgeable_indices(&self) -> Vec<(i64, &IndexUuid)> {
         let is_source = |uuid: &IndexUuid| self.groups.values().any(|group| group.has_source(uuid));
         let is_free = |uuid: &IndexUuid| !is_source(uuid) && !self.snapshots.is_snapshotting(uuid);
-        let free = self.deleted_indices().filter(|(uuid, _)| is_free(uuid));
+        let copies = self.replications.keys().filter_map(|name| self.indices.get(name)).filter(|index| !index.all_shards_have_started());
+        let taken: BTreeSet<&String> = copies.flat_map(|index| index.aliases.keys().chain([&index.name])).collect();
+        let free = self.deleted_indices().filter(|(uuid, retired)| is_free(uuid) && !taken.contains(&retired.index));
         Vec::from_iter(free.map(|(uuid, retired)| (retired.at_millis, uuid)).collect::<BTreeSet<_>>())
     }
 

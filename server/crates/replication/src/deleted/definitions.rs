@@ -2,6 +2,7 @@
 
 use crate::operations::{Call, call};
 use crate::{CcrServices, roles};
+use serde_json::Value;
 use std::time::Duration;
 use tandem_action::admin::publish::publish;
 use tandem_action::security::caller::{CONFIG_UPDATE, Caller, require_full_admin};
@@ -12,7 +13,7 @@ use tandem_security::{access, audit};
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
 use tandem_state::command::standby::RestoreDefinition;
-use tandem_state::standby::{Change, Definitions, Kind};
+use tandem_state::standby::{Change, Definitions, Kind, OWN_ADMINISTRATOR};
 
 /// The timeout for the leader's commit, and for this cluster to take it.
 const RESTORE_LIMIT: Duration = Duration::from_secs(30);
@@ -92,13 +93,14 @@ pub(super) async fn restore(
     overwrite: bool,
 ) -> Result<()> {
     require(services, context, definition, Need::Create)?;
-    let (command, mut after) = (RestoreDefinition { definition: definition.clone(), overwrite }, state.clone());
-    command.apply(&mut after)?;
-    let is_below_admin = Caller::of(services, context).is_ok_and(|user| !user.is_admin(services, context, CONFIG_UPDATE));
-    if is_below_admin
-        && state.security.as_ref().zip(after.security.as_ref()).is_some_and(|(old, new)| needs_admin_level(services, old, new))
-    {
-        require_full_admin(services, context, &format!("{} [{}]", definition.kind, definition.name))?;
+    let command = RestoreDefinition { definition: definition.clone(), overwrite };
+    let (is_privileged, what) = (has_admin_level(services, state, &command)?, format!("{} [{}]", definition.kind, definition.name));
+    if let Ok(caller) = Caller::of(services, context) {
+        // A policy runs with the permissions of the user who stored it.
+        let is_others = author_of(definition).is_some_and(|author| author != caller.user.name);
+        if is_others || (is_privileged && !caller.is_admin(services, context, CONFIG_UPDATE)) {
+            require_full_admin(services, context, &what)?;
+        }
     }
     let Some(group) = state.followed_standby_group() else { return commit(services, context, context, command).await };
     let request = Call::RestoreDefinition(roles::leader_role(group.rule.roles.as_ref()), command);
@@ -111,12 +113,34 @@ pub(super) async fn restore(
     Ok(())
 }
 
+/// Whether a definition has or grants the admin level of the security API.
+///
+/// # Errors
+/// It cannot be restored.
+fn has_admin_level(services: &CcrServices, state: &ClusterState, command: &RestoreDefinition) -> Result<bool> {
+    let mut after = state.clone();
+    command.apply(&mut after)?;
+    let is_of_admins = matches!(guard(&command.definition, Need::Create), Guard::FullAdmin)
+        || (command.definition.kind == Kind::User.name() && command.definition.name == OWN_ADMINISTRATOR);
+    Ok(state.security.as_ref().zip(after.security.as_ref()).is_some_and(|(old, new)| is_of_admins || needs_admin_level(services, old, new)))
+}
+
+fn author_of(definition: &Change) -> Option<String> {
+    let text = definition.text.as_ref().filter(|_| matches!(Kind::named(&definition.kind), Some(Kind::Policy | Kind::SnapshotPolicy)))?;
+    Some(serde_json::from_slice::<Value>(text.as_bytes()).ok()?["user"]["name"].as_str()?.to_owned())
+}
+
 /// On the leader: restores a definition for its standby, which has checked its user.
 ///
 /// # Errors
-/// This cluster has not deleted that definition, and the standby may not store definitions here.
+/// The definition has the admin level. This cluster has not deleted it, and the standby may not store definitions here.
 pub(crate) async fn restore_for_standby(services: &CcrServices, context: &Context, command: RestoreDefinition) -> Result<()> {
     let (state, Change { kind, name, .. }) = (services.cluster.state(), &command.definition);
+    if has_admin_level(services, &state, &command)? {
+        let reason =
+            format!("{kind} [{name}] has the admin level; restore it on the leader [{}], or after a promotion", state.cluster_name);
+        return Err(Error::named("security_exception", 403, reason));
+    }
     let is_known = Definitions::of_cluster(&state).change(kind, name) == command.definition
         || state.deleted_definitions.0.iter().any(|one| one.definition == command.definition);
     if !is_known && access::require_cluster(&services.access, context, &[roles::PUT_DEFINITIONS]).is_err() {

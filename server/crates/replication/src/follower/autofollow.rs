@@ -154,7 +154,14 @@ impl RuleTask {
         let hash = Some(BuildHasherDefault::<DefaultHasher>::default().hash_one((&there.templates, &there.definitions)));
         let is_noted = *noted == hash && state.position_of_rule(&self.rule).is_some();
         if let Some(position) = lineage::read(&state, &there.position).filter(|_| !is_noted) {
-            let note = Command::NoteLeaderPosition(NoteLeaderPosition { rule: self.rule.position_key(), position });
+            // At first this cluster may have versions of its own, such as those that it acknowledged as the leader.
+            let mut replaced = Vec::new();
+            if noted.is_none() {
+                replaced = definitions::differing(&state, &self.rule, &there.definitions);
+                replaced.extend(templates::differing(&self.rule.templates, &there.templates, &state.templates));
+            }
+            let replaced = replaced.into_iter().map(|(kind, name)| (kind.name().to_owned(), name)).collect();
+            let note = Command::NoteLeaderPosition(NoteLeaderPosition { rule: self.rule.position_key(), position, replaced });
             self.services.cluster.submit(&Context::with_timeout(Subject::Node, ACTION, START_LIMIT), note).await?;
             *noted = hash;
         }

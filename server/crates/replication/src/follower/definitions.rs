@@ -8,7 +8,8 @@ use tandem_action::{Services, ingest};
 use tandem_common::{Action, Context, Error, Result, Subject, log, pattern};
 use tandem_state::command::Command;
 use tandem_state::command::lifecycle::{Expected, LifecycleCommand};
-use tandem_state::{FollowRule, Kept};
+use tandem_state::standby::Kind;
+use tandem_state::{ClusterState, FollowRule, Kept};
 
 const ACTION: Action = Action("cluster:admin/plugins/replication/definitions/put");
 /// The timeout for storing one definition.
@@ -40,6 +41,14 @@ pub(super) async fn sync_from_leader(services: &Services, rule: &FollowRule, the
         note("policy", &id, services.cluster.submit(&context(), Command::Lifecycle(Box::new(put))).await.map(drop));
     }
     first
+}
+
+/// Names the definitions that [`sync_from_leader`] would store, each with its kind.
+pub(super) fn differing(state: &ClusterState, rule: &FollowRule, there: &[u8]) -> Vec<(Kind, String)> {
+    let changes = differences(&rule.kept, &read(there).unwrap_or_default(), &Definitions::of(state));
+    let scripts = changes.scripts.keys().map(|id| (Kind::Script, id.clone()));
+    let pipelines = changes.pipelines.keys().map(|id| (Kind::IngestPipeline, id.clone()));
+    scripts.chain(pipelines).chain(changes.policies.keys().map(|id| (Kind::Policy, id.clone()))).collect()
 }
 
 /// Parses the definitions in a leader's response.

@@ -7,6 +7,7 @@ use tandem_cluster::ClusterService;
 use tandem_common::{Action, Context, Error, Result, Subject, log, pattern};
 use tandem_state::Templates;
 use tandem_state::command::{Command, NewTemplate, PutTemplate};
+use tandem_state::standby::Kind;
 
 const ACTION: Action = Action("indices:admin/index_template/put");
 /// The timeout for storing one template.
@@ -29,6 +30,17 @@ pub(super) async fn sync_from_leader(cluster: &ClusterService, patterns: &[Strin
         }
     }
     first
+}
+
+/// Names the templates that [`sync_from_leader`] would store, each with its kind.
+pub(super) fn differing(patterns: &[String], there: &[u8], here: &Templates) -> Vec<(Kind, String)> {
+    let kind = |template: &NewTemplate| match template {
+        NewTemplate::Component(_) => Kind::ComponentTemplate,
+        NewTemplate::Composable(_) => Kind::IndexTemplate,
+        NewTemplate::Legacy(_) => Kind::LegacyTemplate,
+    };
+    let changes = differences(patterns, &serde_json::from_slice(there).unwrap_or_default(), here);
+    changes.into_iter().map(|change| (kind(&change.template), change.name)).collect()
 }
 
 /// Returns the matching templates that differ from the leader's, components before the templates that use them. Pure.

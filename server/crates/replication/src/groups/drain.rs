@@ -52,7 +52,9 @@ pub(super) async fn drain(
             is_taken = matches!(taken, Some(Ok(true))) || matches!(taken, Some(Err(error)) if !matches!(error, Error::IllegalState { .. }));
             continue;
         }
-        if !(is_behind || lacks_metadata) || clock::now() >= deadline {
+        // Otherwise aliases would stay on an index that the leader has replaced.
+        let is_replacing = answers && only.is_empty() && !group.is_paused() && !group.replacements.is_empty();
+        if !(is_behind || lacks_metadata || is_replacing) || clock::now() >= deadline {
             return (seen, moment.map(|moment| unfollowed(&state, group, &moment)).unwrap_or_default());
         }
         clock::sleep(LOOK_INTERVAL).await;

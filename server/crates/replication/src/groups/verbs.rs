@@ -66,12 +66,6 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
         list.push(member.clone());
     }
     let mut command = ResumeGroup { group: name.to_owned(), epoch: group.epoch, resumed: Vec::new(), replaced: Vec::new(), rewound: None };
-    if is_rewound {
-        log::warn!(group = name, "a replication group takes the older state of its leader, on request");
-        let lacking = staying.drain(..).filter_map(|member| state.replications.get(&member));
-        let lacking = lacking.map(|entry| (entry.follower_uuid.clone(), Some(RetiredReason::NotOnLeader))).collect();
-        command.rewound = Some(super::removals(services, context, lacking).await);
-    }
     let mut anew = Vec::new();
     for some in going_on.chunks(AT_ONCE) {
         let planned =
@@ -82,6 +76,13 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
                 None => anew.push(member),
             }
         }
+    }
+    if is_rewound {
+        log::warn!(group = name, "a replication group takes the older state of its leader, on request");
+        let retired = |member: &String, reason| Some((state.replications.get(member)?.follower_uuid.clone(), Some(reason)));
+        let mut removed: Vec<_> = staying.drain(..).filter_map(|member| retired(&member, RetiredReason::NotOnLeader)).collect();
+        removed.extend(anew.drain(..).filter_map(|member| retired(member, RetiredReason::OtherHistory)));
+        command.rewound = Some(super::removals(services, context, removed).await);
     }
     // Discard existing copies only once it is certain that all members can resume.
     for member in anew {

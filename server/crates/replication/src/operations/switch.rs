@@ -104,6 +104,9 @@ pub(super) async fn drain(services: &CcrServices, operation: &Operation) -> Resu
         }
         write_indices.extend(leader.write_aliases.iter().filter(|_| group.is_none()).map(|alias| (alias.clone(), index.name.clone())));
     }
+    if let Some(replacement) = group.and_then(|group| group.replacements.values().next()) {
+        return Ok(Attempt::Waiting(format!("[{}] does not have its aliases yet", replacement.index)));
+    }
     if let Some((name, _)) = followers.values().next().filter(|_| !is_delayed) {
         return Ok(Attempt::Waiting(format!("[{name}] follows an index that the leader no longer has")));
     }

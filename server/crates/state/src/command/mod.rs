@@ -320,7 +320,7 @@ impl Command {
             Command::Channel(command) => command.apply(state),
             Command::Push(command) => command.apply(state),
             Command::Migration(command) => command.apply(state),
-            Command::NoteLeaderPosition(command) => command.apply(state),
+            Command::NoteLeaderPosition(command) => command.apply(state, facts),
             Command::RestoreDefinition(command) => command.apply(state),
             Command::PurgeDefinitions(ids) => standby::purge(state, ids),
             Command::Chunk(_) => Err(Error::internal("a chunk cannot be applied by itself")),

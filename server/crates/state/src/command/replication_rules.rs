@@ -1,5 +1,6 @@
 //! The commands of auto-follow rules, which follow matching indices of a remote cluster as soon as they exist.
 
+use super::{Facts, standby};
 use crate::lineage::StatePosition;
 use crate::{ClusterState, FollowRule};
 use serde::{Deserialize, Serialize};
@@ -40,13 +41,16 @@ pub struct NoteLeaderPosition {
     pub rule: String,
     /// The state.
     pub position: StatePosition,
+    /// The definitions of this cluster that it will replace and that the leader may never have had, by the name of their kind.
+    pub replaced: Vec<(String, String)>,
 }
 
 impl NoteLeaderPosition {
-    pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
+    pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         if !state.all_follow_rules().any(|(_, rule)| rule.position_key() == self.rule) {
             return Err(Error::IllegalState { reason: format!("the rule [{}] was deleted meanwhile", self.rule) });
         }
+        standby::keep_replaced(state, facts, &self.replaced);
         state.advance_position(self.rule.clone(), &self.position);
         Ok(())
     }

@@ -19,6 +19,8 @@ pub struct Replacement {
     pub aliases: BTreeSet<String>,
     /// The followers that it was resized from, or whose name or aliases it has taken, by their own UUIDs.
     pub sources: BTreeMap<IndexUuid, Source>,
+    /// Whether it was resized or restored, so that its files have all that its sources had.
+    pub is_filled: bool,
     /// Present once its files are copied: the leader's checkpoint that each shard has to reach, by shard id. Empty while they are unknown.
     pub awaited: Option<BTreeMap<String, i64>>,
 }
@@ -31,8 +33,17 @@ pub struct Source {
     pub index: String,
     /// Its aliases.
     pub aliases: BTreeMap<String, AliasMetadata>,
+    /// Those of them that the leader has removed from it. It keeps one only if the new index has it.
+    pub removed: BTreeSet<String>,
     /// Whether it was closed.
     pub is_closed: bool,
+}
+
+impl Replacement {
+    /// Whether its files alone do not make it complete. Only the leader can tell when it is.
+    pub fn needs_operations(&self) -> bool {
+        self.awaited.is_some() || !self.is_filled
+    }
 }
 
 impl Group {
@@ -52,7 +63,7 @@ impl ClusterState {
     /// Returns the replacements whose sources a promotion would open in the place of the new index. The others have just been copied.
     pub fn unfinished_replacements(&self, group: &Group) -> Replacements {
         let is_copied = |leader| self.member_following(group, leader).is_some_and(|index| self.can_be_promoted(index));
-        let unfinished = group.replacements.iter().filter(|(leader, replacement)| replacement.awaited.is_some() || !is_copied(leader));
+        let unfinished = group.replacements.iter().filter(|(leader, replacement)| replacement.needs_operations() || !is_copied(leader));
         unfinished.map(|(leader, replacement)| (leader.clone(), replacement.clone())).collect()
     }
 }

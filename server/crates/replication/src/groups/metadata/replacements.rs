@@ -39,9 +39,8 @@ pub(super) async fn plan(
     for listed in &there.indices {
         let Some(replacement) = view.replacement_by(listed) else { continue };
         match view.members.get(&listed.uuid).filter(|(index, _)| state.can_be_promoted(index)) {
-            // The leader has acknowledged no write that this follower lacks, or a delay releases nothing before it has arrived.
+            // The leader has acknowledged no write that this follower lacks.
             Some((index, _)) if listed.awaited.as_ref().is_some_and(|awaited| awaited.is_empty() || awaited == index.uuid.as_str()) => {}
-            Some((index, _)) if state.holds_back(index) => {}
             Some(_) => copied.push((listed.uuid.clone(), replacement)),
             None if listed.awaited.as_ref().is_some_and(String::is_empty) => {}
             None => drop(unfinished.insert(listed.uuid.clone(), Replacement { awaited: None, ..replacement })),
@@ -116,18 +115,16 @@ struct View<'a> {
     losers: BTreeMap<&'a str, Sources>,
     /// The members that lose their names.
     leaving: BTreeMap<&'a str, &'a IndexMetadata>,
-    /// The aliases that have been rolled over.
-    rolled_over: BTreeSet<&'a String>,
+    /// The leader's indices.
+    listed: BTreeMap<&'a IndexUuid, &'a LeaderIndex>,
 }
 
 impl<'a> View<'a> {
     fn of(state: &'a ClusterState, group: &'a Group, there: &'a LeaderState, found: &Differences<'_>) -> Self {
         let earlier = state.groups.get(&group.name).map_or(&group.replacements, |stored| &stored.replacements);
         let (members, whole, losers, leaving) = Default::default();
-        let known = there.indices.iter().filter_map(|listed| listed.metadata.as_ref()).chain(state.indices.values());
-        let rolled_over = known.flat_map(|index| index.rollover_info.keys()).collect();
-        let mut view = View { state, group, earlier, members, whole, losers, leaving, rolled_over };
         let listed: BTreeMap<&IndexUuid, &LeaderIndex> = there.indices.iter().map(|index| (&index.uuid, index)).collect();
+        let mut view = View { state, group, earlier, members, whole, losers, leaving, listed: listed.clone() };
         let removed: BTreeSet<&IndexUuid> = found.removed.iter().map(|(uuid, _)| uuid).collect();
         for (_, entry) in state.replications.iter().filter(|(name, entry)| group.would_start(name, entry)) {
             let Some(index) = state.index_by_uuid(&entry.follower_uuid) else { continue };
@@ -141,7 +138,9 @@ impl<'a> View<'a> {
             let lost: Vec<&String> = match listed.get(&entry.leader_uuid).map(|listed| listed.metadata.as_ref()) {
                 _ if is_marked(entry) => continue,
                 Some(Some(leader)) if !removed.contains(&index.uuid) => {
-                    index.aliases.keys().filter(|alias| !leader.aliases.contains_key(*alias)).collect()
+                    // A rollover begins an empty index beside the old one.
+                    let is_rolled_over = |alias: &String| leader.rollover_info.get(alias) != index.rollover_info.get(alias);
+                    index.aliases.keys().filter(|alias| !leader.aliases.contains_key(*alias) && !is_rolled_over(alias)).collect()
                 }
                 Some(None) => continue,
                 _ => {
@@ -171,6 +170,13 @@ impl<'a> View<'a> {
         sent.or_else(|| Some(self.earlier.get(&listed.uuid)?.aliases.clone())).or_else(of_member).unwrap_or_default()
     }
 
+    fn is_write_index(&self, listed: &LeaderIndex, alias: &str) -> bool {
+        let known = listed.metadata.as_deref().or_else(|| Some(self.members.get(&listed.uuid)?.0));
+        known
+            .and_then(|index| index.aliases.get(alias))
+            .is_some_and(|alias| alias.is_write_index == Some(true) || alias.writes_when_promoted)
+    }
+
     /// Returns what a leader index replaces, if anything.
     fn replacement_by(&self, listed: &LeaderIndex) -> Option<Replacement> {
         let (earlier, is_new) = (self.earlier.get(&listed.uuid), !self.members.contains_key(&listed.uuid));
@@ -181,18 +187,20 @@ impl<'a> View<'a> {
         let mut replacement = Replacement { index, aliases: self.aliases_of(listed), ..earlier.cloned().unwrap_or_default() };
         let resized = listed.metadata.as_ref().map(|leader| IndexUuid(RESIZE_SOURCE_UUID.text(&leader.settings).to_owned()));
         let resized = resized.filter(|uuid| !uuid.as_str().is_empty());
-        let is_filled = earlier.is_some() || resized.is_some() || listed.metadata.as_ref().is_some_and(|leader| leader.is_restored());
+        replacement.is_filled |= resized.is_some() || listed.metadata.as_ref().is_some_and(|leader| leader.is_restored());
         let mut sources = Sources::new();
         if let Some(uuid) = resized.filter(|_| is_new) {
             sources.extend(self.earlier.get(&uuid).into_iter().flat_map(|replacement| replacement.sources.clone()));
             sources.extend(self.whole.get(&uuid).map(|index| source(index)));
         }
-        sources.extend(self.leaving.get(replacement.index.as_str()).filter(|_| is_filled).map(|index| source(index)));
-        // A rollover begins an empty index beside the old one.
-        for alias in replacement.aliases.iter().filter(|alias| self.losers.contains_key(alias.as_str())) {
-            if is_filled || !self.rolled_over.contains(alias) {
-                sources.extend(self.losers[alias.as_str()].clone());
-            }
+        sources.extend(self.leaving.get(replacement.index.as_str()).filter(|_| replacement.is_filled).map(|index| source(index)));
+        // The write index of an alias does not replace an earlier index of it that retention deletes.
+        for (alias, losers) in replacement.aliases.iter().filter_map(|alias| Some((alias, self.losers.get(alias.as_str())?))) {
+            let may_be_earlier = !replacement.is_filled && self.is_write_index(listed, alias);
+            let is_earlier = |source: &Source| {
+                source.aliases.get(alias).is_some_and(|alias| alias.is_write_index == Some(false) && !alias.writes_when_promoted)
+            };
+            sources.extend(losers.clone().into_iter().filter(|(_, source)| !(may_be_earlier && is_earlier(source))));
         }
         for (uuid, new) in sources {
             replacement.sources.entry(uuid).or_insert(new);
@@ -202,6 +210,11 @@ impl<'a> View<'a> {
         replacement.sources.retain(|uuid, source| match self.state.index_by_uuid(uuid).filter(|_| Some(uuid) != own) {
             Some(index) if !self.state.is_leader_index(index) => {
                 source.aliases.extend(index.aliases.clone());
+                let leader = self.state.replications.get(&index.name).map(|entry| &entry.leader_uuid);
+                if let Some(there) = leader.filter(|leader| **leader != listed.uuid).and_then(|leader| self.listed.get(leader)) {
+                    let kept = self.aliases_of(there);
+                    source.removed = source.aliases.keys().filter(|alias| !kept.contains(*alias)).cloned().collect();
+                }
                 true
             }
             index => index.is_some_and(|index| self.state.is_retired(index)),
@@ -211,5 +224,6 @@ impl<'a> View<'a> {
 }
 
 fn source(index: &IndexMetadata) -> (IndexUuid, Source) {
-    (index.uuid.clone(), Source { index: index.name.clone(), aliases: index.aliases.clone(), is_closed: index.state == IndexState::Close })
+    let is_closed = index.state == IndexState::Close;
+    (index.uuid.clone(), Source { index: index.name.clone(), aliases: index.aliases.clone(), is_closed, removed: BTreeSet::new() })
 }

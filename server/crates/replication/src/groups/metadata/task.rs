@@ -132,7 +132,8 @@ async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &
     });
     let mut unfollowed = plan.command.unfollowed.clone();
     // Until the aliases of such a copy are in place, the leader must not count on this cluster to have its writes.
-    let behind: Vec<String> = plan.command.replacements.values().filter(|one| one.awaited.is_some()).map(|one| one.index.clone()).collect();
+    let behind: Vec<String> =
+        plan.command.replacements.values().filter(|one| one.needs_operations()).map(|one| one.index.clone()).collect();
     if !plan.command.is_empty_for(&state, group) {
         resolve::refuse_read_only(&state)?;
         prepare(services, &state, group, &plan).await?;

@@ -42,7 +42,7 @@ pub(super) fn impose(state: &mut ClusterState, group: &Group, taken: &[TakenInde
     }
 }
 
-/// Gives each source the aliases that it had, except those that have gone to a third index, and takes them from the copies.
+/// Gives each source the aliases that it had, except those that were removed or have gone to a third index, and takes them from the copies.
 pub(super) fn keep_aliases(state: &mut ClusterState, replacements: &Replacements) {
     let sources: BTreeSet<&IndexUuid> = replacements.values().flat_map(|replacement| replacement.sources.keys()).collect();
     for replacement in replacements.values() {
@@ -51,7 +51,7 @@ pub(super) fn keep_aliases(state: &mut ClusterState, replacements: &Replacements
             let Some(mut aliases) = state.live_index(uuid).map(|index| index.aliases.clone()) else { continue };
             for (name, alias) in source.aliases.iter().filter(|(name, _)| is_free(state, name)) {
                 let is_elsewhere = || state.alias(name).iter().any(|index| !sources.contains(&index.uuid));
-                if replacement.aliases.contains(name) || !is_elsewhere() {
+                if replacement.aliases.contains(name) || !(source.removed.contains(name) || is_elsewhere()) {
                     aliases.entry(name.clone()).or_insert_with(|| alias.clone());
                 }
             }
@@ -84,7 +84,8 @@ pub(super) fn fall_back(state: &mut ClusterState, facts: &mut Facts, replacement
             lifecycle.removed.insert(uuid.clone());
             places.push(format!("[{name}]{}", if had_policy { ", whose policy is removed" } else { "" }));
         }
-        let what = if replacement.awaited.is_some() { "it lacks operations of the leader" } else { "its first copy was not complete" };
+        let is_open = state.indices.get(&replacement.index).is_some_and(|index| !replacement.sources.contains_key(&index.uuid));
+        let what = if is_open { "it may lack operations of the leader" } else { "its first copy was not complete" };
         let instead = if places.is_empty() { String::new() } else { format!("; its place has {}", places.join(" and ")) };
         missing.insert(replacement.index.clone(), format!("{what}{instead}"));
     }

@@ -83,6 +83,20 @@ pub(in crate::command) fn keep_deleted(state: &mut ClusterState, facts: &mut Fac
     }
 }
 
+/// Keeps the present version of definitions that a rule is about to replace, each given by the name of its kind and its own.
+pub(in crate::command) fn keep_replaced(state: &mut ClusterState, facts: &mut Facts, replaced: &[(String, String)]) {
+    if replaced.is_empty() {
+        return;
+    }
+    let now = Definitions::of_cluster(state);
+    let is_new = |change: &Change| change.text.is_some() && !state.deleted_definitions.0.iter().any(|one| one.definition == *change);
+    let kept = replaced.iter().map(|(kind, name)| now.change(kind, name)).filter(is_new);
+    let kept =
+        kept.map(|definition| DeletedDefinition { id: facts.allocation_id().0, definition, is_replaced: true, at_millis: facts.at_millis });
+    let kept = kept.collect();
+    Arc::make_mut(&mut state.deleted_definitions).extend(kept);
+}
+
 /// Drops deleted definitions.
 pub(in crate::command) fn purge(state: &mut ClusterState, ids: &[String]) -> Result<()> {
     let ids: std::collections::BTreeSet<&String> = ids.iter().collect();
