@@ -78,7 +78,7 @@ impl Folder {
         if self.is_used() && !self.is_secured() {
             fs::write_durably(&was_open, b"")?;
         }
-        self.secure_alone()?;
+        self.mark_secured()?;
         if fs::exists(&was_open) {
             self.remember_dual_mode("true")?;
             fs::remove_file(&was_open)?;
@@ -92,6 +92,16 @@ impl Folder {
     /// # Errors
     /// The directory cannot be written.
     pub fn secure_alone(&self) -> Result<()> {
+        // A killed start may have left the marker. It would begin dual mode when this node gets peers.
+        let was_open = self.data.join(WAS_OPEN);
+        if fs::exists(&was_open) {
+            fs::remove_file(&was_open)?;
+            fs::sync_folder(&self.data)?;
+        }
+        self.mark_secured()
+    }
+
+    fn mark_secured(&self) -> Result<()> {
         fs::create_folders(&self.path())?;
         Ok(fs::remove_file_if_exists(&self.data.join(STAYS_OPEN))?)
     }
@@ -234,5 +244,16 @@ mod tests {
             assert!(found.is_some() || position < has_authority, "{what}");
             assert!(folder.redeem(&token.secret).unwrap() || position < has_token, "{what}");
         }
+    }
+
+    #[test]
+    fn a_start_without_peers_forgets_that_the_node_was_open() {
+        let data = tempfile::tempdir().unwrap();
+        fs::create_folders(&data.path().join("raft/log")).unwrap();
+        fs::write_durably(&data.path().join(WAS_OPEN), b"").unwrap();
+        let folder = Folder::of(data.path());
+        folder.secure_alone().unwrap();
+        folder.secure().unwrap();
+        assert_eq!(folder.dual_mode().unwrap(), None);
     }
 }
