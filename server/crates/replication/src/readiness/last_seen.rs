@@ -6,17 +6,17 @@ use super::{Survey, digests, leaders_of, survey};
 use crate::CcrServices;
 use crate::operations::ACTION;
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::monitor::remote_info::{self, RemoteInfo};
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Context, Error, Result};
 use tandem_security::access;
+use tandem_state::UseRoles;
 use tokio::sync::watch;
 
 /// The pause between two looks.
 const INTERVAL: Duration = Duration::from_secs(5);
-/// After a look that takes this long, nothing counts as known.
+/// After a call that takes this long, its last answer no longer counts.
 const LOOK_LIMIT: Duration = Duration::from_secs(30);
 /// How long after a scrape the task goes on.
 const WANTED_FOR: Duration = Duration::from_secs(600);
@@ -27,12 +27,14 @@ const FIRST_LOOK_WAIT: Duration = Duration::from_secs(2);
 #[derive(Default)]
 pub(crate) struct LastSeen {
     scraped_at: watch::Sender<Option<Instant>>,
-    /// `None` while the task rests, and until its first look has ended.
-    seen: watch::Sender<Option<Arc<Seen>>>,
+    /// Empty while the task rests. Each answer is entered when it comes, so that a silent leader hides no other.
+    seen: watch::Sender<Seen>,
 }
 
 #[derive(Default)]
 struct Seen {
+    /// Whether the first look has ended.
+    has_looked: bool,
     remotes: Vec<RemoteInfo>,
     /// By the alias of the leader.
     surveys: BTreeMap<String, Result<Survey>>,
@@ -46,11 +48,10 @@ pub fn start(services: &CcrServices) {
         loop {
             let scraped_at: Option<Instant> = *scrapes.borrow_and_update();
             if scraped_at.is_some_and(|at| clock::now() < at + WANTED_FOR) {
-                let seen = clock::timeout(LOOK_LIMIT, look(&services)).await.unwrap_or_default();
-                services.last_seen.seen.send_replace(Some(Arc::new(seen)));
+                look(&services).await;
                 clock::sleep(INTERVAL).await;
             } else {
-                services.last_seen.seen.send_replace(None);
+                services.last_seen.seen.send_replace(Seen::default());
                 if scrapes.changed().await.is_err() {
                     return;
                 }
@@ -60,15 +61,31 @@ pub fn start(services: &CcrServices) {
 }
 
 #[tandem_common::boxed]
-async fn look(services: &CcrServices) -> Seen {
+async fn look(services: &CcrServices) {
     let (state, context) = (services.cluster.state(), Context::background(ACTION));
-    let (mut aliases, mut asked) = (Vec::new(), Vec::new());
-    for (alias, use_roles) in leaders_of(&state) {
-        aliases.push(alias.clone());
-        asked.push(survey(services, &context, alias, use_roles));
+    let leaders = leaders_of(&state);
+    services.last_seen.seen.send_modify(|seen| seen.surveys.retain(|alias, _| leaders.contains_key(alias)));
+    let mut asked = Vec::new();
+    for (alias, use_roles) in leaders {
+        asked.push(look_at_leader(services, &context, alias, use_roles));
     }
-    let (remotes, surveys) = tokio::join!(remote_info::execute(services, &context), tandem_common::join_all(asked));
-    Seen { remotes: remotes.unwrap_or_default(), surveys: aliases.into_iter().zip(surveys).collect() }
+    tokio::join!(look_at_remotes(services, &context), tandem_common::join_all(asked));
+    services.last_seen.seen.send_modify(|seen| seen.has_looked = true);
+}
+
+#[tandem_common::boxed]
+async fn look_at_leader(services: &CcrServices, context: &Context, alias: &str, use_roles: Option<&UseRoles>) {
+    let found = clock::timeout(LOOK_LIMIT, survey(services, context, alias, use_roles)).await;
+    let found = found.unwrap_or_else(|| Err(Error::unreachable(format!("[{alias}] does not answer in time"))));
+    services.last_seen.seen.send_modify(|seen| {
+        seen.surveys.insert(alias.to_owned(), found);
+    });
+}
+
+#[tandem_common::boxed]
+async fn look_at_remotes(services: &CcrServices, context: &Context) {
+    let remotes = clock::timeout(LOOK_LIMIT, remote_info::execute(services, context)).await.and_then(Result::ok);
+    services.last_seen.seen.send_modify(|seen| seen.remotes = remotes.unwrap_or_default());
 }
 
 /// Notes a scrape, and returns the other clusters as they were last seen.
@@ -76,21 +93,17 @@ async fn look(services: &CcrServices) -> Seen {
 pub async fn remotes_as_last_seen(services: &CcrServices) -> Vec<RemoteInfo> {
     services.last_seen.scraped_at.send_replace(Some(clock::now()));
     let mut looks = services.last_seen.seen.subscribe();
-    let has_looked = async { looks.wait_for(Option::is_some).await.is_ok() };
+    let has_looked = async { looks.wait_for(|seen| seen.has_looked).await.is_ok() };
     clock::timeout(FIRST_LOOK_WAIT, has_looked).await;
-    latest(services).map(|seen| seen.remotes.clone()).unwrap_or_default()
+    services.last_seen.seen.borrow().remotes.clone()
 }
 
 /// Returns what a leader last answered, as far as the caller may see it.
 pub(super) fn last_survey(services: &CcrServices, context: &Context, alias: &str) -> Result<Survey> {
-    let known = latest(services).and_then(|seen| seen.surveys.get(alias).cloned());
+    let known = services.last_seen.seen.borrow().surveys.get(alias).cloned();
     let mut found = known.unwrap_or_else(|| Err(Error::unreachable(format!("[{alias}] has not answered yet"))))?;
     if !access::is_unlimited(&services.access, context) {
         found.differences.iter_mut().for_each(digests::withhold_security);
     }
     Ok(found)
-}
-
-fn latest(services: &CcrServices) -> Option<Arc<Seen>> {
-    Option::clone(&services.last_seen.seen.borrow())
 }
