@@ -1,7 +1,7 @@
 //! A node that is about to stop hands over the role of cluster manager and its primaries, so that nobody has to detect its failure.
 //!
 //! Both are skipped unless the other nodes have a quorum, as when the whole cluster stops. If a step fails, fault detection does the same
-//! a little later.
+//! a little later. The wait for recoveries is never skipped, but it ends soon without that quorum.
 
 use super::quorum;
 use crate::service::ClusterService;
@@ -14,6 +14,8 @@ use tandem_state::{ClusterState, CopyState, ShardRouting};
 
 /// How long the election of a successor may take.
 const ELECTION_LIMIT: Duration = Duration::from_secs(4);
+/// How long a node with the only copy of a recovering shard goes on probing, if its first probe has found no quorum without it.
+const SECOND_PROBE_LIMIT: Duration = Duration::from_secs(2);
 /// How long the cluster may take to record that the node has left.
 const LEAVE_LIMIT: Duration = Duration::from_secs(1);
 const LOOK_INTERVAL: Duration = Duration::from_millis(50);
@@ -24,6 +26,7 @@ impl ClusterService {
     #[tandem_common::boxed]
     pub async fn prepare_to_leave(&self, deadline: Instant) {
         if !self.has_successors().await {
+            self.wait_for_recoveries(deadline, SECOND_PROBE_LIMIT).await;
             return;
         }
         self.raft.resign();
@@ -31,7 +34,7 @@ impl ClusterService {
         while self.raft.leader().is_none_or(|leader| leader.is_me) && clock::now() < end && self.has_successors().await {
             clock::sleep(LOOK_INTERVAL).await;
         }
-        self.wait_for_recoveries(deadline).await;
+        self.wait_for_recoveries(deadline, ELECTION_LIMIT).await;
     }
 
     /// Takes this node out of the cluster state for the rest of this process, which promotes the replicas of its primaries.
@@ -53,20 +56,20 @@ impl ClusterService {
     }
 
     /// Waits for the replicas of which this node has the only started copy. No recovery can end without a cluster manager, but one probe
-    /// that fails under its load, or an election, does not end the wait.
-    async fn wait_for_recoveries(&self, deadline: Instant) {
+    /// that fails under its load, or an election, does not end the wait. The first probe that passes must come within `patience`.
+    async fn wait_for_recoveries(&self, deadline: Instant, patience: Duration) {
         let awaited = || awaited_shards(&self.state(), &self.node.id);
         if awaited() > 0 {
             log::info!(shards = awaited(), "waiting for replicas that recover from the only copy of their shard");
         }
-        let mut last_managed = clock::now();
+        let mut give_up = clock::now() + patience;
         while awaited() > 0 {
-            if clock::now() >= deadline.min(last_managed + ELECTION_LIMIT) {
+            if clock::now() >= deadline.min(give_up) {
                 log::error!(shards = awaited(), "this node stops with the only copy of some shards; they are unavailable until it is back");
                 return;
             }
             if self.has_manager_or_lease() && self.has_successors().await {
-                last_managed = clock::now();
+                give_up = clock::now() + ELECTION_LIMIT;
             }
             clock::sleep(LOOK_INTERVAL).await;
         }
