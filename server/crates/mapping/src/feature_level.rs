@@ -32,7 +32,8 @@ pub fn level_11_dotted_name(body: &Value) -> Option<String> {
 pub fn level_11_template_field(body: &Value) -> Option<String> {
     let root = body.get("_doc").unwrap_or(body);
     let mut names = root["properties"].as_object().into_iter().flat_map(|properties| properties.keys());
-    let fatal = names.find(|name| name.starts_with('-') || name.as_str() == "_primary_term");
+    let has_nested = || find_in_fields(root, |definition| (definition["type"] == "nested").then(String::new)).is_some();
+    let fatal = names.find(|name| name.starts_with('-') || name.as_str() == "_primary_term" || (name.as_str() == "_root" && has_nested()));
     fatal.map(|name| format!("the field name [{name}]")).or_else(|| level_11_dotted_name(root))
 }
 
@@ -174,5 +175,11 @@ mod tests {
         ] {
             assert_eq!(level_3_feature(&body).is_some(), is_found, "{body}");
         }
+    }
+
+    #[test]
+    fn a_template_with_nested_objects_cannot_have_a_field_named_root() {
+        let body = json!({"properties": {"_root": {"type": "long"}, "a": {"properties": {"n": {"type": "nested"}}}}});
+        assert_eq!(level_11_template_field(&body).as_deref(), Some("the field name [_root]"));
     }
 }

@@ -78,7 +78,7 @@ pub async fn watch(services: &Services, context: &Context, request: wire::WatchI
         cluster_name: state.cluster_name.clone(),
         position: lineage::write(state.position().as_ref()),
         indices,
-        templates: if request.with_templates { to_bytes(&*state.templates)? } else { Bytes::new() },
+        templates: if request.with_templates { to_bytes(&state.templates.for_rule_at(request.feature_level))? } else { Bytes::new() },
         definitions: if request.with_definitions { to_bytes(&Definitions::of(&state))? } else { Bytes::new() },
     })
 }
@@ -101,7 +101,7 @@ fn watched(state: &ClusterState, follower: &Follower<'_>, request: &wire::WatchI
     }
     if request.with_templates {
         // Ignore serialization errors here: such templates could not be sent either.
-        to_bytes(&*state.templates).unwrap_or_default().hash(&mut hasher);
+        to_bytes(&state.templates.for_rule_at(request.feature_level)).unwrap_or_default().hash(&mut hasher);
     }
     let indices: Vec<wire::WatchedIndex> = state
         .indices

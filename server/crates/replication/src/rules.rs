@@ -10,7 +10,7 @@ use tandem_common::{Context, Error, Result, Settings, Subject, feature_level};
 use tandem_proto::history as wire;
 use tandem_security::access;
 use tandem_state::command::{Command, DeleteFollowRule, PauseFollowRule, PutFollowRule};
-use tandem_state::{FollowRule, Kept, UseRoles, resolve};
+use tandem_state::{ClusterState, FollowRule, Kept, UseRoles, resolve};
 
 /// The timeout for contacting the leader when a rule is created.
 const ASK_LIMIT: Duration = Duration::from_secs(10);
@@ -92,7 +92,7 @@ pub(crate) async fn authorized(
     if is_rest {
         bridge::follower::check_rule(services, context, &rule)?;
     }
-    let request = wire::WatchIndicesRequest { user: roles::user_of(context)?, ..watch_request(&rule) };
+    let request = wire::WatchIndicesRequest { user: roles::user_of(context)?, ..watch_request(&state, &rule) };
     let there = bridge::follower::watch_indices(services, &rule.leader_alias, request, ASK_LIMIT).await?;
     if !rule.kept.is_empty() && !is_rest {
         definitions::read(&there.definitions)?;
@@ -104,11 +104,12 @@ pub(crate) async fn authorized(
 }
 
 /// Returns the watch request for everything that a rule needs from its leader, without a long poll.
-pub(crate) fn watch_request(rule: &FollowRule) -> wire::WatchIndicesRequest {
+pub(crate) fn watch_request(state: &ClusterState, rule: &FollowRule) -> wire::WatchIndicesRequest {
     wire::WatchIndicesRequest {
         with_templates: !rule.templates.is_empty(),
         with_definitions: !rule.kept.is_empty(),
         role: roles::leader_role(rule.roles.as_ref()),
+        feature_level: state.feature_level,
         ..wire::WatchIndicesRequest::default()
     }
 }

@@ -142,7 +142,7 @@ impl RuleTask {
             known: known.to_owned(),
             wait_millis: u32::try_from(wait.as_millis()).unwrap_or(u32::MAX),
             position: lineage::write(taken.as_ref()),
-            ..crate::rules::watch_request(&self.rule)
+            ..crate::rules::watch_request(&self.services.cluster.state(), &self.rule)
         };
         let there = crate::bridge::follower::watch_indices(&self.services, &self.rule.leader_alias, request, wait + POLL_GRACE).await?;
         lineage::require_answered(taken.as_ref(), (&there.cluster_uuid, &there.cluster_name), &there.position).map(|()| there)

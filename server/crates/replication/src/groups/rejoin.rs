@@ -66,7 +66,7 @@ pub(crate) async fn follow_again(
         put.metadata = Some(Box::new(plan.command));
         return submit(services, context, GroupCommand::Put(put)).await.map(|_| standby::log_replaced(&group, &plan.standby.replaced));
     }
-    let listing = wire::WatchIndicesRequest { current: true, ..rules::watch_request(&group.rule) };
+    let listing = wire::WatchIndicesRequest { current: true, ..rules::watch_request(&state, &group.rule) };
     let there = services.remotes.get(&state, leader_alias)?.watch_indices(listing, ASK_LIMIT).await?;
     for resync in resyncs(services, context, &state, &group, &there).await? {
         match resync {

@@ -1,4 +1,4 @@
-//! Keeps templates from a standby whose release could make no working index from them.
+//! Keeps templates from a follower whose release could make no working index from them.
 
 use super::{Definitions, Kind};
 use crate::Templates;
@@ -7,6 +7,25 @@ use tandem_common::{Error, Result, feature_level};
 use tandem_mapping::level_11_template_field;
 
 impl Templates {
+    /// Returns the templates that the rules of a follower of feature level `level` may copy. A rule deletes none, so the others are left
+    /// out, with those that are composed of them.
+    #[must_use]
+    pub fn for_rule_at(&self, level: u32) -> Self {
+        let mut sent = self.clone();
+        if level >= feature_level::FIELD_NAMES {
+            return sent;
+        }
+        let is_safe = |mappings: Option<&Value>| mappings.and_then(level_11_template_field).is_none();
+        sent.components.retain(|_, component| is_safe(component.template.mappings.as_ref()));
+        sent.legacy.retain(|_, legacy| is_safe(Some(&legacy.mappings)));
+        let withheld: Vec<&String> = self.components.keys().filter(|name| !sent.components.contains_key(*name)).collect();
+        sent.composable.retain(|_, composable| {
+            is_safe(composable.template.as_ref().and_then(|parts| parts.mappings.as_ref()))
+                && !composable.composed_of.iter().flatten().any(|name| withheld.contains(&name))
+        });
+        sent
+    }
+
     /// Refuses a standby of feature level `level` if one of these templates is among the definitions that are to be `sent`, and needs more.
     ///
     /// # Errors
@@ -55,11 +74,30 @@ mod tests {
             Templates { composable: [("t".to_owned(), Arc::new(composable))].into(), ..Templates::default() },
             Templates { legacy: [("t".to_owned(), Arc::new(legacy))].into(), ..Templates::default() },
         ] {
+            assert_eq!(templates.for_rule_at(10), Templates::default());
+            assert_eq!(templates.for_rule_at(11), templates);
             let state = ClusterState { templates: Arc::new(templates), ..ClusterState::default() };
             let all = Definitions::of(&state, &Group::default());
             assert!(state.templates.check_follower_level(&all, 10).is_err());
             assert_eq!(state.templates.check_follower_level(&all, 11), Ok(()));
             assert_eq!(state.templates.check_follower_level(&Definitions::default(), 10), Ok(()));
         }
+    }
+
+    #[test]
+    fn a_rule_of_an_earlier_release_gets_the_templates_that_use_no_fatal_component() {
+        let component = |field: &str| {
+            let template = TemplateParts { mappings: Some(json!({"properties": {field: {"type": "long"}}})), ..TemplateParts::default() };
+            (field.to_owned(), Arc::new(ComponentTemplate { template, version: None, meta: None }))
+        };
+        let composed =
+            |part: &str| (part.to_owned(), Arc::new(IndexTemplate { composed_of: Some(vec![part.to_owned()]), ..IndexTemplate::default() }));
+        let all = Templates {
+            components: [component("-a"), component("b")].into(),
+            composable: [composed("-a"), composed("b")].into(),
+            ..Templates::default()
+        };
+        let safe = Templates { components: [component("b")].into(), composable: [composed("b")].into(), ..Templates::default() };
+        assert_eq!(all.for_rule_at(0), safe);
     }
 }
