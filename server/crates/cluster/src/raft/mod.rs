@@ -165,8 +165,9 @@ impl RaftNode {
         }
         let part = Arc::new(Participation::silent());
         let network = network::Network { peers, part: Arc::clone(&part), state: state.clone() };
+        let trials = Arc::new(Trials::new(machine.publish_applied.subscribe()));
         let raft = Raft::new(me, config, network, log, machine).await.map_err(fatal)?;
-        let raft = Self { raft, state, confirmed, part, trials: Arc::default(), remembered, lost, led, me, proposer: rng::next_u64() };
+        let raft = Self { raft, state, confirmed, part, trials, remembered, lost, led, me, proposer: rng::next_u64() };
         if !raft.is_initialized().await? {
             raft.take_part(false, None).await;
         }
@@ -331,7 +332,7 @@ impl RaftNode {
     pub(crate) async fn propose(&self, submissions: Vec<Submission>) -> Result<BatchOutcome> {
         let (confirmed, proposer) = (self.confirmed_now(), Some(self.proposer));
         let batch = Batch { submissions, seed: rng::next_u64(), at_millis: clock::wall_millis(), confirmed, proposer };
-        let Tried { batch, refusals, expected } = self.trials.run(batch, &self.state).await?;
+        let Tried { batch, refusals, expected } = self.trials.run(batch).await?;
         let written = if batch.submissions.is_empty() { BatchOutcome::default() } else { self.write(batch).await? };
         drop(expected);
         let mut applied = written.outcomes.into_iter();

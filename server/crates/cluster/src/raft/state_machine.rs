@@ -26,11 +26,11 @@ use tokio::sync::watch;
 
 /// The cluster state and its log position.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-struct Applied {
+pub(super) struct Applied {
     last: Option<LogId<u64>>,
     membership: StoredMembership<u64, BasicNode>,
     #[serde(with = "tandem_state::encoding")]
-    state: ClusterState,
+    pub(super) state: ClusterState,
     /// The outcomes of recent submissions, which make retries idempotent.
     #[serde(default)]
     recent: Recent,
@@ -76,6 +76,8 @@ pub(super) struct StateMachine {
     applied: Applied,
     publish: watch::Sender<Arc<ClusterState>>,
     publish_confirmed: watch::Sender<Confirmed>,
+    /// What the trials of batches start from.
+    pub(super) publish_applied: watch::Sender<Arc<Applied>>,
 }
 
 impl StateMachine {
@@ -88,7 +90,7 @@ impl StateMachine {
         let path = folder.join("snapshot.json");
         let applied = SnapshotFile::read(&path)?.map(|bytes| Applied::decode(&bytes)).transpose()?.unwrap_or_default();
         let file = SnapshotFile::new(path, applied.last);
-        let machine = Self { file, applied, publish, publish_confirmed };
+        let machine = Self { file, applied, publish, publish_confirmed, publish_applied: watch::Sender::default() };
         machine.publish_all();
         Ok(machine)
     }
@@ -103,6 +105,7 @@ impl StateMachine {
     }
 
     fn publish_all(&self) {
+        self.publish_applied.send_replace(Arc::new(self.applied.clone()));
         self.publish_confirmed.send_replace(self.applied.confirmed.clone());
         self.publish.send_replace(Arc::new(self.applied.state.clone()));
     }
@@ -123,7 +126,7 @@ impl Applied {
         }
     }
 
-    fn apply_batch(&mut self, batch: Batch) -> BatchOutcome {
+    pub(super) fn apply_batch(&mut self, batch: Batch) -> BatchOutcome {
         self.note_confirmed(batch.confirmed);
         self.partial.drop_abandoned(batch.at_millis);
         let mut facts = Facts::new(batch.seed, batch.at_millis);
@@ -201,6 +204,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         (outcomes, self.applied) = if takes_long { blocking::run_in(Lane::Express, work).await } else { blocking::here(work) }
             .map_err(|error| machine_error(&error))?;
         self.publish_confirmed.send_replace(self.applied.confirmed.clone());
+        self.publish_applied.send_replace(Arc::new(self.applied.clone()));
         if self.applied.state.version != before {
             self.publish.send_replace(Arc::new(self.applied.state.clone()));
         }

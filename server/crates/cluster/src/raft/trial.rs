@@ -1,21 +1,36 @@
 //! Tries a batch before it is proposed. A committed command that panics stops every node, and again after each restart.
 //!
-//! The cluster manager applies the batch to a copy of the state, with the seed and the time of its log entry. The copy is the state that
-//! the batches in flight will leave. A command that travels in chunks is tried by its submitter instead.
+//! The cluster manager applies the batch to a copy of the state machine, after the batches that are in flight. Those are replayed whenever
+//! the state machine has moved or one of them has ended. One that was applied meanwhile changes nothing, because its ids are known.
 
-use super::{Batch, Submission};
+use super::Batch;
+use super::state_machine::Applied;
 use std::sync::{Arc, Weak};
 use tandem_common::blocking::{self, Lane};
 use tandem_common::{Error, Result, log};
-use tandem_state::ClusterState;
-use tandem_state::command::{Command, Facts};
 use tokio::sync::{Mutex, watch};
 
-type Apply = fn(&Command, &mut ClusterState, &mut Facts) -> Result<()>;
+type Apply = fn(&mut Applied, Batch);
 
-/// The state that the latest batch will leave, while that batch is in flight.
+/// Tries the batches of this node, one at a time.
+pub(super) struct Trials {
+    applied: watch::Receiver<Arc<Applied>>,
+    latest: Mutex<Latest>,
+}
+
+/// What the latest trial has assumed.
 #[derive(Default)]
-pub(super) struct Trials(Mutex<Weak<ClusterState>>);
+struct Latest {
+    applied: Weak<Applied>,
+    /// Oldest first. The last one is its own.
+    in_flight: Vec<Weak<Expected>>,
+}
+
+/// A batch in flight, and what it will leave.
+pub(super) struct Expected {
+    batch: Batch,
+    after: Applied,
+}
 
 /// A batch that was tried.
 pub(super) struct Tried {
@@ -23,97 +38,129 @@ pub(super) struct Tried {
     pub(super) batch: Batch,
     /// For each command of the original batch, why it is refused.
     pub(super) refusals: Vec<Option<Error>>,
-    /// The state after the batch. Later trials start from it until it is dropped.
-    pub(super) expected: Arc<ClusterState>,
+    /// Later trials count the batch as in flight until this is dropped.
+    pub(super) expected: Arc<Expected>,
 }
 
 impl Trials {
+    pub(super) fn new(applied: watch::Receiver<Arc<Applied>>) -> Self {
+        Self { applied, latest: Mutex::default() }
+    }
+
     /// Tries a batch. The caller must propose it at once, so that the log has the order of the trials.
-    pub(super) async fn run(&self, batch: Batch, applied: &watch::Receiver<Arc<ClusterState>>) -> Result<Tried> {
-        let mut latest = self.0.lock().await;
-        let state = latest.upgrade().unwrap_or_else(|| Arc::clone(&applied.borrow()));
-        let tried = blocking::run_in(Lane::Express, move || Ok(sift(&state, batch, Command::apply))).await?;
-        *latest = Arc::downgrade(&tried.expected);
+    pub(super) async fn run(&self, batch: Batch) -> Result<Tried> {
+        let mut latest = self.latest.lock().await;
+        let earlier: Vec<Arc<Expected>> = latest.in_flight.iter().filter_map(Weak::upgrade).collect();
+        // This is read second, so that it has every committed batch that is no longer in flight.
+        let applied: Arc<Applied> = Arc::clone(&self.applied.borrow());
+        let mut next = Latest { applied: Arc::downgrade(&applied), in_flight: earlier.iter().map(Arc::downgrade).collect() };
+        let is_unchanged = next.applied.ptr_eq(&latest.applied) && earlier.len() == latest.in_flight.len();
+        let work = move || {
+            Ok(match earlier.last() {
+                None => sift(&applied, batch, commit),
+                Some(last) if is_unchanged => sift(&last.after, batch, commit),
+                Some(_) => {
+                    let replayed = after(&applied, earlier.iter().map(|one| one.batch.clone()).collect(), commit);
+                    sift(replayed.as_ref().unwrap_or(&*applied), batch, commit)
+                }
+            })
+        };
+        let tried = blocking::run_in(Lane::Express, work).await?;
+        next.in_flight.push(Arc::downgrade(&tried.expected));
+        *latest = next;
         Ok(tried)
     }
 }
 
-/// Takes the commands that panic out of a batch. They are tried one by one only if the whole fails, because each trial copies the state.
-fn sift(state: &ClusterState, mut batch: Batch, apply: Apply) -> Tried {
-    let mut facts = Facts::new(batch.seed, batch.at_millis);
-    if let Ok((expected, _)) = after(state, facts.clone(), &batch.submissions, apply) {
-        return Tried { refusals: vec![None; batch.submissions.len()], batch, expected: Arc::new(expected) };
-    }
-    let (mut expected, mut refusals) = (state.clone(), Vec::new());
-    for submission in std::mem::take(&mut batch.submissions) {
-        let outcome = after(&expected, facts.clone(), std::slice::from_ref(&submission), apply);
-        if let Ok(next) = outcome {
-            (expected, facts) = next;
-            batch.submissions.push(submission);
-            refusals.push(None);
-        } else {
-            let (_, change) = submission.command.source();
-            log::error!(%change, "a change of the cluster state is refused, because applying it panics");
-            refusals.push(Some(Error::internal(format!("the change [{change}] cannot be applied to the cluster state, and was not made"))));
-        }
-    }
-    Tried { batch, refusals, expected: Arc::new(expected) }
+/// The commands' own errors are for the real state to decide.
+fn commit(applied: &mut Applied, batch: Batch) {
+    applied.apply_batch(batch);
 }
 
-/// Does to a copy of the state what the state machine would do. Fails only if that panics.
-fn after(before: &ClusterState, mut facts: Facts, submissions: &[Submission], apply: Apply) -> Result<(ClusterState, Facts)> {
+/// Takes the commands that panic out of a batch. They are found by bisection, because each trial copies the state.
+fn sift(before: &Applied, mut batch: Batch, apply: Apply) -> Tried {
+    let mut refusals = vec![None; batch.submissions.len()];
+    let mut places: Vec<usize> = (0..batch.submissions.len()).collect();
+    let left = loop {
+        match after(before, vec![batch.clone()], apply) {
+            Ok(left) => break left,
+            Err(_) if places.is_empty() => break before.clone(),
+            Err(_) => {}
+        }
+        let lengths: Vec<usize> = (1..places.len()).collect();
+        let fatal = lengths.partition_point(|length| {
+            let mut start = batch.clone();
+            start.submissions.truncate(*length);
+            after(before, vec![start], apply).is_ok()
+        });
+        let refused = batch.submissions.remove(fatal);
+        let (_, change) = refused.command.source();
+        log::error!(%change, "a change of the cluster state is refused, because applying it panics");
+        let reason = format!("the change [{change}] cannot be applied to the cluster state, and was not made");
+        refusals[places.remove(fatal)] = Some(Error::internal(reason));
+    };
+    Tried { expected: Arc::new(Expected { batch: batch.clone(), after: left }), batch, refusals }
+}
+
+/// Applies batches to a copy of the state machine. Fails only if that panics.
+fn after(before: &Applied, batches: Vec<Batch>, apply: Apply) -> Result<Applied> {
     blocking::here(move || {
-        let mut state = before.clone();
-        for submission in submissions {
-            // The command's own errors are for the real state to decide.
-            apply(&submission.command, &mut state, &mut facts).ok();
+        let mut applied = before.clone();
+        for batch in batches {
+            apply(&mut applied, batch);
         }
-        if before.tracks_metadata() {
-            state.note_metadata_changes(before);
-        }
-        state.version += 1;
-        Ok((state, facts))
+        Ok(applied)
     })
 }
 
 #[cfg(test)]
 mod tests {
+    use super::super::Submission;
     use super::*;
     use tandem_common::Settings;
-    use tandem_state::command::Configure;
+    use tandem_state::command::{Command, Configure};
 
-    fn batch(keys: &[&str]) -> Batch {
+    fn batch(first_id: u64, keys: &[&str]) -> Batch {
         let submission = |(id, key): (u64, &&str)| {
             let mut configured = Settings::new();
             configured.set(*key, "1");
             Submission { id, command: Command::Configure(Configure { configured }) }
         };
-        Batch { submissions: (0..).zip(keys).map(submission).collect(), ..Batch::default() }
+        Batch { submissions: (first_id..).zip(keys).map(submission).collect(), ..Batch::default() }
     }
 
-    /// Appends the key of a command to the name of the cluster. Panics, after that change, if the name then has `xx`.
-    fn fragile(command: &Command, state: &mut ClusterState, _: &mut Facts) -> Result<()> {
-        let Command::Configure(command) = command else { return Ok(()) };
-        state.cluster_name.extend(command.configured.iter().map(|(key, _)| key));
-        assert!(!state.cluster_name.contains("xx"));
-        if state.cluster_name.ends_with('e') { Err(Error::illegal_argument("its own error")) } else { Ok(()) }
+    /// Appends the key of each command to the name of the cluster. Panics, after that change, if the name then has `xx`.
+    fn fragile(applied: &mut Applied, batch: Batch) {
+        for submission in batch.submissions {
+            let Command::Configure(command) = submission.command else { continue };
+            applied.state.cluster_name.extend(command.configured.iter().map(|(key, _)| key));
+            assert!(!applied.state.cluster_name.contains("xx"));
+        }
     }
 
     #[test]
     fn only_a_command_that_panics_after_those_before_it_stays_out_of_the_log() {
-        let tried = sift(&ClusterState::default(), batch(&["x", "x", "e", "x"]), fragile);
-        assert_eq!(tried.refusals.iter().map(Option::is_some).collect::<Vec<_>>(), [false, true, false, false]);
+        let tried = sift(&Applied::default(), batch(0, &["x", "x", "e", "x", "x"]), fragile);
+        assert_eq!(tried.refusals.iter().map(Option::is_some).collect::<Vec<_>>(), [false, true, false, false, true]);
         assert_eq!(tried.batch.submissions.iter().map(|submission| submission.id).collect::<Vec<_>>(), [0, 2, 3]);
-        assert_eq!(tried.expected.cluster_name, "xex");
+        assert_eq!(tried.expected.after.state.cluster_name, "xex");
     }
 
     #[tokio::test]
-    async fn a_trial_starts_from_the_batches_that_are_in_flight() {
-        let (trials, (_publish, applied)) = (Trials::default(), watch::channel(Arc::new(ClusterState::default())));
-        let first = trials.run(batch(&[]), &applied).await.unwrap();
-        let second = trials.run(batch(&[]), &applied).await.unwrap();
-        assert_eq!((first.expected.version, second.expected.version), (1, 2));
-        drop((first, second));
-        assert_eq!(trials.run(batch(&[]), &applied).await.unwrap().expected.version, 1);
+    async fn a_trial_starts_from_the_applied_state_and_the_batches_that_are_still_in_flight() {
+        let (publish, applied) = watch::channel(Arc::new(Applied::default()));
+        let trials = Trials::new(applied);
+        let version = |tried: &Tried| tried.expected.after.state.version;
+        let first = trials.run(batch(1, &["a"])).await.unwrap();
+        let failed = trials.run(batch(2, &["b"])).await.unwrap();
+        let resent = trials.run(batch(1, &["a"])).await.unwrap();
+        assert_eq!([&first, &failed, &resent].map(version), [1, 2, 2]);
+        drop(failed);
+        let third = trials.run(batch(3, &["c"])).await.unwrap();
+        assert_eq!(version(&third), 2);
+        // A batch of an earlier cluster manager is applied, and the first one, whose proposer has not heard of that yet.
+        let moved = after(&Applied::default(), vec![batch(9, &["z"]), batch(1, &["a"])], commit).unwrap();
+        publish.send_replace(Arc::new(moved));
+        assert_eq!(version(&trials.run(batch(4, &["d"])).await.unwrap()), 4);
     }
 }
