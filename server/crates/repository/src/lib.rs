@@ -124,20 +124,20 @@ impl Repository {
 
     /// Keeps a folder that has held a snapshot from being made anew, also on a node that has never seen it.
     fn note_use(&self, state: &ClusterState) {
-        self.store.set_used(!self.readonly && self.metadata.folder().is_some_and(|location| state.snapshots.is_used_folder(location)));
+        if !self.readonly {
+            self.store.set_used(state.snapshots.used_locations(&self.name));
+        }
     }
 
     /// Prepares the store of a repository that is being registered. `former` is what was registered under its name so far: a folder that
     /// this one wrote to is not made anew, because its mount may be absent.
     pub async fn create(&self, former: Option<&RepositoryMetadata>) -> Result<()> {
-        let location = self.metadata.settings.text("location");
-        let wrote_here = |former: &RepositoryMetadata| {
-            former.settings.text("location") == location && Options::parse(former).is_ok_and(|options| !options.readonly)
-        };
-        if self.readonly || former.is_some_and(wrote_here) {
+        let writable = former.filter(|former| Options::parse(former).is_ok_and(|options| !options.readonly));
+        let written = writable.and_then(RepositoryMetadata::folder);
+        if self.readonly || (written.is_some() && written == self.metadata.folder()) {
             return Ok(());
         }
-        self.store.create().await.map_err(|error| self.failure(error))
+        self.store.create(written.map(str::to_owned)).await.map_err(|error| self.failure(error))
     }
 
     /// Fails with `refusal` if the repository is read-only.

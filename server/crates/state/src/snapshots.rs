@@ -239,6 +239,13 @@ impl Snapshots {
         self.used_folders.iter().any(|(name, used)| used == location && is_there(name))
     }
 
+    /// Returns the locations that the repository `name` must not make anew, as they were spelled. Its own counts even if it was registered
+    /// with another location since, which may be the same folder.
+    pub fn used_locations(&self, name: &str) -> Vec<String> {
+        let used = self.used_folders.iter().filter(|(user, location)| user.as_str() == name || self.is_used_folder(location));
+        used.map(|(_, location)| location.clone()).collect()
+    }
+
     /// Looks up a policy of snapshot management.
     ///
     /// # Errors

@@ -12,10 +12,10 @@ use super::{Head, RECORD_BYTES_MAX, Source, Store};
 use crate::layout::{DATA, ROOT};
 use bytes::Bytes;
 use futures::future::BoxFuture;
+use parking_lot::Mutex;
 use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use tandem_common::env::fs::{self, File};
 use tandem_common::ids::random_text_id;
 use tandem_common::outside::Outside;
@@ -40,8 +40,12 @@ pub(super) struct Folder {
     allowed: PathBuf,
     /// Exists in the data directory once this node has seen the folder. From then on a missing folder is an error, and not empty.
     seen_mark: Option<PathBuf>,
-    /// Whether the cluster knows that the folder has held a snapshot. A missing folder is an error then, too.
-    is_used: Arc<AtomicBool>,
+    /// The locations that the cluster knows to have held a snapshot. A missing folder is an error too if it is at one of them.
+    used: Arc<Mutex<Vec<String>>>,
+    /// The first entry of `path.repo`, where relative locations begin.
+    base: PathBuf,
+    /// Its location below `base`, unresolved.
+    spelled: PathBuf,
 }
 
 impl Folder {
@@ -51,7 +55,8 @@ impl Folder {
         for path in paths.iter().filter(|path| !path.is_empty()) {
             let Ok(allowed) = resolved(Path::new(path)) else { continue };
             if let Some(root) = resolved(&allowed.join(location)).ok().filter(|root| root.starts_with(&allowed)) {
-                return Ok(Self { root, allowed, seen_mark: None, is_used: Arc::default() });
+                let base = PathBuf::from(paths.iter().find(|first| !first.is_empty()).unwrap_or(path));
+                return Ok(Self { root, allowed, seen_mark: None, used: Arc::default(), spelled: base.join(location), base });
             }
         }
         let hint = if paths.is_empty() { " because this setting is empty" } else { "" };
@@ -86,9 +91,16 @@ impl Folder {
         Box::pin(async move { MOUNTS.run(&target, time_limit(bytes), work).await? })
     }
 
+    /// Whether a location resolves to this folder. One that ends in another name is not resolved, because its mount may hang. Blocking.
+    fn is_at(&self, location: &str) -> bool {
+        let path = self.base.join(location);
+        let is_namesake = [None, self.root.file_name(), self.spelled.file_name()].contains(&path.file_name());
+        is_namesake && resolved(&path).is_ok_and(|root| root == self.root)
+    }
+
     fn check_still_there(&self) -> Result<()> {
-        let is_used = self.is_used.load(Ordering::Relaxed);
-        if self.seen_mark.is_none() && !is_used {
+        let used = self.used.lock().clone();
+        if self.seen_mark.is_none() && used.is_empty() {
             return Ok(());
         }
         let own = self.root.join(ROOT);
@@ -97,7 +109,7 @@ impl Folder {
                 // A full data disk must not stop a snapshot. The next access tries again.
                 fs::create_folders(mark).ok();
             }
-        } else if is_used || self.seen_mark.as_ref().is_some_and(|mark| fs::exists(mark)) {
+        } else if self.seen_mark.as_ref().is_some_and(|mark| fs::exists(mark)) || used.iter().any(|location| self.is_at(location)) {
             let cure = "mount its file system, or unregister the repository and register it again to begin an empty one";
             return Err(Error::Io { reason: format!("the folder [{}] is missing: {cure}", own.display()) });
         }
@@ -202,12 +214,18 @@ fn replace(path: &Path, bytes: &[u8]) -> Result<()> {
 }
 
 impl Store for Folder {
-    fn create(&self) -> BoxFuture<'_, Result<()>> {
-        Self { seen_mark: None, ..self.clone() }.at(ROOT, |path| Ok(fs::create_folders(&path)?))
+    fn create(&self, former: Option<String>) -> BoxFuture<'_, Result<()>> {
+        let folder = Self { seen_mark: None, ..self.clone() };
+        self.call(0, move || {
+            if !former.is_some_and(|former| folder.is_at(&former)) {
+                fs::create_folders(&folder.path(ROOT)?)?;
+            }
+            Ok(())
+        })
     }
 
-    fn set_used(&self, is_used: bool) {
-        self.is_used.store(is_used, Ordering::Relaxed);
+    fn set_used(&self, locations: Vec<String>) {
+        *self.used.lock() = locations;
     }
 
     fn get<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<Bytes>>> {
@@ -295,5 +313,22 @@ mod tests {
         let folder = Folder::open(Path::new("."), &node).unwrap();
         assert!(folder.path("tandem/a").is_ok() && folder.path("link/a").is_err() && folder.path("dangling").is_err());
         assert!(Folder::open(Path::new("a"), &Settings::new()).is_err());
+    }
+
+    #[test]
+    fn a_used_folder_that_is_missing_is_an_error_under_every_spelling() {
+        let top = tempfile::tempdir().unwrap();
+        let mut node = Settings::new();
+        node.set(REPOSITORY_PATHS.key, top.path().to_str().unwrap());
+        let is_refused = |location: &str, used: &str| {
+            let folder = Folder::open(Path::new(location), &node).unwrap();
+            folder.set_used(vec![used.to_owned()]);
+            folder.path(ROOT).is_err()
+        };
+        let absolute = top.path().join("backups");
+        for spelling in ["backups", "backups/", "./backups", "backups/a/..", absolute.to_str().unwrap()] {
+            assert!(is_refused(spelling, "backups") && is_refused("backups", spelling), "{spelling}");
+        }
+        assert!(!is_refused("other", "backups") && !is_refused("a/backups", "backups"));
     }
 }

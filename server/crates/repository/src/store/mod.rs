@@ -24,13 +24,13 @@ const RECORD_BYTES_MAX: u64 = 512 << 20;
 
 /// A store of objects, addressed by key. The caller has validated the keys.
 pub(crate) trait Store: Send + Sync {
-    /// Prepares the store for a repository that may be new. Only a file system needs that.
-    fn create(&self) -> BoxFuture<'_, Result<()>> {
+    /// Prepares the store for a repository that may be new, unless it is at the `former` location. Only a file system needs that.
+    fn create(&self, _former: Option<String>) -> BoxFuture<'_, Result<()>> {
         Box::pin(async { Ok(()) })
     }
 
-    /// Tells the store whether the cluster knows it to have held a snapshot. Only a file system can then be missing without an error.
-    fn set_used(&self, _is_used: bool) {}
+    /// Tells the store which locations the cluster knows to have held a snapshot. Only a file system can be missing without an error.
+    fn set_used(&self, _locations: Vec<String>) {}
 
     /// Reads a whole object; `None` if there is none.
     fn get<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<Bytes>>>;

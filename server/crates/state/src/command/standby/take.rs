@@ -76,7 +76,13 @@ pub(super) fn set_definition(state: &mut ClusterState, kind: Kind, change: &Chan
         Kind::WorkloadGroup => set(&mut state.workload_groups, change)?,
         // An operation has begun since the changes were planned.
         Kind::Repository if state.snapshots.is_in_use(name) => {}
-        Kind::Repository => set(&mut Arc::make_mut(&mut state.snapshots).repositories, change)?,
+        Kind::Repository => {
+            let snapshots = Arc::make_mut(&mut state.snapshots);
+            set(&mut snapshots.repositories, change)?;
+            if !snapshots.repositories.contains_key(name) {
+                snapshots.used_folders.remove(name);
+            }
+        }
         Kind::SnapshotPolicy => {
             let snapshots = Arc::make_mut(&mut state.snapshots);
             set(&mut snapshots.policies, change)?;
