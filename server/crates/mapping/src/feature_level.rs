@@ -90,8 +90,17 @@ impl Mapping {
     /// Names the first field that needs feature level 11, unless it needs that in `known` already. Earlier releases cannot open an index
     /// with such a field, lose its doc values, or mistake it for a field of their own.
     pub fn level_11_field(&self, known: &Mapping) -> Option<String> {
-        let is_known = |leaf: &&LeafField| known.field(&leaf.path).is_some_and(|(_, same)| known.needs_level_11(same));
-        let leaf = self.leaves.iter().filter(|leaf| self.needs_level_11(leaf)).find(|leaf| !is_known(leaf))?;
+        self.added_field(known, Self::needs_level_11)
+    }
+
+    /// As [`Self::level_11_fatal_field`], unless the field is fatal in `known` already.
+    pub fn level_11_added_fatal_field(&self, known: &Mapping) -> Option<String> {
+        self.added_field(known, Self::is_fatal_below_level_11)
+    }
+
+    fn added_field(&self, known: &Mapping, is_sought: fn(&Mapping, &LeafField) -> bool) -> Option<String> {
+        let is_known = |leaf: &&LeafField| known.field(&leaf.path).is_some_and(|(_, same)| is_sought(known, same));
+        let leaf = self.leaves.iter().filter(|leaf| is_sought(self, leaf)).find(|leaf| !is_known(leaf))?;
         Some(described(leaf))
     }
 

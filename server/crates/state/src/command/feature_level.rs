@@ -12,7 +12,7 @@ use tandem_common::settings::catalogue::{
     ALONE_AFTER, APPEND_ONLY, DEFAULT_SEARCH_PIPELINE, INDEX_ANALYSIS, INDEX_KNN, INDEX_SIMILARITY, PERCOLATE_UNMAPPED_AS_TEXT,
     READ_CONSISTENCY, SYNCHRONOUS_FOLLOWERS,
 };
-use tandem_common::{Result, Settings, feature_level, json};
+use tandem_common::{IndexUuid, Result, Settings, feature_level, json};
 use tandem_mapping::{Mapping, level_3_feature, level_7_feature, level_8_field_type, level_11_dotted_name, plugin_analyzers};
 
 impl Command {
@@ -144,7 +144,28 @@ fn level_11_field(command: &Command, state: &ClusterState) -> Option<String> {
         return Finders { mapping: level_11_dotted_name, settings: |_| None }.in_command(command);
     }
     let none = Mapping::default();
-    new_mappings::of(command, state).into_iter().find_map(|(mapping, known)| mapping.level_11_field(known.unwrap_or(&none)))
+    // A follower cannot refuse its leader's documents, so it stops only for a name that would fail its shards.
+    let find: fn(&Mapping, &Mapping) -> Option<String> =
+        if copies_leader(command, state) { Mapping::level_11_added_fatal_field } else { Mapping::level_11_field };
+    new_mappings::of(command, state).into_iter().find_map(|(mapping, known)| find(&mapping, known.unwrap_or(&none)))
+}
+
+/// Whether the mappings of a command are those of leader indices.
+fn copies_leader(command: &Command, state: &ClusterState) -> bool {
+    let is_follower = |uuid: &IndexUuid| {
+        state.index_by_uuid(uuid).is_some_and(|index| state.replications.get(&index.name).is_some_and(|entry| entry.follows(index)))
+    };
+    match command {
+        Command::PutMapping(command) => command.uuids.iter().all(is_follower),
+        Command::ReplaceMapping(command) => is_follower(&command.uuid),
+        Command::StartReplication(_)
+        | Command::ResumeReplication(_)
+        | Command::FollowFork(_)
+        | Command::FollowAgain(_)
+        | Command::Group(_)
+        | Command::Delay(_) => true,
+        _ => false,
+    }
 }
 
 /// Names the feature of level 6 that a command uses.
@@ -273,7 +294,7 @@ fn in_settings(settings: &Settings) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::super::tests::{cluster_with, create, facts, joined_as};
-    use super::super::{DeleteScript, PutMapping, ReplaceMapping};
+    use super::super::{DeleteScript, FollowFork, PutMapping, ReplaceMapping, WantedDeltas};
     use super::*;
     use crate::IndexOrigin;
 
@@ -312,6 +333,19 @@ mod tests {
         add("-a").apply(&mut state, &mut facts()).unwrap();
         assert_eq!(add("b").check_feature_level(&state), Ok(()));
         assert!(add("-b").check_feature_level(&state).is_err());
+    }
+
+    #[test]
+    fn a_follower_below_the_level_takes_its_leaders_names_unless_they_are_fatal() {
+        for (name, is_fatal) in [("-a", true), ("a\0", false)] {
+            let body = serde_json::json!({"properties": {name: {"type": "long"}}});
+            let mapping = Mapping::parse(&body, &tandem_mapping::MappingRules::default()).unwrap();
+            let deltas = WantedDeltas { mapping: Some(mapping.clone()), ..WantedDeltas::default() };
+            let copied = Command::FollowFork(Box::new(FollowFork { follower_index: "a".into(), epoch: 0, deltas }));
+            assert_eq!(copied.check_feature_level(&cluster_at(10)).is_err(), is_fatal, "{name}");
+            let own = Command::ReplaceMapping(ReplaceMapping { uuid: create("a", 1, 0).uuid, mapping });
+            assert!(own.check_feature_level(&cluster_at(10)).is_err(), "{name}");
+        }
     }
 
     #[test]
