@@ -125,6 +125,7 @@ pub(crate) async fn ask_leader(
     let response = remote.describe_index(asked, ASK_LIMIT).await?;
     let mut described = leader::metadata_of(&response)?;
     check_leader(&state, alias, leader, &response, &described, request)?;
+    super::mapping_trial::of_leader(&described).await?;
     roles::drop_foreign_aliases(services, request.roles.as_ref(), &request.follower_index, &mut described);
     Ok((response, described))
 }
@@ -443,6 +444,7 @@ pub(crate) async fn plan_resume(
         return Err(Error::IndexClosed { index: entry.leader_index.clone(), uuid: described.uuid });
     }
     super::analysis::check_follower(services, context, &described, &entry.overrides).await?;
+    super::mapping_trial::of_leader(&described).await?;
     let command = |deltas, restored_leader| ResumeReplication { follower_index: index.to_owned(), deltas, restored_leader };
     if described.uuid != entry.leader_uuid {
         let leader = resync::Leader { alias: &entry.leader_alias, answer: &response, index: &described, roles: entry.roles.as_ref() };

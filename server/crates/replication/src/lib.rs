@@ -24,6 +24,7 @@ pub mod groups;
 pub mod lead;
 pub mod leader;
 mod lineage;
+mod mapping_trial;
 mod names;
 pub mod operations;
 mod overrides;

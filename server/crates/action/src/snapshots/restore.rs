@@ -9,7 +9,8 @@ use std::sync::Arc;
 use tandem_analysis::AnalyzerRegistry;
 use tandem_common::ids::random_text_id;
 use tandem_common::settings::catalogue::{INDEX_UUID, RESTORE_CHECKS_TARGETS, USERS_MAY_RESTORE, warnings};
-use tandem_common::{Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings};
+use tandem_common::{Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings, blocking};
+use tandem_index::schema::ShardSchema;
 use tandem_mapping::{Mapping, MappingRules};
 use tandem_repository::layout::{self, IndexRecord, Manifest};
 use tandem_script::renaming::Renaming;
@@ -85,7 +86,11 @@ pub async fn execute(services: &Services, context: &Context, request: RestoreReq
     let mut indices = Vec::new();
     for (name, selected) in &targets {
         let record: IndexRecord = repository.require(&selected.listed.record).await?;
-        indices.push(plan.index(name, selected, record)?);
+        let index = plan.index(name, selected, record)?;
+        // The shards must open. A field that the index kept without indexing it does not make its backup useless.
+        let mapping = Arc::clone(&index.mapping);
+        blocking::run(move || ShardSchema::check(&mapping, &mapping)).await?;
+        indices.push(index);
     }
     if RESTORE_CHECKS_TARGETS.get(&services.settings) {
         indices.iter().try_for_each(|index| check_other_names(services, context, &state, index))?;

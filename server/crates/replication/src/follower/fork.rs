@@ -123,6 +123,7 @@ async fn describe(task: &ShardTask, entry: &ReplicationEntry) -> Result<IndexMet
     // An old copy of the leader forks too, when it is promoted a second time.
     let position = crate::lineage::write(task.services.cluster.state().position_of_follower(entry));
     let leader = task.describe_leader_at(entry, position).await?;
+    crate::mapping_trial::of_leader(&leader).await?;
     if leader.is_restored() { Err(resync::restored(&task.index)) } else { Ok(leader) }
 }
 

@@ -71,6 +71,9 @@ pub(super) async fn sync_from_leader(
 pub(super) async fn hold_back(cluster: &ClusterService, context: &Context, follower: &str, leader: &IndexMetadata) -> Result<bool> {
     let state = cluster.state();
     let Some(index) = state.indices.get(follower).filter(|index| state.holds_back(index)) else { return Ok(false) };
+    if leader.mapping.version > index.mapping.version {
+        crate::mapping_trial::of_leader(leader).await?;
+    }
     let command = DelayCommand::NoteMetadata(NoteMetadata { follower: index.uuid.clone(), leader: Arc::new(leader.clone()) });
     cluster.submit(context, Command::Delay(Box::new(command))).await.map(|_| true)
 }

@@ -368,6 +368,7 @@ impl ShardTask {
         if state.index_by_uuid(uuid).is_some_and(|index| index.mapping.version >= leader.mapping.version) {
             return Ok(());
         }
+        crate::mapping_trial::of_leader(leader).await?;
         let mapping = tandem_mapping::Mapping::clone(&leader.mapping);
         let command = ReplaceMapping { uuid: uuid.clone(), mapping };
         let state = self.services.cluster.submit(&Context::background(ACTION), Command::ReplaceMapping(command)).await?;

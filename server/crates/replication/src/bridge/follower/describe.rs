@@ -5,7 +5,7 @@ use super::sides::cannot_follow;
 use crate::bridge::translate::{self, Product, ServerVersion};
 use crate::bridge::{Connection, Method, encode};
 use crate::follower::metadata;
-use crate::{CcrServices, analysis, roles};
+use crate::{CcrServices, analysis, mapping_trial, roles};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -158,7 +158,9 @@ pub(super) async fn sync(services: &CcrServices, connection: &Connection, name: 
     }
     let state = services.cluster.state();
     let follower = state.index_by_uuid(&entry.follower_uuid).ok_or_else(|| super::not_here(name))?;
-    if follower.mapping.merge(&mappings, &MappingRules::of_command(&follower.settings)).map_err(refused)? != *follower.mapping {
+    let merged = follower.mapping.merge(&mappings, &MappingRules::of_command(&follower.settings)).map_err(refused)?;
+    if merged != *follower.mapping {
+        mapping_trial::of_added(Arc::new(merged), Arc::clone(&follower.mapping)).await.map_err(refused)?;
         let command = PutMapping { uuids: vec![follower.uuid.clone()], body: mappings.to_string() };
         services.cluster.submit(&context, Command::PutMapping(command)).await.map_err(refused)?;
     }

@@ -5,7 +5,8 @@ use super::poller;
 use super::progress::{ShardProgress, progress};
 use crate::api::{self, StartRequest};
 use crate::bridge::{Connection, backing, is_rest};
-use crate::{CcrServices, analysis, overrides, roles};
+use crate::{CcrServices, analysis, mapping_trial, overrides, roles};
+use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::settings::catalogue::{BLOCK_START, warnings};
 use tandem_common::{Context, Error, PrimaryTerm, Result, feature_level, poll_until};
@@ -72,6 +73,7 @@ pub(crate) async fn start_command(
     overrides::check(&request.settings)?;
     index_settings::check_create(&index.replicated_settings())?;
     analysis::check_follower(services, context, &index, &request.settings).await?;
+    mapping_trial::of_added(Arc::clone(&index.mapping), Arc::default()).await?;
     roles::drop_foreign_aliases(services, request.roles.as_ref(), &request.follower_index, &mut index);
     let answer = wire::DescribeIndexResponse { cluster_uuid, ..Default::default() };
     Ok(StartReplication { rest: Some(rest), ..api::new_follower(&state, request, alias.to_owned(), index.name.clone(), answer, &index) })

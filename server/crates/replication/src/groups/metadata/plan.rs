@@ -6,7 +6,7 @@ use super::replacements;
 use super::watch::LeaderState;
 use crate::api::{self, StartRequest};
 use crate::resync::{self, Leader};
-use crate::{CcrServices, analysis, overrides, roles, standby};
+use crate::{CcrServices, analysis, mapping_trial, overrides, roles, standby};
 use std::time::Duration;
 use tandem_action::admin::create_index;
 use tandem_action::requests::copy_stats;
@@ -159,6 +159,9 @@ impl Planner<'_> {
             if entry.taken_over.settings != leader.settings_version {
                 self.check_analysis(leader, &entry.overrides).await?;
             }
+            if leader.mapping.version > index.mapping.version {
+                mapping_trial::of_leader(leader).await?;
+            }
             return Ok((TakeStep::Update(index.uuid.clone()), None));
         }
         self.check_start(wanted).await?;
@@ -201,6 +204,7 @@ impl Planner<'_> {
         create_index::check_version(&leader.name, &leader.settings)?;
         overrides::refuse_other_shards(&rule.settings, leader)?;
         self.check_analysis(leader, &rule.settings).await?;
+        mapping_trial::of_leader(leader).await?;
         if wanted.listed.leader_cluster.is_empty() {
             return Ok(());
         }
