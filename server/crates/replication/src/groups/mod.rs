@@ -23,7 +23,7 @@ pub use metadata::answer_watch_group;
 pub(crate) use metadata::removals;
 pub(crate) use promote::open;
 pub use promote::{GroupPromotion, PromotedGroup, promote};
-pub(crate) use rejoin::follow_again;
+pub(crate) use rejoin::{follow_again, try_following};
 pub use serve::answer_take_moment;
 pub(crate) use status::progress;
 pub use status::{GroupProgress, GroupState, GroupStatus, get, list, moment_ages, status};

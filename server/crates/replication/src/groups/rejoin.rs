@@ -39,9 +39,7 @@ pub(crate) async fn follow_again(
     if before.is_followed() {
         return Ok(());
     }
-    let roles = before.rule.roles.clone().or(roles);
-    let rule = FollowRule { leader_alias: leader_alias.to_owned(), roles, ..FollowRule::clone(&before.rule) };
-    let mut group = Group { side: Side::Follower, rule: Arc::new(rule), ..Group::clone(before) };
+    let mut group = turned_around(before, leader_alias, roles);
     let leader = tell(services, context, &group, Purpose::Check).await?;
     if leader.follows_caller {
         return Err(Error::ShardNotReady {
@@ -75,6 +73,35 @@ pub(crate) async fn follow_again(
         }
     }
     submit(services, context, GroupCommand::Put(put)).await.map(drop)
+}
+
+/// Checks that the connection and the roles would let [`follow_again`] pass in both clusters. Changes nothing.
+///
+/// # Errors
+/// The other cluster is unreachable, or a permission is missing.
+#[tandem_common::boxed]
+pub(crate) async fn try_following(
+    services: &CcrServices,
+    context: &Context,
+    name: &str,
+    leader_alias: &str,
+    roles: Option<UseRoles>,
+) -> Result<()> {
+    let state = services.cluster.state();
+    let group = turned_around(state.group(name)?, leader_alias, roles);
+    roles::require_start(services, context, group.rule.roles.as_ref(), &group.rule.pattern)?;
+    // Only a call reveals that an idle connection is broken.
+    match tell(services, context, &group, Purpose::Check).await {
+        Err(Error::ConnectTransport { .. }) => tell(services, context, &group, Purpose::Check).await.map(drop),
+        outcome => outcome.map(drop),
+    }
+}
+
+/// Returns a group that this cluster leads as it would follow `leader_alias`. `roles` are for a group that has none of its own.
+fn turned_around(led: &Group, leader_alias: &str, roles: Option<UseRoles>) -> Group {
+    let roles = led.rule.roles.clone().or(roles);
+    let rule = FollowRule { leader_alias: leader_alias.to_owned(), roles, ..FollowRule::clone(&led.rule) };
+    Group { side: Side::Follower, rule: Arc::new(rule), ..Group::clone(led) }
 }
 
 /// For clusters below feature level 6: plans delta resyncs for the local indices that have a follower name of the group but are not members yet. An entry is an error if that

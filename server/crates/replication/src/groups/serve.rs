@@ -81,6 +81,8 @@ pub async fn answer_take_moment(
                 publish(services, &adopting, GroupCommand::Adopt(AdoptGroup { group })).await?;
             }
         }
+        // The leader asks whether it could follow after a takeover.
+        Purpose::Check if group.options.failover.is_some() => follower.require(VALIDATE, &group.rule.pattern)?,
         Purpose::Check | Purpose::Announce | Purpose::Withdraw => {}
     }
     Ok(response)

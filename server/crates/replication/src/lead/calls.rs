@@ -48,6 +48,9 @@ pub(super) struct Configuration {
     pub(super) user: String,
     /// Whether only to check that it could be done.
     pub(super) is_dry_run: bool,
+    /// Whether the called cluster also makes the first call of a rejoin to the caller. Earlier releases ignore this.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) tries_rejoin: bool,
 }
 
 /// The cluster that each connection reaches, by alias. A reconfigured connection is a new object, so it is identified again.

@@ -19,7 +19,7 @@ pub(super) const CHANGE_LIMIT: Duration = Duration::from_secs(25);
 /// The timeout of a call that waits for that.
 const CALL_LIMIT: Duration = Duration::from_secs(30);
 /// The timeout of a call that only checks.
-const CHECK_LIMIT: Duration = Duration::from_secs(10);
+pub(super) const CHECK_LIMIT: Duration = Duration::from_secs(10);
 /// The maximum apply delay with which a follower can still be promoted quickly enough to take over.
 pub(super) const DELAY_MAX: Duration = Duration::from_secs(60);
 /// The permission that failover needs on the pattern of the group: it promotes the indices.
@@ -263,7 +263,7 @@ async fn ask_peer(
 ) -> Result<Option<Arc<Record>>> {
     let remote = calls::connection_to(services, &group.peer, CHECK_LIMIT).await?;
     let user = String::from_utf8_lossy(&roles::user_of(context)?).into_owned();
-    let asked = Configuration { group: group.name.clone(), terms, user, is_dry_run: asking == Asking::DryRun };
+    let asked = Configuration { group: group.name.clone(), terms, user, is_dry_run: asking == Asking::DryRun, tries_rejoin: false };
     calls::call(&remote, &Call::Configure(Box::new(asked)), limit).await
 }
 

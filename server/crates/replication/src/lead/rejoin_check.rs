@@ -21,7 +21,9 @@ pub(crate) async fn check_rejoin(services: &CcrServices, group: &Group, limit: D
     let Some(terms) = record.map(|record| record.terms.clone()) else { return Ok(()) };
     check_own_consents(&state, group)?;
     // In a dry run of the present terms, the leader checks its consent, its connections to this cluster and the witness, and the roles.
-    let asked = Call::Configure(Box::new(Configuration { group: group.name.clone(), terms, user: String::new(), is_dry_run: true }));
+    // It also calls this cluster as a rejoin would. The answer to that makes no further call.
+    let dry_run = Configuration { group: group.name.clone(), terms, user: String::new(), is_dry_run: true, tries_rejoin: true };
+    let asked = Call::Configure(Box::new(dry_run));
     let remote = services.remotes.get(&state, &group.rule.leader_alias)?;
     match clock::timeout(limit, calls::call(&remote, &asked, limit)).await {
         Some(answer) => answer.map(drop),

@@ -3,7 +3,7 @@
 use super::calls::{self, Call, Configuration};
 use super::requests::{RequestVote, ask_manager};
 use super::{background, commit, configure};
-use crate::{CcrServices, roles};
+use crate::{CcrServices, groups, roles};
 use bytes::Bytes;
 use std::sync::Arc;
 use tandem_common::json::to_bytes;
@@ -77,9 +77,9 @@ fn require_peer(state: &ClusterState, caller: &Peer, group: &str) -> Result<()> 
 }
 
 async fn configured(services: &CcrServices, context: &Context, caller: &Peer, asked: Configuration) -> Result<Option<Arc<Record>>> {
-    let Configuration { group, terms, user, is_dry_run } = asked;
+    let Configuration { group, terms, user, is_dry_run, tries_rejoin } = asked;
     let (state, own) = (services.cluster.state(), background(configure::CHANGE_LIMIT));
-    if !is_dry_run {
+    if !is_dry_run || tries_rejoin {
         require_peer(&state, caller, &group)?;
     }
     if terms.mode == Mode::Off {
@@ -97,7 +97,16 @@ async fn configured(services: &CcrServices, context: &Context, caller: &Peer, as
     if let Some(both) = terms.roles.as_ref().filter(|_| terms.rejoin) {
         Follower::of(&services.access, context, &both.follower, user)?;
     }
-    let witness_alias = configure::check_here(services, caller, &terms.witness).await?;
+    let calling_back = async {
+        if !tries_rejoin {
+            return Ok(());
+        }
+        let remote = calls::connection_to(services, caller, configure::CHECK_LIMIT).await?;
+        groups::try_following(services, &own, &group, remote.alias(), terms.roles.clone()).await
+    };
+    let (witness_alias, called_back) = tokio::join!(configure::check_here(services, caller, &terms.witness), calling_back);
+    let witness_alias = witness_alias?;
+    called_back?;
     if is_dry_run { Ok(None) } else { configure::as_holder(services, &own, &group, terms, Some(witness_alias)).await }
 }
 
