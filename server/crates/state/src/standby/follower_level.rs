@@ -90,8 +90,9 @@ mod tests {
             let template = TemplateParts { mappings: Some(json!({"properties": {field: {"type": "long"}}})), ..TemplateParts::default() };
             (field.to_owned(), Arc::new(ComponentTemplate { template, version: None, meta: None }))
         };
-        let composed =
-            |part: &str| (part.to_owned(), Arc::new(IndexTemplate { composed_of: Some(vec![part.to_owned()]), ..IndexTemplate::default() }));
+        let composed = |part: &str| {
+            (part.to_owned(), Arc::new(IndexTemplate { composed_of: Some(vec![part.to_owned()]), ..IndexTemplate::default() }))
+        };
         let all = Templates {
             components: [component("-a"), component("b")].into(),
             composable: [composed("-a"), composed("b")].into(),
