@@ -72,3 +72,21 @@ fn a_leader_that_has_restored_a_global_state_rejoins_after_a_takeover() {
     }
     eventually(LIMIT, "the follower is ready", || readiness(follower)["ready"] == true);
 }
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_follower_is_not_ready_while_the_connection_of_its_leader_has_no_roles() {
+    let regions = Regions::start_secured();
+    let [_, west] = &regions.sides;
+    regions.put_group(true, json!({"lease": LONG_LEASE}));
+    eventually(LIMIT, "the follower is ready", || readiness(west)["ready"] == true);
+    let give = |roles: Value| west.must(200, "PUT", "/_plugins/_security/api/remote_clusters/east", Some(&json!({"roles": roles})));
+    give(json!([]));
+    eventually(LIMIT, "the rejoin is named as a problem", || {
+        let is_named = |problem: &Value| problem["kind"] == "rejoin" && problem["reason"].as_str().unwrap().contains("permissions");
+        let answer = readiness(west);
+        answer["ready"] == false && answer["problems"].as_array().unwrap().iter().any(is_named)
+    });
+    give(json!(["cross_cluster_replication_leader_full_access"]));
+    eventually(LIMIT, "the follower is ready again", || readiness(west)["ready"] == true);
+}
