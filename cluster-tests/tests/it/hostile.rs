@@ -82,6 +82,7 @@ async fn ask_everything(address: &str, uuid: &str) {
                 lease_id: "stranger-delta".into(),
                 lease_source: String::new(),
                 whole_log: false,
+                keeps_alive: false,
             };
             let Ok(delta) = ask!(client, begin_delta, delta) else { continue };
             let wanted = garbage.iter().map(|bytes| Part::Wanted(bytes.clone().into()));

@@ -484,6 +484,9 @@ pub struct BeginDeltaRequest {
     /// Whether the lease covers all retained history, not only the operations after the pinned state.
     #[prost(bool, tag = "6")]
     pub whole_log: bool,
+    /// Whether the caller reads every few seconds for as long as it needs the state. Its silence then means that it has gone.
+    #[prost(bool, tag = "7")]
+    pub keeps_alive: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct BeginDeltaResponse {

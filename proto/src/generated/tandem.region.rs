@@ -88,6 +88,9 @@ pub struct TakeMomentResponse {
     /// How often the group has been promoted, as far as this cluster knows.
     #[prost(uint64, tag = "3")]
     pub promotions: u64,
+    /// The feature level of this cluster; zero before level 11.
+    #[prost(uint32, tag = "24")]
+    pub leader_level: u32,
     /// The wall clock of the cluster that took the moment. Only a label.
     #[prost(int64, tag = "4")]
     pub at_millis: i64,
@@ -176,6 +179,9 @@ pub struct WatchGroupResponse {
     /// The version of the cluster state that all of this response was read from.
     #[prost(uint64, tag = "3")]
     pub version: u64,
+    /// The group's `alone_after` and when it was set, in JSON; empty if it never was, or if the caller is below feature level 11.
+    #[prost(bytes = "bytes", tag = "24")]
+    pub alone_after: ::prost::bytes::Bytes,
     /// Never zero. If it equals `seen`, nothing has changed and the fields below are empty.
     #[prost(fixed64, tag = "4")]
     pub fingerprint: u64,

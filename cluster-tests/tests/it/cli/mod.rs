@@ -71,6 +71,11 @@ fn at(node: &TestNode, words: &str) -> Ran {
     run(&mut command)
 }
 
+/// Runs a command that the doctor has printed, which must succeed.
+pub(crate) fn follow_advice(node: &TestNode, command: &Value) {
+    at(node, command.as_str().unwrap().strip_prefix("tandem ").unwrap()).ends_with(0);
+}
+
 /// The findings of the doctor's `check`.
 pub(crate) fn findings(node: &TestNode, check: &str) -> Vec<Value> {
     let report = at(node, "doctor --json").json();

@@ -120,8 +120,12 @@ fn a_follower_that_lacks_a_synonyms_file_stays_paused_and_names_it() {
     open_with_synonyms(&east);
 
     let resume = format!("{CCR}/shop-1/_resume");
-    let refused = west.must(400, "POST", &resume, Some(&json!({})));
-    assert!(refused.to_string().contains(SYNONYMS), "{refused}");
+    let start = json!({"leader_alias": "leader", "leader_index": "shop-1"});
+    for (method, target, body) in [("POST", resume.clone(), json!({})), ("PUT", format!("{CCR}/second/_start"), start)] {
+        let error = west.must(404, method, &target, Some(&body))["error"].take();
+        assert_eq!(error["type"], "resource_not_found_exception");
+        assert!(error["reason"].as_str().unwrap().contains(&format!("index.analysis.filter.same.synonyms_path: {SYNONYMS}")), "{error}");
+    }
     assert_eq!(replication_status(&west, "shop-1")["status"], "PAUSED");
     assert!(get(&west, "/_cluster/health")["status"] == "green" && has(&west, "shop-1", "before"));
 

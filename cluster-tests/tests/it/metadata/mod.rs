@@ -2,13 +2,16 @@
 
 mod acknowledgements;
 mod active_active;
+mod alone;
 mod analysis;
 mod closed;
 pub(crate) mod deleted;
 mod further_followers;
 mod old_leader;
 mod replacements;
+mod placement;
 mod retired;
+mod switchovers;
 mod takeovers;
 
 use crate::lead::regions::{GROUP, LIMIT, Regions, wait_for_lead};

@@ -125,3 +125,9 @@ pub const KEPT_DELETIONS: u32 = 11;
 pub const REPLACEMENTS: u32 = 11;
 /// A standby creates no index that its group covers.
 pub const STANDBY_PATTERN: u32 = 11;
+/// `alone_after` as an option of a group.
+pub const GROUP_ALONE_AFTER: u32 = 11;
+/// Putting a group restarts only the replications that it changes.
+pub const UNDISTURBED_MEMBERS: u32 = 11;
+/// Allocation filters that name nodes stay with their cluster, and overrides apply without a running shard.
+pub const FOLLOWER_PLACEMENT: u32 = 11;

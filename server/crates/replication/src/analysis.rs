@@ -13,7 +13,7 @@ use tandem_state::IndexMetadata;
 /// Checks the settings that a follower of `leader` would have. Word lists are files of each node, so all data nodes are asked for them.
 ///
 /// # Errors
-/// An analyzer is invalid here, or a node lacks a file. The error names it.
+/// An analyzer is invalid here; `resource_not_found_exception` if a node lacks a file. The error names it.
 #[tandem_common::boxed]
 pub(crate) async fn check_follower(services: &CcrServices, context: &Context, leader: &IndexMetadata, overrides: &Settings) -> Result<()> {
     let mut settings = leader.replicated_settings();
@@ -25,6 +25,9 @@ pub(crate) async fn check_follower(services: &CcrServices, context: &Context, le
     }
     for node in state.nodes.values().filter(|node| node.is_data()) {
         match ask(services, context, &node.id, CheckAnalysis(settings.clone()), STATS_TIMEOUT).await {
+            Err(Error::ResourceNotFound { reason }) => {
+                return Err(Error::ResourceNotFound { reason: format!("node [{}]: {reason}", node.name) });
+            }
             // A node that does not answer is about to leave.
             Err(error) if !error.is_retryable() => return Err(Error::illegal_argument(format!("node [{}]: {error}", node.name))),
             _ => {}
@@ -36,14 +39,11 @@ pub(crate) async fn check_follower(services: &CcrServices, context: &Context, le
 /// Builds the analyzers on this node.
 pub(crate) async fn check_here(settings: Settings) -> Result<()> {
     // The error of an analyzer names only the setting, as in OpenSearch.
-    let with_file = |error: Error, settings: &Settings| match missing_file(settings) {
-        Some((key, path)) => Error::illegal_argument(format!("{error}: [{path}] of [{key}] is missing")),
-        None => error,
-    };
-    blocking::run(move || AnalyzerRegistry::new(&settings).map(drop).map_err(|error| with_file(error, &settings))).await
+    blocking::run(move || AnalyzerRegistry::new(&settings).map(drop).map_err(|error| missing_file(&settings).unwrap_or(error))).await
 }
 
-/// Returns the first setting that names a file which this node lacks, and that file.
-pub(crate) fn missing_file(settings: &Settings) -> Option<(&str, &str)> {
-    files(settings).map(|file| (file.key, file.path)).find(|(_, path)| !has_word_file(path))
+/// Returns the error for the first setting that names a file which this node lacks.
+pub(crate) fn missing_file(settings: &Settings) -> Option<Error> {
+    let file = files(settings).find(|file| !has_word_file(file.path))?;
+    Some(Error::ResourceNotFound { reason: format!("IOException while reading {}: {}", file.key, file.path) })
 }

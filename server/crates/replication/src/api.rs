@@ -435,7 +435,7 @@ pub(crate) async fn plan_resume(
     }
     roles::require_changes(services, entry.roles.as_ref(), index)?;
     if entry.rest.is_some() {
-        return bridge::follower::plan_resume(services, index, entry, force).await;
+        return bridge::follower::plan_resume(services, context, index, entry, force).await;
     }
     let remote = services.remotes.get(state, &entry.leader_alias)?;
     let response = remote.describe_index(describe_request(state, entry), ASK_LIMIT).await?;
@@ -528,7 +528,7 @@ pub(crate) async fn rebootstrap_command(
     Ok(command)
 }
 
-/// Replaces the settings that override the leader's. They take effect as soon as replication is running.
+/// Replaces the settings that override the leader's. Dynamic ones take effect at once, and the others while replication runs.
 ///
 /// # Errors
 /// A setting is unknown or invalid; replication is not in progress or has failed.

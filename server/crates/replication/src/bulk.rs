@@ -231,7 +231,9 @@ async fn resume_obstacle(services: &CcrServices, state: &ClusterState, index: &s
     let context = Context::with_timeout(Subject::Node, Verb::Resume.action(), left);
     let error = clock::timeout(left, Box::pin(api::plan_resume(services, &context, state, index, false))).await?.err()?;
     match error {
-        Error::ResourceNotFound { .. } => Some(format!("Retention lease doesn't exist. Replication can't be resumed for {index}")),
+        error if error == api::history_gone(index) => {
+            Some(format!("Retention lease doesn't exist. Replication can't be resumed for {index}"))
+        }
         error if error.is_retryable() => None,
         error => Some(error.to_string()),
     }

@@ -24,10 +24,7 @@ pub(crate) fn check(overrides: &Settings) -> Result<()> {
 /// `validation_exception` for data, `resource_not_found_exception` for analyzers.
 pub(crate) fn refuse_files(overrides: &Settings) -> Result<()> {
     index_settings::check_data_path(overrides)?;
-    match super::analysis::missing_file(overrides) {
-        Some((key, path)) => Err(Error::ResourceNotFound { reason: format!("IOException while reading {key}: {path}") }),
-        None => Ok(()),
-    }
+    super::analysis::missing_file(overrides).map_or(Ok(()), Err)
 }
 
 /// Checks that the follower keeps the leader's shard count and document routing.

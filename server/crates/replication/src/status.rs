@@ -11,6 +11,7 @@ use tandem_common::env::clock;
 use tandem_common::{Context, Error, HistoryId, PrimaryTerm, Result, SeqNo, log};
 use tandem_indices::recovery::bootstrap;
 use tandem_proto::history as wire;
+use tandem_state::allocation::unplaced::{self, Unplaced};
 use tandem_state::{ClusterState, CopyState, IndexMetadata, ReplicationEntry, ReplicationState, ShardDelta};
 
 /// The timeout for fetching the leader's checkpoint. After it, the last known checkpoint is shown.
@@ -24,7 +25,7 @@ pub enum FollowerState {
     /// The index is not a follower.
     #[default]
     NotInProgress,
-    /// Replication has started, and no shard has reported yet.
+    /// Replication has started, and no shard has reported yet or a primary has no node.
     Running,
     /// The shards copy the files of the leader.
     Bootstrapping,
@@ -90,6 +91,8 @@ pub struct StatusDetails {
     pub lag: Option<Lag>,
     /// The current or last delta resync of each shard that has one.
     pub deltas: BTreeMap<u32, ShardDelta>,
+    /// The copies that no node can take.
+    pub unplaced: Vec<Unplaced>,
     /// The group of the index, if it is in one.
     pub group: Option<String>,
     /// `tandem.synchronous`, if the leader lists this follower as synchronous.
@@ -216,6 +219,9 @@ pub(crate) async fn progress(services: &CcrServices, context: &Context, index: &
         group: state.group_of_follower(index).map(|group| group.name.clone()),
         ..StatusDetails::default()
     };
+    if let Some(follower) = state.index_by_uuid(&entry.follower_uuid) {
+        details.unplaced = unplaced::copies(&state, follower, clock::wall_millis());
+    }
     if entry.state != ReplicationState::Running {
         return ReplicationStatus { status: entry.state.into(), details: Some(details) };
     }
@@ -232,14 +238,29 @@ pub(crate) async fn progress(services: &CcrServices, context: &Context, index: &
         let asked = (0..follower.number_of_shards()).map(|shard| ask_status(services, context, &state, follower, shard));
         details.shards = tandem_common::join_all(asked).await.into_iter().flatten().collect();
     }
-    let status = match details.shards.first() {
-        Some(_) if is_copying => FollowerState::Bootstrapping,
-        None => FollowerState::Running,
-        Some(ShardStatus::Syncing { .. }) => FollowerState::Syncing,
-        Some(ShardStatus::Bootstrapping { .. }) => FollowerState::Bootstrapping,
-    };
+    let status = if is_copying { FollowerState::Bootstrapping } else { state_of(&state, follower, &details) };
+    if let Some(primary) = details.unplaced.iter().find(|copy| copy.primary) {
+        details.reason = primary.to_string();
+    }
     summarize(&mut details);
     ReplicationStatus { status, details: Some(details) }
+}
+
+/// Returns the state of the shard that is least far. An index is syncing only when all of it can be read. Pure.
+fn state_of(state: &ClusterState, follower: &IndexMetadata, details: &StatusDetails) -> FollowerState {
+    let is_copied = !follower.all_shards_have_started()
+        || details.deltas.values().any(|delta| delta.wanted().is_some())
+        || details.shards.iter().any(|shard| matches!(shard, ShardStatus::Bootstrapping { .. }));
+    let has_primary = |shard| state.primary(&follower.uuid, shard).is_some_and(|copy| copy.is_started());
+    if details.shards.is_empty() || details.unplaced.iter().any(|copy| copy.primary) {
+        FollowerState::Running
+    } else if is_copied {
+        FollowerState::Bootstrapping
+    } else if (0..follower.number_of_shards()).all(has_primary) {
+        FollowerState::Syncing
+    } else {
+        FollowerState::Running
+    }
 }
 
 /// A retired follower shows as paused while its name is free, as any follower of a deleted index does. `_stop` restores it. Pure.

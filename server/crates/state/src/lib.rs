@@ -25,6 +25,7 @@ pub mod lifecycle;
 pub mod lineage;
 pub mod migration;
 pub mod nesting;
+pub mod node_filters;
 pub mod notifications;
 pub mod operations;
 mod persistent_task;

@@ -3,7 +3,7 @@
 //! An [`Operation`] is a list of steps and a position in it. A switch has one in each cluster, under the same id. The old leader's is the
 //! *handover*, and its fence is derived from its position, so an operation that has ended cannot leave one behind.
 
-use super::groups::{Group, Peer};
+use super::groups::{AloneAfter, Group, GroupOptions, Peer};
 use super::lead::LEAD_BLOCK;
 use super::{ClusterState, DeltaOutcome, FollowRule, UseRoles};
 use serde::{Deserialize, Serialize};
@@ -205,7 +205,9 @@ impl Definition {
     pub fn of(state: &ClusterState, group: &Group) -> Self {
         let rule = FollowRule { paused: false, user: None, ..FollowRule::clone(&group.rule) };
         let witness = state.leads.record(&group.name).filter(|_| group.options.failover.is_some());
-        let (name, options, promotions) = (group.name.clone(), group.options.clone(), group.promotions);
+        // The clusters tell each other `alone_after` by themselves. A copy of it here would only grow stale.
+        let options = GroupOptions { alone_after: AloneAfter::default(), ..group.options.clone() };
+        let (name, promotions) = (group.name.clone(), group.promotions);
         let group = Group { name, rule: Arc::new(rule), options, promotions, ..Group::default() };
         Self { group, witness: witness.map(|record| record.terms.witness.clone()) }
     }

@@ -109,6 +109,11 @@ function Options({ model, site, leader, alias, values, onChange }) {
           {leader.name} has to name {site.name} in <code>plugins.replication.leader.may_hold_writes</code>.
         </small>
       )}
+      {values.synchronous &&
+        text("alone_after", "Go on alone after", {
+          placeholder: "-1",
+          hint: `How long ${leader.name} waits for ${site.name}; -1 for ever`,
+        })}
       {flag("forward_writes", `Forward writes from ${site.name} to ${leader.name}`)}
       {flag("standby", "Standby of the whole cluster: also users, roles, templates, pipelines and settings")}
       {values.standby && (

@@ -45,6 +45,7 @@ const TEXTS = {
   pipelines: LIST,
   scripts: LIST,
   policies: LIST,
+  alone_after: TEXT,
   apply_delay: TEXT,
   "failover.mode": TEXT,
   "failover.witnesses": LIST,
@@ -87,6 +88,7 @@ export function edited(stored, before, after) {
   }
   // A standby takes all definitions, and the server refuses lists of them.
   if (after.standby && !before.standby) for (const kept of ["templates", "pipelines", "scripts", "policies"]) delete definition[kept];
+  if (!after.synchronous) delete definition.alone_after;
   if (before.failover && !after.failover) delete definition.failover;
   if (after.failover && !before.failover) definition.failover ??= {};
   return definition;

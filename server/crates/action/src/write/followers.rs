@@ -5,7 +5,6 @@ use crate::Services;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::settings::catalogue::ALONE_AFTER;
 use tandem_common::{Context, Error, Result, SeqNo, units};
 use tandem_indices::history::confirmations::{Awaited, Link, ShardFollowers};
 use tandem_shard::IndexShard;
@@ -76,8 +75,8 @@ impl<'a> FollowerWait<'a> {
         let unwritten = |reason: String| Error::NothingWritten { reason };
         let look = |view: &View<'_>| -> Result<Step> {
             self.services.cluster.check_still_holds_lead(&view.index.name)?;
-            let is_strict = ALONE_AFTER.get(&view.index.settings).is_none();
-            let needed = self.awaited_followers(view).filter(|awaited| is_strict || !matches!(awaited, Awaited::Part(..)));
+            let may_go_alone = |key: &str| view.state.alone_after(view.index, key).is_some();
+            let needed = self.awaited_followers(view).filter(|awaited| !matches!(awaited, Awaited::Part(key, _) if may_go_alone(key)));
             for awaited in needed {
                 if self.is_missing(awaited, view).map_err(unwritten)? {
                     return Ok(Step::Waits(awaited.name().to_owned()));

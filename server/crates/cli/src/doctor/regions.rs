@@ -98,7 +98,7 @@ fn synchronous(facts: &Facts, report: &mut Report<'_>) {
         alike.entry((Overview::part(status), cluster)).or_default().push(index);
     }
     for ((state, cluster), indices) in alike {
-        let (path, indices) = (format!("/{}/_settings?accept_data_loss=true", segment(&indices.join(","))), listed(&indices));
+        let (names, indices) = (&indices, listed(&indices));
         if state == "alone" {
             report.add(
                 Problem,
@@ -109,11 +109,27 @@ fn synchronous(facts: &Facts, report: &mut Report<'_>) {
         } else if state == "away" {
             report.add(Problem, "synchronous_missing", format!("writes are refused, because the follower {cluster} is away: {indices}"));
             report.advise("Bring it back, or resume it. To go on without it, make sure that it was not promoted, then:");
-            report.request("PUT", &path, &json!({ALONE_AFTER.key: "1s"}));
+            advise_going_alone(facts, cluster, names, report);
         } else if state == "joining" {
             report.add(Warning, "synchronous_joining", format!("the synchronous follower {cluster} does not count yet: {indices}"));
             report.advise("It counts once it has caught up. If this stays, check that it follows these indices.");
         }
+    }
+}
+
+/// Adds the commands that let writes to these indices go on without `follower`. That of a group also holds for its future indices.
+fn advise_going_alone(facts: &Facts, follower: &str, indices: &[&str], report: &mut Report<'_>) {
+    let mut rest = indices.to_vec();
+    for group in facts.replication.groups.iter().filter(|group| !group.is_followed() && group.status["peer"]["cluster_name"] == follower) {
+        // A group that cannot have the option does not show it. If it has one, the settings of these indices say otherwise.
+        if group.status["tandem"]["synchronous"]["alone_after"] == "-1" && rest.iter().any(|index| group.has(index)) {
+            report.command(&format!("replication group edit {} --alone-after 1s --accept-data-loss", quoted(&group.name)));
+            rest.retain(|index| !group.has(index));
+        }
+    }
+    if !rest.is_empty() {
+        let path = format!("/{}/_settings?accept_data_loss=true", segment(&rest.join(",")));
+        report.request("PUT", &path, &json!({ALONE_AFTER.key: "1s"}));
     }
 }
 

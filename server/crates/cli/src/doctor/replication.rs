@@ -82,6 +82,15 @@ fn one_follower(follower: &Follower, lag_max: Duration, report: &mut Report<'_>)
             remedy.map_or(("Resume it before its retention lease at the leader expires:", ""), |remedy| (remedy.1, remedy.2));
         report.add(severity, "follower_paused", format!("the follower {index} is paused: {why}"));
         report.advise(advice).command(&format!("replication resume {word}{options}"));
+    } else if let Some(why) = follower.unplaced() {
+        report.add(Problem, "follower_unplaced", format!("the follower {index} is incomplete, because {why}"));
+        let overrides = match follower.group() {
+            Some(group) => format!("replication group edit {} --setting KEY=VALUE", quoted(group)),
+            None => format!("PUT /_plugins/_replication/{}/_update", segment(index)),
+        };
+        report.advise(&format!(
+            "Start or add a node that can take it. If a setting of the index is the cause, override it with `{overrides}`."
+        ));
     } else if follower.is_cut_off() || !failure.is_empty() {
         let why = if failure.is_empty() { "its leader does not answer" } else { failure.as_str() };
         report.add(Problem, "follower_interrupted", format!("the follower {index} gets nothing from {}: {why}", follower.alias()));

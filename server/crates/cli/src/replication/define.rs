@@ -74,6 +74,12 @@ pub(super) struct Definition {
     /// Whether the leader acknowledges a write only when this cluster has it
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     synchronous: Option<bool>,
+    /// How long the leader waits for its synchronous follower before it goes on alone, or 'never'; the leader can edit this too
+    #[arg(long, value_name = "TIME", value_parser = parse_limit)]
+    alone_after: Option<String>,
+    /// Set --alone-after on the leader although its follower does not answer, and may have been promoted
+    #[arg(long, requires = "alone_after")]
+    accept_data_loss: bool,
     /// Whether writes to this cluster go on to the leader
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     forward_writes: Option<bool>,
@@ -140,6 +146,11 @@ fn path(name: &str) -> String {
     format!("{API}/_group/{}", segment(name))
 }
 
+/// Parses a time or `never`, and returns it as the API takes it.
+fn parse_limit(text: &str) -> Result<String, String> {
+    if matches!(text, "never" | "-1") { Ok("-1".to_owned()) } else { parse_time(text).map(|time| format!("{}ms", time.as_millis())) }
+}
+
 fn add_definition(page: &mut Page, definition: &Value) {
     entries(definition)
         .for_each(|(key, value)| page.line(&format!("  {key}: {}", value.as_str().map_or_else(|| value.to_string(), str::to_owned))));
@@ -152,11 +163,14 @@ impl Definition {
             Err(error) if error.status() == 404 && !edits => Value::Null,
             found => found?,
         };
+        if let Some(limit) = self.alone_after.as_deref().filter(|_| edits && before["role"] == "leader" && self.edits_only_alone_after()) {
+            return self.set_alone_after(api, limit, output).await;
+        }
         // Putting a group that is led here would reverse its direction.
         if before["role"] == "leader" {
             let rejoin = api.command(&format!("replication rejoin --group {}", quoted(name)));
             return Err(Error::illegal_argument(format!(
-                "this cluster leads the group [{name}]. Edit it on its follower; or follow it: {rejoin}"
+                "this cluster leads the group [{name}], and can edit only --alone-after. Edit it on its follower; or follow it: {rejoin}"
             )));
         }
         if !edits && !before.is_null() {
@@ -175,8 +189,28 @@ impl Definition {
         Ok(())
     }
 
-    /// Returns the body of `PUT _group/{name}`: `body` with the options that are given. Pure.
-    fn applied_to(&self, mut body: Value) -> Result<Value> {
+    fn edits_only_alone_after(&self) -> bool {
+        let given = self.overlaid(json!({}));
+        let has_others = entries(&given).any(|(key, value)| key != "alone_after" && !value.is_null());
+        !has_others && self.failover.is_none()
+    }
+
+    async fn set_alone_after(&self, api: &Api, limit: &str, output: Output) -> Result<()> {
+        let (name, body) = (&self.name, json!({"alone_after": limit}));
+        let effect =
+            if limit == "-1" { "waits for its follower".to_owned() } else { format!("goes on without its follower after {limit}") };
+        let mut plan = Plan { fields: json!({"group": name, "definition": body}), ..Plan::default() };
+        plan.steps.push(format!("Change the group {name}, so that it {effect}."));
+        if self.consent.dry_run && !self.consent.is_given(&plan, output)? {
+            return Ok(());
+        }
+        let path = format!("{}/_alone_after?accept_data_loss={}", path(name), self.accept_data_loss);
+        output.print_line(&api.call("PUT", &path, Some(&body)).await?, &format!("group {name} {effect}"));
+        Ok(())
+    }
+
+    /// Returns `body` with the options that are given. Pure.
+    fn overlaid(&self, mut body: Value) -> Value {
         let list = |names: &Option<String>| names.as_ref().map(|names| names.split(',').filter(|name| !name.is_empty()).collect::<Value>());
         let time = |time: Option<Duration>| time.map(|time| format!("{}ms", time.as_millis()));
         let given = json!({
@@ -184,8 +218,11 @@ impl Definition {
             "filters": list(&self.exclude).map(|patterns| json!({"exclude_index": patterns})),
             "templates": list(&self.templates), "pipelines": list(&self.pipelines), "scripts": list(&self.scripts),
             "policies": list(&self.policies), "standby": self.standby, "synchronous": self.synchronous,
-            "forward_writes": self.forward_writes, "apply_delay": time(self.apply_delay),
+            "forward_writes": self.forward_writes, "apply_delay": time(self.apply_delay), "alone_after": self.alone_after,
         });
+        if self.synchronous == Some(false) {
+            body["alone_after"] = Value::Null;
+        }
         overlay(&mut body, &given);
         for (key, value) in &self.settings {
             let key = if key.starts_with("index.") { key.clone() } else { format!("index.{key}") };
@@ -200,10 +237,16 @@ impl Definition {
         if body["failover"]["mode"] == "off" {
             body["failover"] = Value::Null;
         }
+        overlay(&mut body["use_roles"], &json!({"leader_cluster_role": self.leader_role, "follower_cluster_role": self.follower_role}));
+        body
+    }
+
+    /// Returns the body of `PUT _group/{name}`: `body` with the options that are given, and the default roles. Pure.
+    fn applied_to(&self, mut body: Value) -> Result<Value> {
         if body["use_roles"].is_null() {
             body["use_roles"] = json!({"leader_cluster_role": LEADER_ROLE, "follower_cluster_role": FOLLOWER_ROLE});
         }
-        overlay(&mut body["use_roles"], &json!({"leader_cluster_role": self.leader_role, "follower_cluster_role": self.follower_role}));
+        let mut body = self.overlaid(body);
         body.as_object_mut().into_iter().for_each(|fields| fields.retain(|_, value| !value.is_null() && value != ""));
         if body["leader_alias"].is_null() || body["pattern"].is_null() {
             return Err(Error::illegal_argument("a group needs --from and --pattern"));

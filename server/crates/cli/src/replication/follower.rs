@@ -66,6 +66,12 @@ impl Follower {
         reason(&self.status["tandem"]["last_failure"])
     }
 
+    /// Why no node can take one of its primaries.
+    pub(crate) fn unplaced(&self) -> Option<String> {
+        let copy = items(&self.status["tandem"]["unplaced"]).iter().find(|copy| copy["primary"] == true)?;
+        Some(format!("shard {} cannot be placed: {}", copy["shard"], text(&copy["reason"])))
+    }
+
     /// Its lag in operations and in seconds, if it is syncing.
     pub(crate) fn lag(&self) -> Option<(u64, f64)> {
         let lag = &self.status["tandem"]["lag"];
@@ -107,6 +113,7 @@ impl Follower {
         match self.state() {
             "PAUSED" => Some(format!("{index} is paused: {}", self.reason())),
             "FAILED" => Some(format!("{index} has failed: {}", self.reason())),
+            "RUNNING" if self.unplaced().is_some() => self.unplaced().map(|why| format!("{index}: {why}")),
             _ if self.is_cut_off() => Some(format!("{index} cannot reach {}{why}", self.alias())),
             _ if !why.is_empty() => Some(format!("{index} is interrupted{why}")),
             "BOOTSTRAPPING" if self.copied().1 > 0 => {

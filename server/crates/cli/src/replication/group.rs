@@ -45,7 +45,7 @@ impl Group {
         self.status["role"] == "follower"
     }
 
-    pub(super) fn has(&self, index: &str) -> bool {
+    pub(crate) fn has(&self, index: &str) -> bool {
         !self.status["indices"][index].is_null()
     }
 

@@ -111,7 +111,7 @@ impl ClusterService {
 }
 
 /// Returns how long a change waits before it is acknowledged without the follower: as long as a write to its indices would, or to the
-/// group's if they are new. `None` if one of them is strict, or if the group has none that could say otherwise. Pure.
+/// group's if they are new. Without indices the group's option decides. `None` if the change is strict. Pure.
 fn patience(after: &ClusterState, group: &Group, members: &[(&ClusterState, &IndexMetadata)]) -> Option<Duration> {
     let holds_writes = |(state, index): &(&ClusterState, &IndexMetadata)| {
         let mut parts = state.synchronous.parts_of(&index.uuid).filter(|_| !state.is_unwritten(group, index));
@@ -122,10 +122,10 @@ fn patience(after: &ClusterState, group: &Group, members: &[(&ClusterState, &Ind
         deciding = after.members_of(group).into_iter().map(|index| (after, &**index)).collect();
     }
     if deciding.is_empty() {
-        return group.awaited_metadata().is_none_or(|part| !part.is_awaited).then_some(Duration::ZERO);
+        return group.awaited_metadata().is_none_or(|part| !part.is_awaited).then_some(Duration::ZERO).or(group.options.alone_after.limit);
     }
     deciding.retain(|member| holds_writes(member) == Some(true));
-    let limits: Option<Vec<Duration>> = deciding.iter().map(|(_, index)| ALONE_AFTER.get(&index.settings)).collect();
+    let limits: Option<Vec<Duration>> = deciding.iter().map(|(state, index)| state.alone_after(index, &group.peer.uuid)).collect();
     Some(limits?.into_iter().max().unwrap_or(JOINING_WAIT))
 }
 

@@ -1,7 +1,7 @@
 //! The source side of a delta resync: serves a pinned state of a primary to a follower or replica that has most of its documents.
 
 use super::guard::{self, FILE_CHUNK, Need, VALIDATE};
-use super::pins::{PinLimits, Pins};
+use super::pins::{Holder, PinLimits, Pins};
 use super::{HistoryServices, elsewhere, pinned_for, shard_key, shard_of};
 use crate::ShardKey;
 use bytes::Bytes;
@@ -89,7 +89,8 @@ async fn pin(services: &HistoryServices, context: &Context, request: wire::Begin
     }
     let shard = shard_of(services, context, request.shard.as_ref()).await?;
     let pinned = services.indices.pinned_deltas();
-    pinned.check_room()?;
+    let holder = Holder { id: (shard_key(request.shard.as_ref()), request.lease_id.clone()), keeps_alive: request.keeps_alive };
+    pinned.make_room(&holder)?;
     let lineage = read_lineage(&request.lineage)?;
     // Discard the lease of an earlier attempt: the target has not reached that state, and may recover differently this time.
     if shard.leases().iter().any(|lease| lease.id == request.lease_id) {
@@ -119,7 +120,7 @@ async fn pin(services: &HistoryServices, context: &Context, request: wire::Begin
         lowest_retained: shard.history().lowest_retained.0,
         leases: to_bytes(&shard.leases())?,
     };
-    Ok(wire::BeginDeltaResponse { pin_id: pinned.add((shard_key(request.shard.as_ref()), source))?, ..answer })
+    Ok(wire::BeginDeltaResponse { pin_id: pinned.add((shard_key(request.shard.as_ref()), source), Some(holder))?, ..answer })
 }
 
 /// Returns one chunk of a pinned state: live sequence numbers, documents or tombstones.

@@ -39,7 +39,7 @@ pub async fn pin(services: &HistoryServices, context: &Context, request: wire::P
     shard.refresh().await?;
     let searcher = shard.searcher();
     let (checkpoint, history_id) = (searcher.checkpoint.0, shard.history().history.to_string());
-    let pin_id = services.indices.searchers().add((shard_key(request.shard.as_ref()), searcher))?;
+    let pin_id = services.indices.searchers().add((shard_key(request.shard.as_ref()), searcher), None)?;
     Ok(wire::PinSearcherResponse { pin_id, checkpoint, history_id })
 }
 

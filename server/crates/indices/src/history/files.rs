@@ -1,7 +1,7 @@
 //! The source side of a file-based recovery: pins a commit under a retention lease, lists and serves its files, and releases it.
 
 use super::guard::{self, FILE_CHUNK, Need};
-use super::pins::{PinLimits, Pins};
+use super::pins::{Holder, PinLimits, Pins};
 use super::{HistoryServices, elsewhere, pinned_for, shard_key, shard_of};
 use crate::ShardKey;
 use bytes::Bytes;
@@ -106,7 +106,8 @@ async fn pin(services: &HistoryServices, context: &Context, request: wire::Begin
         lease_id: request.lease_id,
         renewed: Mutex::new(clock::now()),
     };
-    let commit_id = services.indices.pinned().add(Arc::new(pinned))?;
+    let holder = Holder { id: (pinned.shard.clone(), pinned.lease_id.clone()), keeps_alive: false };
+    let commit_id = services.indices.pinned().add(Arc::new(pinned), Some(holder))?;
     Ok(wire::BeginResponse { commit_id, files, checkpoint, op_term, lineage, lowest_retained, leases })
 }
 

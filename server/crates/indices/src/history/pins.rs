@@ -1,11 +1,20 @@
 //! A registry of values pinned for remote readers. Each value is held under an id until it is released or idle for too long.
+//!
+//! A reader that is cancelled, killed or cut off releases nothing, and its pins must not keep others out until they expire. So a new pin
+//! replaces the earlier one of its holder, and in a full registry that of a holder which has stopped keeping it alive.
 
+use crate::ShardKey;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::env::rng;
 use tandem_common::{Error, Result};
+
+/// How often a holder that keeps its pin alive accesses it.
+pub(super) const KEEP_ALIVE: Duration = Duration::from_secs(2);
+/// After this long without an access, such a pin gives way to a new one.
+const SILENCE_MAX: Duration = Duration::from_secs(10);
 
 /// The limits and error messages of a registry.
 pub(super) struct PinLimits {
@@ -19,10 +28,25 @@ pub(super) struct PinLimits {
     pub(super) gone: &'static str,
 }
 
-/// Pinned values by id, each with the time of its last access.
+/// The recovery target that a value is pinned for.
+#[derive(Clone, Debug)]
+pub(super) struct Holder {
+    /// The shard, and the id of the target's retention lease. A target makes one attempt at a time.
+    pub(super) id: (ShardKey, String),
+    /// Whether it accesses its pin every [`KEEP_ALIVE`].
+    pub(super) keeps_alive: bool,
+}
+
+struct Pin<T> {
+    value: T,
+    accessed: Instant,
+    holder: Option<Holder>,
+}
+
+/// Pinned values by id.
 pub struct Pins<T> {
     limits: PinLimits,
-    inner: Mutex<BTreeMap<u64, (T, Instant)>>,
+    inner: Mutex<BTreeMap<u64, Pin<T>>>,
 }
 
 impl<T: Clone> Pins<T> {
@@ -36,33 +60,42 @@ impl<T: Clone> Pins<T> {
     }
 
     fn expire_at(&self, now: Instant) {
-        self.inner.lock().retain(|_, (_, last)| now.saturating_duration_since(*last) < self.limits.idle);
+        self.inner.lock().retain(|_, pin| now.saturating_duration_since(pin.accessed) < self.limits.idle);
     }
 
-    /// Checks that the registry can take one more pin.
+    /// Makes room for a pin of `holder`, before its value is built.
     ///
     /// # Errors
     /// [`Error::Rejected`] if the registry is full.
-    pub(super) fn check_room(&self) -> Result<()> {
+    pub(super) fn make_room(&self, holder: &Holder) -> Result<()> {
         self.expire();
-        self.room_in(&self.inner.lock())
+        self.make_room_in(&mut self.inner.lock(), Some(holder), clock::now())
     }
 
-    fn room_in(&self, inner: &BTreeMap<u64, (T, Instant)>) -> Result<()> {
+    fn make_room_in(&self, inner: &mut BTreeMap<u64, Pin<T>>, holder: Option<&Holder>, now: Instant) -> Result<()> {
         let PinLimits { max, many, .. } = self.limits;
-        if inner.len() < max { Ok(()) } else { Err(Error::Rejected { reason: format!("[{max}] {many}") }) }
+        inner.retain(|_, pin| pin.holder.as_ref().zip(holder).is_none_or(|(earlier, holder)| earlier.id != holder.id));
+        if inner.len() < max {
+            return Ok(());
+        }
+        let kept_alive = inner.iter().filter(|(_, pin)| pin.holder.as_ref().is_some_and(|holder| holder.keeps_alive));
+        let quietest = kept_alive.map(|(id, pin)| (pin.accessed, *id)).min();
+        let abandoned = quietest.filter(|(accessed, _)| now.saturating_duration_since(*accessed) >= SILENCE_MAX);
+        let (_, id) = abandoned.ok_or_else(|| Error::Rejected { reason: format!("[{max}] {many}") })?;
+        inner.remove(&id);
+        Ok(())
     }
 
     /// Pins a value and returns its id.
     ///
     /// # Errors
     /// [`Error::Rejected`] if the registry is full.
-    pub(super) fn add(&self, value: T) -> Result<u64> {
+    pub(super) fn add(&self, value: T, holder: Option<Holder>) -> Result<u64> {
         self.expire();
-        let mut inner = self.inner.lock();
-        self.room_in(&inner)?;
+        let (mut inner, accessed) = (self.inner.lock(), clock::now());
+        self.make_room_in(&mut inner, holder.as_ref(), accessed)?;
         let id = rng::next_u64();
-        inner.insert(id, (value, clock::now()));
+        inner.insert(id, Pin { value, accessed, holder });
         Ok(id)
     }
 
@@ -72,9 +105,9 @@ impl<T: Clone> Pins<T> {
     /// [`Error::ShardNotReady`] if the value is no longer pinned.
     pub(super) fn get(&self, id: u64) -> Result<T> {
         let mut inner = self.inner.lock();
-        let (value, last) = inner.get_mut(&id).ok_or_else(|| Error::ShardNotReady { reason: self.limits.gone.into() })?;
-        *last = clock::now();
-        Ok(value.clone())
+        let pin = inner.get_mut(&id).ok_or_else(|| Error::ShardNotReady { reason: self.limits.gone.into() })?;
+        pin.accessed = clock::now();
+        Ok(pin.value.clone())
     }
 
     /// Releases a pin.
@@ -91,11 +124,15 @@ mod tests {
         Pins::new(PinLimits { max, idle: Duration::from_secs(60), many: "things are kept", gone: "the thing is gone" })
     }
 
+    fn holder(lease: &str, keeps_alive: bool) -> Holder {
+        Holder { id: ((tandem_common::IndexUuid("u".into()), 0), lease.to_owned()), keeps_alive }
+    }
+
     #[test]
     fn an_idle_pin_expires() {
         let pins = pins(2);
         let before = clock::now();
-        let id = pins.add(1).unwrap();
+        let id = pins.add(1, None).unwrap();
         pins.expire_at(before + Duration::from_secs(59));
         assert_eq!(pins.get(id).unwrap(), 1);
         pins.expire_at(clock::now() + Duration::from_secs(60));
@@ -105,12 +142,28 @@ mod tests {
     #[test]
     fn a_full_registry_rejects_new_pins() {
         let pins = pins(1);
-        let first = pins.add(1).unwrap();
-        for refused in [pins.check_room(), pins.add(2).map(drop)] {
+        let first = pins.add(1, None).unwrap();
+        for refused in [pins.make_room(&holder("a", true)), pins.add(2, None).map(drop)] {
             assert!(matches!(refused, Err(Error::Rejected { reason }) if reason == "[1] things are kept"));
         }
         pins.remove(first);
-        pins.check_room().unwrap();
-        pins.add(2).unwrap();
+        pins.add(2, None).unwrap();
+    }
+
+    #[test]
+    fn a_new_attempt_replaces_the_pin_of_the_last() {
+        let pins = pins(2);
+        let [first, other, second] = ["a", "b", "a"].map(|lease| pins.add(1, Some(holder(lease, false))).unwrap());
+        assert_eq!([first, other, second].map(|id| pins.get(id).is_ok()), [false, true, true]);
+    }
+
+    #[test]
+    fn a_pin_gives_way_only_when_its_holder_has_stopped_keeping_it_alive() {
+        let (pins, before) = (pins(2), clock::now());
+        let [old, new] = [holder("old release", false), holder("new release", true)].map(|holder| pins.add(1, Some(holder)).unwrap());
+        let make_room = |now| pins.make_room_in(&mut pins.inner.lock(), Some(&holder("next", true)), now);
+        assert!(make_room(before + SILENCE_MAX / 2).is_err());
+        make_room(clock::now() + SILENCE_MAX).unwrap();
+        assert_eq!([old, new].map(|id| pins.get(id).is_ok()), [true, false]);
     }
 }

@@ -1,9 +1,12 @@
 //! The client through which the target of a delta resync reads a pinned shard state on another node.
 
 use super::deltas;
+use super::pins::KEEP_ALIVE;
 use crate::recovery::progress::RecoveryProgress;
+use std::convert::Infallible;
 use std::time::Duration;
 use tandem_cluster::transport::HistoryCalls;
+use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
 use tandem_common::{Error, Result, SeqNo, log};
 use tandem_proto::history as wire;
@@ -27,7 +30,7 @@ pub struct RemoteDelta<'a> {
 }
 
 impl<'a> RemoteDelta<'a> {
-    /// Asks the source to pin its current state.
+    /// Asks the source to pin its current state. All work with it must run in [`Self::kept_alive`].
     ///
     /// # Errors
     /// The source does not respond, or shares no history.
@@ -45,6 +48,7 @@ impl<'a> RemoteDelta<'a> {
             lease_id: request.lease,
             lease_source: request.lease_source,
             whole_log: request.whole_log,
+            keeps_alive: true,
         };
         let pinned = calls.begin_delta(request, BEGIN_LIMIT).await?;
         progress.begin(0, pinned.bytes_expected);
@@ -67,6 +71,25 @@ impl<'a> RemoteDelta<'a> {
         let leases = serde_json::from_slice(&self.pinned.leases)
             .map_err(|error| Error::Corrupt { reason: format!("the leases of the source cannot be read: {error}") })?;
         Ok((SeqNo(self.pinned.lowest_retained), leases))
+    }
+
+    /// Runs `work`, and meanwhile shows the source that the state is still needed. The target may be busy for long between two reads.
+    pub async fn kept_alive<T>(&self, work: impl Future<Output = T>) -> T {
+        tokio::select! {
+            biased;
+            outcome = work => outcome,
+            never = self.keep_alive() => match never {},
+        }
+    }
+
+    async fn keep_alive(&self) -> Infallible {
+        loop {
+            clock::sleep(KEEP_ALIVE).await;
+            // This part is always empty. If the pin is gone, the next real read says so.
+            let part = Some(Part::TombstonesFrom(i64::MAX));
+            let request = wire::ReadDeltaRequest { shard: self.shard.clone(), pin_id: self.pinned.pin_id, part };
+            drop(self.calls.read_delta(request, KEEP_ALIVE).await);
+        }
     }
 
     /// Releases the pinned state. If the request is lost, the source releases it by itself.

@@ -42,7 +42,7 @@ pub(super) async fn resync(
     let request = own.request_delta(&lease_id(replica.allocation_id), LEASE_SOURCE).await?;
     let request = DeltaRequest { whole_log: true, ..request };
     let pinned = RemoteDelta::begin(calls, shard.clone(), request, replica.progress).await?;
-    let prepared = prepare(cluster, replica, (calls, shard), own, &pinned).await;
+    let prepared = pinned.kept_alive(Box::pin(prepare(cluster, replica, (calls, shard), own, &pinned))).await;
     pinned.end().await;
     let (prepared, mapping) = prepared?;
     let switched = own.switch_generation(&prepared, OpenShard { mapping, ..(replica.open)()? }).await?;

@@ -63,8 +63,8 @@ async fn prepare(
         let folder = task.services.indices.shard_folder(&(entry.follower_uuid.clone(), task.number));
         let whole_log = !leases.is_empty() && leased_log::build((&calls, &leader), (shard, folder), &pinned.described()?, leases).await?;
         read(task, entry, shard, (id, whole_log), &pinned).await
-    }
-    .await;
+    };
+    let prepared = pinned.kept_alive(Box::pin(prepared)).await;
     pinned.end().await;
     remote.noted(&calls, prepared).await
 }

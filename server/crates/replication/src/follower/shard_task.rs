@@ -168,6 +168,9 @@ impl ShardTask {
         let Some((shard, ..)) = self.services.indices.active(&key) else { return Ok(()) };
         let progress = self.services.follow_progress(&key).unwrap_or_default();
         let renewed = self.renew_lease(&entry, &shard).await.inspect_err(|error| progress.count_failed_read(error))?;
+        if !self.is_awaited() {
+            synchronous::refuse_to_join_when_full(&self.services.cluster, &self.index, &entry)?;
+        }
         #[cfg(debug_assertions)]
         planted!(ConfirmedAfterPromotion, {
             let confirming = planted_bug::go_on_confirming(self.services.clone(), Arc::clone(&entry), Arc::clone(&shard));

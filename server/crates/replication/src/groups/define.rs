@@ -1,7 +1,7 @@
 //! Creates, changes and deletes groups. Putting a group on a former leader is the failback: its indices follow by delta resync.
 
 use super::leader_calls::{Purpose, tell};
-use super::{metadata, publish, rejoin, require_whole, submit};
+use super::{alone_after, metadata, publish, rejoin, require_whole, submit};
 use crate::rules::{self, RuleRequest};
 use crate::{CcrServices, bridge, lead, overrides, roles, standby};
 use std::sync::Arc;
@@ -20,7 +20,7 @@ const DELAY_MAX: Duration = Duration::from_secs(30 * 24 * 3_600);
 /// How long deleting a group waits for the leader, if the leader's writes do not depend on the group.
 const WITHDRAW_LIMIT: Duration = Duration::from_secs(2);
 /// The permission to change how an index is replicated.
-const UPDATE: &str = "indices:admin/plugins/replication/index/update";
+pub(super) const UPDATE: &str = "indices:admin/plugins/replication/index/update";
 
 /// The parsed body of `PUT _group/{name}`.
 #[derive(Clone, Debug, Default)]
@@ -29,6 +29,8 @@ pub struct GroupRequest {
     pub rule: RuleRequest,
     /// The other fields.
     pub options: GroupOptions,
+    /// Whether the failover stays as the voters have it. The witness is not needed then.
+    pub keeps_failover: bool,
 }
 
 /// What has become of the existing indices that a group covers.
@@ -48,6 +50,7 @@ pub struct Joined {
 /// The request is invalid; a permission is missing; the leader is unreachable or refuses; a local index conflicts with a follower.
 #[tandem_common::boxed]
 pub async fn put(services: &CcrServices, context: &Context, request: GroupRequest) -> Result<Joined> {
+    let keeps_failover = request.keeps_failover;
     let mut group = checked(request)?;
     let state = services.cluster.state();
     state.require_feature_level(feature_level::REPLICATION_GROUPS, "replication groups")?;
@@ -70,11 +73,15 @@ pub async fn put(services: &CcrServices, context: &Context, request: GroupReques
         let put = PutGroup { group, replaces: before.map(|before| before.epoch), resyncs: Vec::new(), metadata: None };
         return publish(services, context, GroupCommand::Put(put)).await.map(|()| Joined::default());
     }
+    let wish = std::mem::take(&mut group.options.alone_after);
     let leader = tell(services, context, &group, Purpose::Check).await?;
     check_direction(before, &group, &leader)?;
+    group.options.alone_after = alone_after::of_definition(&state, &group.name, wish, &leader)?;
     group.promotions = leader.promotions.max(before.map_or(0, |before| before.promotions));
     group.peer = Peer { uuid: leader.cluster_uuid, name: leader.cluster_name };
-    lead::check(services, context, &group).await?;
+    if !keeps_failover {
+        lead::check(services, context, &group).await?;
+    }
     let followed = before.filter(|before| before.is_followed());
     followed.map_or(Ok(()), |followed| followed.check_change(&group))?;
     if group.options.standby {
@@ -104,13 +111,15 @@ pub async fn put(services: &CcrServices, context: &Context, request: GroupReques
     group.metadata_serial = after.groups.get(&group.name).map_or(0, |stored| stored.metadata_serial);
     log::info!(group = group.name, leader = group.peer.name, "a replication group is stored");
     tell(services, context, &group, Purpose::Announce).await?;
-    lead::configure(services, context, &group.name, group.options.failover.clone()).await?;
+    if !keeps_failover {
+        lead::configure(services, context, &group.name, group.options.failover.clone()).await?;
+    }
     Ok(Joined { resynced, retired, replaced })
 }
 
 /// Validates a request, and returns its group. Pure.
 fn checked(request: GroupRequest) -> Result<Group> {
-    let GroupRequest { rule, options } = request;
+    let GroupRequest { rule, options, .. } = request;
     if rule.leader_alias.is_none() {
         return Err(Error::invalid_request("leader_alias is required"));
     }
@@ -120,6 +129,9 @@ fn checked(request: GroupRequest) -> Result<Group> {
     }
     if !options.apply_delay.is_zero() && !(DELAY_MIN..=DELAY_MAX).contains(&options.apply_delay) {
         return Err(Error::invalid_request("apply_delay must be [0s], or between [1s] and [30d]"));
+    }
+    if options.alone_after.limit.is_some() && !options.synchronous {
+        return Err(Error::invalid_request("alone_after needs [synchronous]: no write waits for any other follower"));
     }
     if options.failover.is_some() && rule.follower_pattern.is_some() {
         return Err(Error::invalid_request(

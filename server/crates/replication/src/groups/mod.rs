@@ -4,6 +4,7 @@
 //! the common checkpoint. Any node of the leader serves the request (`serve`): it briefly freezes the global checkpoints of all primaries
 //! (`take`), or passes on a moment from its own leader. A second task takes the leader's `metadata`, new indices included.
 
+mod alone_after;
 mod common;
 mod define;
 mod drain;
@@ -18,6 +19,7 @@ pub mod status;
 mod take;
 mod verbs;
 
+pub use alone_after::set_alone_after;
 pub use define::{GroupRequest, Joined, delete, put};
 pub use metadata::answer_watch_group;
 pub(crate) use metadata::removals;

@@ -44,6 +44,7 @@ pub async fn answer_take_moment(
         cluster_uuid: state.cluster_uuid.clone(),
         cluster_name: state.cluster_name.clone(),
         promotions: own.map_or(0, |own| own.promotions),
+        leader_level: state.feature_level,
         follows_caller: own.is_some_and(|own| own.is_followed() && own.peer.uuid == group.peer.uuid && own.peer.uuid != state.cluster_uuid),
         ..wire::TakeMomentResponse::default()
     };

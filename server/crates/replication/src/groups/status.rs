@@ -42,7 +42,7 @@ pub enum GroupState {
     Leading,
     /// The group is paused.
     Paused,
-    /// A member is paused, has failed or could not be started.
+    /// A member is paused, has failed, could not be started, or has a primary that no node can take.
     Degraded,
     /// A member is being copied, or the group has no common checkpoint yet.
     Bootstrapping,
@@ -127,10 +127,16 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Re
     progress.not_followed.retain(|follower, _| !indices.iter().any(|(member, _)| member == follower));
     progress.not_followed.extend(blocked_successors(&services.cluster.state(), &group));
     progress.not_followed.extend(group.unfollowed.iter().map(|(name, reason)| (name.clone(), Error::illegal_argument(reason.clone()))));
+    progress.not_followed.extend(indices.iter().filter_map(|(name, index)| Some((name.clone(), unplaced_primary(index)?))));
     let retired = crate::retired::list(services, context, Some(name)).await;
     let awaits_moment = group.moments.common.is_none() && !crate::bridge::is_rest(&services.settings, &group.rule.leader_alias);
     let status = summary(&group, &indices, &progress, awaits_moment);
     Ok(GroupStatus { group, status, indices, progress, retired, synchronous, delay, lead })
+}
+
+fn unplaced_primary(index: &ReplicationStatus) -> Option<Error> {
+    let primary = index.details.as_ref()?.unplaced.iter().find(|copy| copy.primary)?;
+    Some(Error::UnavailableShards { reason: primary.to_string() })
 }
 
 /// Returns the indices that were recreated on the leader, and whose names are still used by the followers of the deleted ones. Pure.

@@ -26,7 +26,7 @@ pub(crate) enum Call {
     Remember(Arc<Definition>),
     /// Puts the caller in the place of this group's lost follower: `()`.
     Replace { group: String, credentials: Credentials, is_dry_run: bool },
-    /// Begins a handover to the caller, unless it has begun: [`Status`], `None` for a dry run.
+    /// Begins a handover to the caller, unless it has begun: [`Status`]. For a dry run `None`, or one whose `detail` is a warning.
     HandOver(Box<Handover>),
     /// The indices of this handover, whose writes have stopped: `Vec<`[`Stopped`]`>`.
     Stopped(String),

@@ -9,9 +9,10 @@ use crate::{CcrServices, lead, readiness, synchronous};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
-use tandem_common::{Context, Error, Result};
+use tandem_common::{Context, Error, Result, Settings};
+use tandem_state::lead::Record;
 use tandem_state::operations::{Definition, Kind, Operation, Pairs, Report, Scope, Start, Step};
-use tandem_state::{ClusterState, DeltaOutcome, FollowRule, ShardDelta};
+use tandem_state::{ClusterState, DeltaOutcome, FollowRule, ShardDelta, node_filters};
 
 /// A follower that is at most this many seconds behind is close enough to stop the writes for the rest.
 const CLOSE_SECONDS: f64 = 2.0;
@@ -47,28 +48,38 @@ async fn put_group(services: &CcrServices, context: &Context, operation: &Operat
             return Ok(Attempt::Waiting(failure.unwrap_or_else(|| "the group follows by itself".into())));
         }
     }
+    let (own, rule) = (state.groups.get(name), FollowRule::clone(&definition.group.rule));
     let mut options = definition.group.options.clone();
-    if let Some((failover, witness)) = options.failover.as_mut().zip(definition.witness.as_ref()) {
+    options.alone_after = own.filter(|_| options.synchronous).map(|own| own.options.alone_after).unwrap_or_default();
+    // The votes have moved the lead, so the voters have the failover already. A planned switch must end without the witness, too.
+    let is_current = |record: &Record| record.is_automatic() && (rule.roles.is_none() || rule.roles == record.terms.roles);
+    let keeps_failover = operation.kind == Kind::Handover && state.seat(name).is_some_and(|seat| is_current(seat.record()));
+    if let Some((failover, witness)) = options.failover.as_mut().zip(definition.witness.as_ref()).filter(|_| !keeps_failover) {
         failover.witnesses = vec![lead::connection_to(services, witness, CALL_LIMIT).await?.alias().to_owned()];
     }
     if operation.kind == Kind::Failback {
         // A delay is for the cluster that stays the follower.
         options.apply_delay = Duration::ZERO;
     }
-    let rule = FollowRule::clone(&definition.group.rule);
+    let settings = match own {
+        Some(own) => node_filters::replaced(&rule.settings, &own.rule.settings),
+        None if operation.kind == Kind::Handover => node_filters::replaced(&rule.settings, &Settings::new()),
+        // A rebuilt cluster gets back the filters that it had, and none of the leader's.
+        None => rule.settings,
+    };
     let rule = RuleRequest {
         leader_alias: Some(operation.alias.clone()),
         name: Some(name.clone()),
         pattern: Some(rule.pattern),
         excludes: rule.excludes,
         follower_pattern: rule.follower_pattern,
-        settings: rule.settings,
+        settings,
         templates: rule.templates,
         roles: rule.roles,
         kept: rule.kept,
         ..RuleRequest::default()
     };
-    groups::put(services, context, GroupRequest { rule, options }).await?;
+    groups::put(services, context, GroupRequest { rule, options, keeps_failover }).await?;
     Ok(Attempt::Done(None))
 }
 

@@ -1,7 +1,7 @@
 //! The old leader's half of a switch: whether it agrees to one, and its steps.
 
 use super::calls::{self, CALL_LIMIT, Call, Handover, Status, Stopped};
-use super::{ACTION, Attempt, api, follow, plan, submit};
+use super::{ACTION, Attempt, api, follow, full_disk, plan, submit};
 use crate::follower::metadata;
 use crate::{CcrServices, lead, names, readiness};
 use std::sync::Arc;
@@ -38,9 +38,13 @@ pub(super) async fn begin(services: &CcrServices, context: &Context, state: &Clu
     check_led(state, caller, &asked)?;
     state.operations.refuse_overlap(&asked.scope)?;
     let alias = connection(services, state, caller, asked.alias.as_deref()).await?;
-    let mut steps = vec![Step::StopWrites, Step::HandOver, Step::Follow, Step::CatchUp];
-    if matches!(&asked.scope, Scope::Group(definition) if definition.group.options.synchronous) {
-        steps.push(Step::Protect);
+    let mut steps = vec![Step::StopWrites, Step::HandOver, Step::Follow];
+    let full_disk = full_disk::handover_warning(state, &asked.scope, &caller.name);
+    if full_disk.is_none() {
+        steps.push(Step::CatchUp);
+        if matches!(&asked.scope, Scope::Group(definition) if definition.group.options.synchronous) {
+            steps.push(Step::Protect);
+        }
     }
     let operation = Operation {
         subject: consenting(state, caller, &asked)?,
@@ -55,7 +59,7 @@ pub(super) async fn begin(services: &CcrServices, context: &Context, state: &Clu
         steps,
         position: 0,
         detail: String::new(),
-        warnings: Vec::new(),
+        warnings: Vec::from_iter(full_disk),
         report: Report::default(),
         outcome: None,
         started_millis: 0,

@@ -11,6 +11,7 @@ mod api;
 mod calls;
 mod driver;
 mod follow;
+mod full_disk;
 mod handover;
 mod plan;
 mod plan_indices;

@@ -1,7 +1,7 @@
 //! Turns a request into the steps that are left to do, and checks them against both clusters. Changes nothing.
 
 use super::calls::{self, CALL_LIMIT, Call, GroupView};
-use super::{api, plan_indices, rebuilt, switch};
+use super::{api, full_disk, plan_indices, rebuilt, switch};
 use crate::{CcrServices, lead, names, readiness, roles};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -119,9 +119,10 @@ pub(super) async fn plan(services: &CcrServices, context: &Context, state: &Clus
         }
     }
     if operation.steps.contains(&Step::Promote) {
+        full_disk::refuse_to_lead(state, &operation.scope)?;
         match switch::ask_to_hand_over(services, context, &operation).await {
             Err(error) if request.dry_run && error.is(ErrorKind::SwitchoverNotAllowed) => operation.warnings.push(error.to_string()),
-            checked => drop(checked?),
+            checked => operation.warnings.extend(checked?.map(|status| status.detail)),
         }
         let status = if operation.scope.group().is_some() { 503 } else { 403 };
         operation.warnings.push(format!("Once writes have stopped, writers get {status} from {there}. Point them at {here} then."));

@@ -1,7 +1,7 @@
 //! Serves `Region.Operate`.
 
 use super::calls::{Call, Status};
-use super::{change, handover, rebuilt, require_level, switch};
+use super::{change, full_disk, handover, rebuilt, require_level, switch};
 use crate::{CcrServices, deleted, readiness, standby};
 use bytes::Bytes;
 use std::sync::Arc;
@@ -66,11 +66,14 @@ async fn answer(services: &CcrServices, context: &Context, state: &Arc<ClusterSt
             to_bytes(&())
         }
         Call::HandOver(asked) => {
-            let id = asked.id.clone();
+            let (id, warning) = (asked.id.clone(), full_disk::handover_warning(state, &asked.scope, &caller.name));
             if state.operations.get(&id).is_err() {
                 handover::begin(services, context, state, caller, *asked).await?;
             }
-            to_bytes(&(!id.is_empty()).then(|| status(&services.cluster.state(), caller, &id)).transpose()?)
+            if id.is_empty() {
+                return to_bytes(&warning.map(|detail| Status { outcome: None, detail, is_ready: false, is_abandoned: false }));
+            }
+            to_bytes(&status(&services.cluster.state(), caller, &id)?)
         }
         Call::Stopped(id) => to_bytes(&handover::stopped(services, state, shared(state, caller, &id)?).await?),
         Call::Release(id) => {

@@ -1,7 +1,7 @@
 //! The steps by which a follower takes the lead from a leader that answers.
 
 use super::calls::{self, Call, Credentials, Handover, Status, Stopped};
-use super::{ACTION, Attempt, follow, handover};
+use super::{ACTION, Attempt, follow, full_disk, handover};
 use crate::groups::{self, GroupPromotion};
 use crate::promote::PromoteRequest;
 use crate::{CcrServices, promote as single};
@@ -84,6 +84,7 @@ pub(super) fn is_abandoned(state: &ClusterState, operation: &Operation) -> bool 
 pub(super) async fn drain(services: &CcrServices, operation: &Operation) -> Result<Attempt> {
     let stopped: Vec<Stopped> = calls::call_peer(services, operation, &Call::Stopped(operation.id.clone())).await?;
     let state = services.cluster.state();
+    full_disk::refuse_to_lead(&state, &operation.scope)?;
     let group = operation.scope.group().map(|name| state.followed_group(name)).transpose()?;
     // Under a delay the metadata wait in a journal, which the promotion applies.
     let is_delayed = group.is_some_and(|group| group.may_hold_back());

@@ -8,8 +8,10 @@ use crate::{CcrServices, roles};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_common::env::clock;
+use tandem_common::settings::catalogue::BLOCKS_READ_ONLY_ALLOW_DELETE;
 use tandem_common::{Context, Error, Result};
 use tandem_proto::history::{WatchIndicesRequest, WatchedIndex};
+use tandem_state::allocation::unplaced;
 use tandem_state::groups::{Group, Peer};
 use tandem_state::streams::split_backing_name;
 use tandem_state::{ClusterState, ReplicationEntry, ReplicationState, UseRoles};
@@ -95,7 +97,7 @@ impl Members {
         for name in names {
             let (entry, known) = (state.replications.get(name), stats.get(name).copied().unwrap_or_default());
             let is_whole = state.indices.get(name).is_some_and(|index| index.shards.len() as u64 == known.shards);
-            let obstacle = match entry.map(|entry| (entry, halted(entry))) {
+            let obstacle = match entry.map(|entry| (entry, halted(entry).or_else(|| without_room(state, entry)))) {
                 None => Some("has no follower".to_owned()),
                 Some((_, Some(why))) => Some(why),
                 Some((entry, None)) => {
@@ -128,7 +130,7 @@ impl Members {
 /// Returns why a follower does not receive the operations of every shard. Pure.
 fn obstacle(state: &ClusterState, name: &str, shards: &[ShardStatus]) -> Option<String> {
     let Some(entry) = state.replications.get(name) else { return Some("has no follower".into()) };
-    if let Some(why) = halted(entry) {
+    if let Some(why) = halted(entry).or_else(|| without_room(state, entry)) {
         return Some(why);
     }
     let of_shard = |shard: &ShardStatus| match shard {
@@ -138,6 +140,16 @@ fn obstacle(state: &ClusterState, name: &str, shards: &[ShardStatus]) -> Option<
     };
     let is_whole = state.index_by_uuid(&entry.follower_uuid).is_some_and(|index| index.shards.len() == shards.len());
     shards.iter().find_map(of_shard).or_else(|| (!is_whole).then(|| "has a primary shard that is not active".to_owned()))
+}
+
+/// Returns why this cluster has no room for a follower: no node takes one of its primaries, or a disk is full. Pure.
+fn without_room(state: &ClusterState, entry: &ReplicationEntry) -> Option<String> {
+    let index = state.index_by_uuid(&entry.follower_uuid)?;
+    if let Some(primary) = unplaced::primary(state, index) {
+        return Some(format!("lacks a shard: {primary}"));
+    }
+    let is_full = BLOCKS_READ_ONLY_ALLOW_DELETE.get(&index.settings);
+    is_full.then(|| format!("takes no operations: it has [{BLOCKS_READ_ONLY_ALLOW_DELETE}], as on a full disk"))
 }
 
 fn halted(entry: &ReplicationEntry) -> Option<String> {

@@ -8,7 +8,6 @@ use crate::{CcrServices, activity};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::settings::catalogue::ALONE_AFTER;
 use tandem_common::{Context, IndexUuid, Result, feature_level, log};
 use tandem_state::command::synchronous::{SetFollowerPart, SynchronousCommand};
 use tandem_state::synchronous::{FollowerIndex, FollowerPart, PartState};
@@ -74,7 +73,7 @@ async fn round_if_needed(services: &CcrServices, state: &ClusterState, before: F
 /// Returns the current and the desired state of the part `key`.
 pub(super) fn case<'a>(state: &'a ClusterState, index: &IndexMetadata, key: &'a str, wanted: Option<FollowerIndex>) -> Case<'a> {
     let part = state.synchronous.parts.get(&index.uuid).and_then(|parts| parts.get(key));
-    Case { key, part, wanted, alone_after: ALONE_AFTER.get(&index.settings), shards: index.shards.len() }
+    Case { key, part, wanted, alone_after: state.alone_after(index, key), shards: index.shards.len() }
 }
 
 /// Takes one step for every part. `activity` is that of the cluster just before.

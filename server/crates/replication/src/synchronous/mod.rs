@@ -6,6 +6,7 @@
 
 mod decide;
 mod follower;
+mod full_disk;
 mod manager;
 pub mod requests;
 mod serve;
@@ -13,6 +14,7 @@ pub mod settings;
 mod status;
 
 pub(crate) use follower::{check_promote, check_stop, delete_rule, drop_note, give_up, give_up_copy, keep_note, put_rule};
+pub(crate) use full_disk::refuse_to_join_when_full;
 pub use manager::start;
 pub use serve::answer_follower;
 pub(crate) use serve::check_group;

@@ -8,8 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::requests::copy_stats;
-use tandem_common::settings::catalogue::ALONE_AFTER;
-use tandem_common::{Context, IndexUuid, units};
+use tandem_common::{Context, IndexUuid, feature_level, units};
 use tandem_indices::history::confirmations::WaitStats;
 use tandem_state::groups::Group;
 use tandem_state::synchronous::{FollowerIndex, FollowerPart, PartState};
@@ -22,7 +21,7 @@ pub struct PartStatus {
     pub key: String,
     /// The part.
     pub part: FollowerPart,
-    /// The setting `alone_after`; `None` for a strict index.
+    /// `alone_after` of the index or of its group; `None` for a strict index.
     pub alone_after: Option<Duration>,
     /// Whether the follower is connected to every primary that responded.
     pub is_connected: bool,
@@ -45,9 +44,13 @@ impl PartStatus {
         shown["unconfirmed_operations"] = self.shards.iter().map(|(_, confirmed, last)| (last - confirmed).max(0)).sum::<i64>().into();
         shown["connected"] = self.is_connected.into();
         shown["waiting_writes"] = self.waits.waiting.into();
-        shown["alone_after"] = self.alone_after.map_or_else(|| "-1".to_owned(), units::format_time).into();
+        shown["alone_after"] = limit_json(self.alone_after);
         shown
     }
+}
+
+fn limit_json(alone_after: Option<Duration>) -> Value {
+    alone_after.map_or_else(|| "-1".to_owned(), units::format_time).into()
 }
 
 fn state_json(state: PartState, since_millis: i64) -> Value {
@@ -77,7 +80,7 @@ pub(crate) async fn parts(
     let mut found: BTreeMap<IndexUuid, Vec<PartStatus>> = BTreeMap::new();
     for index in indices {
         for (key, part) in state.synchronous.parts_of(&index.uuid) {
-            let alone_after = ALONE_AFTER.get(&index.settings);
+            let alone_after = state.alone_after(index, key);
             let mut status = PartStatus { key: key.clone(), part: part.clone(), alone_after, is_connected: true, ..PartStatus::default() };
             for report in reports.get(&index.uuid).into_iter().flatten() {
                 let confirmed = report.links.iter().filter(|link| status.is_of(&link.follower)).map(|link| link.confirmed.0).max();
@@ -176,6 +179,9 @@ pub(crate) async fn group_status(services: &CcrServices, context: &Context, grou
     let since = if weakest == PartState::Complete { times.max() } else { times.min() };
     let mut shown = since.map_or_else(|| json!({"state": weakest.as_str()}), |since| state_json(weakest, since));
     shown["incomplete_indices"] = json!(incomplete);
+    if group.options.synchronous && state.feature_level >= feature_level::GROUP_ALONE_AFTER {
+        shown["alone_after"] = limit_json(group.options.alone_after.limit);
+    }
     if is_replaced {
         shown["reason"] = format!("another cluster answers in the place of [{}]; send _rejoin there", group.peer.name).into();
     }

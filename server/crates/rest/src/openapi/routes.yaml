@@ -139,6 +139,7 @@ bodies:
   "*/_group/{name}/_pause": PauseReplication?
   "*/_group/{name}/_resume": ResumeReplication?
   "*/_group/{name}/_promote": PromoteGroup?
+  "PUT */_group/{name}/_alone_after": AloneAfter
   "PUT */_group/{name}/_failover": Failover
   "POST */_replication/_autofollow": FollowRule
   "DELETE */_replication/_autofollow": FollowRuleName

@@ -346,10 +346,12 @@ Group:
   policies: string
   accept_filtered_source: boolean
   synchronous: boolean
+  alone_after: time
   apply_delay: time
   forward_writes: boolean
   standby: boolean
   failover: Failover
+AloneAfter: {alone_after!: time}
 Failover: {mode: = automatic observe, witnesses: [string], lease: time, max_loss: time, rejoin: boolean}
 PromoteGroup: {at: string|integer, moment: integer, before_deletion_of: index, seq_no: {$name: integer}, indices: Indices, accept_two_leaders: boolean, push_back: boolean, versions: = sequence keep}
 BulkReplication: {pattern!: string, leader_alias: string, use_roles: UseRoles, filters: {exclude_index: [string]}}

@@ -265,6 +265,10 @@ pub(super) fn status_json(status: &ReplicationStatus, verbose: bool) -> Value {
             own["last_failure"] = failure;
         }
     }
+    if !details.unplaced.is_empty() {
+        let copies = details.unplaced.iter().map(|copy| json!({"shard": copy.shard, "primary": copy.primary, "reason": copy.reason}));
+        own["unplaced"] = copies.collect();
+    }
     if let Some(name) = &details.group {
         own["group"] = json!({"name": name});
     }

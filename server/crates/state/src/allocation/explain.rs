@@ -212,10 +212,10 @@ fn first_unassigned(state: &ClusterState) -> Option<CopyPosition> {
     found.map(|(_, place)| place)
 }
 
-struct Explainer<'a> {
-    routing_nodes: &'a RoutingNodes,
-    subject: Subject<'a>,
-    include_yes: bool,
+pub(super) struct Explainer<'a> {
+    pub(super) routing_nodes: &'a RoutingNodes,
+    pub(super) subject: Subject<'a>,
+    pub(super) include_yes: bool,
 }
 
 impl Explainer<'_> {
@@ -258,7 +258,7 @@ impl Explainer<'_> {
         nodes
     }
 
-    fn unassigned(&self, now_millis: i64) -> Outlook {
+    pub(super) fn unassigned(&self, now_millis: i64) -> Outlook {
         let copy = self.subject.copy;
         let index = self.subject.index;
         let mut nodes = self.others();

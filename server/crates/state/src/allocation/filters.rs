@@ -10,7 +10,7 @@ use tandem_common::settings::catalogue::{
 use tandem_common::{Setting, Settings, pattern};
 
 /// The prefix of index-level allocation settings.
-pub(super) const OF_INDEX: &str = "index.routing.allocation";
+pub(crate) const OF_INDEX: &str = "index.routing.allocation";
 
 /// Values by attribute.
 type Values = BTreeMap<String, Vec<String>>;

@@ -16,6 +16,7 @@ pub(crate) mod routing_nodes;
 pub(crate) mod rules;
 #[cfg(test)]
 mod tests;
+pub mod unplaced;
 pub mod watermarks;
 
 use crate::facts::Facts;

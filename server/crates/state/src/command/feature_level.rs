@@ -1,6 +1,7 @@
 //! Keeps commands out of the Raft log that a node of an earlier release cannot read or would apply differently.
 
 use super::delay::DelayCommand;
+use super::groups::GroupCommand;
 use super::security::SecurityCommand;
 use super::{Command, CreateIndex, NewTemplate, new_mappings};
 use crate::security::Change;
@@ -25,6 +26,9 @@ impl Command {
         level_8_of_plugins(self, state).map_or(Ok(()), |feature| state.require_feature_level(feature_level::NOTIFICATIONS, &feature))?;
         level_8_of_languages(self, state)
             .map_or(Ok(()), |feature| state.require_feature_level(feature_level::ANALYSIS_PLUGINS, &feature))?;
+        if matches!(self, Command::Group(command) if matches!(**command, GroupCommand::SetAloneAfter(_))) {
+            state.require_feature_level(feature_level::GROUP_ALONE_AFTER, "[alone_after] of a replication group")?;
+        }
         if matches!(self, Command::Push(_) | Command::Migration(_)) {
             state.require_feature_level(feature_level::PUSH, "pushes and migrations")?;
         }

@@ -7,6 +7,7 @@ use super::{Facts, UpdateIndexSettings};
 use crate::{AliasMetadata, ClusterState, IndexMetadata, IndexState};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use tandem_common::feature_level;
 use tandem_common::settings::catalogue::{AUTO_EXPAND_REPLICAS, INDEX_HIDDEN, NUMBER_OF_REPLICAS, VERIFIED_BEFORE_CLOSE};
 
 /// Applies the mapping, unless the follower has a newer one.
@@ -26,6 +27,9 @@ pub(super) fn take_settings(state: &mut ClusterState, facts: Option<&mut Facts>,
         Some(_) => leader.changes_for_member(&entry.overrides, &index.settings),
         None => leader.changes_for_follower(&entry.overrides, &index.settings),
     };
+    if state.feature_level < feature_level::FOLLOWER_PLACEMENT {
+        leader.copy_node_filters(&entry.overrides, &index.settings, &mut changes);
+    }
     if index.is_held() {
         changes.remove(INDEX_HIDDEN.key);
     }

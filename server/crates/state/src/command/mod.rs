@@ -26,6 +26,7 @@ mod new_mappings;
 mod nodes;
 pub mod notifications;
 pub mod operations;
+mod overrides;
 mod put_mapping;
 mod replicas;
 mod replication;
@@ -295,7 +296,7 @@ impl Command {
             Command::FinishDelta(command) => command.apply(state, facts),
             Command::FollowFork(command) => command.apply(state),
             Command::SyncFollower(command) => command.apply(state, facts),
-            Command::ChangeOverrides(command) => command.apply(state),
+            Command::ChangeOverrides(command) => command.apply(state, facts),
             Command::AbandonReplication(command) => command.apply(state, facts),
             Command::PutFollowRule(command) => command.apply(state),
             Command::PauseFollowRule(command) => command.apply(state),

@@ -2,7 +2,8 @@
 
 use super::delete_index::DeleteIndex;
 use super::replication::{entry_of, stale};
-use super::{Facts, UpdateIndexSettings};
+use super::{Facts, UpdateIndexSettings, overrides};
+use crate::node_filters::names_nodes;
 use crate::{AliasMetadata, ClusterState, IndexMetadata, IndexState, LeaderVersions, ReplicationState};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -51,7 +52,7 @@ impl IndexMetadata {
 
     fn settings_except(&self, left_out: &[&Definition]) -> Settings {
         let is_left_out = |key: &str| NOT_COPIED.iter().chain(left_out).any(|setting| setting.key == key);
-        let wanted = |key: &str| !is_left_out(key) && scope_of(key) != Some(SettingScope::IndexPrivate);
+        let wanted = |key: &str| !is_left_out(key) && !names_nodes(key) && scope_of(key) != Some(SettingScope::IndexPrivate);
         self.settings.iter().filter(|(key, _)| wanted(key)).map(|(key, value)| (key.to_owned(), value.clone())).collect()
     }
 
@@ -81,11 +82,23 @@ impl IndexMetadata {
         Self::changes(self.settings_except(&[]), overrides, follower)
     }
 
+    /// Adds the changes that give a follower its leader's filters that name nodes, as nodes below feature level 11 do.
+    pub(super) fn copy_node_filters(&self, overrides: &Settings, follower: &Settings, changes: &mut Settings) {
+        let mut wanted = Settings::clone(&self.settings);
+        wanted.apply(overrides);
+        for (key, _) in wanted.iter().chain(follower.iter()).filter(|(key, _)| names_nodes(key)) {
+            let value = wanted.get(key).filter(|value| **value != SettingValue::Null);
+            if value != follower.get(key) {
+                changes.insert(key, value.cloned().unwrap_or(SettingValue::Null));
+            }
+        }
+    }
+
     fn changes(mut wanted: Settings, overrides: &Settings, follower: &Settings) -> Settings {
         wanted.apply(overrides);
         let expands = AUTO_EXPAND_REPLICAS.text(&wanted) != "false";
-        // The flood-stage block depends on the follower's own disks, so leave it alone.
-        let own = |key: &str| key == BLOCKS_READ_ONLY_ALLOW_DELETE.key && overrides.get(key).is_none();
+        // These are about the follower's own disks and nodes, so leave them alone.
+        let own = |key: &str| (key == BLOCKS_READ_ONLY_ALLOW_DELETE.key || names_nodes(key)) && overrides.get(key).is_none();
         let compared = |key: &str| can_change(key) && !own(key) && !(expands && key == NUMBER_OF_REPLICAS.key);
         let mut changes = Settings::new();
         for (key, value) in wanted.iter().filter(|(key, value)| compared(key) && follower.get(key) != Some(*value)) {
@@ -117,7 +130,7 @@ pub struct SyncFollower {
     pub taken_over: LeaderVersions,
 }
 
-/// Replaces the settings that override the leader's. The next [`SyncFollower`] applies them.
+/// Replaces the settings that override the leader's. Dynamic ones apply at once, and the others with the next [`SyncFollower`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ChangeOverrides {
     /// The follower index's name.
@@ -183,12 +196,13 @@ impl SyncFollower {
 }
 
 impl ChangeOverrides {
-    pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
+    pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         let entry = entry_of(state, &self.follower_index)?;
         if entry.state == ReplicationState::Failed {
             return Err(Error::IllegalState { reason: format!("Cannot update settings when in {} state", entry.state.as_str()) });
         }
-        let entry = Arc::make_mut(entry);
+        overrides::apply_now(state, facts, &self.follower_index, &self.overrides, overrides::is_dynamic)?;
+        let entry = Arc::make_mut(entry_of(state, &self.follower_index)?);
         entry.overrides = self.overrides.clone();
         // The current task only waits for changes on the leader. A new epoch starts a new task, which first compares the settings.
         entry.taken_over.settings = 0;

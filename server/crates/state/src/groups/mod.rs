@@ -3,11 +3,13 @@
 //! Membership is derived, never stored. On the follower cluster, the members are the follower indices that the group's rule would have
 //! started. On the leader cluster, they are the regular indices that its pattern matches.
 
+mod alone_after;
 mod metadata;
 mod moments;
 mod replacements;
 mod thinning;
 
+pub use alone_after::AloneAfter;
 pub use metadata::{MetadataPart, TakenMetadata};
 pub use moments::{IndexPosition, IndexPositions, MOMENTS_MAX, Moment, Moments, SEQ_NOS_MAX};
 pub use replacements::{Replacement, Replacements, Source};
@@ -97,6 +99,9 @@ pub struct GroupOptions {
     pub apply_delay: Duration,
     /// Whether the leader acknowledges a write only when the follower has it on disk.
     pub synchronous: bool,
+    /// When the leader goes on without its synchronous follower.
+    #[serde(skip_serializing_if = "AloneAfter::is_unset")]
+    pub alone_after: AloneAfter,
     /// Whether the follower forwards document writes to the leader.
     pub forward_writes: bool,
     /// Automatic failover; `None` if it is off.

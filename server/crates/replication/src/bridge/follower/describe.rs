@@ -135,9 +135,9 @@ pub(super) async fn sync(services: &CcrServices, connection: &Connection, name: 
     roles::drop_foreign_aliases(services, entry.roles.as_ref(), name, &mut leader);
     let (state, context) = (services.cluster.state(), Context::background(ACTION));
     let follower = state.index_by_uuid(&entry.follower_uuid).ok_or_else(|| super::not_here(name))?;
-    let refused = |error: Error| match error.status() {
-        400 => cannot_follow(format!("a change of the leader index cannot be followed: {error}")),
-        _ => error,
+    let refused = |error: Error| match error.status() == 400 || matches!(error, Error::ResourceNotFound { .. }) {
+        true => cannot_follow(format!("a change of the leader index cannot be followed: {error}")),
+        false => error,
     };
     let mut command = metadata::sync(name, entry.epoch, &leader, &entry.overrides, &follower.settings);
     command.aliases.retain(|alias, _| !state.indices.contains_key(alias));

@@ -90,10 +90,11 @@ pub(crate) fn check_rule(services: &CcrServices, context: &Context, rule: &Follo
 
 /// Refuses the options of a group that need the leader's cooperation.
 pub(crate) fn check_options(options: &GroupOptions) -> Result<()> {
-    let GroupOptions { apply_delay, synchronous, forward_writes, failover, standby } = options;
+    let GroupOptions { apply_delay, synchronous, alone_after, forward_writes, failover, standby } = options;
     refuse(&[
         ("apply_delay", !apply_delay.is_zero()),
         ("synchronous", *synchronous),
+        ("alone_after", alone_after.limit.is_some()),
         ("forward_writes", *forward_writes),
         ("failover", failover.is_some()),
         ("standby", *standby),

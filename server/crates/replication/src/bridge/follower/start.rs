@@ -102,6 +102,7 @@ async fn histories(connection: &Connection, index: &IndexMetadata) -> Result<Vec
 #[tandem_common::boxed]
 pub(crate) async fn plan_resume(
     services: &CcrServices,
+    context: &Context,
     name: &str,
     entry: &ReplicationEntry,
     force: bool,
@@ -109,6 +110,7 @@ pub(crate) async fn plan_resume(
     let connection = Connection::get(services, &entry.leader_alias)?;
     let there = backing::name_there(&connection, entry.leader_name()).await?;
     let leader = describe::describe(&connection, &there, entry.accepts_filtered_source()).await?.index;
+    analysis::check_follower(services, context, &leader, &entry.overrides).await?;
     let histories = histories(&connection, &leader).await?;
     let is_same = leader.uuid == entry.leader_uuid && entry.rest.as_ref().is_some_and(|rest| rest.histories == histories);
     if force && (!is_same || entry.reason.starts_with(crate::follower::auto_pause::REASON_PREFIX)) {

@@ -1,7 +1,7 @@
 //! Serves `Region.WatchGroup` in the leader cluster.
 
 use super::super::serve::{read_group, visible_indices};
-use super::super::submit;
+use super::super::{alone_after, submit};
 use crate::{CcrServices, lineage, standby};
 use bytes::Bytes;
 use std::hash::{Hash, Hasher};
@@ -69,6 +69,7 @@ pub async fn answer_watch_group(
             cluster_name: state.cluster_name.clone(),
             version: state.version,
             position: lineage::write(state.position().as_ref()),
+            alone_after: alone_after::offered(&state, &group, request.feature_level)?,
             fingerprint: fingerprint(&state, &group, &indices),
             ..wire::WatchGroupResponse::default()
         };

@@ -1,6 +1,6 @@
 //! The follower's call of `Region.WatchGroup`.
 
-use super::super::leader_calls;
+use super::super::{alone_after, leader_calls};
 use crate::{CcrServices, leader, lineage, roles, standby};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -95,6 +95,7 @@ pub(super) async fn watch(
     let response = services.remotes.get(state, &group.rule.leader_alias)?.watch_group(request, wait + CALL_LIMIT).await?;
     leader_calls::check_peer(group, &response.cluster_uuid, &response.cluster_name)?;
     lineage::require_answered(taken, (&response.cluster_uuid, &response.cluster_name), &response.position)?;
+    alone_after::take(services, &group.name, &response.alone_after).await?;
     if response.fingerprint == cursor.seen {
         return Ok(None);
     }

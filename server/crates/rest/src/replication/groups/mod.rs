@@ -25,6 +25,13 @@ pub(super) fn routes() -> Vec<Route> {
         Route::new(&[Method::GET], PATH, STATUS, &[], get),
         Route::new(&[Method::DELETE], PATH, DEFINE, &[&["cluster_manager_timeout", "accept_data_loss"]], delete),
         Route::new(
+            &[Method::PUT],
+            "/_plugins/_replication/_group/{name}/_alone_after",
+            DEFINE,
+            &[&["cluster_manager_timeout", "accept_data_loss"]],
+            set_alone_after,
+        ),
+        Route::new(
             &[Method::POST],
             "/_plugins/_replication/_group/{name}/_pause",
             Action("indices:admin/plugins/replication/index/pause"),
@@ -79,6 +86,16 @@ async fn list(app: App, call: Call) -> Result<Response> {
 async fn delete(app: App, call: Call) -> Result<Response> {
     let accept_data_loss = call.params.bool("accept_data_loss", false)?;
     groups::delete(&app.services, &call.context, call.value("name"), accept_data_loss).await?;
+    Response::acknowledged(true)
+}
+
+async fn set_alone_after(app: App, call: Call) -> Result<Response> {
+    let accept_data_loss = call.params.bool("accept_data_loss", false)?;
+    let limit = match read::alone_after(&call) {
+        Ok(limit) => limit,
+        Err(error) => return unread(error),
+    };
+    groups::set_alone_after(&app.services, &call.context, call.value("name"), limit, accept_data_loss).await?;
     Response::acknowledged(true)
 }
 

@@ -8,6 +8,7 @@ use crate::Call;
 use crate::framework::fields::{self, Field};
 use serde_json::Value;
 use std::collections::BTreeMap;
+use std::time::Duration;
 use tandem_common::units::parse_time;
 use tandem_common::{Error, Result};
 use tandem_mapping::field_types::{DateFormat, Rounding};
@@ -27,6 +28,7 @@ pub(super) fn group(call: &Call) -> Result<GroupRequest> {
                 options.apply_delay = delay.ok_or_else(|| Error::invalid_request("apply_delay must not be negative"))?;
             }
             "synchronous" => options.synchronous = field.bool()?,
+            "alone_after" => options.alone_after.limit = limit(&field)?,
             "forward_writes" => options.forward_writes = field.bool()?,
             "standby" => options.standby = field.bool()?,
             "failover" => options.failover = parse_failover(&field.value)?,
@@ -38,6 +40,17 @@ pub(super) fn group(call: &Call) -> Result<GroupRequest> {
         }
     }
     Ok(request)
+}
+
+/// Reads the body of `_alone_after`.
+pub(super) fn alone_after(call: &Call) -> Result<Option<Duration>> {
+    let field = only_field(call, "AloneAfterParser", "alone_after")?;
+    limit(&field.ok_or_else(|| Error::invalid_request("alone_after is required"))?)
+}
+
+/// Reads a time, or `-1` or null for none.
+fn limit(field: &Field<'_>) -> Result<Option<Duration>> {
+    if field.value.is_null() || field.value == -1 { Ok(None) } else { parse_time(&field.text()?, &field.name) }
 }
 
 /// Reads the reason of a pause.
@@ -122,7 +135,6 @@ fn only_field<'c>(call: &'c Call, parser: &'static str, name: &str) -> Result<Op
 mod tests {
     use super::*;
     use std::collections::HashMap;
-    use std::time::Duration;
 
     fn call(body: &str) -> Call {
         Call { values: HashMap::from([("name", "shop".to_owned())]), ..Call::of("", body) }

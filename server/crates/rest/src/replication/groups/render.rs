@@ -24,6 +24,9 @@ pub(super) fn group(group: &Group, members: &[String]) -> Value {
     definition["apply_delay"] = exact_time(options.apply_delay).into();
     definition["synchronous"] = options.synchronous.into();
     definition["forward_writes"] = options.forward_writes.into();
+    if let Some(limit) = options.alone_after.limit.filter(|_| options.synchronous) {
+        definition["alone_after"] = exact_time(limit).into();
+    }
     if options.standby {
         definition["standby"] = true.into();
     }

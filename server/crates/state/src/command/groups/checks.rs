@@ -65,6 +65,7 @@ impl ClusterState {
         let mut group = announced.for_leader(announced.peer.clone());
         // Only lead commands switch failover on and off.
         group.options.failover = None;
+        group.options.alone_after = self.merged_alone_after(announced);
         let Some(before) = self.groups.get(&group.name) else { return Ok(group) };
         let is_bound = before.options.synchronous || before.options.failover.is_some();
         if before.side == Side::Follower || (is_bound && before.peer.uuid != group.peer.uuid) {

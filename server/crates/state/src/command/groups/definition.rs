@@ -1,9 +1,9 @@
 //! Creates, changes and deletes the definition of a group, on the follower's and on the leader's side.
 
-use super::super::{Facts, FollowAgain, synchronous};
+use super::super::{Facts, FollowAgain, overrides, synchronous};
 use super::{TakeMetadata, TakeStep, member_names, raise_epochs, set_positions, stale, write_aliases};
 use crate::groups::{Group, MetadataPart, Side};
-use crate::{ClusterState, FollowRule, ReplicationState};
+use crate::{ClusterState, FollowRule, ReplicationEntry, ReplicationState};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::{IndexUuid, Result, feature_level};
@@ -64,23 +64,30 @@ impl PutGroup {
         let mut group = self.group.clone();
         // Only lead commands switch failover on and off.
         group.options.failover = before.as_ref().and_then(|before| before.options.failover.clone());
+        group.options.alone_after = state.merged_alone_after(&self.group);
         let followed = before.filter(|before| before.is_followed());
         let has_new_settings =
             followed.as_ref().map_or(!group.rule.settings.is_empty(), |before| before.rule.settings != group.rule.settings);
-        match followed {
-            Some(before) => change(state, &before, group)?,
+        match &followed {
+            Some(before) => change(state, before, group)?,
             None => follow(state, group)?,
         }
         let members = member_names(state, name)?;
-        raise_epochs(state, &members);
+        let undisturbed = followed.filter(|_| state.feature_level >= feature_level::UNDISTURBED_MEMBERS);
+        let restarts = |member: &&String| undisturbed.as_ref().is_none_or(|before| self.restarts(before, &state.replications[*member]));
+        let restarted: Vec<String> = members.iter().filter(restarts).cloned().collect();
+        raise_epochs(state, &restarted);
         for member in &members {
+            if has_new_settings {
+                overrides::apply_now(state, facts, member, &self.group.rule.settings, overrides::is_about_placement)?;
+            }
             let Some(entry) = state.replications.get_mut(member).map(Arc::make_mut) else { continue };
             if self.group.rule.roles.is_some() {
                 entry.roles.clone_from(&self.group.rule.roles);
             }
             if has_new_settings {
                 entry.overrides = self.group.rule.settings.clone();
-                // This makes the task of the new epoch start by comparing the settings.
+                // This makes the group, or the task of the new epoch, compare the settings.
                 entry.taken_over.settings = 0;
             }
         }
@@ -94,6 +101,16 @@ impl PutGroup {
         }
         release_former_members(state);
         Ok(())
+    }
+
+    /// Whether the tasks of a member have to start again when this definition replaces `before`. A running delta resync is lost then.
+    fn restarts(&self, before: &Group, member: &ReplicationEntry) -> bool {
+        let (rule, options) = (&self.group.rule, &self.group.options);
+        let compares_own_settings = member.taken.is_none() || before.may_hold_back();
+        !before.has_members_of(&self.group)
+            || before.options.apply_delay != options.apply_delay
+            || (rule.roles.is_some() && rule.roles != member.roles)
+            || (compares_own_settings && before.rule.settings != rule.settings)
     }
 }
 

@@ -7,6 +7,7 @@ mod note_moment;
 mod pause;
 mod promote;
 mod replacements;
+mod set_alone_after;
 mod take_metadata;
 mod write_aliases;
 
@@ -15,6 +16,7 @@ pub use definition::{AdoptGroup, DeleteGroup, PutGroup, WithdrawGroup};
 pub use note_moment::{NewMoment, NoteMoment};
 pub use pause::{PauseGroup, ResumeGroup};
 pub use promote::{OpenedIndex, PromoteGroup};
+pub use set_alone_after::SetAloneAfter;
 pub use take_metadata::{Removal, TakeMetadata, TakeStep, TakenIndex};
 
 use super::Facts;
@@ -35,6 +37,8 @@ pub enum GroupCommand {
     Adopt(AdoptGroup),
     /// Drops a group that a follower had announced.
     Withdraw(WithdrawGroup),
+    /// Sets when the leader goes on without its follower.
+    SetAloneAfter(SetAloneAfter),
     /// Pauses a group.
     Pause(PauseGroup),
     /// Resumes a group.
@@ -74,6 +78,7 @@ impl GroupCommand {
             GroupCommand::Delete(command) => command.apply(&mut changed),
             GroupCommand::Adopt(command) => command.apply(&mut changed),
             GroupCommand::Withdraw(command) => command.apply(&mut changed),
+            GroupCommand::SetAloneAfter(command) => command.apply(&mut changed),
             GroupCommand::Pause(command) => command.apply(&mut changed, facts),
             GroupCommand::Resume(command) => command.apply(&mut changed, facts),
             GroupCommand::Promote(command) => command.apply(&mut changed, facts),

@@ -76,6 +76,36 @@ fn the_followers_that_a_group_would_have_started_are_its_members() {
 }
 
 #[test]
+fn a_put_restarts_only_the_replications_that_it_changes() {
+    let mut state = shop();
+    let mut restarts = |feature_level, change: fn(&mut Group)| {
+        let (mut wanted, before) = (group("shop", "shop-*"), state.replications["shop-a"].epoch);
+        state.feature_level = feature_level;
+        change(&mut wanted);
+        put(&mut state, wanted).unwrap();
+        state.replications["shop-a"].epoch > before
+    };
+    assert!(restarts(10, |_| {}), "as older nodes apply it");
+    assert!(!restarts(11, |_| {}));
+    assert!(!restarts(11, |group| Arc::make_mut(&mut group.rule).templates.push("shop*".into())));
+    assert!(restarts(11, |group| group.options.apply_delay = Duration::from_secs(5)));
+}
+
+#[test]
+fn a_member_takes_its_leaders_node_filters_only_as_older_nodes_do() {
+    const NAME: &str = "index.routing.allocation.require._name";
+    const ID: &str = "index.routing.allocation.exclude._id";
+    for (feature_level, expected) in [(10, [Some("east-1"), None]), (11, [None, Some("own")])] {
+        let mut state = ClusterState { feature_level, ..shop() };
+        let mut leader = crate::IndexMetadata::clone(&state.indices["shop-a"]);
+        Arc::make_mut(&mut leader.settings).set(NAME, "east-1");
+        Arc::make_mut(&mut Arc::make_mut(state.indices.get_mut("shop-a").unwrap()).settings).set(ID, "own");
+        super::super::leader_metadata::take_settings(&mut state, Some(&mut facts()), "shop-a", &leader);
+        assert_eq!([NAME, ID].map(|key| state.indices["shop-a"].settings.text(key)), expected);
+    }
+}
+
+#[test]
 fn a_group_is_paused_and_resumed_whole() {
     let mut state = shop();
     let states =

@@ -1,0 +1,86 @@
+//! `alone_after` as an option of a group.
+
+use super::switchovers::switch_over;
+use super::*;
+use crate::cli::{findings, follow_advice};
+use crate::lead::regions::{failover, write};
+
+const ALONE_AFTER: &str = "/_plugins/_replication/_group/shop/_alone_after";
+
+fn option_of(node: &TestNode) -> Value {
+    get(node, GROUP)["definition"]["alone_after"].take()
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn the_cure_for_a_lost_standby_holds_for_new_indices_and_metadata_and_outlasts_its_return_and_a_takeover() {
+    let mut regions = protected(|east, _| create_behind(east, "shop-logs-000001", "logs"));
+    regions.sides[WEST].kill();
+    let east = &regions.sides[EAST];
+    let refused = east.must(400, "PUT", ALONE_AFTER, Some(&json!({"alone_after": "1s"})));
+    assert!(refused["error"]["reason"].as_str().unwrap().contains("accept_data_loss"), "{refused}");
+    becomes(1, || findings(east, "synchronous_missing").len());
+    follow_advice(east, &findings(east, "synchronous_missing")[0]["commands"][0]);
+    assert_eq!(get(east, &format!("{GROUP}/_status"))["tandem"]["synchronous"]["alone_after"], "1s");
+
+    assert_eq!(written_to(east, "shop-tomorrow"), "shop-tomorrow");
+    assert_eq!(roll_over(east, "logs"), written_to(east, "logs"));
+    assert!(write(east, 1));
+    put(east, "/shop-orders/_alias/orders", &json!({}));
+    assert_eq!(failover(east)["heirs"], json!(["east"]));
+
+    rejoin(&mut regions, WEST);
+    assert_eq!(regions.sides.each_ref().map(option_of), ["1s", "1s"]);
+    lose(&mut regions, EAST);
+    rejoin(&mut regions, EAST);
+    assert_eq!(regions.sides.each_ref().map(option_of), ["1s", "1s"]);
+    regions.sides[EAST].kill();
+    written_to(&regions.sides[WEST], "shop-next-week");
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn the_option_is_set_on_either_side_and_goes_along_with_a_switchover_and_a_failback() {
+    let mut regions = Regions::start();
+    let [east, west] = &regions.sides;
+    let options = || [east, west].map(option_of);
+    let mut group = json!({"leader_alias": "east", "pattern": "shop-*", "alone_after": "1m"});
+    west.must(400, "PUT", GROUP, Some(&group));
+    group["synchronous"] = true.into();
+    put(west, GROUP, &group);
+    assert_eq!(options(), ["1m", "1m"]);
+    written_to(east, "shop-orders");
+    put(west, ALONE_AFTER, &json!({"alone_after": "-1"}));
+    assert_eq!(options(), [Value::Null, Value::Null]);
+    becomes(200, || east.client().json("PUT", ALONE_AFTER, Some(&json!({"alone_after": "2s"}))).unwrap().0);
+    becomes(["2s", "2s"], options);
+
+    switch_over(west);
+    assert_eq!(options(), ["2s", "2s"]);
+    east.must(200, "POST", &format!("{GROUP}/_promote"), None);
+    west.must(200, "POST", &format!("{GROUP}/_failback"), None);
+    becomes("done", || get(west, &format!("{CCR}/_operations"))["operations"][0]["state"].take());
+    assert_eq!(options(), ["2s", "2s"]);
+
+    // The setting of an index comes first.
+    put(west, "/shop-strict", &json!({"settings": {"index.plugins.replication.leader.alone_after": "-1"}}));
+    written_to(west, "shop-strict");
+    regions.sides[EAST].kill();
+    let west = &regions.sides[WEST];
+    written_to(west, "shop-orders");
+    assert!(west.client().json("POST", "/shop-strict/_doc?timeout=3s", Some(&json!({}))).unwrap().0 >= 503);
+}
+
+#[test]
+fn a_group_without_indices_acknowledges_metadata_alone() {
+    let mut regions = Regions::start();
+    for (side, other) in regions.sides.iter().zip(["west", "east"]) {
+        put(side, "/_cluster/settings", &json!({"persistent": {"plugins.replication.standby.allowed_clusters": [other]}}));
+    }
+    let group = json!({"leader_alias": "east", "pattern": "shop-*", "synchronous": true, "standby": true, "alone_after": "100ms"});
+    put(&regions.sides[WEST], GROUP, &group);
+    becomes("complete", || get(&regions.sides[EAST], &format!("{GROUP}/_status"))["tandem"]["synchronous"]["state"].take());
+    regions.sides[WEST].kill();
+    put(&regions.sides[EAST], "/_ingest/pipeline/tag", &json!({"processors": []}));
+    assert_eq!(written_to(&regions.sides[EAST], "shop-first"), "shop-first");
+}

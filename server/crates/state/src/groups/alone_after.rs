@@ -1,0 +1,72 @@
+//! How long the leader of a synchronous group waits for its follower.
+//!
+//! Either cluster can set it, the leader also while its follower is away. So the value carries the time at which it was set, the two
+//! clusters tell each other theirs, and the later one counts.
+
+use super::Group;
+use crate::{ClusterState, IndexMetadata};
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+use tandem_common::feature_level;
+use tandem_common::settings::catalogue::ALONE_AFTER;
+
+/// The option `alone_after` of a group.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AloneAfter {
+    /// How long a write or a change of metadata waits before it is acknowledged without the follower; `None` for never.
+    pub limit: Option<Duration>,
+    /// When it was set, in epoch milliseconds; zero if it never was.
+    pub set_millis: i64,
+}
+
+impl AloneAfter {
+    /// Whether nobody has ever set it.
+    pub fn is_unset(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// Returns the value that replaces this one. It is the later of the two even if the clock is behind the one that dated this.
+    #[must_use]
+    pub fn changed_to(self, limit: Option<Duration>, now_millis: i64) -> Self {
+        Self { limit, set_millis: now_millis.max(self.set_millis.saturating_add(1)) }
+    }
+
+    /// Returns the later of two values. Of two that were set at once, both clusters choose the same.
+    #[must_use]
+    pub fn or_later(self, other: Self) -> Self {
+        if (other.set_millis, other.limit) > (self.set_millis, self.limit) { other } else { self }
+    }
+}
+
+impl ClusterState {
+    /// Returns how long writes to a leader index wait for the synchronous follower with this name or UUID; `None` if they are strict. The
+    /// setting of the index comes before the option of its group, which is only about the group's own follower.
+    pub fn alone_after(&self, index: &IndexMetadata, follower: &str) -> Option<Duration> {
+        if index.settings.get(ALONE_AFTER.key).is_some() {
+            return ALONE_AFTER.get(&index.settings);
+        }
+        let group = self.group_of_leader(index).filter(|group| group.peer.uuid == follower || group.peer.name == follower)?;
+        group.options.alone_after.limit
+    }
+
+    /// Returns the `alone_after` to store for a group that comes with `offered`. Older nodes do not read the field.
+    pub(crate) fn merged_alone_after(&self, offered: &Group) -> AloneAfter {
+        let stored = self.groups.get(&offered.name).map(|stored| stored.options.alone_after).unwrap_or_default();
+        if self.feature_level < feature_level::GROUP_ALONE_AFTER { stored } else { stored.or_later(offered.options.alone_after) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_later_value_counts_in_both_clusters_whatever_their_clocks_say() {
+        let first = AloneAfter::default().changed_to(Some(Duration::from_secs(1)), 5_000);
+        let (strict, rival) = (first.changed_to(None, 10), first.changed_to(Some(Duration::from_secs(9)), 20));
+        assert_eq!((first.or_later(strict), strict.or_later(first)), (strict, strict));
+        assert_eq!(strict.or_later(rival), rival.or_later(strict));
+        assert_eq!(first.or_later(AloneAfter::default()), first);
+    }
+}
