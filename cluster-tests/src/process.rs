@@ -152,6 +152,17 @@ impl TestNode {
         }
     }
 
+    /// Returns a node that is configured as this one, with other ports and no data. It is not started.
+    ///
+    /// # Panics
+    /// As [`Self::new`].
+    #[must_use]
+    pub fn twin(&self) -> Self {
+        let mut twin = Self::new(&self.program, &self.cluster, &self.name, self.settings.clone());
+        (twin.environment, twin.is_secured) = (self.environment.clone(), self.is_secured);
+        twin
+    }
+
     /// Returns the node name.
     pub fn name(&self) -> &str {
         &self.name

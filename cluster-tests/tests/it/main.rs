@@ -35,6 +35,7 @@ mod metadata;
 mod migration;
 mod missing_copies;
 mod nesting;
+mod new_identity;
 mod notifications;
 mod odd_inputs;
 mod openapi;

@@ -54,3 +54,11 @@ fn secured_regions_keep_their_users_and_roles() {
 fn clusters_of_three_answer_as_a_plain_cluster() {
     run_each(17..21, |plan| Plan { nodes: 3, south: plan.seed.is_multiple_of(2), lease_millis: 6_000, ..plan });
 }
+
+#[test]
+#[ignore = "takes minutes: scripts/check/chaos.sh runs it, but not with --share"]
+fn clones_and_old_copies_lose_nothing() {
+    let faults = [&Fault::COPIES[..], &[Fault::LeaderKilled]].concat();
+    answers_as_a_plain_cluster(&Plan { faults: faults.clone(), ..Plan::with_processes(seed(21), 0) });
+    answers_as_a_plain_cluster(&Plan { faults, nodes: 3, lease_millis: 6_000, ..Plan::with_processes(seed(22), 0) });
+}

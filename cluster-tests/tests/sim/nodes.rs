@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 use tandem_cluster_tests::random::Random;
-use tandem_common::env::disk::{TestDisk, Variant};
+use tandem_common::env::disk::{CrashState, TestDisk, Variant};
 use tandem_config::Config;
 use tandem_search::Server;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
@@ -150,6 +150,22 @@ impl SimNode {
             self.life.set(self.life.get() + 1);
         }
         self.replace(sim);
+    }
+
+    /// Returns what is durable on the disk of a running node.
+    pub(crate) fn copy(&self) -> CrashState {
+        let mut replay = self.disk.as_ref().expect("the node runs").replay();
+        replay.advance(replay.len());
+        replay.state(Variant::Synced)
+    }
+
+    /// Cuts its power, and gives it a disk with the files of a copy.
+    pub(crate) fn put_back(&mut self, sim: &mut Sim<'_>, copy: &CrashState) {
+        self.wipe(sim);
+        let folder = folder(&self.root, self.life.get());
+        copy.write_to(&folder).expect("a folder can be written");
+        // Simulated folders all have the same birthmark, so the one that is noted has to differ.
+        std::fs::write(folder.join("raft/birthmark"), "of the original").expect("a file can be written");
     }
 
     /// Powers it on again.

@@ -64,6 +64,9 @@ pub struct DiscoverResponse {
     /// The Raft ids of the node and of all its seed hosts, ascending, while it is ready to bootstrap a cluster of just these.
     #[prost(uint64, repeated, tag = "7")]
     pub seed_nodes: ::prost::alloc::vec::Vec<u64>,
+    /// The address of a running member with the caller's node id, whose data folder the caller's is a copy of; empty if there is none.
+    #[prost(string, tag = "8")]
+    pub original: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct JoinRequest {

@@ -223,6 +223,9 @@ pub struct FollowRequest {
     /// In the first message only: after a response with omit_heartbeats, the follower waits two minutes and more for the next.
     #[prost(bool, tag = "7")]
     pub accepts_silence: bool,
+    /// In the first message only: the id of the incarnation of the follower's cluster; 0 below feature level 11.
+    #[prost(fixed64, tag = "8")]
+    pub incarnation: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct FollowerRef {

@@ -169,6 +169,9 @@ pub struct WatchGroupRequest {
     pub is_secured: bool,
     #[prost(map = "string, string", tag = "17")]
     pub known_definitions: ::std::collections::HashMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
+    /// The id of the incarnation of the caller's cluster; 0 below feature level 11.
+    #[prost(fixed64, tag = "24")]
+    pub incarnation: u64,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct WatchGroupResponse {

@@ -13,13 +13,16 @@ const MEANWHILE: usize = 2;
 /// The `timeout` of a write that a fault hits, so that it cannot land after its outcome was looked up.
 const WRITE_TIMEOUT: &str = "timeout=1s";
 /// How long a client waits for a request that a fault hits. Longer than `WRITE_TIMEOUT`.
-const PATIENCE: Duration = Duration::from_millis(1_300);
+pub(super) const PATIENCE: Duration = Duration::from_millis(1_300);
 /// A kill comes this long after the request at most, or as soon as that is answered.
 const HEAD_STARTS_MILLIS: [u64; 7] = [10, 20, 40, 70, 120, 1_300, 1_300];
 
 impl Director<'_> {
     pub(super) fn round(&mut self, fault: Fault) -> Checked {
         self.change(BEFORE)?;
+        if Fault::COPIES.contains(&fault) {
+            return self.round_with_copy(fault);
+        }
         let change = self.steps.pick(Change::is_atomic);
         let mut steps = self.draw(change)?;
         let hit = steps.pop().expect("a change has a request");
@@ -64,6 +67,7 @@ impl Director<'_> {
                 self.send_before(call, &[Act::KillNode(leader, node)])
             }
             Fault::Switch => self.switch(call)?,
+            Fault::FollowerCloned | Fault::FollowerFromOldCopy | Fault::WitnessFromOldCopy => unreachable!("they have rounds of their own"),
         })
     }
 
@@ -104,7 +108,7 @@ impl Director<'_> {
     }
 
     /// Brings the plain cluster along with the request that was hit. The leader must equal it then.
-    fn account_for(&mut self, step: &Step, acknowledgement: Response) -> Checked {
+    pub(super) fn account_for(&mut self, step: &Step, acknowledgement: Response) -> Checked {
         match acknowledgement {
             Some(response) => {
                 self.mirror(step, &response)?;
@@ -127,7 +131,7 @@ impl Director<'_> {
     }
 }
 
-fn impatient(step: &Step) -> Call {
+pub(super) fn impatient(step: &Step) -> Call {
     let mut call = step.call.clone();
     if step.is_write {
         call.target = format!("{}{}{WRITE_TIMEOUT}", call.target, if call.target.contains('?') { '&' } else { '?' });

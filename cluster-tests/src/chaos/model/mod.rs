@@ -7,6 +7,7 @@
 //! - *How it fails*: the run ends at the first violation. The report lists the requests so far, and the first difference.
 //! - *How it is tested*: planted bugs, each of which a run must find.
 
+mod copies;
 mod definitions;
 mod director;
 mod faults;

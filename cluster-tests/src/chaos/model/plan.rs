@@ -92,12 +92,20 @@ pub enum Fault {
     FollowerRebuilt,
     /// One node of the leader restarts.
     NodeKilled,
+    /// A copy of the follower runs beside it. The follower is cut off from the leader, and the leader is lost.
+    FollowerCloned,
+    /// The follower restarts on an old copy of its disks, and the leader may be lost.
+    FollowerFromOldCopy,
+    /// After a takeover the new leader is down, and the old one returns to a witness with disks from before it.
+    WitnessFromOldCopy,
 }
 
 impl Fault {
     /// The faults after which the follower must take over.
     pub const TAKEOVERS: [Fault; 5] =
         [Fault::LeaderKilled, Fault::LeaderCutOff, Fault::LinkCutThenLeaderKilled, Fault::BothKilled, Fault::LeaderRebuilt];
+    /// The faults in which a region runs on a copy of its disks.
+    pub const COPIES: [Fault; 3] = [Fault::FollowerCloned, Fault::FollowerFromOldCopy, Fault::WitnessFromOldCopy];
     const OTHERS: [Fault; 6] =
         [Fault::Switch, Fault::Switch, Fault::LinkCut, Fault::FollowerKilled, Fault::FollowerRebuilt, Fault::NodeKilled];
 }
@@ -135,14 +143,13 @@ impl Plan {
             faults.push(*random.pick(&all));
         }
         random.shuffle(&mut faults);
-        Self {
-            nodes,
-            south: random.percent(if nodes == 3 { 50 } else { 15 }),
-            lease_millis: if nodes == 3 { 2_000 } else { 1_000 },
-            distance_millis: *random.pick(&[0, 10, 30]),
-            faults,
-            ..Self::with_processes(seed, 0)
+        let (south, distance_millis) = (random.percent(if nodes == 3 { 50 } else { 15 }), *random.pick(&[0, 10, 30]));
+        // South would be ahead of an east from the past.
+        if !south && random.percent(30) {
+            faults.insert(random.below(faults.len() + 1), *random.pick(&Fault::COPIES));
         }
+        let lease_millis = if nodes == 3 { 2_000 } else { 1_000 };
+        Self { nodes, south, lease_millis, distance_millis, faults, ..Self::with_processes(seed, 0) }
     }
 
     /// A plan for real processes with this many takeovers, and another fault after every second one.
@@ -194,6 +201,6 @@ mod tests {
         let played: Vec<Fault> = large.flat_map(|plan| plan.faults).collect();
         assert!(Fault::TAKEOVERS.iter().all(|fault| played.contains(fault)), "{played:?}");
         let played: Vec<Fault> = (1..=2_000).flat_map(|seed| Plan::simulated(seed).faults).collect();
-        assert!(Fault::OTHERS.iter().all(|fault| played.contains(fault)));
+        assert!(Fault::OTHERS.iter().chain(&Fault::COPIES).all(|fault| played.contains(fault)));
     }
 }

@@ -81,6 +81,14 @@ pub enum Act {
     KillNode(Region, usize),
     /// All nodes of a region lose power and their disks.
     Wipe(Region),
+    /// The disks of a running region are copied at one instant. The copy replaces an earlier one.
+    KeepCopy(Region),
+    /// All nodes of a region lose power, and get the copy as their disks.
+    PutBack(Region),
+    /// A second cluster starts on the copy of a region, at other addresses. It reaches all regions but that one.
+    StartClone(Region),
+    /// That cluster is gone.
+    DropClone,
     /// The nodes of a region that are down start again.
     Start(Region),
     /// Two regions are partitioned until they are healed.

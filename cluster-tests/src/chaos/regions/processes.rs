@@ -4,9 +4,11 @@ use super::{Act, Address, Addresses, Layout, Plan, Region, Report, Stage, THREAD
 use crate::cluster::{self, TestCluster};
 use crate::history::RunClock;
 use crate::network::{Cut, Network};
-use crate::process::TestNode;
+use crate::process::{TestNode, copy_folder};
 use crate::random::Random;
+use std::collections::BTreeMap;
 use std::ops::Range;
+use std::path::PathBuf;
 use tandem_tls::Authority;
 
 /// The environment variable with the wall clock offset of the test program `node`, in milliseconds.
@@ -21,6 +23,11 @@ struct Processes {
     /// The numbers of each region's nodes in the network.
     numbers: Vec<Range<usize>>,
     frozen: Option<Region>,
+    /// The copies of the regions' disks, with a folder for each node.
+    copies: BTreeMap<Region, tempfile::TempDir>,
+    clone: Vec<TestNode>,
+    /// The numbers in the network that are left for a clone.
+    spare: Range<usize>,
     /// Declared after the clusters, so that it is dropped after them.
     network: Network,
 }
@@ -44,9 +51,12 @@ pub fn run_on(
     play: impl FnOnce(&mut dyn Stage, Addresses) -> Report,
 ) -> Report {
     let (sizes, shared) = (layout.nodes, tempfile::tempdir().expect("a temporary folder"));
-    let network = Network::create(sizes.iter().sum())
+    let staged: usize = sizes.iter().sum();
+    let spare = staged..staged + sizes.into_iter().max().unwrap_or(0);
+    let network = Network::create(spare.end)
         .unwrap_or_else(|error| panic!("regions need network namespaces, so root, and the programs ip and iptables: {error}"));
-    let mut stage = Processes { clusters: Vec::new(), numbers: Vec::new(), frozen: None, network };
+    let mut stage =
+        Processes { clusters: Vec::new(), numbers: Vec::new(), frozen: None, copies: BTreeMap::new(), clone: Vec::new(), spare, network };
     let mut offsets = WALL_OFFSETS;
     Random::scrambled(layout.seed).shuffle(&mut offsets);
     for ((region, size), offset) in Region::STAGED.into_iter().zip(sizes).zip(offsets.into_iter().cycle()) {
@@ -67,7 +77,7 @@ pub fn run_on(
     let addresses: Addresses = Region::STAGED.map(|region| stage.clusters[region as usize].nodes.iter().map(address).collect());
     let mut report = play(&mut stage, addresses);
     if !report.violations.is_empty() {
-        for node in stage.clusters.iter().flat_map(|cluster| &cluster.nodes) {
+        for node in stage.clusters.iter().flat_map(|cluster| &cluster.nodes).chain(&stage.clone) {
             let log = node.log();
             let skipped = log.lines().count().saturating_sub(LOG_LINES);
             report.events.extend(log.lines().skip(skipped).map(|line| format!("{}: {line}", node.name())));
@@ -83,6 +93,40 @@ impl Processes {
 
     fn start(&mut self, region: Region) {
         self.nodes(region).iter_mut().filter(|node| node.process_id().is_none()).for_each(TestNode::spawn);
+    }
+
+    fn keep_copy(&mut self, region: Region) {
+        self.copies.insert(region, tempfile::tempdir().expect("a temporary folder"));
+        let nodes = &self.clusters[region as usize].nodes;
+        nodes.iter().for_each(TestNode::pause);
+        nodes.iter().for_each(|node| copy_folder(&node.data(), &self.copy_of(region, node)));
+        nodes.iter().for_each(TestNode::resume);
+    }
+
+    fn copy_of(&self, region: Region, node: &TestNode) -> PathBuf {
+        self.copies.get(&region).expect("a copy was kept").path().join(node.name())
+    }
+
+    fn put_back(&mut self, region: Region) {
+        self.act(Act::Wipe(region));
+        self.clusters[region as usize].nodes.iter().for_each(|node| copy_folder(&self.copy_of(region, node), &node.data()));
+    }
+
+    fn start_clone(&mut self, region: Region) {
+        self.cut(&self.numbers(region), &Vec::from_iter(self.spare.clone()));
+        let twin = |(node, number): (&TestNode, usize)| {
+            let mut twin = node.twin();
+            twin.put(self.network.place(number));
+            copy_folder(&self.copy_of(region, node), &twin.data());
+            twin
+        };
+        self.clone = self.clusters[region as usize].nodes.iter().zip(self.spare.clone()).map(twin).collect();
+        let seeds: Vec<String> = self.clone.iter().map(TestNode::seed).collect();
+        for node in &mut self.clone {
+            node.take_settings("discovery.seed_hosts");
+            node.configure([format!("discovery.seed_hosts={}", seeds.join(","))]);
+            node.spawn();
+        }
     }
 
     fn numbers(&self, region: Region) -> Vec<usize> {
@@ -108,6 +152,10 @@ impl Stage for Processes {
                 node.kill();
                 node.wipe();
             }),
+            Act::KeepCopy(region) => self.keep_copy(region),
+            Act::PutBack(region) => self.put_back(region),
+            Act::StartClone(region) => self.start_clone(region),
+            Act::DropClone => self.clone.clear(),
             Act::Start(region) => self.start(region),
             Act::Cut(one, other) => self.cut(&self.numbers(one), &self.numbers(other)),
             Act::Mute { from, to } => self.mute(&self.numbers(from), &self.numbers(to)),

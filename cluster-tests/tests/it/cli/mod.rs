@@ -18,7 +18,7 @@ const LIMIT: Duration = Duration::from_secs(90);
 
 /// The result of running a command.
 #[derive(Debug)]
-struct Ran {
+pub(crate) struct Ran {
     code: Option<i32>,
     printed: String,
     errors: String,
@@ -31,7 +31,7 @@ impl Ran {
     }
 
     #[track_caller]
-    fn ends_with(self, code: i32) -> Self {
+    pub(crate) fn ends_with(self, code: i32) -> Self {
         assert_eq!(self.code, Some(code), "{}\n{}", self.printed, self.errors);
         self
     }
@@ -62,7 +62,7 @@ fn run(command: &mut Command) -> Ran {
 }
 
 /// Runs a command against a node, as its administrator if it is secured.
-fn at(node: &TestNode, words: &str) -> Ran {
+pub(crate) fn at(node: &TestNode, words: &str) -> Ran {
     let mut command = command(words);
     command.env("TANDEM_URL", node.url());
     if node.url().starts_with("https://") {

@@ -1,5 +1,6 @@
 //! Automatic failover, with two clusters and a witness of one node each. The simulations cover the timing of faults.
 
+mod copies;
 mod operations;
 pub(crate) mod regions;
 mod rejoin;

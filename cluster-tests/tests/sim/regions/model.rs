@@ -8,6 +8,8 @@
 //! | `AliasesOneByOne` | the leader is lost right after it has acknowledged the move of an alias |
 //! | `StrayIndexKept` | an index is deleted while the old leader is down, which then rejoins |
 //! | `StandbyKeepsDeleted` | a definition is deleted |
+//! | `CopiesTrusted` | the follower starts from an old copy, and the leader is lost |
+//! | `CopyVotesAtOnce` | the witness starts from a copy that was made before a takeover |
 
 use super::{HUNTED, PLAN_VARIABLE, seeds_of, stage};
 use crate::children::{self, Child, OUTCOME_VARIABLE, SEED_VARIABLE};
@@ -65,9 +67,12 @@ fn the_leading_region_answers_as_a_plain_cluster_whatever_the_seed() {
 
 /// Plants the bug in every node, until a seed shows a difference that it does not show without the bug.
 fn is_found(bug: &str, changes: &Value) {
+    is_found_under(bug, "LeaderKilled", changes);
+}
+
+fn is_found_under(bug: &str, fault: &str, changes: &Value) {
     let mut plan: Value = std::env::var(PLAN_VARIABLE).map_or_else(|_| json!({}), |text| serde_json::from_str(&text).unwrap());
-    for (field, value) in [("nodes", json!(1)), ("south", json!(false)), ("faults", json!(["LeaderKilled"])), ("changes", changes.clone())]
-    {
+    for (field, value) in [("nodes", json!(1)), ("south", json!(false)), ("faults", json!([fault])), ("changes", changes.clone())] {
         plan[field] = value;
     }
     let plan = plan.to_string();
@@ -101,4 +106,16 @@ fn keeping_an_index_that_the_leader_lacks_is_found() {
 #[ignore = "long: scripts/check.sh runs a share"]
 fn keeping_a_deleted_definition_on_the_standby_is_found() {
     is_found("StandbyKeepsDeleted", &json!(["Define", "Undefine"]));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs a share"]
+fn taking_an_old_copy_for_the_heir_is_found() {
+    is_found_under("CopiesTrusted", "FollowerFromOldCopy", &json!(["Write"]));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs a share"]
+fn the_vote_of_a_witness_from_the_past_is_found() {
+    is_found_under("CopyVotesAtOnce", "WitnessFromOldCopy", &json!(["Write"]));
 }

@@ -5,13 +5,15 @@ use crate::threads::Threads;
 use crate::trace::Trace;
 use crate::world::{self, Conditions};
 use crate::{calendar, run};
-use std::path::Path;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Sender, channel};
 use std::time::Duration;
 use tandem_cluster_tests::chaos::regions::{self, Act, Address, Addresses, Layout, Plan, Region, Report, Stage, THREADS};
 use tandem_cluster_tests::client::Client;
 use tandem_cluster_tests::history::RunClock;
 use tandem_cluster_tests::random::Random;
+use tandem_common::env::disk::CrashState;
 use turmoil::Sim;
 
 /// The time slice of a node. Idle steps dominate the cost, so it is long. Multi-node clusters need a shorter one, because taking a moment
@@ -37,6 +39,11 @@ struct Simulation {
     /// In the order of [`Region::STAGED`].
     nodes: [Vec<SimNode>; 5],
     conditions: [Conditions; 5],
+    /// The copies of the regions' disks, one for each node.
+    copies: BTreeMap<Region, Vec<CrashState>>,
+    /// The nodes of all clones so far. A host cannot be removed.
+    clones: Vec<SimNode>,
+    folder: PathBuf,
     distance: Duration,
     tick: Duration,
     random: Random,
@@ -89,6 +96,15 @@ fn run_here(
     (director.join().expect("the director does not panic"), trace.text())
 }
 
+/// Starts a cluster with the name of `region`, on hosts whose names begin with `prefix`.
+fn start_nodes(sim: &mut Sim<'_>, folder: &Path, region: Region, prefix: &str, count: usize) -> Vec<SimNode> {
+    let repositories = folder.join(region.repositories());
+    std::fs::create_dir_all(&repositories).expect("a folder can be made");
+    let more = [("path.repo", repositories.to_string_lossy().into_owned())];
+    let names: Vec<String> = (1..=count).map(|number| format!("{prefix}-{number}")).collect();
+    names.iter().map(|name| SimNode::start_in(sim, folder, Some(region.name()), name, &names, &more)).collect()
+}
+
 impl Simulation {
     fn start(layout: &Layout, folder: &Path) -> Self {
         let tick = if layout.nodes.iter().all(|count| *count <= 1) { TICK_OF_SINGLE_NODES } else { TICK_OF_CLUSTERS };
@@ -100,16 +116,10 @@ impl Simulation {
             .tcp_capacity(4_096)
             .enable_random_order()
             .build();
-        let nodes = Region::STAGED.map(|region| {
-            let count = layout.nodes[region as usize];
-            let repositories = folder.join(region.repositories());
-            std::fs::create_dir_all(&repositories).expect("a folder can be made");
-            let more = [("path.repo", repositories.to_string_lossy().into_owned())];
-            let names: Vec<String> = (1..=count).map(|number| format!("{}-{number}", region.name())).collect();
-            names.iter().map(|name| SimNode::start_in(&mut sim, folder, Some(region.name()), name, &names, &more)).collect::<Vec<_>>()
-        });
+        let nodes = Region::STAGED.map(|region| start_nodes(&mut sim, folder, region, region.name(), layout.nodes[region as usize]));
         let (distance, random) = (Duration::from_millis(layout.distance_millis), Random::new(layout.seed ^ 0x5eed));
-        let mut simulation = Self { sim, nodes, conditions: Default::default(), distance, tick, random };
+        let (copies, clones, folder) = (BTreeMap::new(), Vec::new(), folder.to_owned());
+        let mut simulation = Self { sim, nodes, conditions: Default::default(), copies, clones, folder, distance, tick, random };
         simulation.heal();
         simulation
     }
@@ -138,6 +148,13 @@ impl Simulation {
             Act::Kill(region) => self.nodes[region as usize].iter_mut().for_each(|node| node.cut_power(&mut self.sim, &mut self.random)),
             Act::KillNode(region, node) => self.nodes[region as usize][node].cut_power(&mut self.sim, &mut self.random),
             Act::Wipe(region) => self.nodes[region as usize].iter_mut().for_each(|node| node.wipe(&mut self.sim)),
+            Act::KeepCopy(region) => drop(self.copies.insert(region, self.nodes[region as usize].iter().map(SimNode::copy).collect())),
+            Act::PutBack(region) => {
+                let nodes = self.nodes[region as usize].iter_mut();
+                nodes.zip(&self.copies[&region]).for_each(|(node, copy)| node.put_back(&mut self.sim, copy));
+            }
+            Act::StartClone(region) => self.start_clone(region),
+            Act::DropClone => self.clones.iter_mut().for_each(|node| node.replace(&mut self.sim)),
             Act::Start(region) => self.nodes[region as usize].iter_mut().for_each(|node| node.start_again(&mut self.sim)),
             // Usually the messages are delivered after the partition heals, as with TCP.
             Act::Cut(one, other) => match self.random.percent(85) {
@@ -161,6 +178,17 @@ impl Simulation {
             Act::Freeze(_) => {}
             Act::Heal => self.heal(),
         }
+    }
+
+    fn start_clone(&mut self, region: Region) {
+        let (copies, prefix) = (&self.copies[&region], format!("clone{}", self.clones.len()));
+        let mut nodes = start_nodes(&mut self.sim, &self.folder, region, &prefix, copies.len());
+        for (node, copy) in nodes.iter_mut().zip(copies) {
+            node.put_back(&mut self.sim, copy);
+            node.start_again(&mut self.sim);
+            self.nodes[region as usize].iter().for_each(|original| self.sim.partition(node.name(), original.name()));
+        }
+        self.clones.extend(nodes);
     }
 
     fn change(&mut self, region: Region, change: impl FnOnce(&mut Conditions)) {

@@ -43,6 +43,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::LazyLock;
 use tandem_common::escape::escaped;
+use tandem_common::settings::catalogue::NEW_IDENTITY;
 use tandem_common::{Error, ErrorKind, Result, build};
 use tandem_config::{Config, ConfigSources};
 use tandem_tls::JoinToken;
@@ -90,6 +91,10 @@ struct NodeArguments {
     /// The token that `tandem certs token` printed on a node of the secured cluster to join; also $TANDEM_JOIN_TOKEN
     #[arg(long, value_name = "TOKEN", help_heading = NODE_HEADING)]
     join_token: Option<String>,
+    /// Run a copied data folder as a cluster of its own, without connections, policies or notifications; the same name on each node
+    #[arg(long, value_name = "NAME", global = true, help_heading = NODE_HEADING)]
+    #[arg(value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    new_identity: Option<String>,
 }
 
 /// A verb.
@@ -150,7 +155,13 @@ impl Arguments {
         let load = if matches!(self.verb, Some(Verb::Witness)) { witness::load } else { Config::load };
         let mut config = load(&ConfigSources {
             file: self.node.config.clone().or_else(|| variable("TANDEM_CONFIG").map(PathBuf::from)),
-            overrides: self.node.set.clone(),
+            overrides: self
+                .node
+                .set
+                .iter()
+                .cloned()
+                .chain(self.node.new_identity.iter().map(|name| format!("{NEW_IDENTITY}={name}")))
+                .collect(),
             insecure: self.node.insecure || variable("TANDEM_INSECURE").is_some_and(|value| value == "true" || value == "1"),
             starts_node: self.command_verb().is_none(),
             ..environment()

@@ -2,6 +2,7 @@
 
 mod changes;
 mod confirmed;
+mod copies;
 mod guarded;
 mod lead;
 mod limits;
@@ -67,6 +68,7 @@ pub struct ClusterService {
     pub(crate) contacts: Arc<Contacts>,
     /// The settings from this node's configuration that apply cluster-wide while it is the cluster manager.
     pub(crate) configured: Arc<Settings>,
+    origin: Arc<copies::Origin>,
     queue: mpsc::Sender<Waiting>,
     pending: Arc<PendingChanges>,
     /// Held during Raft membership changes, so that a joining node is not mistaken for a non-member.
@@ -103,11 +105,14 @@ impl ClusterService {
         let configured = decided_by_manager(&config.settings);
         check_cluster(&configured, "node")?;
         let peers = Peers::new(&config.cluster_name).with_tls(tls.clone());
-        let raft = RaftNode::open(&config.node.id, &config.folder, peers.clone()).await?;
+        let (raft, origin) = copies::open_raft(&config, &peers).await?;
+        // The folders of a running cluster are copied one after another, so some are older than the others know them.
+        let accept_old_metadata = config.discovery.accept_old_metadata || origin.is_taking_identity;
         peers.follow(raft.state().clone());
         let (queue, waiting) = mpsc::channel(QUEUE_MAX);
         let service = Self {
             raft,
+            origin: Arc::new(origin),
             queue,
             pending: Arc::default(),
             node: Arc::new(config.node),
@@ -123,7 +128,8 @@ impl ClusterService {
         };
         service.peers.set_cluster_uuid(&service.state().cluster_uuid);
         tasks.spawn("cluster-state-changes", run_batches(service.clone(), waiting, tasks.clone()));
-        discovery::start(&service, config.discovery, tasks);
+        discovery::start(&service, DiscoveryConfig { accept_old_metadata, ..config.discovery }, tasks);
+        copies::start(&service, config.folder, tasks);
         fault_detection::start(&service, tasks);
         quorum::start(&service, tasks);
         duties::start(&service, tasks);
@@ -307,7 +313,7 @@ impl ClusterService {
 
     /// Returns the address that a node announced, or else its address in the Raft membership.
     pub(crate) fn address_of(&self, raft_id: u64) -> Option<String> {
-        self.peers.address_of(raft_id).or_else(|| self.raft.members().1.remove(&raft_id))
+        self.peers.address_or_stored(raft_id, self.raft.members().1.get(&raft_id))
     }
 
     pub(crate) fn join_request(&self) -> Result<wire::JoinRequest> {
@@ -396,7 +402,8 @@ impl ClusterService {
     #[tandem_common::boxed]
     pub async fn answer_discover(&self, _context: &Context, request: wire::DiscoverRequest) -> Result<wire::DiscoverResponse> {
         let caller = read_node(&request.node)?;
-        if caller.id != self.node.id {
+        let original = self.running_original(&caller).await;
+        if caller.id != self.node.id && original.is_none() {
             self.peers.note_address(caller.id.raft_id(), &caller.transport_address);
         }
         let manager = match self.manager_address() {
@@ -411,6 +418,7 @@ impl ClusterService {
             cluster_uuid: self.state().cluster_uuid.clone(),
             manager_address: manager,
             seed_nodes: self.contacts.seed_nodes(),
+            original: original.unwrap_or_default(),
             confirmed: self.raft.confirmed_by(caller.id.raft_id()).map(|position| to_bytes(&position)).transpose()?.unwrap_or_default(),
         })
     }
@@ -444,7 +452,9 @@ impl ClusterService {
         self.peers.note_address(node.id.raft_id(), &node.transport_address);
         self.raft.add_member(node.id.raft_id(), &node.transport_address).await?;
         let cluster_uuid_if_new = tandem_common::ids::random_text_id();
-        let joined = NodeJoined { node, cluster_name: self.cluster_name.to_string(), cluster_uuid_if_new, full_restart };
+        let (incarnation, new_identity) = (self.new_incarnation(&state), self.origin.new_uuid.clone());
+        let joined =
+            NodeJoined { node, cluster_name: self.cluster_name.to_string(), cluster_uuid_if_new, full_restart, incarnation, new_identity };
         let context = Context::background(Action("internal:cluster/coordination/join"));
         self.submit(&context, Command::NodeJoined(joined)).await.map(|_| ())
     }

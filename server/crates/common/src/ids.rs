@@ -63,6 +63,11 @@ text_id!(
 pub fn random_text_id() -> String {
     let mut bytes = [0u8; 16];
     rng::fill(&mut bytes);
+    text_id(bytes)
+}
+
+/// Returns the id of these bytes, in the form of [`random_text_id`].
+pub fn text_id(bytes: [u8; 16]) -> String {
     base64::engine::general_purpose::URL_SAFE_NO_PAD.encode(bytes)
 }
 

@@ -147,6 +147,10 @@ bugs! {
     ConflictNotConfirmed,
     /// A leader acknowledges writes without its follower before a quorum of voters has stored the shorter list of heirs.
     AloneBeforeHeirs,
+    /// A voter takes every incarnation of a contender for the same.
+    CopiesTrusted,
+    /// A voter that was started from an old copy votes at once.
+    CopyVotesAtOnce,
     /// A lead is counted from the arrival of the grant instead of the sending of the request.
     LeadCountedFromAnswer,
     /// A voter votes for another cluster before the lead that it granted has expired.

@@ -19,7 +19,7 @@ use tandem_cluster::transport::{RemoteClusters, check_remotes, check_rest_remote
 use tandem_cluster::{ClusterConfig, ClusterService, DiscoveryConfig};
 use tandem_common::env::fs::File;
 use tandem_common::env::memory;
-use tandem_common::settings::catalogue::INDEX_BUFFER_SIZE;
+use tandem_common::settings::catalogue::{INDEX_BUFFER_SIZE, NEW_IDENTITY};
 use tandem_common::{Action, Context, NodeId, Result, SessionId, Subject, Tasks, blocking, log};
 use tandem_config::Config;
 use tandem_indices::IndicesService;
@@ -27,6 +27,7 @@ use tandem_indices::history::HistoryServices;
 use tandem_replication::CcrServices;
 use tandem_security::access::AccessControl;
 use tandem_shard::IndexBuffer;
+use tandem_state::command::without_connections;
 use tandem_state::{DiscoveryNode, FEATURE_LEVEL};
 
 /// How long the start of a node waits for its cluster (OpenSearch's `discovery.initial_state_timeout`).
@@ -79,7 +80,9 @@ impl Node {
             alone: config.is_single_node(),
             accept_old_metadata: config.accepts_old_metadata(),
         };
-        let settings = Arc::new(config.settings());
+        let is_isolated = !NEW_IDENTITY.text(&config).is_empty();
+        // The configuration of a copy is usually copied too.
+        let settings = Arc::new(if is_isolated { without_connections(&config.settings()) } else { config.settings() });
         check_rest_remotes(&settings, &settings)?;
         check_remotes(&settings)?;
         let cluster_config = ClusterConfig {

@@ -18,6 +18,7 @@ pub mod encoding;
 pub mod facts;
 pub mod groups;
 pub mod health;
+pub mod incarnation;
 mod index;
 pub mod index_names;
 pub mod lead;
@@ -75,6 +76,9 @@ pub struct ClusterState {
     pub cluster_name: String,
     /// The cluster UUID; empty until the first node has joined.
     pub cluster_uuid: String,
+    /// What tells this cluster from copies of it.
+    #[serde(default, skip_serializing_if = "incarnation::Incarnations::is_empty")]
+    pub incarnations: Arc<incarnation::Incarnations>,
     /// Incremented by each batch of commands that changes the state.
     pub version: u64,
     /// Who has proposed the versions so far.

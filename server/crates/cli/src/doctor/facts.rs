@@ -44,6 +44,8 @@ pub(super) struct Facts {
     pub(super) readiness: Value,
     /// `_operations`.
     pub(super) operations: Value,
+    /// `_votes`.
+    pub(super) votes: Value,
     pub(super) unfilled: Vec<Unfilled>,
     pub(super) set_aside: Vec<SetAside>,
     /// The requests that failed, with their errors.
@@ -105,6 +107,8 @@ impl Facts {
         if entries(&self.remotes).next().is_some() {
             self.operations = self.answer("operations", call_new(api, "GET", "/_plugins/_replication/_operations", None).await);
         }
+        // An earlier release has no votes, and the status of a group shows a user without the permission the same.
+        self.votes = api.get("/_plugins/_replication/_votes").await.unwrap_or_default();
         if !self.health["tls"].is_null() {
             self.certificates = self.answer("certificates of other nodes", api.get("/_plugins/_security/api/certificates").await);
         }

@@ -3,6 +3,7 @@
 //! [`facts`] collects data with read-only requests. The checks are pure functions from that data to findings.
 
 mod cluster;
+mod copies;
 mod copy_to;
 mod facts;
 mod regions;
@@ -130,6 +131,7 @@ fn examine(api: &Api, facts: &Facts, lag_max: Duration) -> Vec<Finding> {
     set_aside::check(facts, &mut report);
     replication::check(facts, lag_max, &mut report);
     regions::check(facts, &mut report);
+    copies::check(facts, &mut report);
     report.findings.sort_by_key(|finding| finding.severity);
     report.findings
 }

@@ -163,6 +163,11 @@ fn failover(group: &Group, report: &mut Report<'_>) {
             report.add(Warning, "voter_unreachable", message).advise("Check that it runs, and the network to it.");
         }
     }
+    for voter in items(&lead["voters"]).iter().filter(|voter| voter["objection"].is_string()) {
+        let message = format!("the {} [{}] of the group {name} refuses this cluster", text(&voter["role"]), text(&voter["name"]));
+        report.add(Warning, "voter_objects", format!("{message}: {}", text(&voter["objection"])));
+        report.advise("After a start this ends by itself, once the leader, the follower and the witness have heard each other.");
+    }
     if lead["takeover"]["eligible"] == false {
         let message = format!("this cluster would not take over the group {name}: {}", text(&lead["takeover"]["reason"]));
         report.add(Warning, "no_takeover", message).advise("If the leader is lost now, a person has to promote it.");

@@ -89,6 +89,7 @@ impl Group {
         !self.is_halted()
             && self.status["tandem"]["synchronous"]["state"] != "alone"
             && self.not_followed().is_empty()
+            && items(&self.lead()["clones"]).is_empty()
             && !matches!(text(&self.lead()["state"]), "no_quorum" | "deposed")
     }
 
@@ -125,6 +126,7 @@ impl Group {
         for voter in items(&self.lead()["voters"]).iter().filter(|voter| voter["reachable"] == false) {
             notes.push(format!("{name} cannot reach the {} [{}]", text(&voter["role"]), text(&voter["name"])));
         }
+        notes.extend(items(&self.lead()["clones"]).iter().map(|clones| format!("{name}: {}; see tandem doctor", text(&clones["reason"]))));
         notes
     }
 }

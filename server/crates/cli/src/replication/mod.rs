@@ -5,6 +5,7 @@ mod define;
 mod deleted;
 mod follower;
 mod group;
+mod keep;
 mod operations;
 mod overview;
 mod promote;
@@ -69,6 +70,8 @@ enum Verb {
     Switchover(Box<switch::Switch>),
     /// Makes a former leader, or a cluster that was rebuilt, follow
     Rejoin(Box<switch::Switch>),
+    /// Chooses this cluster over a copy that has run with the same identity
+    Keep(keep::Keep),
     /// Lists, watches and cancels switchovers, failbacks and rejoins
     Operations(operations::Operations),
     /// Shows what would be missing if the leader were lost now; exit code 3 if anything would
@@ -97,6 +100,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         Verb::Failback(switch) => Box::pin(switch.run("_failback", &api, &arguments.target, output)).await,
         Verb::Switchover(switch) => Box::pin(switch.run("_switchover", &api, &arguments.target, output)).await,
         Verb::Rejoin(switch) => Box::pin(switch.run("_rejoin", &api, &arguments.target, output)).await,
+        Verb::Keep(keep) => Box::pin(keep.run(&api, output)).await,
         Verb::Operations(operations) => Box::pin(operations.run(&api, output)).await,
         Verb::Readiness(readiness) => Box::pin(readiness.run(&api, output)).await,
         Verb::Group(group) => Box::pin(group.run(&api, output)).await,

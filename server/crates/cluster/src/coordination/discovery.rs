@@ -262,7 +262,7 @@ async fn expand(seed: String) -> Vec<String> {
 pub(super) fn probe_all<'a>(service: &'a ClusterService, config: &DiscoveryConfig) -> BoxStream<'a, (Found, wire::DiscoverResponse)> {
     let mut hosts: BTreeSet<String> = config.seed_hosts.iter().map(|host| with_port(host)).collect();
     hosts.extend(service.peers.addresses());
-    hosts.extend(service.raft.members().1.into_values());
+    hosts.extend(service.raft.members().1.iter().filter_map(|(id, stored)| service.peers.address_or_stored(*id, Some(stored))));
     hosts.remove(&service.node.transport_address);
     let probe = move |address: String| async move {
         let response = ask(service, &address).await.transpose()?;
@@ -287,7 +287,9 @@ async fn ask(service: &ClusterService, address: &str) -> Result<Option<(Found, w
         let reason = format!("[{address}] belongs to the cluster [{}], not to [{}]", response.cluster_name, service.cluster_name);
         return Err(Error::IllegalState { reason });
     }
-    service.peers.note_address(node.id.raft_id(), &node.transport_address);
+    if response.original.is_empty() {
+        service.peers.note_address(node.id.raft_id(), &node.transport_address);
+    }
     let found = Found {
         raft_id: node.id.raft_id(),
         manager_eligible: node.is_manager_eligible(),

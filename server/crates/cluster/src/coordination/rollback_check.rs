@@ -43,6 +43,9 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
         if is_another_cluster(&cluster_uuid, &response.cluster_uuid) {
             continue;
         }
+        if !response.original.is_empty() {
+            return Err(copy_error(&response.original));
+        }
         managed |= !response.manager_address.is_empty();
         heard.insert(node.raft_id);
         // Ignore parse errors: another release may encode the position differently.
@@ -59,6 +62,14 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
     let owed = owed.or(lost).map(if config.accept_old_metadata { Owed::Admitted } else { Owed::Snapshot });
     service.raft.take_part(!managed, owed).await;
     Ok(())
+}
+
+fn copy_error(original: &str) -> Error {
+    let reason = format!(
+        "the data folder of this node is a copy of that of the running node at [{original}]. To run the copy as a cluster of its own, \
+         start each of its nodes with --new-identity"
+    );
+    Error::IllegalState { reason }
 }
 
 fn rollback_error(remembered: Option<LogPosition>, confirmed: LogPosition) -> Error {

@@ -9,6 +9,7 @@
 
 #[cfg(test)]
 mod crash_tests;
+mod identity;
 mod log_store;
 mod lost_entries;
 mod network;
@@ -39,6 +40,7 @@ use tandem_state::command::Command;
 use tokio::sync::watch;
 use trial::{Trials, Tried};
 
+pub(crate) use identity::Identity;
 pub(crate) use participation::{LogPosition, Owed};
 
 /// A submitted command. The id makes retries idempotent.
@@ -401,6 +403,19 @@ impl RaftNode {
             }
         };
         Error::Io { reason: format!("the metadata of the cluster cannot be written any more: {reason}") }
+    }
+
+    /// Takes a snapshot of what is applied, and purges the log up to it.
+    pub(crate) async fn replace_log_by_snapshot(&self) {
+        let mut metrics = self.raft.metrics();
+        let version = self.state.borrow().version;
+        // The metrics follow the published state. Every version takes at least one entry.
+        let is_applied = |metrics: &openraft::RaftMetrics<u64, BasicNode>| metrics.last_applied.map(|id| id.index) >= Some(version);
+        let Some(applied) = metrics.wait_for(is_applied).await.ok().and_then(|metrics| metrics.last_applied) else { return };
+        if self.raft.trigger().snapshot().await.is_ok() && metrics.wait_for(|metrics| metrics.snapshot >= Some(applied)).await.is_ok() {
+            // This fails only if Raft has stopped.
+            let _ = self.raft.trigger().purge_log(applied.index).await;
+        }
     }
 
     /// Shuts Raft down.

@@ -95,7 +95,7 @@ impl Link {
         let message = to_bytes(message)?;
         let request =
             RaftRequest { target: self.target, kind: kind.into(), message, data, cluster_uuid: peers.cluster_uuid(), feature_level };
-        let address = peers.address_of(self.target).unwrap_or_else(|| self.address.clone());
+        let address = peers.address_or_stored(self.target, Some(&self.address)).ok_or_else(not_discovered)?;
         Ok(peers.raft(&address, request, limit).await?.message)
     }
 

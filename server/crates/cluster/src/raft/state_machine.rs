@@ -4,7 +4,7 @@
 //! replays the later entries.
 
 use super::snapshot_file::SnapshotFile;
-use super::{Batch, BatchOutcome, Confirmed, LogPosition, TypeConfig};
+use super::{Batch, BatchOutcome, Confirmed, Identity, LogPosition, TypeConfig};
 use openraft::storage::RaftStateMachine;
 use openraft::{
     BasicNode, Entry, EntryPayload, ErrorSubject, ErrorVerb, LogId, OptionalSend, RaftSnapshotBuilder, Snapshot, SnapshotMeta,
@@ -74,6 +74,7 @@ const RECENT_MAX: usize = 1_000;
 pub(super) struct StateMachine {
     file: SnapshotFile,
     applied: Applied,
+    identity: Identity,
     publish: watch::Sender<Arc<ClusterState>>,
     publish_confirmed: watch::Sender<Confirmed>,
     /// What the trials of batches start from.
@@ -90,7 +91,7 @@ impl StateMachine {
         let path = folder.join("snapshot.json");
         let applied = SnapshotFile::read(&path)?.map(|bytes| Applied::decode(&bytes)).transpose()?.unwrap_or_default();
         let file = SnapshotFile::new(path, applied.last);
-        let machine = Self { file, applied, publish, publish_confirmed, publish_applied: watch::Sender::default() };
+        let machine = Self { file, applied, identity: Identity::read(folder)?, publish, publish_confirmed, publish_applied: watch::Sender::default() };
         machine.publish_all();
         Ok(machine)
     }
@@ -107,7 +108,7 @@ impl StateMachine {
     fn publish_all(&self) {
         self.publish_applied.send_replace(Arc::new(self.applied.clone()));
         self.publish_confirmed.send_replace(self.applied.confirmed.clone());
-        self.publish.send_replace(Arc::new(self.applied.state.clone()));
+        self.publish.send_replace(Arc::new(self.identity.shown(&self.applied.state)));
     }
 }
 
@@ -206,7 +207,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         self.publish_confirmed.send_replace(self.applied.confirmed.clone());
         self.publish_applied.send_replace(Arc::new(self.applied.clone()));
         if self.applied.state.version != before {
-            self.publish.send_replace(Arc::new(self.applied.state.clone()));
+            self.publish.send_replace(Arc::new(self.identity.shown(&self.applied.state)));
         }
         Ok(outcomes)
     }

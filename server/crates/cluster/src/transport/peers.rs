@@ -54,6 +54,8 @@ struct Inner {
     identity: Identity,
     dialer: Dialer,
     addresses: BTreeMap<u64, String>,
+    /// Set in a copy with a new identity, whose Raft membership may still have addresses of the original.
+    distrusts_stored: bool,
     /// Each with the processes that the cluster state had at its address when it was created.
     channels: BTreeMap<(String, Purpose), (Channel, Vec<SessionId>)>,
     state: Option<watch::Receiver<Arc<ClusterState>>>,
@@ -93,9 +95,18 @@ impl Peers {
         self.inner.lock().addresses.insert(raft_id, address.to_owned());
     }
 
-    /// The address that a node has announced, if any.
-    pub(crate) fn address_of(&self, raft_id: u64) -> Option<String> {
-        self.inner.lock().addresses.get(&raft_id).cloned()
+    /// The address that a node has announced, or else `stored`, its address in the Raft membership.
+    pub(crate) fn address_or_stored(&self, raft_id: u64, stored: Option<&String>) -> Option<String> {
+        let inner = self.inner.lock();
+        let is_of_member = |address: &String| {
+            inner.state.as_ref().is_some_and(|state| state.borrow().nodes.values().any(|node| node.transport_address == *address))
+        };
+        inner.addresses.get(&raft_id).or(stored.filter(|stored| !inner.distrusts_stored || is_of_member(stored))).cloned()
+    }
+
+    /// From now on, uses an address of the Raft membership only if a node of the cluster state has it.
+    pub(crate) fn distrust_stored_addresses(&self) {
+        self.inner.lock().distrusts_stored = true;
     }
 
     /// Every address that is known.

@@ -411,6 +411,18 @@ pub fn exists(path: &Path) -> bool {
     path.exists()
 }
 
+/// Returns what tells a file or folder from its copies: when it was made, or else its inode. It stays the same if the folder is renamed,
+/// or its disk is mounted elsewhere or copied block by block.
+pub fn birthmark(path: &Path) -> io::Result<String> {
+    // A simulated disk is written to a new folder at each restart.
+    if super::simulation::is_active() {
+        return Ok("simulated".to_owned());
+    }
+    let metadata = std::fs::metadata(path).map_err(with_path(path, "read"))?;
+    let made = metadata.created().ok().and_then(|made| made.duration_since(std::time::UNIX_EPOCH).ok()).filter(|made| !made.is_zero());
+    Ok(made.map_or_else(|| format!("inode {}", std::os::unix::fs::MetadataExt::ino(&metadata)), |made| format!("made {}", made.as_nanos())))
+}
+
 /// The size and free space of a disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DiskSpace {

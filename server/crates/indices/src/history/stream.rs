@@ -17,7 +17,7 @@ use std::time::Duration;
 use tandem_cluster::transport::HistoryCalls;
 use tandem_common::env::clock;
 use tandem_common::tasks::CancellationToken;
-use tandem_common::{Context, Error, Result, SeqNo, Subject};
+use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, Subject};
 use tandem_proto::history as wire;
 use tandem_shard::IndexShard;
 use tandem_state::ClusterState;
@@ -90,11 +90,13 @@ async fn serve(
         return relay(&outlet, &calls, wire::FollowRequest { begin, follower, ..first }, requests).await;
     }
     let shard = shard_of(services, context, begin.shard.as_ref()).await?;
+    let (index, incarnation) = (shard.shard_id().index_uuid.clone(), first.incarnation);
+    services.cluster.wait_until_counted(context, &|state| counts(state, &index, &follower, incarnation)).await?;
     // Looked up before the check, so that the confirmations can never go to a later history than the one that was checked.
     let followers = services.confirmations.of(&shard);
     check_position(&shard, &begin)?;
     let sent = AtomicI64::new(begin.from_seq_no - 1);
-    let stream = Stream { outlet, shard, followers, follower, sent, credit: watch::channel(Credit::of(&first)).0 };
+    let stream = Stream { outlet, shard, followers, follower, incarnation, sent, credit: watch::channel(Credit::of(&first)).0 };
     let before_relay = first.follower.as_ref().filter(|_| begin.relayed).map(|follower| follower.connection);
     let heartbeat = services.confirmations.heartbeats.of(Route { connection, before_relay });
     let connection = stream.followers.connect(stream.follower.clone(), stream.confirmed(&first)?, heartbeat)?;
@@ -103,6 +105,12 @@ async fn serve(
         outcome = stream.listen(&connection, requests) => outcome,
         outcome = stream.send(&connection, begin, first.accepts_silence) => outcome,
     }
+}
+
+/// Whether the confirmations of this incarnation of a follower count. Those of a clone must not stand in for its original's.
+fn counts(state: &ClusterState, index: &IndexUuid, follower: &FollowerIndex, incarnation: u64) -> bool {
+    state.leads.groups.is_empty()
+        || state.index_by_uuid(index).is_none_or(|index| state.counts_confirmations(&index.name, &follower.cluster_uuid, incarnation))
 }
 
 /// Returns the identity of the follower. Only a node of this cluster may relay a request on behalf of another cluster.
@@ -162,6 +170,8 @@ struct Stream<'a> {
     shard: Arc<IndexShard>,
     followers: Arc<ShardFollowers>,
     follower: FollowerIndex,
+    /// The id of the incarnation of its cluster.
+    incarnation: u64,
     /// The last operation that the follower has or was sent.
     sent: AtomicI64,
     credit: watch::Sender<Credit>,
@@ -171,10 +181,17 @@ impl Stream<'_> {
     /// Reads the messages of the follower until it ends the stream.
     async fn listen(&self, connection: &Connection, mut requests: Requests) -> Result<()> {
         while let Some(request) = requests.next().await {
+            if !self.counts(&self.outlet.services.cluster.state()) {
+                break;
+            }
             connection.confirm(self.confirmed(&request)?);
             self.credit.send_if_modified(|credit| std::mem::replace(credit, Credit::of(&request)) != *credit);
         }
         Ok(())
+    }
+
+    fn counts(&self, state: &ClusterState) -> bool {
+        counts(state, &self.shard.shard_id().index_uuid, &self.follower, self.incarnation)
     }
 
     fn confirmed(&self, request: &wire::FollowRequest) -> Result<SeqNo> {
@@ -193,7 +210,7 @@ impl Stream<'_> {
         let mut idle_max = Duration::from_millis(u64::from(position.wait_millis)).min(IDLE_MAX);
         loop {
             let state = states.borrow_and_update().clone();
-            if !self.is_current(&state)? {
+            if !self.is_current(&state)? || !self.counts(&state) {
                 return Ok(());
             }
             let part = state.synchronous.part_of(&self.shard.shard_id().index_uuid, &self.follower).map(part_to_wire);

@@ -3,8 +3,8 @@
 
 use super::status::Report;
 use super::{background, calls, commit, situation, voting};
-use crate::CcrServices;
 use crate::groups::{self, GroupPromotion};
+use crate::{CcrServices, synchronous};
 use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use std::collections::BTreeMap;
@@ -14,7 +14,8 @@ use tandem_cluster::lead::{Contender, Reply, Request, Situation, Standing, Step}
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, Result, log};
 use tandem_state::ClusterState;
-use tandem_state::lead::{Mode, Record, Seat};
+use tandem_state::groups::Peer;
+use tandem_state::lead::{Mode, Record, Seat, Version};
 
 /// The maximum interval between two polls of the contender, if its lease is short or a call is under way.
 const SHORT_TICK: Duration = Duration::from_millis(40);
@@ -29,6 +30,7 @@ const WORK_LIMIT: Duration = Duration::from_secs(60);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Job {
     Commit,
+    Compare,
     Fence,
     Lag,
     Promote,
@@ -39,6 +41,8 @@ enum Done {
     /// A request, when it was sent, and the reply.
     Call(Request, Instant, Result<Reply>),
     Fence(u64),
+    /// The version of the record, if the follower has caught up under it.
+    Compared(Option<Version>),
     /// When the lag was requested, and its value.
     Lag(Instant, Option<Duration>),
     Job(Job, Result<()>),
@@ -98,6 +102,8 @@ pub(super) async fn run(services: &CcrServices, group: &str, id: &str) {
 
 impl<'a> Task<'a> {
     fn read_state(&mut self, state: &ClusterState, seat: Seat<'_>) {
+        self.contender.introduce(state.presence(&self.services.cluster.local_node().http_address));
+        self.situation.is_copy = self.contender.is_copy(seat);
         let group = state.groups.get(self.group);
         self.report.unfit = group.map_or_else(|| Some("the group does not exist".to_owned()), |group| situation::unfitness(state, group));
         self.situation.follows = group.is_some_and(|group| group.is_followed());
@@ -108,6 +114,7 @@ impl<'a> Task<'a> {
     fn poll(&mut self, seat: Seat<'_>) {
         let (services, group, record, now) = (self.services, self.group, seat.record(), clock::lease_now());
         self.situation.is_free = services.lead.voters.is_free_for(self.term, seat.me, record);
+        self.situation.hears_other = services.lead.voters.hears_other(self.term, seat);
         self.situation.lag = self.lag.map(|(asked, lag)| lag + now.saturating_duration_since(asked));
         if self.situation.follows && !record.terms.max_loss.is_zero() && self.try_begin(Job::Lag, now) {
             self.running.push(Box::pin(async move { Done::Lag(now, situation::lag(services, group).await) }));
@@ -125,6 +132,10 @@ impl<'a> Task<'a> {
             log::warn!(group, "this cluster would take the replication group over now, but its failover only observes");
         }
         (self.report.standing, self.report.would_take_over) = (Some(standing), would);
+        let objection = |voter: &Peer| Some((voter.uuid.clone(), self.contender.objection(&voter.uuid)?));
+        self.report.objections = record.voters().filter_map(objection).collect();
+        self.report.clones = self.contender.clones(record);
+        (self.report.is_copy, self.report.is_stranger) = (self.situation.is_copy, self.contender.is_stranger(seat));
         services.lead.reports.lock().insert(self.id.to_owned(), self.report.clone());
     }
 
@@ -144,6 +155,12 @@ impl<'a> Task<'a> {
             Step::Fence(fence) if self.try_begin(Job::Fence, now) => Box::pin(async move {
                 situation::fence(services, group).await;
                 Done::Fence(fence)
+            }),
+            Step::Compare if self.try_begin(Job::Compare, now) => Box::pin(async move {
+                let state = services.cluster.state();
+                let version = state.seat(group).filter(|seat| seat.is_settled()).map(|seat| seat.record().version());
+                let has_caught_up = version.is_some() && synchronous::has_caught_up(services, &state, group).await;
+                Done::Compared(version.filter(|_| has_caught_up))
             }),
             Step::Promote if self.try_begin(Job::Promote, now) => Box::pin(async move {
                 let promoted = groups::open(services, &background(WORK_LIMIT), group, &GroupPromotion::default()).await;
@@ -181,6 +198,10 @@ impl<'a> Task<'a> {
             Done::Fence(fence) => {
                 self.situation.fenced = fence;
                 (Job::Fence, 0)
+            }
+            Done::Compared(version) => {
+                self.situation.compared = version;
+                (Job::Compare, 200)
             }
             Done::Lag(asked, lag) => {
                 self.lag = lag.map(|lag| (asked, lag));

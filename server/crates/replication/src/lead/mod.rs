@@ -6,6 +6,7 @@
 mod calls;
 mod configure;
 mod contend;
+mod copies;
 mod promote;
 mod rejoin_check;
 pub mod requests;
@@ -17,11 +18,13 @@ mod voting;
 pub(crate) use calls::{connection_to, identify, is_replaced};
 pub(crate) use configure::check_here;
 pub use configure::{check, configure, reconfigure, switch_off};
+pub use copies::{describe_clones, describe_objection, keep};
 pub use promote::promote_through_votes;
 pub(crate) use rejoin_check::check_rejoin;
 pub use serve::{answer_renew, answer_take};
 pub use situation::is_ready;
 pub use status::{LeadStatus, Leader, Report, Takeover, leader, status, takeover};
+pub use tandem_cluster::lead::Clones;
 
 use super::CcrServices;
 use parking_lot::Mutex;

@@ -2,7 +2,7 @@
 
 use super::calls::{self, Call};
 use super::configure::CHANGE_LIMIT;
-use super::{background, commit};
+use super::{background, commit, copies, status};
 use crate::{CcrServices, operations};
 use futures::future::BoxFuture;
 use std::time::Duration;
@@ -73,6 +73,10 @@ async fn claim(services: &CcrServices, context: &Context, name: &str, accept_two
         log::warn!(group = name, "the lead is taken without the voters, on request; two clusters may take writes");
         commit(services, context, id, Change::Force).await?;
         return Ok(Some(claim));
+    }
+    let clones = status(services, context, name).await.map(|status| status.report.clones).unwrap_or_default();
+    if let Some(clones) = clones.iter().find(|clones| clones.cluster == seat.me) {
+        return Err(copies::cloned(record, clones));
     }
     commit(services, context, id, Change::Claim(true)).await?;
     let waiting = background(record.terms.binding() * 2 + ClusterService::STALE_NODE_LIMIT);

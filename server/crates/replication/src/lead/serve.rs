@@ -2,7 +2,7 @@
 
 use super::calls::{self, Call, Configuration};
 use super::requests::{RequestVote, ask_manager};
-use super::{background, commit, configure};
+use super::{background, commit, configure, copies};
 use crate::{CcrServices, groups, roles};
 use bytes::Bytes;
 use std::sync::Arc;
@@ -115,6 +115,7 @@ async fn released(services: &CcrServices, caller: &Peer, group: &str) -> Result<
     let state = services.cluster.state();
     require_peer(&state, caller, group)?;
     let seat = state.seat(group).ok_or_else(|| configure::no_failover(group))?;
+    copies::refuse_cloned(seat.vote, &caller.uuid)?;
     let (context, epoch) = (background(configure::CHANGE_LIMIT), seat.record().epoch);
     if seat.is_holder() && seat.record().phase == Phase::Open {
         log::info!(group, to = caller.name, "handing the lead of a replication group over");

@@ -1,13 +1,13 @@
 //! The leader and the failover status of a group, as this node knows them.
 
-use super::background;
 use super::requests::{GetReport, ask_manager};
+use super::{background, describe_objection};
 use crate::{CcrServices, readiness};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_cluster::lead::Standing;
+use tandem_cluster::lead::{Clones, Objection, Standing};
 use tandem_common::Context;
 use tandem_security::access;
 use tandem_state::lead::{Blocked, Record};
@@ -29,12 +29,27 @@ pub struct Report {
     pub would_take_over: bool,
     /// Why the last promotion or rejoin failed.
     pub failure: Option<String>,
+    /// Why voters refuse this cluster because of a copy, by UUID.
+    pub objections: BTreeMap<String, Objection>,
+    /// The clones that the voters report.
+    pub clones: BTreeSet<Clones>,
+    /// Whether this cluster is not the incarnation that the record means, nor a restart of that.
+    pub is_copy: bool,
+    /// Whether the record names it as the holder, although it has missed the election.
+    pub is_stranger: bool,
 }
 
 impl Report {
     /// Returns whether this cluster would stand for election if the leader were lost, and why. `None` on the leader, or if unknown.
-    pub fn eligibility(&self) -> Option<(bool, &str)> {
-        let standing = self.standing?;
+    pub fn eligibility(&self) -> Option<(bool, String)> {
+        if self.is_stranger {
+            return Some((false, "the lead was won in its name by another copy, or after its data were copied".to_owned()));
+        }
+        let standing = self.standing.filter(|standing| *standing != Standing::Holder)?;
+        let behind = (self.is_copy && standing == Standing::NoHeir).then_some(Objection::Behind);
+        if let Some(objection) = self.objections.values().copied().chain(behind).max() {
+            return Some((false, describe_objection(objection)));
+        }
         let reason = match standing {
             Standing::Holder => return None,
             Standing::Heir => "it has every acknowledged write",
@@ -43,7 +58,7 @@ impl Report {
             Standing::NoHeir => "it may lack acknowledged writes",
             Standing::Unfit => self.unfit.as_deref().unwrap_or("its indices are not ready"),
         };
-        Some((standing.may_stand(), reason))
+        Some((standing.may_stand(), reason.to_owned()))
     }
 }
 
@@ -106,6 +121,7 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Op
         Ok(_) => "leading",
         Err(Blocked::LedElsewhere) if cluster_state.followed_group(name).is_ok() => "following",
         Err(Blocked::LedElsewhere) => "deposed",
+        Err(_) if report.is_stranger || report.objections.values().any(|objection| *objection == Objection::Barred) => "no_quorum",
         Err(Blocked::Yielding) => "handing_over",
         Err(Blocked::Opening) if seat.open_epoch().is_err() => "taking_over",
         Err(Blocked::Opening | Blocked::Expired | Blocked::Heirs) => "no_quorum",
@@ -133,7 +149,7 @@ pub async fn takeover(services: &CcrServices, context: &Context, name: &str) -> 
         (None, _) => (false, "its cluster manager has not reported".to_owned()),
         (Some((true, _)), Some(Some(error))) => (false, format!("the witness [{}] does not answer: {error}", witness.name)),
         (Some((true, _)), None) => (false, format!("the witness [{}] has not answered yet", witness.name)),
-        (Some((is_eligible, reason)), _) => (is_eligible, reason.to_owned()),
+        (Some((is_eligible, reason)), _) => (is_eligible, reason),
     };
     Takeover { is_automatic: record.is_automatic(), would_happen, reason }
 }

@@ -6,11 +6,11 @@ use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use tandem_cluster::lead::{Decision, Reply, Request, Voter};
 use tandem_common::env::{clock, rng};
-use tandem_common::{Error, Result};
-use tandem_state::lead::{Mode, Record};
+use tandem_common::{Error, Result, log};
+use tandem_state::lead::{Change, Mode, Record, Seat};
 
-/// The maximum commit rounds per request. A request stores at most a record and a vote, unless it races with others.
-const ROUNDS_MAX: usize = 4;
+/// The maximum commit rounds per request. Unless it races with others, it stores a record, a vote and what it shows of copies.
+const ROUNDS_MAX: usize = 8;
 
 /// The Raft term of this cluster manager, and its voters by the id of the record. Another manager may have granted leases between two
 /// terms, so nothing is carried over.
@@ -35,6 +35,11 @@ impl Voters {
         self.with(term, |voters| voters.get(&record.id).is_some_and(is_free)).unwrap_or(false)
     }
 
+    /// Whether the voter has heard the incarnation of the other contender that it has stored.
+    pub(super) fn hears_other(&self, term: u64, seat: Seat<'_>) -> bool {
+        self.with(term, |voters| voters.get(&seat.lead.id).is_some_and(|voter| voter.has_heard(seat.vote, seat.other()))).unwrap_or(false)
+    }
+
     /// Runs `work` under the lock, unless `term` is over.
     fn with<T>(&self, term: u64, work: impl FnOnce(&mut BTreeMap<String, Voter>) -> T) -> Option<T> {
         let mut memory = self.0.lock();
@@ -55,6 +60,10 @@ fn voter<'a>(voters: &'a mut BTreeMap<String, Voter>, id: &str) -> &'a mut Voter
 /// This node is not the cluster manager; the caller is not a participant in the group.
 pub(super) async fn decide(services: &CcrServices, caller: &str, request: &Request) -> Result<Reply> {
     let (cluster, id) = (&services.cluster, &request.record.id);
+    // Only the join says whether this cluster has started from a copy.
+    if !cluster.is_member() {
+        return Err(Error::ClusterManagerNotDiscovered { reason: "the cluster manager has not joined its cluster yet".into() });
+    }
     request.record.check()?;
     let context = background(request.record.terms.call_limit());
     let deposed = || Error::ClusterManagerNotDiscovered { reason: "the cluster manager has changed".into() };
@@ -67,12 +76,39 @@ pub(super) async fn decide(services: &CcrServices, caller: &str, request: &Reque
             let vote = state.leads.votes.get(id);
             Voter::check(&state.cluster_uuid, vote, caller, request)?;
             cluster.manager_term().filter(|now| *now == term).ok_or_else(deposed)?;
-            Ok::<_, Error>(voter(voters, id).decide(vote, caller, request, arrived, clock::lease_now()))
+            let own = state.presence(&cluster.local_node().http_address);
+            Ok::<_, Error>(voter(voters, id).decide(vote, own.as_ref(), caller, request, arrived, clock::lease_now()))
         });
         match decision.ok_or_else(deposed)?? {
             Decision::Reply(reply) => return Ok(reply),
-            Decision::Store(change) => drop(commit(services, &context, id, change).await?),
+            Decision::Store(change) => {
+                log_copies(services, &request.record, &change);
+                commit(services, &context, id, change).await?;
+            }
         }
     }
     Err(Error::IllegalState { reason: format!("the vote on replication group [{}] keeps changing", request.record.group) })
+}
+
+fn log_copies(services: &CcrServices, record: &Record, change: &Change) {
+    let (state, group) = (services.cluster.state(), &record.group);
+    match change {
+        Change::Know(uuid, known) => {
+            let before = state.leads.votes.get(&record.id).and_then(|vote| vote.acquaintance.contenders.get(uuid));
+            let (cluster, address) = (record.name_of(uuid), &known.presence.address);
+            if let Some(barred) = known.clone.as_ref().filter(|_| before.is_some_and(|before| before.barred != known.barred)) {
+                log::error!(
+                    group,
+                    cluster,
+                    address,
+                    barred,
+                    "two clusters run with one identity; neither takes over until a person chooses"
+                );
+            } else if before.is_some_and(|before| before.gap != known.gap) {
+                log::warn!(group, cluster, address, "a cluster has started from an older copy of its data");
+            }
+        }
+        Change::Doubt => log::warn!(group, "this cluster has started from an older copy of its data, and waits for the other voters"),
+        _ => {}
+    }
 }

@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 use std::time::Duration;
 use tandem_common::units::parse_time;
 use tandem_common::{Action, Error, Result};
-use tandem_replication::lead::{self, LeadStatus, Report};
+use tandem_replication::lead::{self, Clones, LeadStatus, Report};
 use tandem_state::groups::{Failover, FailoverMode, Peer};
-use tandem_state::lead::{Mode, Record};
+use tandem_state::lead::{Mode, Record, Vote};
 
 /// The default of `failover.lease`.
 const LEASE: Duration = Duration::from_secs(6);
@@ -27,6 +27,7 @@ pub(super) fn routes() -> Vec<Route> {
         Route::new(&[Method::PUT], FAILOVER_PATH, UPDATE, &[], put),
         Route::new(&[Method::DELETE], FAILOVER_PATH, UPDATE, &[&["accept_two_leaders"]], delete),
         Route::new(&[Method::GET], "/_plugins/_replication/_votes", MONITOR, &[], votes),
+        Route::new(&[Method::POST], "/_plugins/_replication/_votes/_keep", UPDATE, &[], keep),
     ]
 }
 
@@ -60,14 +61,35 @@ async fn delete(app: App, call: Call) -> Result<Response> {
 
 async fn votes(app: App, _call: Call) -> Result<Response> {
     let state = app.services.cluster.state();
-    let records = state.leads.votes.values().map(|vote| &vote.record).filter(|record| record.terms.mode != Mode::Off);
-    let one = |record: &Record| {
+    let (own, votes) = (state.presence(""), state.leads.votes.values().filter(|vote| vote.record.terms.mode != Mode::Off));
+    let one = |vote: &Vote| {
+        let record = &*vote.record;
         let mut body = record_json(record, record.heirs.iter());
         body["group"] = record.group.as_str().into();
         body["voters"] = record.voters().map(|voter| voter_json(record, voter)).collect();
+        add_clones(&mut body, record, &Clones::known_to(vote));
+        if own.as_ref().is_some_and(|own| vote.acquaintance.is_unsure(own)) {
+            body["abstains"] = true.into();
+        }
         body
     };
-    Response::ok(&json!({"votes": records.map(|record| one(record)).collect::<Vec<_>>()}))
+    Response::ok(&json!({"votes": votes.map(one).collect::<Vec<_>>()}))
+}
+
+async fn keep(app: App, call: Call) -> Result<Response> {
+    lead::keep(&app.services, &call.context).await?;
+    Response::acknowledged(true)
+}
+
+fn add_clones<'a>(body: &mut Value, record: &Record, clones: impl IntoIterator<Item = &'a Clones>) {
+    let one = |clones: &Clones| {
+        let (cluster, reason) = (record.name_of(&clones.cluster), lead::describe_clones(record, clones));
+        json!({"cluster": cluster, "heard": clones.heard, "barred": clones.barred, "reason": reason})
+    };
+    let clones: Vec<Value> = clones.into_iter().map(one).collect();
+    if !clones.is_empty() {
+        body["clones"] = clones.into();
+    }
 }
 
 /// Parses the `failover` of a group. `null` means none.
@@ -135,9 +157,13 @@ pub(super) fn render_lead(status: &LeadStatus) -> Value {
                 body["error"] = error.as_str().into();
             }
         }
+        if let Some(objection) = report.objections.get(&voter.uuid) {
+            body["objection"] = lead::describe_objection(*objection).into();
+        }
         body
     };
     body["voters"] = record.voters().map(voter).collect();
+    add_clones(&mut body, record, &report.clones);
     if let Some(takeover) = takeover_json(report) {
         body["takeover"] = takeover;
     }

@@ -24,8 +24,18 @@ fn join(state: &mut ClusterState, id: &str) {
         attributes: BTreeMap::new(),
         feature_level: FEATURE_LEVEL,
     };
-    apply(state, Command::NodeJoined(NodeJoined { node, cluster_name: "c".into(), cluster_uuid_if_new: "cu".into(), full_restart: false }))
-        .unwrap();
+    apply(
+        state,
+        Command::NodeJoined(NodeJoined {
+            node,
+            cluster_name: "c".into(),
+            cluster_uuid_if_new: "cu".into(),
+            full_restart: false,
+            incarnation: None,
+            new_identity: None,
+        }),
+    )
+    .unwrap();
 }
 
 fn leave(state: &mut ClusterState, node: &str) {

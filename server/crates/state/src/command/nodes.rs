@@ -1,6 +1,6 @@
 //! Nodes join and leave. When a restarted node joins, its previous process is treated as lost.
 
-use super::{Facts, ingest, replicas};
+use super::{Facts, ingest, replicas, take_identity};
 use crate::allocation::{Scope, allocate};
 use crate::{ClusterState, DiscoveryNode, FEATURE_LEVEL, Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
@@ -20,6 +20,21 @@ pub struct NodeJoined {
     /// Whether this is a full cluster restart: the node has just started, is the cluster manager, and found no surviving member.
     #[serde(default)]
     pub full_restart: bool,
+    /// The incarnation that the cluster begins, unless it has begun it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub incarnation: Option<NewIncarnation>,
+    /// The UUID that a copy of a cluster takes, unless it has taken it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub new_identity: Option<String>,
+}
+
+/// An incarnation that begins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NewIncarnation {
+    /// Its id.
+    pub id: u64,
+    /// Whether the data folder of the cluster manager is a copy.
+    pub is_copied: bool,
 }
 
 /// A node's process has become unreachable.
@@ -36,6 +51,9 @@ pub struct NodeLeft {
 impl NodeJoined {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         state.check_feature_level(&self.node)?;
+        if let Some(uuid) = self.new_identity.as_ref().filter(|uuid| **uuid != state.cluster_uuid) {
+            take_identity(state, uuid, facts);
+        }
         if state.cluster_uuid.is_empty() {
             state.cluster_uuid = self.cluster_uuid_if_new.clone();
         }
@@ -50,6 +68,9 @@ impl NodeJoined {
         if level_before < feature_level::INGEST_PIPELINES && state.feature_level >= feature_level::INGEST_PIPELINES {
             ingest::await_named_pipelines(state);
         }
+        if state.feature_level >= feature_level::INCARNATIONS {
+            self.begin_incarnation(state);
+        }
         if self.full_restart {
             state.transient = Settings::new();
         }
@@ -63,6 +84,16 @@ impl NodeJoined {
         replicas::expand_all(state, facts);
         allocate(state, facts, Scope::All);
         Ok(())
+    }
+
+    fn begin_incarnation(&self, state: &mut ClusterState) {
+        let first = state.incarnations.is_empty().then_some(NewIncarnation { id: self.node.session.0, is_copied: false });
+        let Some(new) = self.incarnation.or(first) else { return };
+        let incarnations = Arc::make_mut(&mut state.incarnations);
+        incarnations.begin(new.id, state.version);
+        if new.is_copied {
+            incarnations.copied = incarnations.current().number;
+        }
     }
 }
 
@@ -81,7 +112,7 @@ impl NodeLeft {
 }
 
 /// Unassigns all copies on a node. The in-sync sets do not change.
-fn unassign_all(state: &mut ClusterState, node: &NodeId, reason: UnassignedReason, details: &str, facts: &Facts) {
+pub(super) fn unassign_all(state: &mut ClusterState, node: &NodeId, reason: UnassignedReason, details: &str, facts: &Facts) {
     let ClusterState { routing, indices, .. } = state;
     planted!(GoneCopyForgotten, {
         for index in indices.values_mut().map(Arc::make_mut) {

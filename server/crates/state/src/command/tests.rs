@@ -25,7 +25,14 @@ pub(super) fn joined_as(id: &str, session: u64) -> Command {
         attributes: Default::default(),
         feature_level: FEATURE_LEVEL,
     };
-    Command::NodeJoined(NodeJoined { node, cluster_name: "c".into(), cluster_uuid_if_new: "cu".into(), full_restart: false })
+    Command::NodeJoined(NodeJoined {
+        node,
+        cluster_name: "c".into(),
+        cluster_uuid_if_new: "cu".into(),
+        full_restart: false,
+        incarnation: None,
+        new_identity: None,
+    })
 }
 
 pub(super) fn create(name: &str, shards: usize, replicas: usize) -> CreateIndex {

@@ -1,6 +1,6 @@
 //! The transitions of the stored failover state. Each may be applied late or twice, so it is either monotonic or conditional on a version.
 
-use super::{Lead, Leads, Mode, Phase, Record, Terms, Version, Vote};
+use super::{Acquaintance, Assurance, Known, Lead, Leads, Mode, Phase, Record, Terms, Version, Vote};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -37,6 +37,14 @@ pub enum Change {
     ForceOff,
     /// Makes this cluster stop being a contender. It remains a voter.
     Leave,
+    /// Stores which incarnation of a contender this voter listens to, in place of the entry with the previous serial.
+    Know(String, Box<Known>),
+    /// Records that a contender has known this cluster at a point that it has not passed.
+    Doubt,
+    /// Records that this voter lacks no vote.
+    Assure(Assurance),
+    /// A person chooses this cluster over its copies. It concerns all records.
+    Keep,
 }
 
 impl Leads {
@@ -90,8 +98,27 @@ impl Leads {
                 self.groups.retain(|_, lead| lead.id != id);
             }
             Change::Leave => self.groups.retain(|_, lead| lead.id != id),
+            Change::Know(contender, known) => {
+                let contenders = &mut self.acquaintance(id)?.contenders;
+                if contenders.get(contender).map_or(0, |before| before.serial) + 1 != known.serial {
+                    return Err(changed());
+                }
+                contenders.insert(contender.clone(), Known::clone(known));
+            }
+            Change::Doubt => self.acquaintance(id)?.doubts += 1,
+            Change::Assure(assurance) => {
+                let assured = &mut self.acquaintance(id)?.assured;
+                (assured.incarnation, assured.doubts) =
+                    (assured.incarnation.max(assurance.incarnation), assured.doubts.max(assurance.doubts));
+            }
+            // The choice is stored with the incarnations.
+            Change::Keep => {}
         }
         Ok(())
+    }
+
+    fn acquaintance(&mut self, id: &str) -> Result<&mut Acquaintance> {
+        Ok(&mut self.votes.get_mut(id).ok_or_else(changed)?.acquaintance)
     }
 
     /// Returns the state of a contender for modification, if its vote is as expected.
@@ -108,7 +135,8 @@ impl Leads {
             Some(vote) => vote.store(Arc::clone(record)),
             None => {
                 self.make_room()?;
-                let vote = Vote { epoch: record.epoch, candidate: record.holder.clone(), record: Arc::clone(record) };
+                let (candidate, acquaintance) = (record.holder.clone(), Acquaintance::default());
+                let vote = Vote { epoch: record.epoch, candidate, record: Arc::clone(record), acquaintance };
                 self.votes.insert(record.id.clone(), vote);
             }
         }
@@ -176,7 +204,9 @@ impl Vote {
 
 fn forced(me: &str, vote: &Vote) -> Record {
     let heirs = BTreeSet::from([me.to_owned()]);
-    Record { epoch: vote.epoch + FORCED_EPOCHS, revision: 0, holder: me.to_owned(), heirs, ..Record::clone(&vote.record) }
+    let mut record = Record { epoch: vote.epoch + FORCED_EPOCHS, revision: 0, holder: me.to_owned(), heirs, ..Record::clone(&vote.record) };
+    record.incarnations.remove(me);
+    record
 }
 
 fn changed() -> Error {

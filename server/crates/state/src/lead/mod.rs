@@ -1,9 +1,11 @@
 //! The persistent state of automatic failover: this cluster's votes, and its state as a contender for the groups that it may lead.
 
+mod acquaintance;
 mod change;
 mod record;
 mod seat;
 
+pub use acquaintance::{Acquaintance, Assurance, Known, Named};
 pub use change::{Change, VOTES_MAX};
 pub use record::{COUNT_MAX, LEASE_MAX, LEASE_MIN, Mode, Phase, Record, Terms, Version};
 pub use seat::{Blocked, LEAD_BLOCK, Seat, is_lead_block};
@@ -33,6 +35,9 @@ pub struct Vote {
     pub candidate: String,
     /// The newest record that it knows.
     pub record: Arc<Record>,
+    /// What it knows of the incarnations of the voters.
+    #[serde(default, skip_serializing_if = "Acquaintance::is_empty")]
+    pub acquaintance: Acquaintance,
 }
 
 /// The durable state of a cluster that leads a group or may take it over.
@@ -116,6 +121,17 @@ impl ClusterState {
     /// Whether the follower of a led group may take over without this index, with the indices that it was made from.
     pub fn is_unwritten(&self, group: &super::groups::Group, index: &super::IndexMetadata) -> bool {
         self.synchronous.unwritten.contains(&index.uuid) && group.awaited_metadata().is_some_and(|part| part.keeps_sources)
+    }
+
+    /// Whether what this incarnation of the cluster `follower` confirms of the index `name` counts; see [`Seat::counts`].
+    pub fn counts_confirmations(&self, name: &str, follower: &str, incarnation: u64) -> bool {
+        self.lead_over(name).is_none_or(|seat| self.counts_in_group(&seat.record().group, follower, incarnation))
+    }
+
+    /// As [`Self::counts_confirmations`], for the metadata of a group.
+    pub fn counts_in_group(&self, group: &str, follower: &str, incarnation: u64) -> bool {
+        let is_awaited = || self.groups.get(group).is_some_and(|group| group.options.synchronous);
+        self.seat(group).is_none_or(|seat| seat.other() != follower || seat.counts(incarnation) || !is_awaited())
     }
 
     /// Whether the cluster `follower` has every acknowledged write and change of a synchronous group, and all further ones wait for it.

@@ -2,8 +2,9 @@
 
 use super::super::UseRoles;
 use super::super::groups::Peer;
+use super::Named;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_common::{Error, Result};
 
@@ -40,6 +41,9 @@ pub struct Record {
     pub terms: Terms,
     /// The witness that is being replaced. Until it is gone, a quorum needs a majority with each witness.
     pub old_witness: Option<Peer>,
+    /// The incarnation of each contender that `holder` and `heirs` mean, by UUID. A contender below feature level 11 has none.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub incarnations: BTreeMap<String, Named>,
 }
 
 /// The phase of an epoch. It only moves forward.
@@ -95,9 +99,14 @@ impl Mode {
 }
 
 impl Terms {
-    /// The interval between renewals.
+    /// The interval at which a contender calls each voter.
     pub fn heartbeat(&self) -> Duration {
-        self.lease / 6
+        (self.lease / 6).min(Duration::from_secs(1))
+    }
+
+    /// How long an incarnation of a contender must not have called, before a voter listens to another.
+    pub fn silence(&self) -> Duration {
+        self.heartbeat() * 2 + self.retry_pause()
     }
 
     /// The pause before a request that failed or was refused is sent again.
@@ -130,6 +139,7 @@ impl Record {
             contenders: [leader, follower],
             terms: Terms { mode: Mode::Observe, ..terms },
             old_witness: None,
+            incarnations: BTreeMap::new(),
         }
     }
 
@@ -195,7 +205,8 @@ impl Record {
             "its epoch or revision is out of range"
         } else if voters.len() != self.voters().count() {
             "its voters are not distinct clusters"
-        } else if !self.is_contender(&self.holder) || !self.heirs.iter().all(|heir| self.is_contender(heir)) {
+        } else if !self.is_contender(&self.holder) || !self.heirs.iter().chain(self.incarnations.keys()).all(|heir| self.is_contender(heir))
+        {
             "its leader or an heir is not one of its clusters"
         } else {
             return Ok(());

@@ -78,6 +78,13 @@ impl<'a> Seat<'a> {
         is_heir(self.record()) || self.lead.settled.as_deref().is_some_and(is_heir)
     }
 
+    /// Whether writes may be acknowledged on the word of this incarnation of the other contender: a quorum knows that it is the one.
+    pub fn counts(self, incarnation: u64) -> bool {
+        let agrees = |record: &Record| record.incarnations.get(self.other()).is_none_or(|named| named.mark.id == incarnation);
+        planted!(CopiesTrusted, return true);
+        !self.is_holder() || !self.record().is_automatic() || (agrees(self.record()) && self.lead.settled.as_deref().is_none_or(agrees))
+    }
+
     /// Returns the epoch in which this cluster may serve the group, given a valid lease.
     ///
     /// # Errors

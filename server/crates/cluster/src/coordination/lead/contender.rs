@@ -2,13 +2,16 @@
 //! record. Otherwise it waits to stand for election.
 
 use super::election::Election;
+use super::introduction::Introduction;
 use super::renewal::Renewals;
-use super::{Ask, Held, Reply, Request, Standing};
+use super::{Ask, Clones, Held, Objection, Reply, Request, Standing};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::Instant;
-use tandem_state::lead::{Change, Mode, Phase, Record, Seat, Terms};
+use tandem_common::planted;
+use tandem_state::incarnation::Presence;
+use tandem_state::lead::{Change, Mode, Named, Phase, Record, Seat, Terms, Version};
 
 /// How long the holder may be without any active primary before it hands the lead to an heir.
 const STALL_LIMIT: Duration = Duration::from_secs(30);
@@ -32,6 +35,12 @@ pub struct Situation {
     pub is_free: bool,
     /// The latest `Lead::fence` that is in effect: every node that can still acknowledge writes knows of it.
     pub fenced: u64,
+    /// Whether this cluster may lack what the incarnation in the record has confirmed; see [`Contender::is_copy`].
+    pub is_copy: bool,
+    /// Whether this cluster's own voter has heard the incarnation of the other contender that it has stored.
+    pub hears_other: bool,
+    /// The version of the record under which the other contender was last seen to have caught up.
+    pub compared: Option<Version>,
 }
 
 /// An action for the caller. Except for `Send`, a step is returned repeatedly until the stored state shows that it is done.
@@ -47,6 +56,8 @@ pub enum Step {
     Promote,
     /// Follow the other contender.
     Rejoin,
+    /// Find out whether the other contender has caught up, and say so in [`Situation::compared`].
+    Compare,
 }
 
 /// The cluster manager's in-memory state as the contender for one group.
@@ -54,6 +65,7 @@ pub enum Step {
 pub struct Contender {
     renewals: Renewals,
     election: Election,
+    introduction: Introduction,
     /// The highest epoch that any voter has voted in.
     highest_epoch: u64,
     /// The newest record that a voter has sent.
@@ -65,14 +77,57 @@ pub struct Contender {
 }
 
 impl Contender {
+    /// Sets what the voters are told about this cluster.
+    pub fn introduce(&mut self, own: Option<Presence>) {
+        self.introduction.own = own;
+    }
+
+    /// Whether this cluster may lack what the incarnation that the record names for it has confirmed.
+    pub fn is_copy(&self, seat: Seat<'_>) -> bool {
+        planted!(CopiesTrusted, return false);
+        self.own_and_named(seat).is_some_and(|(own, named)| !own.continues(named.mark))
+    }
+
+    /// Whether the epoch was won in this cluster's name, by another copy or after its disks were copied. It must not act as the holder.
+    pub fn is_stranger(&self, seat: Seat<'_>) -> bool {
+        seat.is_holder() && self.own_and_named(seat).is_some_and(|(own, named)| own.has_missed(named.mark))
+    }
+
+    /// Returns why a voter has refused the last request, if that was because of a copy.
+    pub fn objection(&self, voter: &str) -> Option<Objection> {
+        self.introduction.objection(voter)
+    }
+
+    /// Returns the clones that the voters report.
+    pub fn clones(&self, record: &Record) -> BTreeSet<Clones> {
+        record.voters().flat_map(|voter| self.introduction.clones(&voter.uuid)).cloned().collect()
+    }
+
     /// Returns the steps to run now.
     pub fn poll(&mut self, seat: Seat<'_>, situation: &Situation, now: Instant) -> Vec<Step> {
+        let mut steps = self.steps(seat, situation, now);
+        let stands_as_heir = Standing::of(seat, situation) == Standing::Heir;
+        for step in &mut steps {
+            if let Step::Send(request) = step {
+                request.caller = self.introduction.caller(&request.to, stands_as_heir);
+            }
+        }
+        steps
+    }
+
+    fn steps(&mut self, seat: Seat<'_>, situation: &Situation, now: Instant) -> Vec<Step> {
         let record = &seat.vote.record;
         self.note_times(seat, situation, now);
         if let Some(newer) = self.newest.as_ref().filter(|newest| newest.version() > record.version()) {
             return vec![Step::Commit(Change::Learn(Arc::clone(newer)))];
         }
-        let mut steps = Vec::new();
+        let mut steps = Vec::from_iter(self.assure(seat));
+        if self.is_stranger(seat) {
+            // It only listens, until the other contender has taken over.
+            self.election.review(record, self.highest_epoch, now);
+            steps.extend(self.election.due(record, record.terms.heartbeat(), now).into_iter().map(Step::Send));
+            return steps;
+        }
         if lasts(self.claimed_since, CLAIM_LIMIT + record.terms.lease * 2, now) {
             steps.push(Step::Commit(Change::Claim(false)));
         }
@@ -94,6 +149,7 @@ impl Contender {
             Ask::Renew(_) => self.renewals.hear(request, reply, sent, now),
             Ask::PreVote | Ask::Vote(_) => self.election.hear(request, reply, sent),
         }
+        self.introduction.hear(&request.to, reply);
         let Some(reply) = reply else { return };
         self.highest_epoch = self.highest_epoch.max(reply.epoch);
         if reply.newer.as_ref().map(|newer| newer.version()) > self.newest.as_ref().map(|newest| newest.version()) {
@@ -109,6 +165,65 @@ impl Contender {
     /// Whether a quorum would vote for this cluster now.
     pub fn could_win(&self, record: &Record, now: Instant) -> bool {
         self.election.has_quorum(record, now)
+    }
+
+    fn own_and_named(&self, seat: Seat<'_>) -> Option<(&Presence, Named)> {
+        self.introduction.own.as_ref().zip(seat.record().incarnations.get(seat.me).copied())
+    }
+
+    /// A contender that may have forgotten a vote learns what it has agreed to with the witness from that, and the rest from its caller.
+    fn assure(&self, seat: Seat<'_>) -> Option<Step> {
+        let (acquaintance, own) = (&seat.vote.acquaintance, self.introduction.own.as_ref()?);
+        let is_informed = acquaintance.is_unsure(own) && self.introduction.has_told_all(&seat.record().terms.witness.uuid);
+        is_informed.then(|| Step::Commit(Change::Assure(acquaintance.assurance(own))))
+    }
+
+    /// Makes the record mean this incarnation of this cluster.
+    fn signed(&self, me: &str, mut record: Record) -> Record {
+        if let Some(own) = &self.introduction.own {
+            record.incarnations.insert(me.to_owned(), Named { mark: own.mark(), is_unproven: false });
+        }
+        record
+    }
+
+    fn is_cloned(&self, seat: Seat<'_>) -> bool {
+        let record = seat.record();
+        record.voters().flat_map(|voter| self.introduction.clones(&voter.uuid)).any(|clones| clones.cluster == seat.other())
+    }
+
+    /// Returns the next revision, if the follower has a new incarnation or a clone. Unless it has only restarted, it is no heir in it.
+    fn with_follower(&self, seat: Seat<'_>, situation: &Situation) -> Option<Record> {
+        let (record, other) = (seat.record(), seat.other());
+        let before = record.incarnations.get(other).copied();
+        let known = seat.vote.acquaintance.contenders.get(other).filter(|_| situation.hears_other);
+        let mut named = match known.filter(|known| before.is_none_or(|before| before.mark.id != known.id())) {
+            Some(known) => {
+                let is_unproven =
+                    before.map_or(known.presence.incarnations.copied > 0, |before| before.is_unproven || !known.inherits(before.mark));
+                Named { mark: known.presence.mark(), is_unproven }
+            }
+            None => before?,
+        };
+        named.is_unproven |= self.is_cloned(seat);
+        (Some(named) != before).then(|| {
+            let mut next = record.revised();
+            next.incarnations.insert(other.to_owned(), named);
+            next.heirs.retain(|heir| heir != other || !named.is_unproven);
+            next
+        })
+    }
+
+    /// Returns the next step towards making a complete follower an heir.
+    fn make_heir(&self, seat: Seat<'_>, situation: &Situation) -> Option<Step> {
+        let record = seat.record();
+        // Any copy would pass for an heir whose incarnation the record does not name.
+        let is_unnamed = !record.incarnations.contains_key(seat.other()) && self.introduction.may_name(seat.other());
+        if is_unnamed || self.is_cloned(seat) {
+            return None;
+        }
+        let mut next = Record { heirs: record.contenders.iter().map(|contender| contender.uuid.clone()).collect(), ..record.revised() };
+        let was_unproven = next.incarnations.get_mut(seat.other()).is_some_and(|named| std::mem::take(&mut named.is_unproven));
+        Some(if was_unproven && situation.compared != Some(record.version()) { Step::Compare } else { propose(record, next) })
     }
 
     fn note_times(&mut self, seat: Seat<'_>, situation: &Situation, now: Instant) {
@@ -161,8 +276,10 @@ impl Contender {
             Some(Step::Promote)
         } else if is_heir && !situation.is_complete {
             Some(propose(record, Record { heirs: BTreeSet::from([seat.me.to_owned()]), ..record.revised() }))
+        } else if let Some(next) = self.with_follower(seat, situation) {
+            Some(propose(record, next))
         } else if lead.is_yielding {
-            fence.or_else(|| Some(propose(record, Record { phase: Phase::Released, ..record.revised() })))
+            fence.or_else(|| Some(propose(record, self.signed(seat.me, Record { phase: Phase::Released, ..record.revised() }))))
         } else if is_heir && record.is_automatic() && lasts(self.unfit_since, STALL_LIMIT, now) {
             Some(Step::Commit(Change::Yield(record.epoch)))
         } else if record.old_witness.is_some() {
@@ -171,15 +288,14 @@ impl Contender {
             let is_armed_now = terms.mode == Mode::Automatic && !record.is_automatic();
             fence.filter(|_| is_armed_now).or_else(|| Some(propose(record, with_terms(record, terms))))
         } else if !is_heir && situation.is_complete {
-            let heirs = record.contenders.iter().map(|contender| contender.uuid.clone()).collect();
-            Some(propose(record, Record { heirs, ..record.revised() }))
+            self.make_heir(seat, situation)
         } else {
             None
         }
     }
 
-    /// Runs the election. While the leader is healthy, a follower still sends a pre-vote once per lease, to learn of newer records and
-    /// unreachable voters.
+    /// Runs the election. While the leader is healthy, a follower still sends a pre-vote at each heartbeat, to learn of newer records
+    /// and unreachable voters, and to show the voters that it runs and how far it has come.
     fn elect(&mut self, seat: Seat<'_>, situation: &Situation, now: Instant, steps: &mut Vec<Step>) {
         let record = &seat.vote.record;
         self.election.review(record, self.highest_epoch, now);
@@ -194,17 +310,19 @@ impl Contender {
             return;
         }
         let standing = Standing::of(seat, situation);
-        let stands = standing.may_stand() && (record.is_automatic() || standing == Standing::Holder);
+        // A release can cross a change to `Observe`. The holder then has to take the lead back.
+        let stands = standing.may_stand() && (record.is_automatic() || seat.is_holder());
         if stands && self.election.has_quorum(record, now) {
             match self.election.epoch() {
                 None if is_needed => self.election.begin(Some((self.highest_epoch + 1, now + record.terms.lease))),
                 Some(epoch) if seat.vote.epoch == epoch && seat.vote.candidate == seat.me => {
-                    steps.push(propose(record, standing.first_record(seat.me, record, epoch)));
+                    steps.push(propose(record, self.signed(seat.me, standing.first_record(seat.me, record, epoch))));
                 }
                 _ => {}
             }
         }
-        let interval = if is_needed { record.terms.retry_pause() } else { record.terms.lease };
+        let is_waiting = record.voters().any(|voter| self.objection(&voter.uuid) == Some(Objection::Waiting));
+        let interval = if is_needed || is_waiting { record.terms.retry_pause() } else { record.terms.heartbeat() };
         steps.extend(self.election.due(record, interval, now).into_iter().map(Step::Send));
     }
 }

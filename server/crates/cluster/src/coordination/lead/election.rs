@@ -40,7 +40,7 @@ impl Standing {
             Standing::ByHand
         } else if !situation.is_fit {
             Standing::Unfit
-        } else if record.heirs.contains(seat.me) {
+        } else if record.heirs.contains(seat.me) && !situation.is_copy {
             Standing::Heir
         } else if situation.follows && !max_loss.is_zero() && situation.lag.is_some_and(|lag| lag <= max_loss) {
             Standing::WithinMaxLoss
@@ -94,7 +94,7 @@ impl Election {
             if !self.links.get(&voter.uuid).is_some_and(is_done) {
                 let link = self.links.entry(voter.uuid.clone()).or_default();
                 (link.is_waiting, link.asked) = (true, Some(now));
-                requests.push(Request { to: voter.uuid.clone(), record: Arc::clone(record), ask });
+                requests.push(Request { to: voter.uuid.clone(), record: Arc::clone(record), ask, caller: None });
             }
         }
         requests

@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::{Error, Result};
-use tandem_state::lead::{COUNT_MAX, Record};
+use tandem_state::incarnation::{Mark, Presence};
+use tandem_state::lead::{COUNT_MAX, Record, Vote};
 
 /// A request to a voter.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -14,6 +15,22 @@ pub struct Request {
     pub record: Arc<Record>,
     /// The kind of request.
     pub ask: Ask,
+    /// Which incarnation sends it; `None` below feature level 11.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub caller: Option<Box<Caller>>,
+}
+
+/// What tells the sender of a request from its copies.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Caller {
+    /// What it says about itself.
+    pub presence: Presence,
+    /// That of the voter's last reply.
+    pub nonce: Option<u64>,
+    /// The point that the voter had reached by that reply.
+    pub voter: Option<Mark>,
+    /// Whether it stands for election because the record names it as an heir.
+    pub stands_as_heir: bool,
 }
 
 /// The kinds of request.
@@ -39,6 +56,61 @@ pub struct Reply {
     pub epoch: u64,
     /// The voter's record, if it is newer than that of the request.
     pub newer: Option<Arc<Record>>,
+    /// What the voter has to say about copies.
+    #[serde(default)]
+    pub remarks: Remarks,
+}
+
+/// The part of a reply that is about copies. It is empty below feature level 11.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Remarks {
+    /// For the next request to repeat.
+    pub nonce: u64,
+    /// The point that the voter has reached.
+    pub mark: Option<Mark>,
+    /// Why it refuses the caller.
+    pub objection: Option<Objection>,
+    /// The contenders of which it has heard two at once.
+    pub clones: Vec<Clones>,
+}
+
+/// Why a voter refuses a contender whatever the record says. The gravest is last.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Objection {
+    /// The caller is a new incarnation, and the previous one may still run.
+    Waiting,
+    /// The voter itself may have forgotten a vote.
+    Unsure,
+    /// The caller is not the heir that the record means.
+    Behind,
+    /// Another cluster with the caller's UUID has run beside it, and no person has chosen yet.
+    Cloned,
+    /// The voter listens to that other cluster.
+    Barred,
+}
+
+/// Two clusters that have run with one UUID at the same time.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Clones {
+    /// The UUID.
+    pub cluster: String,
+    /// The address of the one that the voter listens to.
+    pub heard: String,
+    /// The address of the other.
+    pub barred: String,
+}
+
+impl Clones {
+    /// Returns those that a voter has stored.
+    pub fn known_to(vote: &Vote) -> Vec<Self> {
+        let contenders = vote.acquaintance.contenders.iter();
+        contenders
+            .filter_map(|(uuid, known)| {
+                Some(Self { barred: known.clone.clone()?, cluster: uuid.clone(), heard: known.presence.address.clone() })
+            })
+            .collect()
+    }
 }
 
 impl Reply {

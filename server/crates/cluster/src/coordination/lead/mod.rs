@@ -4,10 +4,14 @@
 //! memory of the cluster manager, and are reset when it changes.
 
 mod contender;
+#[cfg(test)]
+mod copy_tests;
 mod election;
+mod introduction;
 mod lease;
 mod messages;
 mod renewal;
+mod screen;
 #[cfg(test)]
 mod simulation;
 #[cfg(test)]
@@ -17,5 +21,5 @@ mod voter;
 pub use contender::{Contender, Situation, Step};
 pub use election::Standing;
 pub use lease::{Held, may_acknowledge, may_serve};
-pub use messages::{Ask, Reply, Request};
+pub use messages::{Ask, Caller, Clones, Objection, Remarks, Reply, Request};
 pub use voter::{Decision, Voter};

@@ -1,6 +1,6 @@
 //! The holder's lease renewals. At most one request is in flight per voter, and the grants of a quorum form the lease.
 
-use super::{Ask, Held, Reply, Request};
+use super::{Ask, Held, Objection, Reply, Request};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::env::clock::Instant;
@@ -31,7 +31,7 @@ impl Renewals {
             }
             let link = self.0.entry(voter.uuid.clone()).or_default();
             (link.is_waiting, link.next) = (true, Some((record.version(), now + record.terms.heartbeat())));
-            requests.push(Request { to: voter.uuid.clone(), record: Arc::clone(record), ask: Ask::Renew(link.ticket) });
+            requests.push(Request { to: voter.uuid.clone(), record: Arc::clone(record), ask: Ask::Renew(link.ticket), caller: None });
         }
         requests
     }
@@ -50,6 +50,8 @@ impl Renewals {
             link.grant = Some((request.record.version(), from + request.record.terms.lease));
         } else if reply.ticket != link.ticket {
             link.next = None;
+        } else if reply.remarks.objection == Some(Objection::Waiting) {
+            link.next = link.next.map(|(version, at)| (version, at.min(now + request.record.terms.retry_pause())));
         }
         link.ticket = reply.ticket;
     }

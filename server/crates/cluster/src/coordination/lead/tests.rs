@@ -1,6 +1,6 @@
 //! Tests of specific message orders, and of decisions that the simulation does not reach.
 
-use super::{Ask, Contender, Decision, Reply, Request, Situation, Standing, Step, Voter};
+use super::{Ask, Contender, Decision, Remarks, Reply, Request, Situation, Standing, Step, Voter};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
@@ -19,7 +19,7 @@ fn record() -> Record {
 }
 
 fn request(record: &Record, ask: Ask) -> Request {
-    Request { to: "w".into(), record: Arc::new(record.clone()), ask }
+    Request { to: "w".into(), record: Arc::new(record.clone()), ask, caller: None }
 }
 
 struct Witness {
@@ -37,7 +37,7 @@ impl Witness {
     fn ask(&mut self, second: u64, caller: &str, record: &Record, ask: Ask) -> Reply {
         let now = self.origin + Duration::from_secs(second);
         loop {
-            match self.voter.decide(self.leads.votes.get("id"), caller, &request(record, ask), now, now) {
+            match self.voter.decide(self.leads.votes.get("id"), None, caller, &request(record, ask), now, now) {
                 Decision::Reply(reply) => return reply,
                 Decision::Store(change) => self.leads.apply("w", "id", &change).unwrap(),
             }
@@ -123,7 +123,12 @@ fn a_holder_that_has_voted_in_a_higher_epoch_proposes_no_revision() {
     let situation = Situation { is_fit: true, is_complete: true, ..Situation::default() };
     for step in contender.poll(leads.seat("east", "shop").unwrap(), &situation, now) {
         if let Step::Send(request) = step {
-            contender.hear(&request, Some(&Reply { is_granted: true, ticket: 1, epoch: 1, newer: None }), now, now);
+            contender.hear(
+                &request,
+                Some(&Reply { is_granted: true, ticket: 1, epoch: 1, newer: None, remarks: Remarks::default() }),
+                now,
+                now,
+            );
         }
     }
     let mut commits = |leads: &Leads| {

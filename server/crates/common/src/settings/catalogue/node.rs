@@ -88,6 +88,8 @@ settings! {
     OLD_SEED_HOSTS: Vec<String> = "discovery.zen.ping.unicast.hosts", "", List;
     /// Lets a node join although its Raft log lacks entries that it once acknowledged.
     ACCEPT_OLD_METADATA: bool = "discovery.accept_old_metadata", "false", Bool;
+    /// Makes a copied data folder a cluster of its own, without connections, policies or notifications. Any name; the same on each node.
+    NEW_IDENTITY: String = "node.new_identity", "", Text;
     /// The nodes that bootstrap a new cluster, by node name, host name or address.
     INITIAL_CLUSTER_MANAGER_NODES: Vec<String> = "cluster.initial_cluster_manager_nodes", "", List;
     /// The old name of cluster.initial_cluster_manager_nodes.

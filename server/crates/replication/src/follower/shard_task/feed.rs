@@ -239,7 +239,8 @@ impl<'a> Feed<'a> {
         if self.part.borrow().is_none() && self.task.services.cluster.state().synchronous.noted.contains_key(&self.entry.follower_uuid) {
             begin.wait_millis = 0;
         }
-        wire::FollowRequest { begin: Some(begin), follower: Some(follower), accepts_silence: true, ..self.next_request() }
+        let incarnation = self.task.services.cluster.state().incarnations.current().id;
+        wire::FollowRequest { begin: Some(begin), follower: Some(follower), accepts_silence: true, incarnation, ..self.next_request() }
     }
 
     fn next_request(&self) -> wire::FollowRequest {

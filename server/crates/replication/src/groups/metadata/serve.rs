@@ -35,6 +35,11 @@ pub async fn answer_watch_group(
 ) -> Result<wire::WatchGroupResponse> {
     Follower::of(&services.access, context, &request.role, &[])?.require_listing()?;
     let group = read_group(context, &request.group)?;
+    let counts = |state: &ClusterState| state.counts_in_group(&group.name, &group.peer.uuid, request.incarnation);
+    // A call that does not wait only lists, as for a promotion.
+    if request.wait_millis > 0 {
+        services.cluster.wait_until_counted(context, &counts).await?;
+    }
     let own = || Context::with_timeout(Subject::Node, context.action, CLUSTER_LIMIT);
     // A node that lags could report a state before one that the caller has taken from another node.
     let state = services.cluster.read_index(&own()).await?;
@@ -49,7 +54,7 @@ pub async fn answer_watch_group(
         unfollowed: request.unfollowed.iter().filter(|name| state.indices.contains_key(*name)).cloned().collect(),
         keeps_sources: state.feature_level.min(request.feature_level) >= feature_level::REPLACEMENTS,
     };
-    if request.taken_version > 0 && confirmation.next_part(&state).is_some() {
+    if request.taken_version > 0 && counts(&state) && confirmation.next_part(&state).is_some() {
         submit(services, &own(), GroupCommand::ConfirmMetadata(confirmation)).await?;
     }
     let deadline = clock::now() + Duration::from_millis(request.wait_millis.into()).min(WAIT_MAX);

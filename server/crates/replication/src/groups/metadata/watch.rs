@@ -83,6 +83,7 @@ pub(super) async fn watch(
         position: lineage::write(taken),
         group: leader_calls::announced(state, group)?,
         role: roles::leader_role(group.rule.roles.as_ref()),
+        incarnation: state.incarnations.current().id,
         known: known(state, group).into_iter().collect(),
         seen: cursor.seen,
         wait_millis: u32::try_from(wait.as_millis()).unwrap_or(u32::MAX),

@@ -18,6 +18,7 @@ pub use pause::{PauseGroup, ResumeGroup};
 pub use promote::{OpenedIndex, PromoteGroup};
 pub use set_alone_after::SetAloneAfter;
 pub use take_metadata::{Removal, TakeMetadata, TakeStep, TakenIndex};
+pub(super) use write_aliases::resume as resume_write_aliases;
 
 use super::Facts;
 use crate::lineage::StatePosition;

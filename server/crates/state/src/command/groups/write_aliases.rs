@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 /// Turns on each write flag that a regular index has from its former leader, unless the alias has a write index. Where two groups in
 /// opposite directions share an alias, each cluster thus keeps its own, and gets it back with a failback.
-pub(super) fn resume(state: &mut ClusterState) {
+pub(in crate::command) fn resume(state: &mut ClusterState) {
     let (mut taken, mut waiting) = (BTreeSet::new(), Vec::new());
     for index in state.indices.values().filter(|index| state.is_leader_index(index)) {
         for (name, alias) in &index.aliases {

@@ -2,11 +2,11 @@
 
 use super::{Facts, PauseReplication};
 use crate::groups::{Failover, FailoverMode};
-use crate::lead::{Change, Mode, Record};
+use crate::lead::{Assurance, Change, Mode, Record};
 use crate::{ClusterState, ReplicationState};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, feature_level};
 
 /// Changes the lead of a group, or the vote of this cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -20,17 +20,24 @@ pub struct LeadCommand {
 }
 
 impl LeadCommand {
-    pub(super) fn apply(&self, state: &mut ClusterState, _facts: &mut Facts) -> Result<()> {
+    pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         match &self.change {
+            Change::Keep => keep(state, facts),
             Change::Join(record) => check_group(state, record)?,
             Change::Propose(_, record) => check_heirs(state, record)?,
             _ => {}
         }
         let contended = |state: &ClusterState| state.leads.groups.iter().find(|(_, lead)| lead.id == self.id).map(|(name, _)| name.clone());
         let before = contended(state);
-        Arc::make_mut(&mut state.leads).apply(&state.cluster_uuid, &self.id, &self.change)?;
+        let unproven_before = before.as_ref().and_then(|name| unproven_follower(state, name));
+        let change =
+            if state.feature_level >= feature_level::INCARNATIONS { self.change.clone() } else { without_incarnations(&self.change) };
+        Arc::make_mut(&mut state.leads).apply(&state.cluster_uuid, &self.id, &change)?;
         if let Some(name) = before.or_else(|| contended(state)) {
             self.show_in_group(state, &name);
+            if unproven_follower(state, &name).is_some_and(|id| Some(id) != unproven_before) {
+                ask_for_confirmation(state, &name);
+            }
         }
         Ok(())
     }
@@ -51,6 +58,38 @@ impl LeadCommand {
         {
             group.options.failover = shown;
         }
+    }
+}
+
+/// Nodes of earlier releases do not read the incarnations in the record of another cluster, so no node of their cluster may store them.
+fn without_incarnations(change: &Change) -> Change {
+    let mut change = change.clone();
+    if let Change::Learn(record) | Change::Join(record) | Change::Propose(_, record) = &mut change {
+        Arc::make_mut(record).incarnations.clear();
+    }
+    change
+}
+
+fn keep(state: &mut ClusterState, facts: &Facts) {
+    let incarnations = Arc::make_mut(&mut state.incarnations);
+    incarnations.kept_millis = facts.at_millis.max(incarnations.kept_millis + 1);
+    let incarnation = incarnations.current().number;
+    for vote in Arc::make_mut(&mut state.leads).votes.values_mut() {
+        vote.acquaintance.assured = Assurance { incarnation, doubts: vote.acquaintance.doubts };
+    }
+}
+
+/// Returns the id of the incarnation of a group's follower, if it has yet to prove that it has caught up with this cluster.
+fn unproven_follower(state: &ClusterState, group: &str) -> Option<u64> {
+    let seat = state.seat(group).filter(|seat| seat.is_holder())?;
+    seat.record().incarnations.get(seat.other()).filter(|named| named.is_unproven).map(|named| named.mark.id)
+}
+
+/// Makes the follower confirm the metadata of a group anew.
+fn ask_for_confirmation(state: &mut ClusterState, group: &str) {
+    let version = state.version;
+    if let Some(part) = state.group_mut(group).ok().and_then(|group| group.confirmed.as_mut()) {
+        part.changed = version + 1;
     }
 }
 

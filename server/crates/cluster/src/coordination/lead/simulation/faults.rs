@@ -1,8 +1,18 @@
 //! The faults and operator actions that the simulation injects.
 
 use super::super::{Contender, Voter};
-use super::world::{Event, World, terms};
-use tandem_state::lead::{Change, Mode};
+use super::world::{Cluster, Event, World, terms};
+use std::sync::Arc;
+use tandem_state::incarnation::Presence;
+use tandem_state::lead::{Change, Leads, Mode};
+
+/// What a cluster has on its disks.
+pub(super) struct Disk {
+    leads: Leads,
+    presence: Presence,
+    follows: bool,
+    has: u64,
+}
 
 /// A fault or operator action that affects one cluster. The numbers are durations in milliseconds.
 #[derive(Clone, Copy, Debug)]
@@ -21,12 +31,22 @@ pub(super) enum Fault {
     Yield,
     /// The holder is asked to change the witness or the mode.
     Configure,
+    /// Its disks are copied.
+    Copy,
+    /// It restarts on that copy, unless it leads.
+    PutBack,
 }
 
 impl World {
     /// Plans faults up to the time `end`. They overlap.
     pub(super) fn plan_faults(&mut self, end: u64) {
         self.loss_percent = [0, 2, 10][self.below(3) as usize];
+        if self.below(2) == 0 {
+            let (at, copied) = ([0, 1, 1, 2, 2][self.below(5) as usize], self.below(end / 2));
+            let put_back = copied + self.below(end / 2);
+            self.post(copied, at, Event::Fault(Fault::Copy));
+            self.post(put_back, at, Event::Fault(Fault::PutBack));
+        }
         let mut time = self.below(5_000);
         while time < end {
             let duration = 1_000 + self.below(14_000);
@@ -67,7 +87,19 @@ impl World {
                 let cluster = &mut self.clusters[at];
                 (cluster.voter, cluster.contender, cluster.term) = (Voter::new(ticket), Contender::default(), cluster.term + 1);
                 (cluster.is_busy, cluster.fenced, cluster.down_until, cluster.asleep_until) = (false, 0, time + duration, 0);
+                cluster.compared = None;
+                // Otherwise only the cluster manager has changed.
+                if duration > 0 {
+                    self.begin_incarnation(at);
+                }
             }
+            // A leader from before failover was enforced asks nobody.
+            Fault::Copy if self.seat(at).is_some_and(|seat| seat.is_holder() && seat.needs_no_grants()) => {}
+            Fault::Copy => {
+                let Cluster { leads, presence, follows, has, .. } = &self.clusters[at];
+                self.copy = Some(Disk { leads: leads.clone(), presence: presence.clone(), follows: *follows, has: *has });
+            }
+            Fault::PutBack => self.put_back(at),
             Fault::Sleep(duration) => self.clusters[at].asleep_until = time + duration,
             Fault::Yield => {
                 if let Some(epoch) = self.seat(at).map(|seat| seat.record().epoch) {
@@ -79,6 +111,24 @@ impl World {
                 self.commit(at, &Change::Want(terms(witness, mode)));
             }
         }
+    }
+
+    pub(super) fn begin_incarnation(&mut self, at: usize) {
+        let id = self.below(u64::MAX);
+        let presence = &mut self.clusters[at].presence;
+        Arc::make_mut(&mut presence.incarnations).begin(id, presence.version);
+        presence.version += 1;
+    }
+
+    fn put_back(&mut self, at: usize) {
+        let is_leader = self.seat(at).is_some_and(|seat| seat.is_holder() || !self.clusters[at].follows);
+        let Some(Disk { leads, presence, follows, has }) = self.copy.take().filter(|_| !is_leader) else { return };
+        let cluster = &mut self.clusters[at];
+        (cluster.leads, cluster.presence, cluster.follows, cluster.has) = (leads, presence, follows, has);
+        (cluster.held, cluster.disks_since) = (None, cluster.term + 1);
+        self.inject(at, Fault::Restart(1));
+        let incarnations = Arc::make_mut(&mut self.clusters[at].presence.incarnations);
+        incarnations.copied = incarnations.current().number;
     }
 
     /// Ends the loss of messages. The other faults end by themselves.

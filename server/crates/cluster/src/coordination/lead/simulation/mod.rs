@@ -1,5 +1,5 @@
 //! A seeded simulation of the protocol: two contenders and two witnesses, under lost, late and one-way messages, restarts, suspended
-//! cluster managers and drifting clocks, while an operator switches the leader, the witness and the mode.
+//! cluster managers, old copies of disks and drifting clocks, while an operator switches the leader, the witness and the mode.
 //!
 //! Raft and the data are reduced to what the protocol relies on. `TANDEM_ROUNDS=full` runs many more seeds.
 
@@ -16,12 +16,17 @@ fn seeds() -> Range<u64> {
 
 #[test]
 fn no_two_clusters_lead_and_no_successor_lacks_a_write() {
-    let mut total = Outcome::default();
+    let (mut total, mut failed) = (Outcome::default(), Vec::new());
     for seed in seeds() {
-        let outcome = World::new(seed).run_with_faults().unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
-        total.writes += outcome.writes;
-        total.successions += outcome.successions;
+        match World::new(seed).run_with_faults() {
+            Ok(outcome) => (total.writes, total.successions) = (total.writes + outcome.writes, total.successions + outcome.successions),
+            Err(violation) => {
+                eprintln!("seed {seed}: {violation}");
+                failed.push(seed);
+            }
+        }
     }
+    assert!(failed.is_empty(), "these seeds have failed: {failed:?}");
     let runs = seeds().end;
     assert!(total.successions > runs / 4 && total.writes > runs * 10, "the runs show too little: {total:?}");
 }
@@ -36,7 +41,14 @@ fn a_lost_leader_is_replaced_within_ten_seconds() {
 
 #[test]
 fn each_planted_bug_is_found() {
-    for bug in [Bug::AloneBeforeHeirs, Bug::LeadCountedFromAnswer, Bug::VoterForgetsItsWait, Bug::LeadCheckedBeforeWait] {
+    for bug in [
+        Bug::AloneBeforeHeirs,
+        Bug::LeadCountedFromAnswer,
+        Bug::VoterForgetsItsWait,
+        Bug::LeadCheckedBeforeWait,
+        Bug::CopiesTrusted,
+        Bug::CopyVotesAtOnce,
+    ] {
         let is_found = planted::with(bug, || (0..5_000).any(|seed| World::new(seed).run_with_faults().is_err()));
         assert!(is_found, "{bug:?} was not found");
     }

@@ -1,14 +1,15 @@
 //! The simulated clusters, and the events that drive them.
 
 use super::super::{Contender, Decision, Held, Reply, Request, Situation, Step, Voter, may_acknowledge, may_serve};
-use super::faults::Fault;
+use super::faults::{Disk, Fault};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_state::facts::Facts;
 use tandem_state::groups::Peer;
-use tandem_state::lead::{Change, Leads, Mode, Record, Seat, Terms};
+use tandem_state::incarnation::Presence;
+use tandem_state::lead::{Change, Leads, Mode, Record, Seat, Terms, Version};
 
 /// The UUIDs of the clusters. The first two are the contenders.
 pub(super) const NAMES: [&str; 4] = ["east", "west", "north", "south"];
@@ -28,19 +29,23 @@ pub(super) struct Outcome {
 pub(super) struct Cluster {
     /// The durable state.
     pub(super) leads: Leads,
+    pub(super) presence: Presence,
     pub(super) follows: bool,
     /// Whether every write waits for the other contender.
     pub(super) is_complete: bool,
     /// How many of the acknowledged writes it has.
-    has: u64,
+    pub(super) has: u64,
     /// The in-memory state of the cluster manager, and a term that changes whenever that state is lost.
     pub(super) voter: Voter,
     pub(super) contender: Contender,
     pub(super) term: u64,
     pub(super) is_busy: bool,
     pub(super) fenced: u64,
+    pub(super) compared: Option<Version>,
     /// The lease of a data node, which outlives the cluster manager.
-    held: Option<Held>,
+    pub(super) held: Option<Held>,
+    /// The term in which it got its present disks.
+    pub(super) disks_since: u64,
     pub(super) down_until: u64,
     pub(super) asleep_until: u64,
     /// The rate of its clock, in microseconds per simulated millisecond.
@@ -82,6 +87,8 @@ pub(super) struct World {
     pub(super) cut_until: [[u64; 4]; 4],
     pub(super) slow_until: [[u64; 4]; 4],
     pub(super) loss_percent: u64,
+    /// An earlier copy of the disks of one cluster.
+    pub(super) copy: Option<Disk>,
     last_writer: usize,
     outcome: Outcome,
 }
@@ -100,6 +107,7 @@ impl World {
         let mut random = Facts::new(seed.wrapping_mul(0x2545_f491_4f6c_dd1d), 0);
         let mut cluster = |number: usize| Cluster {
             leads: Leads::default(),
+            presence: Presence::default(),
             follows: number == 1,
             is_complete: false,
             has: 0,
@@ -108,7 +116,9 @@ impl World {
             term: 0,
             is_busy: false,
             fenced: 0,
+            compared: None,
             held: None,
+            disks_since: 0,
             down_until: 0,
             asleep_until: 0,
             rate: [990, 1000, 1010][(random.number() % 3) as usize],
@@ -124,9 +134,11 @@ impl World {
             cut_until: [[0; 4]; 4],
             slow_until: [[0; 4]; 4],
             loss_percent: 0,
+            copy: None,
             last_writer: 0,
             outcome: Outcome::default(),
         };
+        (0..NAMES.len()).for_each(|at| world.begin_incarnation(at));
         let record = Arc::new(Record::first(GROUP.into(), GROUP.into(), peer(0), peer(1), terms(2, Mode::Automatic)));
         for at in 0..2 {
             world.commit(at, &Change::Join(Arc::clone(&record)));
@@ -144,7 +156,7 @@ impl World {
         self.heal();
         let writes = self.outcome.writes;
         if !self.run_until(FAULTS_END + 90_000, |world| world.outcome.writes > writes + 2)? {
-            return Err(format!("nobody leads after all has healed: {:#?}", [&self.clusters[0].leads, &self.clusters[1].leads]));
+            return Err(format!("nobody leads after all has healed: {:?}", [&self.clusters[0].leads, &self.clusters[1].leads]));
         }
         Ok(self.outcome)
     }
@@ -176,6 +188,8 @@ impl World {
         let (is_down, asleep_until) = (self.time < self.clusters[at].down_until, self.clusters[at].asleep_until);
         match event {
             Event::Fault(fault) => self.inject(at, fault),
+            // What was begun on other disks has no effect on these.
+            Event::Finish { term, .. } if term < self.clusters[at].disks_since => {}
             Event::Tick => {
                 self.post(TICK, at, Event::Tick);
                 if !is_down {
@@ -214,6 +228,7 @@ impl World {
         let cluster = &mut self.clusters[at];
         let Some(seat) = cluster.leads.seat(NAMES[at], GROUP).filter(|_| time >= cluster.asleep_until) else { return };
         cluster.voter.observe(seat.record(), now);
+        cluster.contender.introduce(Some(cluster.presence.clone()));
         let situation = Situation {
             follows: cluster.follows,
             is_fit: true,
@@ -221,6 +236,9 @@ impl World {
             lag: None,
             is_free: cluster.voter.is_free_for(seat.me, seat.record(), now),
             fenced: cluster.fenced,
+            is_copy: cluster.contender.is_copy(seat),
+            hears_other: cluster.voter.has_heard(seat.vote, seat.other()),
+            compared: cluster.compared,
         };
         if let Ok(epoch) = seat.open_epoch() {
             let unasked = seat.needs_no_grants().then(|| Held { epoch, until: now + seat.record().terms.lease });
@@ -251,9 +269,9 @@ impl World {
 
     fn vote(&mut self, at: usize, from: usize, request: &Request) -> Result<Reply, String> {
         let now = self.now(at);
-        for _ in 0..3 {
+        for _ in 0..8 {
             let cluster = &mut self.clusters[at];
-            match cluster.voter.decide(cluster.leads.votes.get(GROUP), NAMES[from], request, now, now) {
+            match cluster.voter.decide(cluster.leads.votes.get(GROUP), Some(&cluster.presence), NAMES[from], request, now, now) {
                 Decision::Reply(reply) => return Ok(reply),
                 Decision::Store(change) => self.commit(at, &change),
             }
@@ -262,10 +280,13 @@ impl World {
     }
 
     fn finish(&mut self, at: usize, term: u64, step: Step) {
+        let is_level = self.is_followed(at) && self.clusters[1 - at].has >= self.clusters[at].has;
+        let level_under = self.seat(at).filter(|seat| is_level && seat.is_settled()).map(|seat| seat.record().version());
         let cluster = &mut self.clusters[at];
         cluster.is_busy &= term != cluster.term;
         match step {
             Step::Commit(change) => self.commit(at, &change),
+            Step::Compare => cluster.compared = level_under,
             Step::Fence(fence) => cluster.fenced = fence,
             Step::Promote if cluster.follows => (cluster.follows, cluster.is_complete) = (false, false),
             Step::Rejoin if !cluster.follows => (cluster.follows, cluster.is_complete) = (true, false),
@@ -279,7 +300,7 @@ impl World {
         let cluster = &mut self.clusters[at];
         let heirs = cluster.leads.record(GROUP).map_or(0, |record| record.heirs.len());
         if !matches!(change, Change::Propose(_, record) if record.heirs.len() > heirs && !cluster.is_complete) {
-            cluster.leads.apply(NAMES[at], GROUP, change).ok();
+            cluster.presence.version += u64::from(cluster.leads.apply(NAMES[at], GROUP, change).is_ok());
         }
     }
 
@@ -298,7 +319,8 @@ impl World {
     fn is_followed(&self, at: usize) -> bool {
         let (other, time) = (1 - at, self.time);
         let is_linked = time >= self.cut_until[at][other] && time >= self.cut_until[other][at] && time >= self.clusters[other].down_until;
-        is_linked && self.clusters[other].follows && !self.clusters[at].follows
+        let counts = self.seat(at).is_some_and(|seat| seat.counts(self.clusters[other].presence.mark().id));
+        is_linked && counts && self.clusters[other].follows && !self.clusters[at].follows
     }
 
     fn begin_write(&mut self, at: usize) -> Result<(), String> {

@@ -1,0 +1,138 @@
+//! Tests of what a voter makes of restarts, clones and old copies, in specific orders of messages.
+
+use super::{Ask, Caller, Clones, Decision, Objection, Reply, Request, Voter};
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::env::clock::{self, Instant};
+use tandem_state::groups::Peer;
+use tandem_state::incarnation::Presence;
+use tandem_state::lead::{Leads, Mode, Named, Record, Terms};
+
+/// A running incarnation of a contender.
+#[derive(Clone)]
+struct Running {
+    uuid: &'static str,
+    caller: Caller,
+}
+
+impl Running {
+    fn first(uuid: &'static str) -> Self {
+        Self { uuid, caller: Caller { presence: Presence::default(), nonce: None, voter: None, stands_as_heir: true } }.started_as(1)
+    }
+
+    /// Returns the incarnation that starts from the disks as they are now.
+    fn started_as(&self, id: u64) -> Self {
+        let mut presence = Presence { address: format!("at-{id}"), ..self.caller.presence.clone() };
+        Arc::make_mut(&mut presence.incarnations).begin(id, presence.version);
+        Self { uuid: self.uuid, caller: Caller { presence, nonce: None, voter: None, stands_as_heir: true } }
+    }
+}
+
+struct Witness {
+    leads: Leads,
+    voter: Voter,
+    own: Presence,
+    record: Arc<Record>,
+    now: Instant,
+}
+
+impl Witness {
+    /// East leads with a lease of 6 s, and the first incarnation of west is an heir.
+    fn new() -> Self {
+        let (peer, lease) = (|uuid: &str| Peer { uuid: uuid.into(), name: uuid.into() }, Duration::from_secs(6));
+        let terms = Terms { mode: Mode::Automatic, witness: peer("w"), lease, max_loss: Duration::ZERO, rejoin: true, roles: None };
+        let mut record = Record { terms: terms.clone(), ..Record::first("id".into(), "shop".into(), peer("east"), peer("west"), terms) };
+        record.heirs.insert("west".into());
+        record.incarnations.insert("west".into(), Named { mark: Running::first("west").caller.presence.mark(), is_unproven: false });
+        let own = Running::first("w").caller.presence;
+        Self { leads: Leads::default(), voter: Voter::new(7), own, record: Arc::new(record), now: clock::now() }
+    }
+
+    /// Takes one pre-vote, a second after the last.
+    fn hear(&mut self, from: &mut Running) -> Reply {
+        self.now += Duration::from_secs(1);
+        let caller = Some(Box::new(from.caller.clone()));
+        let request = Request { to: "w".into(), record: Arc::clone(&self.record), ask: Ask::PreVote, caller };
+        loop {
+            match self.voter.decide(self.leads.votes.get("id"), Some(&self.own), from.uuid, &request, self.now, self.now) {
+                Decision::Store(change) => self.leads.apply("w", "id", &change).unwrap(),
+                Decision::Reply(reply) => {
+                    (from.caller.nonce, from.caller.voter) = (Some(reply.remarks.nonce), reply.remarks.mark);
+                    return reply;
+                }
+            }
+        }
+    }
+
+    /// Takes pre-votes for more than a lease, from each in turn. Returns the last objection to each.
+    fn hear_long<const N: usize>(&mut self, mut all: [&mut Running; N]) -> [Option<Objection>; N] {
+        let mut round = || all.each_mut().map(|from| self.hear(from).remarks.objection);
+        for _ in 0..7 {
+            round();
+        }
+        round()
+    }
+
+    fn clones(&self) -> Vec<Clones> {
+        Clones::known_to(&self.leads.votes["id"])
+    }
+}
+
+#[test]
+fn a_restart_is_no_clone_even_if_a_request_of_its_predecessor_arrives_late() {
+    let (mut witness, mut before) = (Witness::new(), Running::first("west"));
+    witness.hear_long([&mut before]);
+    let mut after = before.started_as(2);
+    assert_eq!(witness.hear_long([&mut after]), [None]);
+    witness.now += Duration::from_secs(60);
+    assert_eq!(witness.hear(&mut before.clone()).remarks.objection, Some(Objection::Waiting));
+    assert!(witness.hear(&mut after).is_granted && witness.clones().is_empty());
+}
+
+#[test]
+fn a_follower_from_before_what_the_voter_has_heard_is_no_heir() {
+    let (mut witness, mut real) = (Witness::new(), Running::first("west"));
+    witness.hear_long([&mut real]);
+    let mut copy = real.started_as(2);
+    real.caller.presence.version += 1;
+    witness.hear(&mut real);
+    assert_eq!(witness.hear_long([&mut copy]), [Some(Objection::Behind)]);
+    assert_eq!(witness.hear_long([&mut copy.started_as(3)]), [Some(Objection::Behind)], "a restart does not help");
+}
+
+#[test]
+fn neither_of_two_running_followers_gets_a_vote_until_one_is_kept() {
+    let (mut witness, mut real) = (Witness::new(), Running::first("west"));
+    witness.hear_long([&mut real]);
+    let mut clone = real.started_as(2);
+    assert_eq!(witness.hear_long([&mut real, &mut clone]), [Some(Objection::Cloned), Some(Objection::Barred)]);
+    assert_eq!(witness.clones(), [Clones { cluster: "west".into(), heard: "at-1".into(), barred: "at-2".into() }]);
+
+    witness.voter = Voter::new(99);
+    let (mut real, mut clone) = (real.started_as(3), clone.started_as(4));
+    assert_eq!(witness.hear_long([&mut clone, &mut real]), [Some(Objection::Barred), Some(Objection::Cloned)], "all have restarted");
+    Arc::make_mut(&mut real.caller.presence.incarnations).kept_millis = 5;
+    assert_eq!(witness.hear_long([&mut real, &mut clone]), [None, Some(Objection::Barred)]);
+    assert!(witness.hear(&mut real).is_granted && witness.clones().is_empty());
+}
+
+#[test]
+fn a_clone_that_is_kept_bars_its_original_and_is_no_heir_yet() {
+    let (mut witness, mut real) = (Witness::new(), Running::first("west"));
+    witness.hear_long([&mut real]);
+    let mut clone = real.started_as(2);
+    witness.hear_long([&mut real, &mut clone]);
+    Arc::make_mut(&mut clone.caller.presence.incarnations).kept_millis = 5;
+    assert_eq!(witness.hear_long([&mut clone, &mut real]), [Some(Objection::Behind), Some(Objection::Barred)]);
+}
+
+#[test]
+fn a_witness_that_a_contender_has_known_further_along_votes_only_once_it_has_heard_both() {
+    let (mut witness, mut east, mut west) = (Witness::new(), Running::first("east"), Running::first("west"));
+    let copy = Running::first("w").started_as(2).caller.presence;
+    witness.own.version += 1;
+    witness.hear_long([&mut east, &mut west]);
+    (witness.own, witness.voter) = (copy, Voter::new(99));
+    assert_eq!(witness.hear_long([&mut west]), [Some(Objection::Unsure)]);
+    assert_eq!(witness.hear_long([&mut east, &mut west]), [None, None]);
+}

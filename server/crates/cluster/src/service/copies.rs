@@ -1,0 +1,123 @@
+//! A node whose data folder may be a copy: it finds that out, takes a new identity on request, and keeps away from its original.
+
+use super::{ClusterConfig, ClusterService, read_node};
+use crate::raft::{Identity, RaftNode};
+use crate::transport::Peers;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use tandem_common::env::fs;
+use tandem_common::json::to_bytes;
+use tandem_common::settings::catalogue::NEW_IDENTITY;
+use tandem_common::{Context, Error, Result, Tasks, blocking, feature_level, log};
+use tandem_proto::cluster as wire;
+use tandem_state::command::NewIncarnation;
+use tandem_state::{ClusterState, DiscoveryNode};
+
+/// The file that holds the birthmark of the folder that it was written in.
+const BIRTHMARK: &str = "birthmark";
+/// How long a member may take to show that it still runs. Shorter than the timeout of the discovery request that waits for it.
+const ORIGINAL_LIMIT: Duration = Duration::from_millis(250);
+/// How long a stream or a poll waits until the leader counts the incarnation of its follower.
+const COUNTED_WAIT: Duration = Duration::from_secs(5);
+
+/// Where the data folder of this process comes from.
+#[derive(Debug)]
+pub(crate) struct Origin {
+    /// Whether it was copied since the node last joined its cluster.
+    is_copied: bool,
+    /// The UUID that it has taken in place of its original's.
+    pub(super) new_uuid: Option<String>,
+    /// Whether it has not joined a cluster of that UUID yet.
+    pub(super) is_taking_identity: bool,
+}
+
+/// Opens Raft, under a new identity if the configuration names one that the folder does not have yet.
+pub(super) async fn open_raft(config: &ClusterConfig, peers: &Peers) -> Result<(RaftNode, Origin)> {
+    let open = || RaftNode::open(&config.node.id, &config.folder, peers.clone());
+    let (mut raft, folder) = (open().await?, config.folder.clone());
+    let (mut identity, is_copied) = blocking::run(move || Ok((Identity::read(&folder)?, is_copied(&folder)?))).await?;
+    let name = NEW_IDENTITY.text(&config.settings);
+    if !name.is_empty() && name != identity.name {
+        let original = raft.state().borrow().cluster_uuid.clone();
+        identity = match raft.is_initialized().await? {
+            false => Identity { name: name.to_owned(), uuid: None },
+            true if original.is_empty() => {
+                let reason = "this copy does not say which cluster it is from, so it cannot take a new identity; copy the folder again";
+                return Err(Error::IllegalState { reason: reason.into() });
+            }
+            true => Identity::of_copy(name, &original, raft.members().1.len()),
+        };
+        raft.stop().await;
+        let (folder, written) = (config.folder.clone(), identity.clone());
+        blocking::run(move || written.write(&folder)).await?;
+        raft = open().await?;
+        if let Some(uuid) = &identity.uuid {
+            log::warn!(original, uuid, "this copy takes a new identity, without connections, policies or notifications");
+        }
+    }
+    if identity.uuid.is_some() {
+        peers.distrust_stored_addresses();
+    }
+    let is_taking_identity = identity.uuid.is_some() && raft.state().borrow().incarnations.is_empty();
+    Ok((raft, Origin { is_copied, new_uuid: identity.uuid, is_taking_identity }))
+}
+
+fn is_copied(folder: &Path) -> Result<bool> {
+    let (noted, present) = (fs::read_if_exists(&folder.join(BIRTHMARK))?, fs::birthmark(folder)?);
+    Ok(noted.is_some_and(|noted| noted != present.as_bytes()))
+}
+
+/// Starts the task that makes the folder this node's own, once the cluster has learnt where it comes from.
+pub(super) fn start(service: &ClusterService, folder: PathBuf, tasks: &Tasks) {
+    let service = service.clone();
+    tasks.spawn("data-folder-origin", async move {
+        if service.watch().wait_for(|state| crate::coordination::discovery::is_member(state, &service.node)).await.is_err() {
+            return;
+        }
+        let noted = blocking::run(move || {
+            let (path, present) = (folder.join(BIRTHMARK), fs::birthmark(&folder)?);
+            if fs::read_if_exists(&path)?.is_none_or(|noted| noted != present.as_bytes()) {
+                fs::write_durably(&path, present.as_bytes())?;
+            }
+            Ok(())
+        });
+        if let Err(error) = noted.await {
+            log::warn!(%error, "the origin of the data folder was not recorded; the next start tries again");
+        }
+        if service.origin.new_uuid.is_some() {
+            // A node that joins later would otherwise replay the original's log, and belong to that cluster for a while.
+            service.raft.replace_log_by_snapshot().await;
+        }
+    });
+}
+
+impl ClusterService {
+    /// Returns the incarnation that begins if this cluster manager admits a node. One that has not joined yet was elected from the disks
+    /// alone, so no running process vouches that they are the latest.
+    pub(super) fn new_incarnation(&self, state: &ClusterState) -> Option<NewIncarnation> {
+        let is_new = state.feature_level >= feature_level::INCARNATIONS && !self.has_joined() && !self.is_member();
+        is_new.then_some(NewIncarnation { id: self.node.session.0, is_copied: self.origin.is_copied })
+    }
+
+    /// Returns the address of a member that has the node id of `caller` and still runs.
+    pub(super) async fn running_original(&self, caller: &DiscoveryNode) -> Option<String> {
+        let state = self.state();
+        let is_other = |member: &&DiscoveryNode| member.session != caller.session && member.transport_address != caller.transport_address;
+        let member = state.nodes.get(&caller.id).filter(|_| caller.id != self.node.id && self.is_member()).filter(is_other)?;
+        let request = wire::DiscoverRequest { node: to_bytes(&*self.node).ok()? };
+        let response = self.peers.discover(&member.transport_address, request, ORIGINAL_LIMIT).await.ok()?;
+        (read_node(&response.node).ok()?.session == member.session).then(|| member.transport_address.clone())
+    }
+
+    /// Waits until `counts` says that the confirmations of a follower's incarnation count.
+    ///
+    /// # Errors
+    /// They do not within a few seconds. The follower tries again.
+    #[tandem_common::boxed]
+    pub async fn wait_until_counted(&self, context: &Context, counts: &(dyn Fn(&ClusterState) -> bool + Sync)) -> Result<()> {
+        let waiting = Context::with_timeout(tandem_common::Subject::Node, context.action, COUNTED_WAIT);
+        let reason = "the leader does not count this cluster yet, or counts another with the same identity; see the status of its failover";
+        let counted = self.wait_for(&waiting, |state| counts(state).then_some(())).await;
+        counted.ok_or_else(|| Error::ShardNotReady { reason: reason.into() })
+    }
+}
