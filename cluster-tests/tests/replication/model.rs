@@ -62,3 +62,10 @@ fn clones_and_old_copies_lose_nothing() {
     answers_as_a_plain_cluster(&Plan { faults: faults.clone(), ..Plan::with_processes(seed(21), 0) });
     answers_as_a_plain_cluster(&Plan { faults, nodes: 3, lease_millis: 6_000, ..Plan::with_processes(seed(22), 0) });
 }
+
+#[test]
+#[ignore = "takes minutes: scripts/check/chaos.sh runs it, but not with --share"]
+fn the_follower_survives_what_its_leader_does_not() {
+    let faults = [&Fault::OBEYED[..], &[Fault::LostDuringCopy; 3]].concat();
+    answers_as_a_plain_cluster(&Plan { faults, ..Plan::with_processes(seed(23), 0) });
+}

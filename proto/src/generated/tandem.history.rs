@@ -362,6 +362,9 @@ pub struct WatchIndicesRequest {
     /// A state of the called cluster that the caller has taken metadata from, in JSON. A cluster that does not descend from it refuses.
     #[prost(bytes = "bytes", tag = "8")]
     pub position: ::prost::bytes::Bytes,
+    /// The feature level of the caller's cluster; 0 from a release that does not tell it. Templates that need more are left out.
+    #[prost(uint32, tag = "20")]
+    pub feature_level: u32,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct WatchIndicesResponse {

@@ -89,7 +89,7 @@ impl Director<'_> {
         self.compare_if_tempted(old)
     }
 
-    fn change_and_write(&mut self) -> Checked {
+    pub(super) fn change_and_write(&mut self) -> Checked {
         self.change(MISSED)?;
         self.draw(Change::Write)?.iter().try_for_each(|step| self.perform(step))
     }

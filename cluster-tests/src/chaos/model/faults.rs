@@ -23,6 +23,9 @@ impl Director<'_> {
         if Fault::COPIES.contains(&fault) {
             return self.round_with_copy(fault);
         }
+        if Fault::OBEYED.contains(&fault) {
+            return self.round_of_obedience(fault);
+        }
         let change = self.steps.pick(Change::is_atomic);
         let mut steps = self.draw(change)?;
         let hit = steps.pop().expect("a change has a request");
@@ -67,12 +70,12 @@ impl Director<'_> {
                 self.send_before(call, &[Act::KillNode(leader, node)])
             }
             Fault::Switch => self.switch(call)?,
-            Fault::FollowerCloned | Fault::FollowerFromOldCopy | Fault::WitnessFromOldCopy => unreachable!("they have rounds of their own"),
+            _ => unreachable!("{fault:?} has a round of its own"),
         })
     }
 
     /// Acts while the request is under way, or right after its response.
-    fn send_before(&mut self, call: &Call, acts: &[Act]) -> Response {
+    pub(super) fn send_before(&mut self, call: &Call, acts: &[Act]) -> Response {
         let head_start = Duration::from_millis(*self.random.pick(&HEAD_STARTS_MILLIS));
         let response = self.send(call, head_start);
         acts.iter().for_each(|act| self.act(*act));
@@ -98,13 +101,17 @@ impl Director<'_> {
             self.send(call, PATIENCE)
         } else {
             let response = self.send_before(call, &[]);
-            // A failed request may still have promoted the follower.
-            let leads = || operator.send(follower, "GET", &format!("{GROUP}/_leader"), None).map(drop);
-            self.insist("the switch", || operator.promote(follower).or_else(|error| leads().map_err(|_| error)))?;
+            self.promote(follower)?;
             response
         };
         self.await_lead(&[follower])?;
         Ok(response)
+    }
+
+    pub(super) fn promote(&self, follower: Region) -> Checked {
+        // A failed request may still have promoted the follower.
+        let leads = || self.operator.send(follower, "GET", &format!("{GROUP}/_leader"), None).map(drop);
+        self.insist("the switch", || self.operator.promote(follower).or_else(|error| leads().map_err(|_| error)))
     }
 
     /// Brings the plain cluster along with the request that was hit. The leader must equal it then.

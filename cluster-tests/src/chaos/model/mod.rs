@@ -11,6 +11,7 @@ mod copies;
 mod definitions;
 mod director;
 mod faults;
+mod obedience;
 mod plan;
 mod set_up;
 mod steps;

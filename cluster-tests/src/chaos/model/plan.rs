@@ -64,7 +64,7 @@ impl Change {
         [&once[..], &twice, &twice, &[Self::Define; 3], &[Self::Write; 10]].concat()
     }
 
-    /// Whether it happens wholly or not at all. The others copy many documents, so no fault hits them.
+    /// Whether it happens wholly or not at all. The others copy many documents; only [`Fault::LostDuringCopy`] hits such a one.
     pub(super) fn is_atomic(self) -> bool {
         !matches!(self, Self::Shrink | Self::Reindex | Self::Snapshot | Self::Restore)
     }
@@ -98,6 +98,12 @@ pub enum Fault {
     FollowerFromOldCopy,
     /// After a takeover the new leader is down, and the old one returns to a witness with disks from before it.
     WitnessFromOldCopy,
+    /// The leader restarts on an old copy of its disks.
+    LeaderFromOldCopy,
+    /// A document makes indexing panic, and both regions restart.
+    IndexingFails,
+    /// The leader is lost at some step of replacing an index by a resize or a restore.
+    LostDuringCopy,
 }
 
 impl Fault {
@@ -106,6 +112,8 @@ impl Fault {
         [Fault::LeaderKilled, Fault::LeaderCutOff, Fault::LinkCutThenLeaderKilled, Fault::BothKilled, Fault::LeaderRebuilt];
     /// The faults in which a region runs on a copy of its disks.
     pub const COPIES: [Fault; 3] = [Fault::FollowerCloned, Fault::FollowerFromOldCopy, Fault::WitnessFromOldCopy];
+    /// The faults that the follower must not take over from its leader.
+    pub const OBEYED: [Fault; 3] = [Fault::LeaderFromOldCopy, Fault::IndexingFails, Fault::LostDuringCopy];
     const OTHERS: [Fault; 6] =
         [Fault::Switch, Fault::Switch, Fault::LinkCut, Fault::FollowerKilled, Fault::FollowerRebuilt, Fault::NodeKilled];
 }
@@ -147,6 +155,9 @@ impl Plan {
         // South would be ahead of an east from the past.
         if !south && random.percent(30) {
             faults.insert(random.below(faults.len() + 1), *random.pick(&Fault::COPIES));
+        }
+        if !south && random.percent(30) {
+            faults.insert(random.below(faults.len() + 1), *random.pick(&Fault::OBEYED));
         }
         let lease_millis = if nodes == 3 { 2_000 } else { 1_000 };
         Self { nodes, south, lease_millis, distance_millis, faults, ..Self::with_processes(seed, 0) }
@@ -201,6 +212,6 @@ mod tests {
         let played: Vec<Fault> = large.flat_map(|plan| plan.faults).collect();
         assert!(Fault::TAKEOVERS.iter().all(|fault| played.contains(fault)), "{played:?}");
         let played: Vec<Fault> = (1..=2_000).flat_map(|seed| Plan::simulated(seed).faults).collect();
-        assert!(Fault::OTHERS.iter().chain(&Fault::COPIES).all(|fault| played.contains(fault)));
+        assert!(Fault::OTHERS.iter().chain(&Fault::COPIES).chain(&Fault::OBEYED).all(|fault| played.contains(fault)));
     }
 }

@@ -82,7 +82,7 @@ impl Director<'_> {
         Ok(())
     }
 
-    fn configure(&self, region: Region, settings: &Value) -> Checked {
+    pub(super) fn configure(&self, region: Region, settings: &Value) -> Checked {
         let body = json!({"persistent": settings});
         self.insist("configuring", || self.operator.send(region, "PUT", "/_cluster/settings", Some(&body)).map(drop))
     }

@@ -91,7 +91,14 @@ impl StateMachine {
         let path = folder.join("snapshot.json");
         let applied = SnapshotFile::read(&path)?.map(|bytes| Applied::decode(&bytes)).transpose()?.unwrap_or_default();
         let file = SnapshotFile::new(path, applied.last);
-        let machine = Self { file, applied, identity: Identity::read(folder)?, publish, publish_confirmed, publish_applied: watch::Sender::default() };
+        let machine = Self {
+            file,
+            applied,
+            identity: Identity::read(folder)?,
+            publish,
+            publish_confirmed,
+            publish_applied: watch::Sender::default(),
+        };
         machine.publish_all();
         Ok(machine)
     }

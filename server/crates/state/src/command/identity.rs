@@ -61,6 +61,7 @@ fn end_replication(state: &mut ClusterState, facts: &mut Facts) {
         let _ = StopReplication { follower_index: name, histories, highest_op_term, term_offset }.apply(state);
     }
     state.follow_rules.clear();
+    state.leader_positions.clear();
     state.groups.clear();
     state.kept_open.clear();
     state.pushes.clear();
