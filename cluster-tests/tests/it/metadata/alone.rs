@@ -84,3 +84,13 @@ fn a_group_without_indices_acknowledges_metadata_alone() {
     put(&regions.sides[EAST], "/_ingest/pipeline/tag", &json!({"processors": []}));
     assert_eq!(written_to(&regions.sides[EAST], "shop-first"), "shop-first");
 }
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_group_whose_indices_all_have_their_own_setting_is_not_weakened_without_its_follower() {
+    let mut regions = protected(|_, _| {});
+    put(&regions.sides[EAST], "/shop-orders/_settings", &json!({"index.plugins.replication.leader.alone_after": "-1"}));
+    regions.sides[WEST].kill();
+    let refused = regions.sides[EAST].must(400, "PUT", ALONE_AFTER, Some(&json!({"alone_after": "1s"})));
+    assert!(refused["error"]["reason"].as_str().unwrap().contains("accept_data_loss"), "{refused}");
+}

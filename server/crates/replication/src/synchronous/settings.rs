@@ -57,20 +57,20 @@ pub(crate) async fn check_weaker_group(
     group: &Group,
     accept_data_loss: bool,
 ) -> Result<()> {
-    let (members, peer) = (state.members_of(group), &group.peer);
-    if members.is_empty() && group.awaited_metadata().is_some_and(|part| part.is_awaited) && !accept_data_loss {
+    // An index with its own setting keeps that, but shows as well as any other whether the follower still follows.
+    let (peer, mut asked) = (&group.peer, Vec::new());
+    for index in state.members_of(group) {
+        let parts = state.synchronous.parts_of(&index.uuid).filter(|(key, _)| **key == peer.uuid || **key == peer.name);
+        asked.extend(parts.filter(|(_, part)| part.state == PartState::Complete).map(|(key, part)| (&**index, key.as_str(), part)));
+    }
+    if asked.is_empty() && group.awaited_metadata().is_some_and(|part| part.is_awaited) && !accept_data_loss {
         return Err(Error::illegal_argument(format!(
             "replication group [{}] has no index that shows whether [{}] was promoted; send the request there, or repeat it with \
              [accept_data_loss=true]",
             group.name, peer.name
         )));
     }
-    let mut weakened = Vec::new();
-    for index in members.into_iter().filter(|index| index.settings.get(ALONE_AFTER.key).is_none()) {
-        let parts = state.synchronous.parts_of(&index.uuid).filter(|(key, _)| **key == peer.uuid || **key == peer.name);
-        weakened.extend(parts.filter(|(_, part)| part.state == PartState::Complete).map(|(key, part)| (&**index, key.as_str(), part)));
-    }
-    require_answers(services, context, state, weakened, accept_data_loss).await
+    require_answers(services, context, state, asked, accept_data_loss).await
 }
 
 /// Requires that each of these followers shows that it still follows, unless `accept_data_loss` is set.
