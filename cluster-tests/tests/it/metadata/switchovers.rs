@@ -126,3 +126,20 @@ fn a_cluster_with_a_full_disk_hands_over_to_a_leader_that_takes_writes_and_does_
     assert_eq!(regions.leader_with_heir(), WEST);
     east.must(200, "GET", "/shop-orders/_doc/1", None);
 }
+
+#[test]
+fn a_follower_that_takes_no_operations_does_not_join_when_its_group_becomes_synchronous() {
+    let regions = Regions::start();
+    let [east, west] = &regions.sides;
+    create_shards(east, 1);
+    let mut group = json!({"leader_alias": "east", "pattern": "shop-*"});
+    put(west, GROUP, &group);
+    syncing(west, 1);
+    put(west, "/shop-0/_settings", &json!({DISK_BLOCK: true}));
+    group["synchronous"] = true.into();
+    put(west, GROUP, &group);
+    status_when(west, "the follower says why it stands still", |status| {
+        status["indices"]["shop-0"]["tandem"]["last_failure"].to_string().contains("flood-stage")
+    });
+    written_to(east, "shop-0");
+}

@@ -121,6 +121,11 @@ impl ShardTask {
         self.entry().and_then(|(_, uuid)| state.synchronous.noted.get(&uuid).copied()).is_some_and(|noted| noted.state.holds_writes())
     }
 
+    /// Fails if this index has no room, and the leader's writes are yet to wait for it.
+    fn refuse_to_join_when_full(&self, entry: &ReplicationEntry) -> Result<()> {
+        if self.is_awaited() { Ok(()) } else { synchronous::refuse_to_join_when_full(&self.services.cluster, &self.index, entry) }
+    }
+
     /// Follows the fork of the leader's history that caused `error`; otherwise returns the error. So when an index is promoted, or fails
     /// back and becomes a follower, its own followers come along.
     async fn follow_fork(&self, error: Error) -> Result<()> {
@@ -168,9 +173,7 @@ impl ShardTask {
         let Some((shard, ..)) = self.services.indices.active(&key) else { return Ok(()) };
         let progress = self.services.follow_progress(&key).unwrap_or_default();
         let renewed = self.renew_lease(&entry, &shard).await.inspect_err(|error| progress.count_failed_read(error))?;
-        if !self.is_awaited() {
-            synchronous::refuse_to_join_when_full(&self.services.cluster, &self.index, &entry)?;
-        }
+        self.refuse_to_join_when_full(&entry)?;
         #[cfg(debug_assertions)]
         planted!(ConfirmedAfterPromotion, {
             let confirming = planted_bug::go_on_confirming(self.services.clone(), Arc::clone(&entry), Arc::clone(&shard));
@@ -204,6 +207,7 @@ impl ShardTask {
             let Some((entry, uuid)) = self.entry() else { return Ok(()) };
             roles::require_changes(&self.services, entry.roles.as_ref(), &self.index)?;
             self.catch_up_metadata(&uuid, shard, &batch).await?;
+            self.refuse_to_join_when_full(&entry)?;
             planted!(NumberedByArrival, {
                 if let [one, other, ..] = batch.operations.as_mut_slice() {
                     std::mem::swap(one, other);

@@ -109,6 +109,8 @@ impl PutGroup {
         let compares_own_settings = member.taken.is_none() || before.may_hold_back();
         !before.has_members_of(&self.group)
             || before.options.apply_delay != options.apply_delay
+            // A task checks for room before it opens its stream, over which it could join without receiving anything.
+            || (options.synchronous && !before.options.synchronous)
             || (rule.roles.is_some() && rule.roles != member.roles)
             || (compares_own_settings && before.rule.settings != rule.settings)
     }

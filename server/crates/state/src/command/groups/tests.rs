@@ -88,6 +88,8 @@ fn a_put_restarts_only_the_replications_that_it_changes() {
     assert!(restarts(10, |_| {}), "as older nodes apply it");
     assert!(!restarts(11, |_| {}));
     assert!(!restarts(11, |group| Arc::make_mut(&mut group.rule).templates.push("shop*".into())));
+    assert!(restarts(11, |group| group.options.synchronous = true));
+    assert!(!restarts(11, |group| group.options.synchronous = true));
     assert!(restarts(11, |group| group.options.apply_delay = Duration::from_secs(5)));
 }
 
