@@ -29,6 +29,14 @@ pub(super) fn switch_over(node: &TestNode) -> Value {
     operation
 }
 
+/// Moves the watermarks so that the disk is above all of them, or below, and waits until the block of `shop-0` shows it.
+fn set_disk_full(node: &TestNode, is_full: bool) {
+    let (key, mark) = (|name: &str| format!("cluster.routing.allocation.disk.watermark.{name}"), if is_full { "0.0001%" } else { "100%" });
+    let settings = json!({key("low"): mark, key("high"): mark, key("flood_stage"): mark, "cluster.info.update.interval": "10s"});
+    put(node, "/_cluster/settings", &json!({"persistent": settings}));
+    becomes(is_full, || get(node, "/shop-0/_settings?flat_settings=true")["shop-0"]["settings"][DISK_BLOCK] == "true");
+}
+
 fn parameter(name: &str) -> Option<usize> {
     std::env::var(name).ok().map(|text| text.parse().unwrap())
 }
@@ -104,7 +112,7 @@ fn a_cluster_with_a_full_disk_hands_over_to_a_leader_that_takes_writes_and_does_
     let regions = protected(|east, _| drop(create_shards(east, 1)));
     let [east, west] = &regions.sides;
     assert!(write(east, 0));
-    put(east, "/shop-*/_settings", &json!({DISK_BLOCK: true}));
+    set_disk_full(east, true);
     let operation = switch_over(west);
     assert!(operation["warnings"].to_string().contains("A disk of east is full"), "{operation}");
     status_when(east, "the resyncs are done, and the follower says why it stands still", |status| {
@@ -119,10 +127,7 @@ fn a_cluster_with_a_full_disk_hands_over_to_a_leader_that_takes_writes_and_does_
     let refused = east.must(400, "POST", &format!("{GROUP}/_switchover"), None);
     assert!(refused["error"]["reason"].as_str().unwrap().contains("could take no writes"), "{refused}");
 
-    // This lifts the block as free space would.
-    let mut group = get(east, GROUP)["definition"].take();
-    group["settings"] = json!({DISK_BLOCK: false});
-    put(east, GROUP, &group);
+    set_disk_full(east, false);
     assert_eq!(regions.leader_with_heir(), WEST);
     east.must(200, "GET", "/shop-orders/_doc/1", None);
 }
@@ -142,4 +147,16 @@ fn a_follower_that_takes_no_operations_does_not_join_when_its_group_becomes_sync
         status["indices"]["shop-0"]["tandem"]["last_failure"].to_string().contains("flood-stage")
     });
     written_to(east, "shop-0");
+}
+
+#[test]
+fn a_block_that_was_set_by_hand_refuses_a_switchover_until_it_is_removed() {
+    let regions = protected(|_, _| {});
+    let [east, west] = &regions.sides;
+    put(east, "/shop-orders/_settings", &json!({DISK_BLOCK: true}));
+    let refused = west.must(400, "POST", &format!("{GROUP}/_switchover"), None);
+    assert!(refused["error"]["reason"].as_str().unwrap().contains("PUT /shop-orders/_settings in cluster [east]"), "{refused}");
+    put(east, "/shop-orders/_settings", &json!({DISK_BLOCK: null}));
+    switch_over(west);
+    assert_eq!(regions.leader_with_heir(), WEST);
 }

@@ -36,6 +36,7 @@ pub(super) async fn begin(services: &CcrServices, context: &Context, state: &Clu
     asked.scope.names().iter().try_for_each(|name| follower.require(VALIDATE, name))?;
     resolve::refuse_read_only(state)?;
     check_led(state, caller, &asked)?;
+    full_disk::refuse_to_hand_over(state, &asked.scope)?;
     state.operations.refuse_overlap(&asked.scope)?;
     let alias = connection(services, state, caller, asked.alias.as_deref()).await?;
     let mut steps = vec![Step::StopWrites, Step::HandOver, Step::Follow];

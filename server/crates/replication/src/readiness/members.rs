@@ -4,11 +4,10 @@ use crate::bridge::follower::watch_indices;
 use crate::operations::ACTION;
 use crate::stats::FollowerStats;
 use crate::status::{self, Lag, ShardStatus};
-use crate::{CcrServices, roles};
+use crate::{CcrServices, roles, synchronous};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::settings::catalogue::BLOCKS_READ_ONLY_ALLOW_DELETE;
 use tandem_common::{Context, Error, Result};
 use tandem_proto::history::{WatchIndicesRequest, WatchedIndex};
 use tandem_state::allocation::unplaced;
@@ -148,8 +147,10 @@ fn without_room(state: &ClusterState, entry: &ReplicationEntry) -> Option<String
     if let Some(primary) = unplaced::primary(state, index) {
         return Some(format!("lacks a shard: {primary}"));
     }
-    let is_full = BLOCKS_READ_ONLY_ALLOW_DELETE.get(&index.settings);
-    is_full.then(|| format!("takes no operations: it has [{BLOCKS_READ_ONLY_ALLOW_DELETE}], as on a full disk"))
+    if synchronous::is_on_full_disk(state, index) {
+        return Some("takes no operations: it is on a full disk".to_owned());
+    }
+    synchronous::block_set_by_hand(state, index).map(|why| format!("takes no operations: it {why}"))
 }
 
 fn halted(entry: &ReplicationEntry) -> Option<String> {
