@@ -1,7 +1,7 @@
 //! Sets the option `alone_after` of a group, and keeps it the same in both clusters.
 //!
-//! A follower's value reaches the leader when it announces its group. The leader's comes with each response about the metadata, so a
-//! follower that was away has it before it counts again.
+//! A follower's value reaches the leader when it announces its group, and again with each request for the metadata, in case that failed.
+//! The leader's comes with each response, so a follower that was away has it before it counts again.
 
 use super::define::UPDATE;
 use super::leader_calls::{Purpose, tell};
@@ -92,6 +92,17 @@ pub(super) fn offered(state: &ClusterState, asked: &Group, follower_level: u32) 
     let own = state.groups.get(&asked.name).filter(|own| own.peer.uuid == asked.peer.uuid).map(|own| own.options.alone_after);
     let own = own.filter(|own| !own.is_unset() && follower_level >= feature_level::GROUP_ALONE_AFTER);
     own.map_or(Ok(Bytes::new()), |own| to_bytes(&own))
+}
+
+/// On the leader: stores the value that the follower has sent in `asked`, if that is later than its own.
+pub(super) async fn take_from_follower(services: &CcrServices, context: &Context, state: &ClusterState, asked: &Group) -> Result<()> {
+    let own = state.groups.get(&asked.name).filter(|own| !own.is_followed() && own.peer.uuid == asked.peer.uuid);
+    let Some(own) = own.map(|own| own.options.alone_after) else { return Ok(()) };
+    let sent = asked.options.alone_after;
+    if state.feature_level >= feature_level::GROUP_ALONE_AFTER && own.or_later(sent) != own {
+        submit(services, context, command(&asked.name, sent)).await?;
+    }
+    Ok(())
 }
 
 /// On the follower: stores what the leader has [`offered`], if that is later than its own value.

@@ -11,7 +11,7 @@ use tandem_cluster::transport::REGION_UNSUPPORTED;
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, IndexUuid, Result, Subject, feature_level};
-use tandem_indices::history::guard::Follower;
+use tandem_indices::history::guard::{Follower, VALIDATE};
 use tandem_proto::region as wire;
 use tandem_state::command::groups::{ConfirmMetadata, GroupCommand};
 use tandem_state::groups::Group;
@@ -56,6 +56,11 @@ pub async fn answer_watch_group(
     };
     if request.taken_version > 0 && counts(&state) && confirmation.next_part(&state).is_some() {
         submit(services, &own(), GroupCommand::ConfirmMetadata(confirmation)).await?;
+    }
+    // A call that does not wait may carry a definition that is not stored yet. The permission is that of an announcement.
+    let may_announce = Follower::of(&services.access, context, &request.role, &[])?.require(VALIDATE, &group.rule.pattern).is_ok();
+    if request.wait_millis > 0 && counts(&state) && may_announce {
+        alone_after::take_from_follower(services, &own(), &state, &group).await?;
     }
     let deadline = clock::now() + Duration::from_millis(request.wait_millis.into()).min(WAIT_MAX);
     let (mut states, mut offer) = (services.cluster.watch(), standby::Offer::default());
