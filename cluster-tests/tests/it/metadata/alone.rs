@@ -94,3 +94,24 @@ fn a_group_whose_indices_all_have_their_own_setting_is_not_weakened_without_its_
     let refused = regions.sides[EAST].must(400, "PUT", ALONE_AFTER, Some(&json!({"alone_after": "1s"})));
     assert!(refused["error"]["reason"].as_str().unwrap().contains("accept_data_loss"), "{refused}");
 }
+
+#[test]
+fn a_paused_follower_neither_undoes_nor_ignores_a_change_on_the_leader_unnoticed() {
+    let regions = Regions::start();
+    let [east, west] = &regions.sides;
+    let options = || [east, west].map(option_of);
+    let group = json!({"leader_alias": "east", "pattern": "shop-*", "synchronous": true});
+    put(west, GROUP, &group);
+    west.must(200, "POST", &format!("{GROUP}/_pause"), Some(&json!({})));
+    let cure = || put(east, &format!("{ALONE_AFTER}?accept_data_loss=true"), &json!({"alone_after": "1s"}));
+
+    cure();
+    west.must(400, "PUT", GROUP, Some(&group));
+    assert_eq!(options(), ["1s", "1s"]);
+    put(west, GROUP, &group);
+    assert_eq!(options(), [Value::Null, Value::Null]);
+
+    cure();
+    put(west, ALONE_AFTER, &json!({"alone_after": "-1"}));
+    assert_eq!(options(), [Value::Null, Value::Null]);
+}

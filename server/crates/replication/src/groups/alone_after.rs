@@ -42,12 +42,18 @@ pub async fn set_alone_after(
     if !group.options.synchronous {
         return Err(Error::illegal_argument(format!("replication group [{name}] is not synchronous, so no write waits for its follower")));
     }
-    if group.is_followed() {
-        require_leader_level(&tell(services, context, &group, Purpose::Check).await?)?;
-    } else if limit.is_some() && group.options.alone_after.limit.is_none() {
-        synchronous::settings::check_weaker_group(services, context, &state, &group, accept_data_loss).await?;
-    }
-    group.options.alone_after = group.options.alone_after.changed_to(limit, clock::wall_millis());
+    let stored = group.options.alone_after;
+    group.options.alone_after = if group.is_followed() {
+        let leader = tell(services, context, &group, Purpose::Check).await?;
+        require_leader_level(&leader)?;
+        with_limit(stored.or_later(read(&leader.alone_after)?), limit)
+    } else {
+        if limit.is_some() && stored.limit.is_none() {
+            synchronous::settings::check_weaker_group(services, context, &state, &group, accept_data_loss).await?;
+        }
+        // An equal limit is dated too, because the follower may have another that has not arrived.
+        stored.changed_to(limit, clock::wall_millis())
+    };
     log::info!(group = name, ?limit, "setting alone_after of a replication group");
     publish(services, context, command(name, group.options.alone_after)).await?;
     if group.is_followed() {
@@ -74,17 +80,48 @@ fn require_leader_level(leader: &TakeMomentResponse) -> Result<()> {
     Err(Error::illegal_argument(format!("{FEATURE} needs feature level [{needed}] in cluster [{name}]; upgrade it")))
 }
 
-/// Returns the value for a group that is put with `wish`. A client's wish has no time yet. One that has a time is no change.
-pub(super) fn of_definition(state: &ClusterState, name: &str, wish: AloneAfter, leader: &TakeMomentResponse) -> Result<AloneAfter> {
+/// Returns the value with this limit that replaces `latest`, the later one of both clusters. An equal limit is no change.
+fn with_limit(latest: AloneAfter, limit: Option<Duration>) -> AloneAfter {
+    if latest.limit == limit { latest } else { latest.changed_to(limit, clock::wall_millis()) }
+}
+
+/// Reads what the leader has [`offered`].
+fn read(offered: &[u8]) -> Result<AloneAfter> {
+    if offered.is_empty() {
+        return Ok(AloneAfter::default());
+    }
+    serde_json::from_slice(offered).map_err(|_| Error::illegal_argument("[alone_after] of the leader cannot be read"))
+}
+
+/// Returns the value for a group that is put with the limit of `wish`, or that keeps its value if there is no wish.
+///
+/// # Errors
+/// A cluster is below feature level 11. The wish repeats a limit that the leader has changed since; its value is stored here then.
+pub(super) async fn of_definition(
+    services: &CcrServices,
+    state: &ClusterState,
+    group: &Group,
+    wish: Option<AloneAfter>,
+    leader: &TakeMomentResponse,
+) -> Result<AloneAfter> {
+    let name = &group.name;
     let stored = state.groups.get(name).map(|stored| stored.options.alone_after).unwrap_or_default();
-    if wish.set_millis != 0 || wish == stored {
-        return Ok(stored);
+    let latest = stored.or_later(read(&leader.alone_after)?);
+    let Some(wish) = wish.filter(|wish| wish.limit != latest.limit) else { return Ok(latest) };
+    // An edit of another field sends back the outdated limit that it has read here. That looks the same as a wish to undo the change.
+    if wish.limit == stored.limit && group.options.synchronous && state.followed_group(name).is_ok() {
+        take(services, name, &leader.alone_after).await?;
+        return Err(Error::illegal_argument(format!(
+            "[alone_after] of replication group [{name}] was changed in cluster [{}], and this cluster has only now taken it; read the \
+             group again, and repeat the request",
+            leader.cluster_name
+        )));
     }
     if wish.limit.is_some() {
         state.require_feature_level(feature_level::GROUP_ALONE_AFTER, FEATURE)?;
         require_leader_level(leader)?;
     }
-    Ok(stored.changed_to(wish.limit, clock::wall_millis()))
+    Ok(with_limit(latest, wish.limit))
 }
 
 /// On the leader: returns its value for the follower of `asked`, whose cluster has this feature level.
@@ -108,10 +145,8 @@ pub(super) async fn take_from_follower(services: &CcrServices, context: &Context
 /// On the follower: stores what the leader has [`offered`], if that is later than its own value.
 pub(super) async fn take(services: &CcrServices, name: &str, offered: &[u8]) -> Result<()> {
     let state = services.cluster.state();
-    let Some(own) = state.followed_group(name).ok().filter(|_| !offered.is_empty()).map(|group| group.options.alone_after) else {
-        return Ok(());
-    };
-    let offered = serde_json::from_slice(offered).map_err(|_| Error::illegal_argument("[alone_after] of the leader cannot be read"))?;
+    let Ok(own) = state.followed_group(name).map(|group| group.options.alone_after) else { return Ok(()) };
+    let offered = read(offered)?;
     if own.or_later(offered) != own {
         submit(services, &Context::background(ACTION), command(name, offered)).await?;
     }

@@ -31,6 +31,8 @@ pub struct GroupRequest {
     pub options: GroupOptions,
     /// Whether the failover stays as the voters have it. The witness is not needed then.
     pub keeps_failover: bool,
+    /// Whether `alone_after` stays as it was last set in either cluster, whatever `options` says.
+    pub keeps_alone_after: bool,
 }
 
 /// What has become of the existing indices that a group covers.
@@ -50,7 +52,7 @@ pub struct Joined {
 /// The request is invalid; a permission is missing; the leader is unreachable or refuses; a local index conflicts with a follower.
 #[tandem_common::boxed]
 pub async fn put(services: &CcrServices, context: &Context, request: GroupRequest) -> Result<Joined> {
-    let keeps_failover = request.keeps_failover;
+    let (keeps_failover, keeps_alone_after) = (request.keeps_failover, request.keeps_alone_after);
     let mut group = checked(request)?;
     let state = services.cluster.state();
     state.require_feature_level(feature_level::REPLICATION_GROUPS, "replication groups")?;
@@ -73,10 +75,10 @@ pub async fn put(services: &CcrServices, context: &Context, request: GroupReques
         let put = PutGroup { group, replaces: before.map(|before| before.epoch), resyncs: Vec::new(), metadata: None };
         return publish(services, context, GroupCommand::Put(put)).await.map(|()| Joined::default());
     }
-    let wish = std::mem::take(&mut group.options.alone_after);
+    let wish = Some(std::mem::take(&mut group.options.alone_after)).filter(|_| !keeps_alone_after);
     let leader = tell(services, context, &group, Purpose::Check).await?;
     check_direction(before, &group, &leader)?;
-    group.options.alone_after = alone_after::of_definition(&state, &group.name, wish, &leader)?;
+    group.options.alone_after = alone_after::of_definition(services, &state, &group, wish, &leader).await?;
     group.promotions = leader.promotions.max(before.map_or(0, |before| before.promotions));
     group.peer = Peer { uuid: leader.cluster_uuid, name: leader.cluster_name };
     if !keeps_failover {

@@ -1,6 +1,6 @@
 //! Serves `Region.TakeMoment` in the leader cluster: moments, and the announcement of a group by its follower.
 
-use super::{publish, submit, take};
+use super::{alone_after, publish, submit, take};
 use crate::follower::metadata;
 use crate::{CcrServices, activity, lineage, names, standby, synchronous};
 use std::collections::BTreeMap;
@@ -48,6 +48,9 @@ pub async fn answer_take_moment(
         follows_caller: own.is_some_and(|own| own.is_followed() && own.peer.uuid == group.peer.uuid && own.peer.uuid != state.cluster_uuid),
         ..wire::TakeMomentResponse::default()
     };
+    if request.purpose == i32::from(Purpose::Check) {
+        response.alone_after = alone_after::offered(&state, &group, request.feature_level)?;
+    }
     let is_announced = own.is_some_and(|own| !own.is_followed() && own.peer.uuid == group.peer.uuid);
     if let Some(own) = own.filter(|own| is_announced && own.promotions > 0 && request.purpose == i32::from(Purpose::Check)) {
         response.kept =

@@ -50,7 +50,8 @@ async fn put_group(services: &CcrServices, context: &Context, operation: &Operat
     }
     let (own, rule) = (state.groups.get(name), FollowRule::clone(&definition.group.rule));
     let mut options = definition.group.options.clone();
-    options.alone_after = own.filter(|_| options.synchronous).map(|own| own.options.alone_after).unwrap_or_default();
+    let keeps_alone_after = options.synchronous;
+    options.alone_after.limit = None;
     // The votes have moved the lead, so the voters have the failover already. A planned switch must end without the witness, too.
     let is_current = |record: &Record| record.is_automatic() && (rule.roles.is_none() || rule.roles == record.terms.roles);
     let keeps_failover = operation.kind == Kind::Handover && state.seat(name).is_some_and(|seat| is_current(seat.record()));
@@ -79,7 +80,7 @@ async fn put_group(services: &CcrServices, context: &Context, operation: &Operat
         kept: rule.kept,
         ..RuleRequest::default()
     };
-    groups::put(services, context, GroupRequest { rule, options, keeps_failover }).await?;
+    groups::put(services, context, GroupRequest { rule, options, keeps_failover, keeps_alone_after }).await?;
     Ok(Attempt::Done(None))
 }
 
