@@ -160,3 +160,14 @@ fn a_block_that_was_set_by_hand_refuses_a_switchover_until_it_is_removed() {
     switch_over(west);
     assert_eq!(regions.leader_with_heir(), WEST);
 }
+
+#[test]
+fn a_switchover_in_observe_mode_is_refused_while_the_witness_is_down() {
+    let mut regions = Regions::start();
+    regions.put_group(true, json!({"mode": "observe", "lease": "5m"}));
+    syncing(&regions.sides[WEST], 1);
+    regions.witness.kill();
+    let refused = regions.sides[WEST].must(400, "POST", &format!("{GROUP}/_switchover"), None);
+    assert!(refused["error"]["reason"].as_str().unwrap().contains("needs the witness"), "{refused}");
+    assert!(write(&regions.sides[EAST], 0));
+}

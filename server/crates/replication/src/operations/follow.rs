@@ -52,9 +52,7 @@ async fn put_group(services: &CcrServices, context: &Context, operation: &Operat
     let mut options = definition.group.options.clone();
     let keeps_alone_after = options.synchronous;
     options.alone_after.limit = None;
-    // The votes have moved the lead, so the voters have the failover already. A planned switch must end without the witness, too.
-    let is_current = |record: &Record| record.is_automatic() && (rule.roles.is_none() || rule.roles == record.terms.roles);
-    let keeps_failover = operation.kind == Kind::Handover && state.seat(name).is_some_and(|seat| is_current(seat.record()));
+    let keeps_failover = operation.kind == Kind::Handover && voters_keep_failover(&state, definition);
     if let Some((failover, witness)) = options.failover.as_mut().zip(definition.witness.as_ref()).filter(|_| !keeps_failover) {
         failover.witnesses = vec![lead::connection_to(services, witness, CALL_LIMIT).await?.alias().to_owned()];
     }
@@ -82,6 +80,14 @@ async fn put_group(services: &CcrServices, context: &Context, operation: &Operat
     };
     groups::put(services, context, GroupRequest { rule, options, keeps_failover, keeps_alone_after }).await?;
     Ok(Attempt::Done(None))
+}
+
+/// Whether the votes move the lead in a handover, so that the voters have the failover already. Otherwise the promotion switches it off,
+/// and the old leader needs the witness to switch it on again. Pure.
+pub(super) fn voters_keep_failover(state: &ClusterState, definition: &Definition) -> bool {
+    let roles = &definition.group.rule.roles;
+    let is_current = |record: &Record| record.is_automatic() && (roles.is_none() || *roles == record.terms.roles);
+    state.seat(&definition.group.name).is_some_and(|seat| is_current(seat.record()))
 }
 
 async fn start_indices(services: &CcrServices, context: &Context, operation: &Operation, indices: &Pairs) -> Result<()> {

@@ -39,6 +39,7 @@ pub(super) async fn begin(services: &CcrServices, context: &Context, state: &Clu
     full_disk::refuse_to_hand_over(state, &asked.scope)?;
     state.operations.refuse_overlap(&asked.scope)?;
     let alias = connection(services, state, caller, asked.alias.as_deref()).await?;
+    check_witness(services, state, &asked.scope).await?;
     let mut steps = vec![Step::StopWrites, Step::HandOver, Step::Follow];
     let full_disk = full_disk::handover_warning(state, &asked.scope, &caller.name);
     if full_disk.is_none() {
@@ -75,6 +76,22 @@ pub(super) async fn begin(services: &CcrServices, context: &Context, state: &Clu
         submit(&services.cluster, OperationCommand::Begin(Arc::new(operation))).await?;
     }
     Ok(())
+}
+
+/// Checks that the witness answers, if this cluster cannot follow after the handover without it.
+async fn check_witness(services: &CcrServices, state: &ClusterState, scope: &Scope) -> Result<()> {
+    let Scope::Group(definition) = scope else { return Ok(()) };
+    let is_needed = definition.group.options.failover.is_some() && !follow::voters_keep_failover(state, definition);
+    let Some(witness) = definition.witness.as_ref().filter(|_| is_needed) else { return Ok(()) };
+    let refused = |error: Error| {
+        Error::illegal_argument(format!(
+            "cluster [{}] needs the witness [{}] to set up failover again after the switch; bring it back, or switch failover off \
+             first: {error}",
+            state.cluster_name, witness.name
+        ))
+    };
+    let remote = lead::connection_to(services, witness, IDENTIFY_LIMIT).await.map_err(refused)?;
+    lead::identify(services, &remote, IDENTIFY_LIMIT).await.map(drop).map_err(refused)
 }
 
 /// Checks that this cluster leads the indices, and leads them for the caller alone. Pure.
