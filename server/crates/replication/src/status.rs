@@ -248,13 +248,13 @@ pub(crate) async fn progress(services: &CcrServices, context: &Context, index: &
 
 /// Returns the state of the shard that is least far. An index is syncing only when all of it can be read. Pure.
 fn state_of(state: &ClusterState, follower: &IndexMetadata, details: &StatusDetails) -> FollowerState {
-    let is_copied = !follower.all_shards_have_started()
+    let is_being_copied = !follower.all_shards_have_started()
         || details.deltas.values().any(|delta| delta.wanted().is_some())
         || details.shards.iter().any(|shard| matches!(shard, ShardStatus::Bootstrapping { .. }));
     let has_primary = |shard| state.primary(&follower.uuid, shard).is_some_and(|copy| copy.is_started());
     if details.shards.is_empty() || details.unplaced.iter().any(|copy| copy.primary) {
         FollowerState::Running
-    } else if is_copied {
+    } else if is_being_copied {
         FollowerState::Bootstrapping
     } else if (0..follower.number_of_shards()).all(has_primary) {
         FollowerState::Syncing

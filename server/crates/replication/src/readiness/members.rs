@@ -102,13 +102,13 @@ impl Members {
                 Some((entry, None)) => {
                     let operations = known.leader_checkpoint - known.follower_checkpoint;
                     members.lags.push((name.clone(), Lag { operations, bytes: known.bytes_behind, seconds: known.seconds_behind }));
-                    let is_copied = !is_whole || entry.deltas.values().any(|delta| delta.wanted().is_some());
-                    let why = if is_copied {
+                    let is_being_copied = !is_whole || entry.deltas.values().any(|delta| delta.wanted().is_some());
+                    let why = if is_being_copied {
                         "is being copied, or has a primary shard that is not active"
                     } else {
                         "does not reach its leader index"
                     };
-                    (is_copied || known.unheard > 0).then(|| why.to_owned())
+                    (is_being_copied || known.unheard > 0).then(|| why.to_owned())
                 }
             };
             members.not_followed.extend(obstacle.map(|why| (name.clone(), why)));
