@@ -3,10 +3,10 @@
 use super::ACTION;
 use super::requests::{Goal, ShardReport, reports};
 use crate::CcrServices;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Context, IndexUuid};
+use tandem_common::{Context, IndexUuid, SeqNo};
 use tandem_state::ClusterState;
 
 /// How often the shards that are not level yet are asked, before the caller has to begin again.
@@ -22,18 +22,24 @@ pub(crate) async fn has_caught_up(services: &CcrServices, state: &ClusterState, 
         return false;
     }
     let members = state.members_of(group);
-    let mut open: BTreeSet<(IndexUuid, u32)> =
-        members.iter().flat_map(|index| (0..index.number_of_shards()).map(|shard| (index.uuid.clone(), shard))).collect();
-    let is_level = |report: &&ShardReport| {
+    let written = members.iter().filter(|index| !state.is_unwritten(group, index));
+    // Each shard has to reach the end that it reported first. Later writes wait for this incarnation, and may never pause.
+    let mut open: BTreeMap<(IndexUuid, u32), Option<SeqNo>> =
+        written.flat_map(|index| (0..index.number_of_shards()).map(|shard| ((index.uuid.clone(), shard), None))).collect();
+    let is_level = |report: &ShardReport, target: SeqNo| {
         let mut parts = state.synchronous.parts_of(&report.index).filter(|(_, part)| part.follower.cluster_uuid == group.peer.uuid);
-        let level = || report.links.iter().filter(|link| link.is_connected && link.has_answered && link.confirmed >= report.max_seq_no);
+        let level = || report.links.iter().filter(|link| link.is_connected && link.has_answered && link.confirmed >= target);
         parts.any(|(_, part)| level().any(|link| link.follower.is(&part.follower)))
     };
     for _ in 0..ROUNDS_MAX {
-        let mut goals: Vec<(IndexUuid, Goal)> = open.iter().map(|(uuid, _)| (uuid.clone(), Goal::Answer)).collect();
+        let mut goals: Vec<(IndexUuid, Goal)> = open.keys().map(|(uuid, _)| (uuid.clone(), Goal::Answer)).collect();
         goals.dedup();
-        for report in reports(services, &Context::background(ACTION), state, &goals).await.values().flatten().filter(is_level) {
-            open.remove(&(report.index.clone(), report.shard));
+        for report in reports(services, &Context::background(ACTION), state, &goals).await.values().flatten() {
+            let shard = (report.index.clone(), report.shard);
+            let Some(target) = open.get_mut(&shard) else { continue };
+            if is_level(report, *target.get_or_insert(report.max_seq_no)) {
+                open.remove(&shard);
+            }
         }
         // The caller begins again with the newer state.
         let now = services.cluster.state();
