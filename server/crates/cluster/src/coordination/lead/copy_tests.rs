@@ -1,6 +1,7 @@
 //! Tests of what a voter makes of restarts, clones and old copies, in specific orders of messages.
 
-use super::{Ask, Caller, Clones, Decision, Objection, Reply, Request, Voter};
+use super::renewal::Renewals;
+use super::{Ask, Caller, Clones, Decision, Objection, Remarks, Reply, Request, Voter};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
@@ -135,4 +136,28 @@ fn a_witness_that_a_contender_has_known_further_along_votes_only_once_it_has_hea
     (witness.own, witness.voter) = (copy, Voter::new(99));
     assert_eq!(witness.hear_long([&mut west]), [Some(Objection::Unsure)]);
     assert_eq!(witness.hear_long([&mut east, &mut west]), [None, None]);
+}
+
+#[test]
+fn a_leader_that_one_voter_bars_has_no_lease_until_it_is_kept() {
+    let (record, now, mut east) = (Witness::new().record, clock::now(), Running::first("east"));
+    let mut renewals = Renewals::default();
+    let reply = |objection: Option<Objection>| {
+        let remarks = Remarks { objection, ..Remarks::default() };
+        Reply { is_granted: objection.is_none(), ticket: 0, epoch: 1, newer: None, remarks }
+    };
+    assert_eq!(renewals.due(&record, now).len(), 3);
+    let mut leads_after = |from: &Running, to: &str, reply: Option<Reply>| {
+        let caller = Some(Box::new(from.caller.clone()));
+        let request = Request { to: to.into(), record: Arc::clone(&record), ask: Ask::Renew(0), caller };
+        renewals.hear(&request, reply.as_ref(), now, now);
+        assert_eq!(renewals.have_stored(&record), renewals.lease(&record).is_some());
+        renewals.have_stored(&record)
+    };
+    assert!(!leads_after(&east, "east", Some(reply(None))));
+    assert!(leads_after(&east, "west", Some(reply(None))));
+    assert!(!leads_after(&east, "w", Some(reply(Some(Objection::Barred)))));
+    assert!(!leads_after(&east, "w", None), "silence lifts no bar");
+    Arc::make_mut(&mut east.caller.presence.incarnations).kept_millis = 5;
+    assert!(leads_after(&east, "w", None));
 }

@@ -19,6 +19,8 @@ struct Link {
     next: Option<(Version, Instant)>,
     /// The version that was last granted, and when that grant expires.
     grant: Option<(Version, Instant)>,
+    /// If the last reply has barred this cluster: the time of the last `_keep` that the request told of.
+    barred: Option<i64>,
 }
 
 impl Renewals {
@@ -40,6 +42,12 @@ impl Renewals {
     pub(super) fn hear(&mut self, request: &Request, reply: Option<&Reply>, sent: Instant, now: Instant) {
         let Some(link) = self.0.get_mut(&request.to) else { return };
         link.is_waiting = false;
+        let kept = request.caller.as_ref().map_or(0, |caller| caller.presence.incarnations.kept_millis);
+        link.barred = match reply {
+            Some(reply) => (reply.remarks.objection == Some(Objection::Barred)).then_some(kept),
+            // Only a person overrules a voter that has gone silent.
+            None => link.barred.filter(|before| *before == kept),
+        };
         let Some(reply) = reply else {
             link.next = link.next.map(|(version, at)| (version, at.min(now + request.record.terms.retry_pause())));
             return;
@@ -58,7 +66,7 @@ impl Renewals {
 
     /// Whether a quorum has stored the record.
     pub(super) fn have_stored(&self, record: &Record) -> bool {
-        record.is_quorum(&|voter| self.grant(voter).is_some_and(|(version, _)| version == record.version()))
+        record.is_quorum(&|voter| self.grant(record, voter).is_some_and(|(version, _)| version == record.version()))
     }
 
     /// Whether a request is in flight.
@@ -68,13 +76,17 @@ impl Renewals {
 
     /// Returns the lease in the record's epoch. It lasts as long as a quorum of grants is unexpired.
     pub(super) fn lease(&self, record: &Record) -> Option<Held> {
-        let until = |voter: &str| self.grant(voter).filter(|(version, _)| version.0 == record.epoch).map(|(_, until)| until);
+        let until = |voter: &str| self.grant(record, voter).filter(|(version, _)| version.0 == record.epoch).map(|(_, until)| until);
         let ends = record.voters().filter_map(|voter| until(&voter.uuid));
         let until = ends.filter(|end| record.is_quorum(&|voter| until(voter) >= Some(*end))).max()?;
         Some(Held { epoch: record.epoch, until })
     }
 
-    fn grant(&self, voter: &str) -> Option<(Version, Instant)> {
+    /// Each copy of the holder has its own vote, so that does not count once a voter listens to another copy.
+    fn grant(&self, record: &Record, voter: &str) -> Option<(Version, Instant)> {
+        if voter == record.holder && record.voters().any(|one| self.0.get(&one.uuid).is_some_and(|link| link.barred.is_some())) {
+            return None;
+        }
         self.0.get(voter)?.grant
     }
 }
