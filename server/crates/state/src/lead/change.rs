@@ -15,7 +15,7 @@ const FORCED_EPOCHS: u64 = 1000;
 /// A change to the stored state of one record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Change {
-    /// Stores a record, unless a newer one is known.
+    /// Stores a record, unless a newer one is known. Of the known version, only the incarnations are taken.
     Learn(Arc<Record>),
     /// Votes for a candidate in an epoch, unless a vote in that or a later epoch is stored.
     Promise(u64, String),
@@ -131,8 +131,15 @@ impl Leads {
     fn learn(&mut self, me: &str, record: &Arc<Record>) -> Result<()> {
         match self.votes.get_mut(&record.id) {
             Some(vote) if !record.continues(&vote.record) => return Err(changed()),
+            Some(vote) if record.amends(&vote.record) => {
+                vote.record = Arc::clone(record);
+                return Ok(());
+            }
             Some(vote) if vote.record.version() >= record.version() => return Ok(()),
-            Some(vote) => vote.store(Arc::clone(record)),
+            Some(vote) => {
+                let next = keeping_incarnations(record, &vote.record);
+                vote.store(next);
+            }
             None => {
                 self.make_room()?;
                 let (candidate, acquaintance) = (record.holder.clone(), Acquaintance::default());
@@ -200,6 +207,16 @@ impl Vote {
         }
         self.record = record;
     }
+}
+
+/// A holder that has incarnations writes no record without them, so a voter below feature level 11 has dropped them on the way. Those of
+/// `stored` stand in until the holder is heard.
+fn keeping_incarnations(record: &Arc<Record>, stored: &Record) -> Arc<Record> {
+    let mut record = Arc::clone(record);
+    if record.incarnations.is_empty() && (record.epoch == stored.epoch || stored.incarnations.contains_key(&record.holder)) {
+        Arc::make_mut(&mut record).incarnations.clone_from(&stored.incarnations);
+    }
+    record
 }
 
 fn forced(me: &str, vote: &Vote) -> Record {

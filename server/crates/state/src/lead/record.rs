@@ -187,6 +187,13 @@ impl Record {
         self.id == other.id && self.group == other.group && self.contenders == other.contenders
     }
 
+    /// Whether this is `stored` with other incarnations. A voter below feature level 11 stores and passes on records without them.
+    pub fn amends(&self, stored: &Record) -> bool {
+        !self.incarnations.is_empty()
+            && self.incarnations != stored.incarnations
+            && *self == Self { incarnations: self.incarnations.clone(), ..stored.clone() }
+    }
+
     /// Returns a copy with the next revision.
     #[must_use]
     pub fn revised(&self) -> Self {

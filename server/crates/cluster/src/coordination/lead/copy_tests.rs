@@ -2,12 +2,13 @@
 
 use super::renewal::Renewals;
 use super::{Ask, Caller, Clones, Decision, Objection, Remarks, Reply, Request, Voter};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_state::groups::Peer;
 use tandem_state::incarnation::Presence;
-use tandem_state::lead::{Leads, Mode, Named, Record, Terms};
+use tandem_state::lead::{Change, Leads, Mode, Named, Record, Terms};
 
 /// A running incarnation of a contender.
 #[derive(Clone)]
@@ -160,4 +161,30 @@ fn a_leader_that_one_voter_bars_has_no_lease_until_it_is_kept() {
     assert!(!leads_after(&east, "w", None), "silence lifts no bar");
     Arc::make_mut(&mut east.caller.presence.incarnations).kept_millis = 5;
     assert!(leads_after(&east, "w", None));
+}
+
+#[test]
+fn a_witness_that_is_upgraded_last_learns_the_incarnations_of_the_record_that_it_has() {
+    let (mut witness, mut west) = (Witness::new(), Running::first("west"));
+    let stripped = Record { incarnations: BTreeMap::new(), ..Record::clone(&witness.record) };
+    witness.leads.apply("w", "id", &Change::Learn(Arc::new(stripped))).unwrap();
+    witness.hear(&mut west);
+    assert_eq!(witness.leads.votes["id"].record, witness.record);
+}
+
+#[test]
+fn a_record_that_has_lost_its_incarnations_on_the_way_keeps_the_known_ones_until_the_holder_is_heard() {
+    let (mut witness, mut east, mut west) = (Witness::new(), Running::first("east"), Running::first("west"));
+    witness.hear(&mut west);
+    let mut next = Record { incarnations: BTreeMap::new(), ..witness.record.revised() };
+    witness.leads.apply("w", "id", &Change::Learn(Arc::new(next.clone()))).unwrap();
+    let stored = Arc::clone(&witness.leads.votes["id"].record);
+    assert_eq!((stored.version(), &stored.incarnations), (next.version(), &witness.record.incarnations));
+
+    next.incarnations.insert("west".into(), Named { mark: west.started_as(2).caller.presence.mark(), is_unproven: false });
+    witness.record = Arc::new(next);
+    witness.hear(&mut west);
+    assert_eq!(witness.leads.votes["id"].record, stored);
+    witness.hear(&mut east);
+    assert_eq!(witness.leads.votes["id"].record, witness.record);
 }

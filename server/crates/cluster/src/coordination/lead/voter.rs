@@ -80,11 +80,13 @@ impl Voter {
         let Some(vote) = vote else { return learn() };
         // This cluster's own contender is no copy of it.
         let screening = own.filter(|_| caller != request.to);
+        let may_amend = own.is_some() && (vote.record.incarnations.is_empty() || caller == vote.record.holder);
         let mut decision = match screening.map_or(Verdict::Listen, |own| self.identify(vote, own, caller, request, now)) {
             Verdict::Store(change) => Decision::Store(change),
             // A copy must not act on a newer record, nor teach this voter one of its own.
             Verdict::Refuse(objection) => self.refusal(vote, objection, None),
             Verdict::Listen if vote.record.version() < request.record.version() => learn(),
+            Verdict::Listen if may_amend && request.record.amends(&vote.record) => learn(),
             Verdict::Listen => match screening.map_or(Verdict::Listen, |own| self.weigh(vote, own, caller, request)) {
                 Verdict::Store(change) => Decision::Store(change),
                 Verdict::Refuse(objection) => self.refusal(vote, objection, Some(request)),
