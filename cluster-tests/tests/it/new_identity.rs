@@ -84,6 +84,11 @@ fn a_copy_of_a_follower_takes_writes_and_has_nothing_that_acts_on_others() {
     copy.kill();
     copy.restart();
     assert_eq!(uuid_of(&copy), uuid);
+    copy.kill();
+    copy.take_settings("node.new_identity");
+    copy.restart();
+    assert_eq!(uuid_of(&copy), uuid);
+    assert_eq!(copy.must(200, "GET", "/_remote/info", None), json!({}));
     copy.must(200, "GET", "/_plugins/_ism/policies/own", None);
     copy.must(200, "GET", "/shop-orders/_doc/2", None);
     assert!(write(east, 3));

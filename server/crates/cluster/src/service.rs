@@ -32,6 +32,7 @@ use tandem_tls::Tls;
 use tokio::sync::{mpsc, watch};
 
 pub use crate::coordination::discovery::DiscoveryConfig;
+pub use copies::has_new_identity;
 pub use pending::PendingChange;
 
 /// How long a write waits for the lease of its node.
@@ -452,7 +453,7 @@ impl ClusterService {
         self.peers.note_address(node.id.raft_id(), &node.transport_address);
         self.raft.add_member(node.id.raft_id(), &node.transport_address).await?;
         let cluster_uuid_if_new = tandem_common::ids::random_text_id();
-        let (incarnation, new_identity) = (self.new_incarnation(&state), self.origin.new_uuid.clone());
+        let (incarnation, new_identity) = (self.new_incarnation().await?, self.origin.new_uuid.clone());
         let joined =
             NodeJoined { node, cluster_name: self.cluster_name.to_string(), cluster_uuid_if_new, full_restart, incarnation, new_identity };
         let context = Context::background(Action("internal:cluster/coordination/join"));

@@ -80,7 +80,9 @@ impl Node {
             alone: config.is_single_node(),
             accept_old_metadata: config.accepts_old_metadata(),
         };
-        let is_isolated = !NEW_IDENTITY.text(&config).is_empty();
+        let folder = data.join("raft");
+        let has_new_identity = blocking::run(move || tandem_cluster::service::has_new_identity(&folder)).await?;
+        let is_isolated = has_new_identity || !NEW_IDENTITY.text(&config).is_empty();
         // The configuration of a copy is usually copied too.
         let settings = Arc::new(if is_isolated { without_connections(&config.settings()) } else { config.settings() });
         check_rest_remotes(&settings, &settings)?;

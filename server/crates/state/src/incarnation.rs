@@ -53,6 +53,9 @@ pub struct Presence {
     pub incarnations: Arc<Incarnations>,
     /// The version of its cluster state.
     pub version: u64,
+    /// How often it has stored, as a voter, what it has heard of other clusters. That raises its version too.
+    #[serde(default)]
+    pub notes: u64,
     /// The REST address of its cluster manager, by which a person tells it from a copy.
     pub address: String,
 }
@@ -102,6 +105,11 @@ impl Presence {
         self.since(mark).is_some() && self.incarnations.copied <= mark.number
     }
 
+    /// Whether its version has risen since `before` by more than its [notes](Self::notes) explain.
+    pub fn has_advanced(&self, before: &Presence) -> bool {
+        self.version.saturating_sub(before.version) > self.notes.saturating_sub(before.notes)
+    }
+
     /// Whether it is fit to be stored, as another cluster has sent it.
     pub fn is_valid(&self) -> bool {
         (1..=INCARNATIONS_MAX).contains(&self.incarnations.latest.len()) && self.address.len() <= ADDRESS_BYTES_MAX
@@ -112,7 +120,8 @@ impl ClusterState {
     /// Returns what this cluster tells the voters through the node at `address`; `None` below feature level 11.
     pub fn presence(&self, address: &str) -> Option<Presence> {
         let incarnations = Some(Arc::clone(&self.incarnations)).filter(|incarnations| !incarnations.is_empty())?;
-        Some(Presence { incarnations, version: self.version, address: address.to_owned() })
+        let notes = self.leads.votes.values().flat_map(|vote| vote.acquaintance.contenders.values()).map(|known| known.serial).sum();
+        Some(Presence { incarnations, version: self.version, notes, address: address.to_owned() })
     }
 }
 

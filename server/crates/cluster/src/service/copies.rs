@@ -62,6 +62,14 @@ pub(super) async fn open_raft(config: &ClusterConfig, peers: &Peers) -> Result<(
     Ok((raft, Origin { is_copied, new_uuid: identity.uuid, is_taking_identity }))
 }
 
+/// Whether the Raft folder of a node has been started with `node.new_identity`. Blocking.
+///
+/// # Errors
+/// The file that says so cannot be read.
+pub fn has_new_identity(folder: &Path) -> Result<bool> {
+    Ok(!Identity::read(folder)?.name.is_empty())
+}
+
 fn is_copied(folder: &Path) -> Result<bool> {
     let (noted, present) = (fs::read_if_exists(&folder.join(BIRTHMARK))?, fs::birthmark(folder)?);
     Ok(noted.is_some_and(|noted| noted != present.as_bytes()))
@@ -94,9 +102,14 @@ pub(super) fn start(service: &ClusterService, folder: PathBuf, tasks: &Tasks) {
 impl ClusterService {
     /// Returns the incarnation that begins if this cluster manager admits a node. One that has not joined yet was elected from the disks
     /// alone, so no running process vouches that they are the latest.
-    pub(super) fn new_incarnation(&self, state: &ClusterState) -> Option<NewIncarnation> {
-        let is_new = state.feature_level >= feature_level::INCARNATIONS && !self.has_joined() && !self.is_member();
-        is_new.then_some(NewIncarnation { id: self.node.session.0, is_copied: self.origin.is_copied })
+    pub(super) async fn new_incarnation(&self) -> Result<Option<NewIncarnation>> {
+        if self.has_joined() || self.is_member() {
+            return Ok(None);
+        }
+        // The entry that raised the feature level may not be applied yet.
+        self.raft.confirm_leadership().await?;
+        let is_new = self.state().feature_level >= feature_level::INCARNATIONS && !self.is_member();
+        Ok(is_new.then_some(NewIncarnation { id: self.node.session.0, is_copied: self.origin.is_copied }))
     }
 
     /// Returns the address of a member that has the node id of `caller` and still runs.

@@ -188,3 +188,16 @@ fn a_record_that_has_lost_its_incarnations_on_the_way_keeps_the_known_ones_until
     witness.hear(&mut east);
     assert_eq!(witness.leads.votes["id"].record, witness.record);
 }
+
+#[test]
+fn a_voter_does_not_store_the_version_of_a_follower_that_has_only_stored_those_of_others() {
+    let (mut witness, mut west) = (Witness::new(), Running::first("west"));
+    let stored = |witness: &Witness| witness.leads.votes["id"].acquaintance.contenders["west"].presence.version;
+    witness.hear(&mut west);
+    (west.caller.presence.version, west.caller.presence.notes) = (1, 1);
+    witness.hear_long([&mut west]);
+    assert_eq!(stored(&witness), 0);
+    west.caller.presence.version = 2;
+    witness.hear(&mut west);
+    assert_eq!(stored(&witness), 2);
+}

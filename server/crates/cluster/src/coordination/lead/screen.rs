@@ -83,9 +83,9 @@ impl Screen {
             return Verdict::Refuse(Objection::Barred);
         }
         if this.mark.id == known.id() {
-            // The holder's versions are not stored: each cluster would keep raising its own by storing the other's.
+            // Only a follower's progress is stored, and not what it has gained by storing that of others: that would never end.
             let is_due = uuid != vote.record.holder && self.stored.is_none_or(|stored| now >= stored + STORE_INTERVAL);
-            if is_due && presence.version > stored.version && presence.incarnations == known.presence.incarnations {
+            if is_due && presence.has_advanced(&known.presence) && presence.incarnations == known.presence.incarnations {
                 self.stored = Some(now);
                 return store(known.followed_by(presence, heard));
             }
