@@ -91,6 +91,9 @@ pub struct TakeMomentResponse {
     /// The feature level of this cluster; zero before level 11.
     #[prost(uint32, tag = "24")]
     pub leader_level: u32,
+    /// For CHECK: the group's `alone_after` and when it was set, in JSON; empty if it never was, or if the caller is below feature level 11.
+    #[prost(bytes = "bytes", tag = "30")]
+    pub alone_after: ::prost::bytes::Bytes,
     /// The wall clock of the cluster that took the moment. Only a label.
     #[prost(int64, tag = "4")]
     pub at_millis: i64,
