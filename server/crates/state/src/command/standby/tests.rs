@@ -44,7 +44,7 @@ fn of(state: &ClusterState) -> Definitions {
 
 fn carry(there: &Definitions, west: &mut ClusterState) -> Result<()> {
     let changes: Vec<_> = there.differences(&of(west)).iter().map(|one| there.change(&one.kind, &one.name)).collect();
-    super::take(west, "shop", &changes)
+    super::take(west, &mut facts(), "shop", &changes, false)
 }
 
 fn settings(persistent: &Value) -> Command {
