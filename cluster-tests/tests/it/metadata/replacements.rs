@@ -153,8 +153,42 @@ fn a_promotion_that_catches_up_moves_the_alias() {
 }
 
 #[test]
-fn a_promotion_brings_back_the_index_that_an_unfinished_restore_has_replaced() {
-    let folder = tempfile::tempdir().unwrap();
+fn a_promotion_does_not_give_up_the_writes_of_a_leader_that_answers_unless_it_is_told_to() {
+    let [east, west] = following();
+    throttle(&west);
+    shrink(&east);
+    assert_eq!(written_to(&east, "big"), "shop-small");
+    let refusal = west.must(409, "POST", &format!("{GROUP}/_promote?drain_timeout=2s"), None);
+    assert!(refusal.to_string().contains("[shop-small] is not complete"), "{refusal}");
+    let report = west.must(200, "POST", &format!("{GROUP}/_promote?drain_timeout=0"), None);
+    assert!(report["not_promoted"]["shop-small"].is_string(), "{report}");
+    assert_eq!(count(&west, "big"), Some(DOCUMENTS));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn outside_a_group_a_deleted_source_does_not_expire_and_is_retired_when_its_copy_is_stopped() {
+    let [east, west] = clusters(["east", "west"]);
+    create_source(&east);
+    put(&east, "/shop-other", &json!({"settings": {"number_of_replicas": 0}}));
+    tandem_cluster_tests::process::follow(&east, &west, "shop-big", "shop-big");
+    tandem_cluster_tests::process::follow(&east, &west, "shop-other", "shop-other");
+    becomes(Some(DOCUMENTS), || count(&west, "big"));
+    throttle(&west);
+    shrink(&east);
+    let connection = replication_status(&west, "shop-other")["leader_alias"].clone();
+    put(&west, "/_plugins/_replication/shop-small/_start", &json!({"leader_alias": connection, "leader_index": "shop-small"}));
+    east.must(200, "DELETE", "/shop-other", None);
+    let deleted = || texts(&get(&west, "/_plugins/_replication/_deleted")["deleted"], "name");
+    becomes(2, || deleted().len());
+    set(&west, "plugins.replication.keep_deleted", "0s");
+    becomes(["shop-big"], deleted);
+    west.must(200, "POST", "/_plugins/_replication/shop-small/_stop", Some(&json!({})));
+    assert_eq!(retired_names(&west), ["shop-big"]);
+}
+
+/// Returns a throttled pair whose leader has the snapshot `r/s` in `folder`.
+fn with_snapshot(folder: &tempfile::TempDir) -> [TestNode; 2] {
     let [mut east, west] = following();
     east.kill();
     east.configure([format!("path.repo={}", folder.path().display())]);
@@ -163,6 +197,27 @@ fn a_promotion_brings_back_the_index_that_an_unfinished_restore_has_replaced() {
     put(&east, "/_snapshot/r", &json!({"type": "fs", "settings": {"location": "r"}}));
     put(&east, "/_snapshot/r/s?wait_for_completion=true", &json!({}));
     throttle(&west);
+    [east, west]
+}
+
+#[test]
+fn a_promotion_brings_back_an_index_that_was_deleted_to_make_room_for_its_restore() {
+    let folder = tempfile::tempdir().unwrap();
+    let [mut east, west] = with_snapshot(&folder);
+    east.must(200, "DELETE", "/shop-big", None);
+    becomes(true, || indices(&west).is_empty());
+    east.must(200, "POST", "/_snapshot/r/s/_restore?wait_for_completion=true", None);
+    status_when(&west, "it has a source", |status| status["tandem"]["group"]["replacing"]["shop-big"].is_array());
+
+    east.kill();
+    west.must(200, "POST", &format!("{GROUP}/_promote"), None);
+    becomes(Some(DOCUMENTS), || count(&west, "big"));
+}
+
+#[test]
+fn a_promotion_brings_back_the_index_that_an_unfinished_restore_has_replaced() {
+    let folder = tempfile::tempdir().unwrap();
+    let [mut east, west] = with_snapshot(&folder);
     east.must(200, "POST", "/shop-big/_close", None);
     becomes("close", || state_of(&west, "shop-big"));
     east.must(200, "POST", "/_snapshot/r/s/_restore?wait_for_completion=true", None);

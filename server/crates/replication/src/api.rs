@@ -146,6 +146,7 @@ pub(crate) fn new_follower(
         roles: request.roles.clone(),
         leader_policy: leader_policy(state, &response),
         leader_position: crate::lineage::read(state, &response.position),
+        filled_from: tandem_state::FilledFrom::of(described).filter(|_| state.feature_level >= feature_level::KEPT_DELETIONS),
         rest: None,
         follower_index: request.follower_index.clone(),
         leader_alias: alias,

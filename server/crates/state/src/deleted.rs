@@ -2,7 +2,7 @@
 
 use super::retired::Retired;
 use super::standby::Change;
-use super::{ClusterState, DiskLevel};
+use super::{ClusterState, DiskLevel, FilledFrom};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -66,15 +66,32 @@ impl ClusterState {
         Some(at_millis.saturating_add(i64::try_from(KEEP_DELETED.get(self)?.as_millis()).ok()?))
     }
 
-    /// Returns the deleted indices that may be purged without a person, oldest first, each with the time of its deletion. The source of
-    /// an unfinished copy is not among them, nor an index whose name such a copy has taken.
+    /// Returns the deleted indices that may be purged without a person, oldest first, each with the time of its deletion. What may be
+    /// the source of an unfinished copy is not among them.
     pub fn purgeable_indices(&self) -> Vec<(i64, &IndexUuid)> {
         let is_source = |uuid: &IndexUuid| self.groups.values().any(|group| group.has_source(uuid));
         let is_free = |uuid: &IndexUuid| !is_source(uuid) && !self.snapshots.is_snapshotting(uuid);
-        let copies = self.replications.keys().filter_map(|name| self.indices.get(name)).filter(|index| !index.all_shards_have_started());
-        let taken: BTreeSet<&String> = copies.flat_map(|index| index.aliases.keys().chain([&index.name])).collect();
-        let free = self.deleted_indices().filter(|(uuid, retired)| is_free(uuid) && !taken.contains(&retired.index));
+        let held: BTreeSet<&IndexUuid> = self.replications.keys().flat_map(|name| self.deleted_sources_of(name)).collect();
+        let free = self.deleted_indices().filter(|(uuid, _)| is_free(uuid) && !held.contains(uuid));
         Vec::from_iter(free.map(|(uuid, retired)| (retired.at_millis, uuid)).collect::<BTreeSet<_>>())
+    }
+
+    /// Iterates over the deleted indices that a follower may replace, if its first copy is unfinished or has failed: it has their name,
+    /// or was resized from them. One that was restored may replace any index of its leader.
+    pub(crate) fn deleted_sources_of<'a>(&'a self, follower: &'a str) -> impl Iterator<Item = &'a IndexUuid> {
+        let entry = self.replications.get(follower);
+        let copy = entry.and_then(|entry| self.indices.get(follower).filter(|index| entry.follows(index)));
+        let entry = entry.filter(|_| copy.is_none_or(|copy| !copy.all_shards_have_started()));
+        entry.into_iter().flat_map(move |entry| {
+            let is_taken = move |name: &String| name == follower || copy.is_some_and(|copy| copy.aliases.contains_key(name));
+            let has_filled = move |(connection, index): &(String, String)| match &entry.filled_from {
+                Some(FilledFrom::Index(source)) => *connection == entry.leader_alias && index == source,
+                Some(FilledFrom::Snapshot) => *connection == entry.leader_alias,
+                None => false,
+            };
+            let is_source = move |retired: &Retired| is_taken(&retired.index) || retired.leader.as_ref().is_some_and(has_filled);
+            self.deleted_indices().filter(move |(_, retired)| is_source(retired)).map(|(uuid, _)| uuid)
+        })
     }
 
     /// Returns the nodes that need room on their disks: those at the high watermark, and those that the low one keeps from taking a copy.

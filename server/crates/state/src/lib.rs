@@ -50,7 +50,7 @@ pub use disk::{DiskLevel, DiskPressure};
 pub use index::{AliasMetadata, IndexMetadata, IndexOrigin, IndexState, ShardMetadata};
 pub use persistent_task::PersistentTask;
 pub use replication::{
-    DeltaOutcome, FollowRule, Kept, LeaderVersions, ReplicationEntry, ReplicationState, RestLeader, ShardDelta, UseRoles,
+    DeltaOutcome, FilledFrom, FollowRule, Kept, LeaderVersions, ReplicationEntry, ReplicationState, RestLeader, ShardDelta, UseRoles,
 };
 pub use routing::{AllocationAttempt, CopyState, IndexRouting, ShardRouting, Unassigned, UnassignedReason};
 pub use templates::{ComponentTemplate, IndexTemplate, Layers, LegacyTemplate, TemplateParts, Templates};

@@ -47,12 +47,32 @@ pub struct ReplicationEntry {
     /// A state of the leader cluster that had the leader index. The members of a group have the group's position instead.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader_position: Option<super::lineage::StatePosition>,
+    /// Present if the leader index was made with its documents.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub filled_from: Option<FilledFrom>,
     /// Present if the index takes its metadata with its group, and not by itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub taken: Option<super::groups::TakenMetadata>,
     /// Present if the leader is followed over its REST API.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rest: Option<RestLeader>,
+}
+
+/// Where the first documents of a leader index came from.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum FilledFrom {
+    /// The leader index of this name, by a shrink, a split or a clone.
+    Index(String),
+    /// A snapshot of any index.
+    Snapshot,
+}
+
+impl FilledFrom {
+    /// Returns where the documents of a leader index came from, unless it began empty.
+    pub fn of(leader: &super::IndexMetadata) -> Option<Self> {
+        let source = tandem_common::settings::catalogue::RESIZE_SOURCE_NAME.text(&leader.settings);
+        if leader.is_restored() { Some(Self::Snapshot) } else { (!source.is_empty()).then(|| Self::Index(source.to_owned())) }
+    }
 }
 
 /// A leader index behind a connection in `rest` mode, as it was when the copy began.

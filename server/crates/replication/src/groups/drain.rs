@@ -7,7 +7,7 @@ use crate::CcrServices;
 use crate::promote::{LOOK_INTERVAL, Promoted, is_draining, observe};
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, IndexUuid};
+use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_state::groups::{Group, IndexPosition};
 use tandem_state::{ClusterState, LeaderVersions, ReplicationState};
 
@@ -59,6 +59,22 @@ pub(super) async fn drain(
         }
         clock::sleep(LOOK_INTERVAL).await;
     }
+}
+
+/// Refuses to open a source in the place of an unfinished copy while the leader is up: that would drop the writes to the new index.
+pub(super) async fn refuse_fallback(services: &CcrServices, name: &str) -> Result<()> {
+    let state = services.cluster.state();
+    let Some(group) = state.followed_group(name).ok().filter(|group| !group.is_paused()) else { return Ok(()) };
+    let unfinished: Vec<String> = state.unfinished_replacements(group).into_values().map(|replacement| replacement.index).collect();
+    if unfinished.is_empty() || leader_calls::take_moment(services, &state, group, ASK_LIMIT).await.is_err() {
+        return Ok(());
+    }
+    let reason = format!(
+        "replication group [{name}] was not promoted: its leader answers, and [{}] is not complete here yet. Wait for that, or promote with \
+         [drain_timeout=0] to open the indices that it replaces and give up the writes to it",
+        unfinished.join(", ")
+    );
+    Err(Error::named("illegal_state_exception", 409, reason))
 }
 
 async fn observe_members(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group, only: &[String]) -> Vec<Promoted> {

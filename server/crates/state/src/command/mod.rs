@@ -293,7 +293,7 @@ impl Command {
             Command::StartReplication(command) => command.apply(state, facts),
             Command::PauseReplication(command) => command.apply(state, facts),
             Command::ResumeReplication(command) => command.apply(state),
-            Command::StopReplication(command) => command.apply(state),
+            Command::StopReplication(command) => command.give_up(state),
             Command::FollowAgain(command) => command.apply(state, facts),
             Command::FinishDelta(command) => command.apply(state, facts),
             Command::FollowFork(command) => command.apply(state),

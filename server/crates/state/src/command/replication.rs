@@ -46,6 +46,9 @@ pub struct StartReplication {
     /// The state of the leader cluster that its index was described in.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader_position: Option<crate::lineage::StatePosition>,
+    /// Present if the leader index was made with its documents.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub filled_from: Option<crate::FilledFrom>,
     /// Present if the leader is followed over its REST API.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rest: Option<RestLeader>,
@@ -165,6 +168,7 @@ impl StartReplication {
             roles: self.roles.clone(),
             leader_policy: self.leader_policy.clone(),
             leader_position: self.leader_position.clone(),
+            filled_from: self.filled_from.clone(),
             taken: None,
             rest: self.rest.clone(),
         }
@@ -233,6 +237,16 @@ impl ResumeReplication {
 }
 
 impl StopReplication {
+    /// Stops a replication whose leader index may still exist. What an unfinished copy was to replace is retired, so that it cannot expire.
+    pub(super) fn give_up(&self, state: &mut ClusterState) -> Result<()> {
+        let sources: Vec<IndexUuid> = state.deleted_sources_of(&self.follower_index).cloned().collect();
+        self.apply(state)?;
+        for uuid in &sources {
+            state.retired.get_mut(uuid).into_iter().for_each(|retired| Arc::make_mut(retired).expires = false);
+        }
+        Ok(())
+    }
+
     pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
         let entry = Arc::clone(entry_of(state, &self.follower_index)?);
         let unfinished = state.indices.get(&self.follower_index).filter(|index| entry.follows(index) && !index.all_shards_have_started());

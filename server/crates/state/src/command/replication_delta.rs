@@ -112,6 +112,7 @@ impl FollowAgain {
             roles: self.roles.clone(),
             leader_policy: self.leader_policy.clone(),
             leader_position: self.leader_position.clone(),
+            filled_from: None,
             taken: None,
             rest: None,
         };

@@ -126,6 +126,7 @@ pub(super) fn following(index: CreateIndex, leader_index: &str, leader_uuid: Ind
         roles: None,
         leader_policy: None,
         leader_position: None,
+        filled_from: None,
         rest: None,
     }
 }

@@ -12,6 +12,7 @@ use std::time::Duration;
 use tandem_common::settings::catalogue::RESIZE_SOURCE_UUID;
 use tandem_common::{Context, IndexUuid, feature_level, poll_until};
 use tandem_state::groups::{Group, Replacement, Replacements, Source};
+use tandem_state::retired::{Retired, RetiredReason};
 use tandem_state::{ClusterState, IndexMetadata, IndexState, ReplicationEntry};
 
 /// How long a plan waits for a copy to catch up. An ordinary swap of aliases then arrives in one step.
@@ -177,10 +178,20 @@ impl<'a> View<'a> {
             .is_some_and(|alias| alias.is_write_index == Some(true) || alias.writes_when_promoted)
     }
 
+    /// Returns the member that was last deleted with the name of a new index, or else with one of its aliases.
+    fn deleted_before(&self, new: &Replacement) -> Option<(IndexUuid, Source)> {
+        let was_member = |retired: &Retired| retired.group == self.group.name && retired.reason == RetiredReason::Deleted;
+        let had_alias = |retired: &Retired| retired.aliases.keys().chain([&retired.index]).any(|name| new.aliases.contains(name));
+        let fitting = self.state.retired.iter().filter(|(_, old)| was_member(old) && (old.index == new.index || had_alias(old)));
+        let (uuid, old) = fitting.max_by_key(|(_, old)| (old.index == new.index, old.at_millis))?;
+        Some((uuid.clone(), Source { index: old.index.clone(), aliases: old.aliases.clone(), ..Source::default() }))
+    }
+
     /// Returns what a leader index replaces, if anything.
     fn replacement_by(&self, listed: &LeaderIndex) -> Option<Replacement> {
         let (earlier, is_new) = (self.earlier.get(&listed.uuid), !self.members.contains_key(&listed.uuid));
-        if earlier.is_none() && !is_new && self.losers.is_empty() {
+        let is_whole = self.whole.contains_key(&listed.uuid);
+        if earlier.is_none() && !is_new && is_whole && self.losers.is_empty() {
             return None;
         }
         let index = self.group.rule.follower_of(&listed.name)?;
@@ -194,6 +205,9 @@ impl<'a> View<'a> {
             sources.extend(self.whole.get(&uuid).map(|index| source(index)));
         }
         sources.extend(self.leaving.get(replacement.index.as_str()).filter(|_| replacement.is_filled).map(|index| source(index)));
+        if sources.is_empty() && replacement.sources.is_empty() && replacement.is_filled && !is_whole {
+            sources.extend(self.deleted_before(&replacement));
+        }
         // The write index of an alias does not replace an earlier index of it that retention deletes.
         for (alias, losers) in replacement.aliases.iter().filter_map(|alias| Some((alias, self.losers.get(alias.as_str())?))) {
             let may_be_earlier = !replacement.is_filled && self.is_write_index(listed, alias);

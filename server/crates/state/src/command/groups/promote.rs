@@ -127,7 +127,7 @@ impl PromoteGroup {
                 // An incomplete bootstrap is unusable, so stopping the replication deletes the index.
                 let dropped = state.indices.get(&name).filter(|_| state.feature_level >= feature_level::RETIRED_INDICES).cloned();
                 let stop = StopReplication { follower_index: name, histories: Vec::new(), highest_op_term: PrimaryTerm(0), term_offset: 0 };
-                stop.apply(state)?;
+                stop.give_up(state)?;
                 dropped.inspect(|dropped| write_aliases::roll_back(state, dropped));
             }
         }
