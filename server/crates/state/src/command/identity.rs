@@ -1,7 +1,7 @@
 //! Gives a copy of a cluster an identity of its own, and takes away all by which it would act on other clusters or in their name.
 
 use super::nodes::unassign_all;
-use super::{Facts, StopReplication, groups};
+use super::{Facts, StopReplication, delay, groups};
 use crate::{ClusterState, UnassignedReason};
 use std::sync::Arc;
 use tandem_common::settings::catalogue::{ALLOWED_FORWARDERS, MAY_HOLD_WRITES, STANDBY_ALLOWED_CLUSTERS, SYNCHRONOUS_FOLLOWERS};
@@ -52,6 +52,7 @@ pub fn take_identity(state: &mut ClusterState, uuid: &str, facts: &mut Facts) {
 
 /// Makes every follower a regular index, and ends whatever waits for another cluster.
 fn end_replication(state: &mut ClusterState, facts: &mut Facts) {
+    let promotion = delay::promote_held(state, facts);
     for name in state.replications.keys().cloned().collect::<Vec<_>>() {
         let shards = state.indices.get(&name).map(|index| index.shards.as_slice()).unwrap_or_default();
         let highest = shards.iter().map(|shard| shard.primary_term.0).max().unwrap_or(0);
@@ -60,6 +61,7 @@ fn end_replication(state: &mut ClusterState, facts: &mut Facts) {
         // This fails only if the entry is gone already.
         let _ = StopReplication { follower_index: name, histories, highest_op_term, term_offset }.apply(state);
     }
+    promotion.finish(state);
     state.follow_rules.clear();
     state.leader_positions.clear();
     state.groups.clear();

@@ -17,7 +17,7 @@ pub use fork::CrossFork;
 pub use journal::{LevelCeilings, NoteMetadata};
 pub(in crate::command) use journal::{begin_holding, note_following_again, note_moment, note_resync, settle_aliases};
 pub use promotion::PromotionTarget;
-pub(in crate::command) use promotion::{begin_promotion, stop_holding};
+pub(in crate::command) use promotion::{begin_promotion, promote_held, stop_holding};
 pub use release::ReleaseMoment;
 
 use super::Facts;

@@ -86,6 +86,21 @@ pub(in crate::command) fn begin_promotion(
     Ok(promotion)
 }
 
+/// Prepares the `.held-` indices for the end of all replications, as a promotion of their groups to the newest state does.
+pub(in crate::command) fn promote_held(state: &mut ClusterState, facts: &mut Facts) -> Promotion {
+    let held = state.indices.values().filter(|index| index.is_held() && index.all_shards_have_started());
+    let held: Vec<String> = held.map(|index| index.name.clone()).collect();
+    let mut promotion = Promotion { renames: Vec::new() };
+    for name in held {
+        journal::begin_holding(state, &name);
+        let moment = state.group_of_follower(&name).and_then(|group| group.moments.newest());
+        let renames = renames_of(state, &name, moment.map(Arc::as_ref), true);
+        open(state, facts, &name, None, !renames.is_empty());
+        promotion.renames.extend(renames);
+    }
+    promotion
+}
+
 /// Applies everything that a follower index holds back, before its replication is stopped.
 pub(in crate::command) fn stop_holding(state: &mut ClusterState, name: &str) {
     release::release_all(state, None, name);

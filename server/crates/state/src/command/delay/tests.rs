@@ -192,6 +192,15 @@ fn a_promotion_without_a_target_gives_the_name_to_the_newer_index_and_deletes_no
 }
 
 #[test]
+fn a_new_identity_gives_the_name_to_the_newer_index_and_deletes_nothing() {
+    let mut west = recreated();
+    super::super::identity::take_identity(&mut west.0, "copy", &mut facts());
+    assert_eq!((&west.0.indices["shop"].uuid, &west.0.indices[".held-l1"].uuid), (&uuid("u-.held-l2"), &uuid("u-shop")));
+    assert_eq!((west.shows("shop"), west.shows(".held-l1")), ((None, 1, vec!["a1"]), (None, 1, vec![])));
+    assert!(!west.0.indices["shop"].is_hidden() && west.0.delays.journals.is_empty());
+}
+
+#[test]
 fn a_promotion_has_the_metadata_of_its_moment_and_fails_once_a_release_has_passed_it() {
     let mut west = West::new();
     for (seq_no, version) in [(5, 2), (7, 3), (9, 4)] {
