@@ -109,3 +109,29 @@ fn deleted_indices_go_when_they_are_purged_expire_or_fill_the_disk_and_retired_o
     becomes(1, folders);
     assert_eq!((deleted_names(&west).len(), retired_names(&west)), (0, vec!["shop-stray".to_owned()]));
 }
+
+#[test]
+fn restored_backing_indices_stay_out_of_the_stream_of_the_leader() {
+    let [east, west] = clusters(["east", "west"]);
+    put(&west, "/_cluster/settings", &json!({"persistent": {"plugins.replication.replicate.delete_index": true}}));
+    put(&east, "/_index_template/logs", &json!({"index_patterns": ["shop-logs"], "data_stream": {}}));
+    let append = || east.must(201, "POST", "/shop-logs/_doc", Some(&json!({"@timestamp": 1})));
+    let restore = |index: &str| format!("{}/_restore", deleted_path(&west, index));
+    let (first, second) = (".ds-shop-logs-000001", ".ds-shop-logs-000002");
+    append();
+    east.must(200, "POST", "/shop-logs/_rollover", None);
+    put(&west, GROUP, &definition(&east, &west));
+    syncing(&west, 2);
+    east.must(200, "DELETE", "/_data_stream/shop-logs", None);
+    west.must(200, "POST", &restore(second), None);
+
+    append();
+    becomes([second], || retired_names(&west));
+    syncing(&west, 1);
+    let stream = get(&west, "/_data_stream/shop-logs")["data_streams"][0].take();
+    assert_eq!((&stream["generation"], &stream["indices"][0]["index_name"]), (&json!(1), &json!(first)));
+
+    let refusal = west.must(400, "POST", &restore(first), Some(&json!({"index": second})));
+    assert!(refusal.to_string().contains("would join data stream [shop-logs]"), "{refusal}");
+    west.must(200, "POST", &restore(first), Some(&json!({"index": "saved"})));
+}

@@ -129,3 +129,23 @@ fn a_single_follower_and_a_rule_keep_their_index_and_their_pipelines() {
     assert!(has(&west, "new", "1"));
     assert_eq!(pipelines(&west), ["changed new"]);
 }
+
+#[test]
+fn newer_documents_can_be_restored_if_the_old_copy_deletes_their_index_unseen() {
+    let [mut east, mut west] = clusters(["east", "west"]);
+    set(&west, &json!({"plugins.replication.replicate.delete_index": true}));
+    create(&east, "shop-orders");
+    write(&east, "shop-orders", "1");
+    put(&west, GROUP, &definition(&east, &west));
+    syncing(&west, 1);
+    let copy = copy_disks(&mut east);
+    write(&east, "shop-orders", "2");
+    becomes(true, || has(&west, "shop-orders", "2"));
+    west.kill();
+    put_back(&mut east, &copy);
+    east.must(200, "DELETE", "/shop-orders", None);
+    west.restart();
+
+    west.must(200, "POST", &format!("{}/_restore", deleted_path(&west, "shop-orders")), None);
+    becomes(true, || has(&west, "shop-orders", "2"));
+}

@@ -123,6 +123,8 @@ pub const STATE_LINEAGE: u32 = 11;
 pub const KEPT_DELETIONS: u32 = 11;
 /// A follower keeps the sources of an index until it has copied that index.
 pub const REPLACEMENTS: u32 = 11;
+/// Nothing is restored into a data stream that a group follows.
+pub const FOLLOWED_STREAMS: u32 = 11;
 /// A standby creates no index that its group covers.
 pub const STANDBY_PATTERN: u32 = 11;
 /// `alone_after` as an option of a group.

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_common::feature_level;
+use tandem_common::{Error, Result, feature_level};
 
 /// The start of the name of every backing index.
 const BACKING_PREFIX: &str = ".ds-";
@@ -97,6 +97,17 @@ impl ClusterState {
     /// Returns the backing indices of a stream, oldest first.
     pub fn backing_indices<'a>(&'a self, stream: &'a DataStream) -> impl Iterator<Item = &'a Arc<IndexMetadata>> {
         stream.indices.iter().filter_map(|name| self.indices.get(name))
+    }
+
+    /// Refuses to restore an index under a name by which it would join a stream that a group follows.
+    pub(crate) fn refuse_followed_stream(&self, index: &str) -> Result<()> {
+        let stream = split_backing_name(index).and_then(|(name, _)| self.data_streams.get_key_value(name));
+        let Some((name, stream)) = stream.filter(|_| self.feature_level >= feature_level::FOLLOWED_STREAMS) else { return Ok(()) };
+        let Some(group) = stream.indices.iter().find_map(|backing| self.group_of_follower(backing)) else { return Ok(()) };
+        Err(Error::illegal_argument(format!(
+            "index [{index}] would join data stream [{name}], which replication group [{}] follows; restore it under another name",
+            group.name
+        )))
     }
 
     /// Adds a backing index to its stream, which is created if need be. Does nothing for another index, or if an index or an alias has the

@@ -1,5 +1,6 @@
 //! Compares the indices of this cluster with the leader's, and decides what becomes of each. Pure.
 
+use super::streams::local_stream;
 use super::watch::{LeaderIndex, LeaderState};
 use crate::follower::auto_pause::has_lost_history;
 use std::collections::{BTreeMap, BTreeSet};
@@ -130,7 +131,10 @@ impl<'a> Differences<'a> {
             return;
         }
         let here = match (present, entry) {
-            (None, _) => Ok(Here::Nothing),
+            (None, _) => match local_stream(state, &name).filter(|_| group.is_delayed() && !is_first) {
+                Some(stream) => Err(format!("data stream [{stream}] exists, and may hold writes that the leader lacks")),
+                None => Ok(Here::Nothing),
+            },
             (Some(_), Some(entry)) if !group.would_start(&name, entry) => {
                 Err(format!("index [{name}] follows [{}:{}]; stop that replication first", entry.leader_alias, entry.leader_index))
             }

@@ -9,6 +9,7 @@ mod compare;
 mod plan;
 mod replacements;
 mod serve;
+mod streams;
 mod task;
 mod watch;
 

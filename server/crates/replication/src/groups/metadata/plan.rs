@@ -2,8 +2,8 @@
 
 use super::super::submit;
 use super::compare::{Here, LACKS, Wanted, compare};
-use super::replacements;
 use super::watch::LeaderState;
+use super::{replacements, streams};
 use crate::api::{self, StartRequest};
 use crate::resync::{self, Leader};
 use crate::{CcrServices, analysis, mapping_trial, overrides, roles, standby};
@@ -78,11 +78,15 @@ pub(super) async fn plan(
         submit(services, context, GroupCommand::KeepOpen(closed)).await?;
     }
     let planner = Planner { services, context, state, group, definitions: there.definitions.as_ref() };
+    let mut begun = Vec::new();
     for some in found.wanted.chunks(AT_ONCE) {
         for (wanted, step) in some.iter().zip(tandem_common::join_all(some.iter().map(|wanted| planner.step(wanted))).await) {
             match (step, &wanted.here) {
                 (Ok((step, retired)), _) => {
                     found.removed.extend(retired.map(|(uuid, reason)| (uuid, Some(reason))));
+                    if !matches!(step, TakeStep::Update(_)) && wanted.leader.backed_stream().is_some() {
+                        begun.push(wanted.name.clone());
+                    }
                     plan.add(group, wanted, step);
                 }
                 (Err(error), here) => {
@@ -101,6 +105,8 @@ pub(super) async fn plan(
             }
         }
     }
+    let strays = streams::strays(state, group, there, &found, &begun);
+    found.removed.extend(strays.into_iter().map(|uuid| (uuid, Some(RetiredReason::NotOnLeader))));
     if let Some(definitions) = &there.definitions {
         roles::require_definitions(services, context, group.rule.roles.as_ref())?;
         plan.standby = standby::plan(state, group, definitions, &plan.command.taken);

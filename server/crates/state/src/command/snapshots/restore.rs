@@ -127,6 +127,7 @@ impl StartRestore {
         if !state.alias(name).is_empty() {
             return Err(invalid("already exists as alias"));
         }
+        state.refuse_followed_stream(name)?;
         if state.data_streams.contains_key(name) {
             return Err(invalid("already exists as data stream"));
         }
