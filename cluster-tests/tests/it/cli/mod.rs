@@ -38,7 +38,7 @@ impl Ran {
 
     /// Asserts that standard output or error contains each of `parts`.
     #[track_caller]
-    fn says(&self, parts: &[&str]) {
+    pub(crate) fn says(&self, parts: &[&str]) {
         for part in parts {
             assert!(self.printed.contains(part) || self.errors.contains(part), "[{part}] is not in\n{}\n{}", self.printed, self.errors);
         }

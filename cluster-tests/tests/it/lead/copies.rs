@@ -54,6 +54,18 @@ fn await_refusal(node: &TestNode, words: &str) {
     assert_eq!(failover(node)["takeover"]["eligible"], false);
 }
 
+/// Requires that a follower whose leader is lost is not called an heir, and that its promotion does not claim to be complete.
+fn assert_promoted_with_a_warning(node: &TestNode) {
+    const WARNING: &str = "may lack acknowledged writes";
+    eventually(LIMIT, "it is no heir", || failover(node)["heirs"] == json!(["east"]));
+    let dry_run = node.must(200, "POST", &format!("{GROUP}/_promote?dry_run=true"), None);
+    let index = &dry_run["indices"]["shop-orders"];
+    assert!(index["warning"].as_str().is_some_and(|warning| warning.contains(WARNING)), "{dry_run}");
+    assert_ne!(index["synchronous"]["state"], "complete");
+    assert!(index["shards"].as_array().unwrap().iter().all(|shard| shard["missing_operations"] != 0), "{dry_run}");
+    at(node, "replication promote --group shop --yes").ends_with(0).says(&[&format!("shop: this cluster {WARNING}"), "unknown"]);
+}
+
 /// Requires that nobody is elected within two leases. An election that does not happen shows in no other way.
 fn assert_not_elected(node: &TestNode, witness: &TestNode) {
     let (epoch, began) = (vote_of(witness)["epoch"].take(), std::time::Instant::now());
@@ -85,6 +97,12 @@ fn a_follower_and_its_clone_do_not_take_over_until_a_person_has_kept_one() {
     assert_eq!(west.must(200, "GET", &format!("{GROUP}/_readiness"), None)["ready"], false);
     for node in [&*east, &*west, &clone, &regions.witness] {
         assert_eq!(findings(node, "cluster_cloned").len(), 1, "{}", node.url());
+    }
+    for node in [&*west, &clone] {
+        eventually(LIMIT, "the doctor says that a person has to choose", || {
+            let advice: Vec<String> = findings(node, "voter_objects").iter().map(|finding| finding["advice"].to_string()).collect();
+            !advice.is_empty() && advice.iter().all(|one| one.contains("does not end by itself") && one.contains("replication keep"))
+        });
     }
     clone.must(409, "POST", &format!("{GROUP}/_promote"), None);
 
@@ -126,6 +144,25 @@ fn a_follower_that_was_away_while_its_clone_confirmed_writes_is_no_heir() {
     regions.sides[0].kill();
     wait_for_lead(&regions.sides[1]);
     assert_has(&regions.sides[1], 0..10);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn the_promotion_of_a_kept_follower_whose_clone_confirmed_writes_warns_of_their_loss() {
+    let mut regions = protected();
+    let mut clone = copy_of(&regions.sides[1], "west");
+    let [east, west] = &mut regions.sides;
+    west.pause();
+    clone.restart();
+    write_all(east, 5..10);
+    east.kill();
+    west.resume();
+    eventually(LIMIT, "the witness notices", || vote_of(&regions.witness)["clones"].is_array());
+    clone.kill();
+    west.must(200, "POST", &format!("{VOTES}/_keep"), None);
+    await_refusal(west, "may lack acknowledged writes");
+    assert_eq!(vote_of(&regions.witness)["heirs"], json!(["east"]));
+    assert_promoted_with_a_warning(west);
 }
 
 #[test]
@@ -185,6 +222,7 @@ fn the_witness_knows_a_follower_from_an_old_image_of_its_disk() {
     west.restart();
     assert_not_elected(west, &regions.witness);
     await_refusal(west, "started from a copy of its data");
+    assert_promoted_with_a_warning(west);
 }
 
 #[test]

@@ -60,6 +60,19 @@ pub struct Promoted {
     pub lacks: Lacks,
     /// Whether the leader's writes waited for this follower, as of the last contact; `None` if it was never synchronous.
     pub synchronous: Option<serde_json::Value>,
+    /// Why acknowledged writes may be missing although the checkpoints do not show it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
+}
+
+impl Promoted {
+    /// Notes that the last contact with the leader proves nothing, because another cluster may have confirmed writes in this one's name.
+    pub(crate) fn put_in_doubt(&mut self, why: &str) {
+        self.warning = Some(why.to_owned());
+        if let Some(synchronous) = self.synchronous.as_mut().filter(|synchronous| synchronous["state"] == "complete") {
+            *synchronous = serde_json::json!({"state": "joining"});
+        }
+    }
 }
 
 /// The checkpoints of one promoted shard.

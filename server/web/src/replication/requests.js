@@ -61,7 +61,7 @@ export function reportOf(answer) {
     ...indices.flatMap(([index, { error }]) => (error ? [[index, error.reason]] : [])),
     ...Object.entries(answer.not_promoted ?? {}),
   ];
-  const missing = indices.flatMap(([, { shards = [] }]) => shards).reduce((sum, shard) => sum + shard.missing_operations, 0);
+  const missing = indices.flatMap(([, { shards = [] }]) => shards).reduce((sum, shard) => sum + (shard.missing_operations ?? 0), 0);
   const dropped = answer.way_back?.dropped_operations;
   const isBlind = indices.some(([, { leader }]) => leader === "unreachable");
   const findings = [
@@ -69,6 +69,7 @@ export function reportOf(answer) {
     dropped
       ? `${plural(dropped, "later operation")} given up, and saved in the folder dropped/ of the nodes.`
       : missing > 0 && `Missing: ${plural(missing, "operation")}.`,
+    ...new Set(indices.flatMap(([, { warning }]) => (warning ? [`Warning: ${warning}.`] : []))),
     isBlind && "What the leader took after its last answer is not counted.",
     ...indices.flatMap(([index, { lacks = {} }]) => Object.entries(lacks).map(([kind, names]) => `${index} lacks ${kind} ${names}.`)),
   ].filter(Boolean);

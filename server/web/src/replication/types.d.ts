@@ -21,7 +21,13 @@ export type RetiredIndex = { id: string; index: string; group: string; reason: s
 export type Promotion = {
   indices?: Record<
     string,
-    { leader?: string; error?: { reason: string }; shards?: { missing_operations: number }[]; lacks?: Record<string, string[]> }
+    {
+      leader?: string;
+      warning?: string;
+      error?: { reason: string };
+      shards?: { missing_operations: number | null }[];
+      lacks?: Record<string, string[]>;
+    }
   >;
   not_promoted?: Record<string, string>;
   way_back?: { dropped_operations: number };

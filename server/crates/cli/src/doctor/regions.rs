@@ -133,6 +133,25 @@ fn advise_going_alone(facts: &Facts, follower: &str, indices: &[&str], report: &
     }
 }
 
+/// Returns what ends a voter's objection of this type.
+fn advice_on_objection(kind: &str) -> &'static str {
+    match kind {
+        "waiting" => "After a start this ends by itself within seconds.",
+        "unsure" => {
+            "This ends once that voter has heard the other two. If one is lost for good, run `tandem replication keep` on that voter."
+        }
+        "behind" => {
+            "This ends once the leader has seen this cluster catch up. Bring the leader back if you can: a promotion may lose writes."
+        }
+        "cloned" => "This does not end by itself. Stop the copy, and run `tandem replication keep` on the cluster that stays.",
+        "barred" => {
+            "This does not end by itself. Stop this cluster, or start it with --new-identity. To keep it instead, stop the other, and \
+             run `tandem replication keep` here."
+        }
+        _ => "Run the doctor on that voter.",
+    }
+}
+
 fn failover(group: &Group, report: &mut Report<'_>) {
     let (name, lead) = (&group.name, group.lead());
     match text(&lead["state"]) {
@@ -166,7 +185,7 @@ fn failover(group: &Group, report: &mut Report<'_>) {
     for voter in items(&lead["voters"]).iter().filter(|voter| voter["objection"].is_string()) {
         let message = format!("the {} [{}] of the group {name} refuses this cluster", text(&voter["role"]), text(&voter["name"]));
         report.add(Warning, "voter_objects", format!("{message}: {}", text(&voter["objection"])));
-        report.advise("After a start this ends by itself, once the leader, the follower and the witness have heard each other.");
+        report.advise(advice_on_objection(text(&voter["objection_type"])));
     }
     if lead["takeover"]["eligible"] == false {
         let message = format!("this cluster would not take over the group {name}: {}", text(&lead["takeover"]["reason"]));

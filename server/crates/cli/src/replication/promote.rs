@@ -106,13 +106,16 @@ impl Promote {
     fn plan(&self, followers: &[Follower], groups: &[Group], rules: &[Rule]) -> Plan {
         let has_votes = |group: &&Group| group.lead()["mode"] == "automatic" && !self.accept_two_leaders;
         let voting: Vec<&str> = groups.iter().filter(has_votes).map(|group| group.name.as_str()).collect();
-        let mut plan = plan(followers, &voting, self.drain_timeout);
+        let doubted: Vec<&str> =
+            groups.iter().filter(|group| group.lead()["warning"].is_string()).map(|group| group.name.as_str()).collect();
+        let mut plan = plan(followers, &voting, &doubted, self.drain_timeout);
         plan.steps.splice(..0, rules.iter().map(|rule| format!("Pause the auto-follow rule {}.", rule.name)));
         for group in groups {
             let (name, held) = (&group.name, number(&group.status["tandem"]["delay"]["held_operations"]));
             if self.selection.indices.is_empty() {
                 plan.steps.push(format!("Lead the group {name}."));
             }
+            plan.warnings.extend(group.lead()["warning"].as_str().map(|warning| format!("{name}: {warning}.")));
             for (index, why) in group.not_followed() {
                 plan.warnings.push(format!("{name} does not follow {index}, which will be missing: {why}"));
             }
@@ -146,10 +149,16 @@ fn way_back(dry_run: &Value, is_partial: bool) -> Plan {
     }
     let lacking = way_back["warnings"].as_array().into_iter().flatten();
     plan.warnings.extend(lacking.map(|warning| format!("Not all writes are there: {}.", text(warning))));
+    plan.warnings.extend(warnings(dry_run).into_iter().map(|warning| format!("{name}: {warning}.")));
     if !is_partial {
         plan.warnings.extend(entries(&dry_run["not_promoted"]).map(|(index, why)| format!("{index} is not opened: {}.", text(why))));
     }
     plan
+}
+
+/// Returns the distinct warnings of the indices in a response.
+fn warnings(response: &Value) -> BTreeSet<&str> {
+    entries(&response["indices"]).filter_map(|(_, one)| one["warning"].as_str()).collect()
 }
 
 /// Merges the response or the error of a group into the response for all indices.
@@ -168,13 +177,15 @@ pub(super) async fn call(api: &Api, indices: &[&str], drain_timeout: Duration) -
     progress::during("promoting", api.within(ANSWER_WAIT_MAX).call("POST", &path, Some(&body))).await
 }
 
-/// `voting` names the groups whose leader is fenced by their votes.
-fn plan(followers: &[Follower], voting: &[&str], drain_timeout: Duration) -> Plan {
+/// `voting` names the groups whose leader is fenced by their votes, and `doubted` those whose last contact proves nothing.
+fn plan(followers: &[Follower], voting: &[&str], doubted: &[&str], drain_timeout: Duration) -> Plan {
     let mut plan = Plan { fields: json!({"indices": follower::to_json(followers)}), ..Plan::default() };
     follower::add_table(&mut plan.subject, followers, &[]);
     plan.steps.extend(voting.iter().map(|name| format!("Get the votes for the group {name}, which ends the lead of its leader.")));
     let is_fenced = |follower: &&Follower| follower.group().is_some_and(|group| voting.contains(&group));
-    let is_waited_for = |follower: &&Follower| follower.status["tandem"]["synchronous"]["state"] == "complete";
+    let is_waited_for = |follower: &&Follower| {
+        follower.status["tandem"]["synchronous"]["state"] == "complete" && follower.group().is_none_or(|group| !doubted.contains(&group))
+    };
     let those = |is_meant: fn(&Follower) -> bool| followers.iter().filter(|follower| is_meant(follower)).collect::<Vec<_>>();
     let named = |followers: &[&Follower]| listed(&followers.iter().map(|follower| follower.index.as_str()).collect::<Vec<_>>());
     let aliases = |followers: &[&Follower]| {
@@ -226,7 +237,11 @@ pub(super) fn add_report(page: &mut Page, response: &Value) {
             true => (Tone::Warning, "promoted"),
             false => (Tone::Bad, "failed"),
         };
-        let missing = if is_exact { grouped(missing) } else { format!("{} or more", grouped(missing)) };
+        let missing = match is_exact {
+            true => grouped(missing),
+            false if missing == 0 && one["warning"].is_string() => "unknown".to_owned(),
+            false => format!("{} or more", grouped(missing)),
+        };
         // An earlier state lacks the leader's later operations on purpose.
         let is_earlier = entries(&response["groups"]).any(|(_, group)| !group["way_back"]["indices"][index].is_null());
         let (leader, missing) = if is_earlier { Default::default() } else { (text(&one["leader"]).to_owned(), missing) };
@@ -246,6 +261,7 @@ pub(super) fn add_report(page: &mut Page, response: &Value) {
                 .extend((!lacking.is_empty()).then(|| (Tone::Warning, format!("{index} needs what this cluster lacks: {kind} {lacking}"))));
         }
     }
+    notes.extend(warnings(response).into_iter().map(|warning| (Tone::Warning, warning.to_owned())));
     for (name, group) in entries(&response["groups"]) {
         if !group["error"].is_null() {
             notes.push((Tone::Bad, format!("the group {name} is not promoted: {}", reason(&group["error"]))));
@@ -274,7 +290,7 @@ mod tests {
     fn the_plan_warns_of_data_loss_if_the_leader_is_unreachable() {
         let tandem = json!({"leader": "unreachable", "lag": {"operations": 3, "bytes": 9, "seconds": 12.0}});
         let status = json!({"indices": {"a": {"status": "SYNCING", "leader_alias": "east", "tandem": tandem}, "b": {"status": "PAUSED"}}});
-        let plan = plan(&Follower::list(&status), &[], Duration::ZERO);
+        let plan = plan(&Follower::list(&status), &[], &[], Duration::ZERO);
         assert_eq!(plan.steps, ["End the replication of 2 indices, and open for writes here."]);
         assert!(plan.warnings[0].contains("3 operations") && plan.warnings[0].contains("the last 12s"), "{:?}", plan.warnings);
         assert!(plan.warnings[2].ends_with("missing: b."), "{:?}", plan.warnings);

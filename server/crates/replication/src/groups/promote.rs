@@ -76,16 +76,26 @@ pub async fn promote(services: &CcrServices, context: &Context, name: &str, requ
     if request.pushes_back {
         push::check_back(services, &state.followed_group(name)?.rule.leader_alias)?;
     }
+    // Asked first, because the voters do not judge a cluster that is being promoted by hand.
+    let doubt = lead::status(services, context, name).await.and_then(|status| status.doubt);
+    let with_doubt = |mut promoted: PromotedGroup| {
+        if let Some(why) = doubt {
+            // A promotion has asked a leader that answers for its checkpoints. A dry run only has those of the last contact.
+            promoted.indices.iter_mut().filter(|one| request.dry_run || !one.leader_answered).for_each(|one| one.put_in_doubt(why));
+        }
+        promoted
+    };
     if request.dry_run || !request.indices.is_empty() {
         if !request.indices.is_empty() {
             state.leads.refuse_while_on(name, "be promoted in part")?;
         }
-        return drain_and_open(services, context, name, &request).await;
+        return drain_and_open(services, context, name, &request).await.map(with_doubt);
     }
     // Validate the request before the leader is told to stop.
     plan(services, context, name, &request).await?;
     lead::promote_through_votes(services, context, name, request.accept_two_leaders, drain_and_open(services, context, name, &request))
         .await
+        .map(with_doubt)
 }
 
 /// Promotes a group for an automatic failover: without a drain, a report or a call to its leader. Returns once that is committed.

@@ -18,7 +18,7 @@ mod voting;
 pub(crate) use calls::{connection_to, identify, is_replaced};
 pub(crate) use configure::check_here;
 pub use configure::{check, configure, reconfigure, switch_off};
-pub use copies::{describe_clones, describe_objection, keep};
+pub use copies::{accepted_heirs, describe_clones, describe_objection, keep, objection_type};
 pub use promote::promote_through_votes;
 pub(crate) use rejoin_check::check_rejoin;
 pub use serve::{answer_renew, answer_take};

@@ -1,7 +1,7 @@
 //! The leader and the failover status of a group, as this node knows them.
 
 use super::requests::{GetReport, ask_manager};
-use super::{background, describe_objection};
+use super::{background, copies, describe_objection};
 use crate::{CcrServices, readiness};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -80,8 +80,10 @@ pub struct LeadStatus {
     pub state: &'static str,
     /// The newest record that this cluster knows.
     pub record: Arc<Record>,
-    /// The heirs that a quorum is known to have stored, by UUID.
+    /// The heirs that a quorum is known to have stored, by UUID; without this cluster if it is refused because of a copy.
     pub heirs: Vec<String>,
+    /// Why this cluster may lack acknowledged writes because of a copy, whatever its indices have noted.
+    pub doubt: Option<&'static str>,
     /// For how long this node still holds the lead.
     pub lease_left: Duration,
     /// Whether an operator has made this cluster lead without a quorum.
@@ -126,7 +128,9 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Op
         Err(Blocked::Opening) if seat.open_epoch().is_err() => "taking_over",
         Err(Blocked::Opening | Blocked::Expired | Blocked::Heirs) => "no_quorum",
     };
-    let heirs = seat.lead.settled.as_ref().unwrap_or(&seat.vote.record).heirs.iter().cloned().collect();
+    let (is_suspect, doubt) = (copies::is_suspect(seat, &report), copies::doubt(seat, &report));
+    let stored = &seat.lead.settled.as_ref().unwrap_or(&seat.vote.record).heirs;
+    let heirs = stored.iter().filter(|heir| !is_suspect || heir.as_str() != seat.me).cloned().collect();
     let record = Arc::clone(&seat.vote.record);
     let is_stray = |index: &&String| {
         state == "following"
@@ -134,7 +138,16 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Op
             && access::sees(&services.access, context, index)
     };
     let not_following = cluster_state.indices.keys().filter(is_stray).cloned().collect();
-    Some(LeadStatus { state, record, heirs, lease_left: left.unwrap_or_default(), is_forced: seat.lead.is_forced, not_following, report })
+    Some(LeadStatus {
+        state,
+        record,
+        heirs,
+        doubt,
+        lease_left: left.unwrap_or_default(),
+        is_forced: seat.lead.is_forced,
+        not_following,
+        report,
+    })
 }
 
 /// Returns whether this cluster would take a followed group over. Besides its own standing, that needs the witness's vote.

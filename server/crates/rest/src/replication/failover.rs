@@ -84,6 +84,8 @@ fn one_json(one: &Promoted) -> Value {
             });
             if shard.missing() > 0 {
                 body["missing_from_seq_no"] = (shard.follower_checkpoint + 1).into();
+            } else if one.warning.is_some() {
+                body["missing_operations"] = Value::Null;
             }
             body
         })
@@ -98,6 +100,9 @@ fn one_json(one: &Promoted) -> Value {
     }
     if let Some(synchronous) = &one.synchronous {
         body["synchronous"] = synchronous.clone();
+    }
+    if let Some(warning) = &one.warning {
+        body["warning"] = warning.as_str().into();
     }
     if let Some(failure) = &one.failure {
         body["error"] = errors::item(failure);

@@ -64,7 +64,7 @@ async fn votes(app: App, _call: Call) -> Result<Response> {
     let (own, votes) = (state.presence(""), state.leads.votes.values().filter(|vote| vote.record.terms.mode != Mode::Off));
     let one = |vote: &Vote| {
         let record = &*vote.record;
-        let mut body = record_json(record, record.heirs.iter());
+        let mut body = record_json(record, lead::accepted_heirs(vote).into_iter());
         body["group"] = record.group.as_str().into();
         body["voters"] = record.voters().map(|voter| voter_json(record, voter)).collect();
         add_clones(&mut body, record, &Clones::known_to(vote));
@@ -159,6 +159,7 @@ pub(super) fn render_lead(status: &LeadStatus) -> Value {
         }
         if let Some(objection) = report.objections.get(&voter.uuid) {
             body["objection"] = lead::describe_objection(*objection).into();
+            body["objection_type"] = lead::objection_type(*objection).into();
         }
         body
     };
@@ -169,6 +170,9 @@ pub(super) fn render_lead(status: &LeadStatus) -> Value {
     }
     if !status.not_following.is_empty() {
         body["not_following"] = json!(status.not_following);
+    }
+    if let Some(doubt) = status.doubt {
+        body["warning"] = doubt.into();
     }
     if status.is_forced {
         body["forced"] = true.into();
