@@ -115,3 +115,54 @@ fn a_paused_follower_neither_undoes_nor_ignores_a_change_on_the_leader_unnoticed
     put(west, ALONE_AFTER, &json!({"alone_after": "-1"}));
     assert_eq!(options(), [Value::Null, Value::Null]);
 }
+
+/// Creates `shop-strict`, which keeps waiting for the follower whatever the option of the group says.
+fn create_strict(node: &TestNode) {
+    put(node, "/shop-strict", &json!({"settings": {"number_of_replicas": 0, "index.plugins.replication.leader.alone_after": "-1"}}));
+}
+
+/// Sets the option on a leader whose follower is away.
+fn go_alone_after(node: &TestNode, limit: &str) {
+    put(node, &format!("{ALONE_AFTER}?accept_data_loss=true"), &json!({"alone_after": limit}));
+}
+
+#[track_caller]
+fn assert_is_strict(node: &TestNode) {
+    node.must(504, "PUT", &format!("/shop-strict/_alias/strict?{IMPATIENT}"), Some(&json!({})));
+    assert!(node.client().json("POST", "/shop-strict/_doc?timeout=3s", Some(&json!({}))).unwrap().0 >= 503);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_group_that_is_alone_does_not_wait_again_except_for_a_strict_index() {
+    let mut regions = protected(|east, _| {
+        create_behind(east, "shop-logs-000001", "logs");
+        create_strict(east);
+    });
+    regions.sides[WEST].kill();
+    let east = &regions.sides[EAST];
+    go_alone_after(east, "1s");
+    written_to(east, "logs");
+    // No request outlasts this limit, so one that waits for it fails.
+    go_alone_after(east, "1h");
+
+    assert_eq!(roll_over(east, "logs"), written_to(east, "logs"));
+    assert_eq!(written_to(east, "shop-orders"), "shop-orders");
+    assert_eq!(written_to(east, "shop-tomorrow"), "shop-tomorrow");
+    assert_eq!(failover(east)["heirs"], json!(["east"]));
+    assert_is_strict(east);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_strict_index_does_not_make_the_clone_of_another_strict() {
+    let mut regions = protected(|east, _| create_strict(east));
+    put(&regions.sides[EAST], "/shop-orders/_settings", &json!({"index.blocks.write": true}));
+    regions.sides[WEST].kill();
+    let east = &regions.sides[EAST];
+    go_alone_after(east, "1s");
+
+    east.must(200, "POST", "/shop-orders/_clone/shop-copy", None);
+    assert_eq!(failover(east)["heirs"], json!(["east"]));
+    assert_is_strict(east);
+}

@@ -97,7 +97,8 @@ impl ClusterService {
                 let confirmed = now.groups.get(&group.name).and_then(|group| group.confirmed.as_ref());
                 confirmed.is_some_and(|now| now.confirmed >= part.changed && !wait.names.iter().any(|name| now.unfollowed.contains(*name)))
             };
-            let patience = patience(after, group, &members).map(|limit| if part.is_awaited { limit } else { Duration::ZERO });
+            let patience = patience(&change.before, after, group, &members)
+                .map(|limit| if part.is_awaited { after.waited_for_follower(group).shorten(limit) } else { Duration::ZERO });
             if !wait.until(patience, &is_confirmed).await? {
                 self.submit(context, Command::Group(Box::new(GroupCommand::MetadataAlone(group.name.clone())))).await?;
                 wait.until(None, &|now| is_confirmed(now) || !may_be_heir(now, group)).await?;
@@ -110,23 +111,35 @@ impl ClusterService {
     }
 }
 
-/// Returns how long a change waits before it is acknowledged without the follower: as long as a write to its indices would, or to the
-/// group's if they are new. Without indices the group's option decides. `None` if the change is strict. Pure.
-fn patience(after: &ClusterState, group: &Group, members: &[(&ClusterState, &IndexMetadata)]) -> Option<Duration> {
+/// Returns how long a change waits before it is acknowledged without the follower: as long as a write to its indices would. If they are
+/// new, or it has none, it waits as the group's indices do, but no longer than its own limit. `None` if the change is strict. Pure.
+fn patience(before: &ClusterState, after: &ClusterState, group: &Group, members: &[(&ClusterState, &IndexMetadata)]) -> Option<Duration> {
     let holds_writes = |(state, index): &(&ClusterState, &IndexMetadata)| {
         let mut parts = state.synchronous.parts_of(&index.uuid).filter(|_| !state.is_unwritten(group, index));
         parts.find(|(key, _)| **key == group.peer.uuid).map(|(_, part)| part.state.holds_writes())
     };
-    let mut deciding = members.to_vec();
+    let (mut deciding, mut own) = (members.to_vec(), None);
     if members.iter().all(|member| holds_writes(member).is_none()) {
         deciding = after.members_of(group).into_iter().map(|index| (after, &**index)).collect();
+        own = own_limit(before, group, members);
     }
     if deciding.is_empty() {
         return group.awaited_metadata().is_none_or(|part| !part.is_awaited).then_some(Duration::ZERO).or(group.options.alone_after.limit);
     }
     deciding.retain(|member| holds_writes(member) == Some(true));
     let limits: Option<Vec<Duration>> = deciding.iter().map(|(state, index)| state.alone_after(index, &group.peer.uuid)).collect();
-    Some(limits?.into_iter().max().unwrap_or(JOINING_WAIT))
+    let longest = limits.map(|limits| limits.into_iter().max().unwrap_or(JOINING_WAIT));
+    longest.into_iter().chain(own).min()
+}
+
+/// Returns the longest `alone_after` of new indices and of those that they overwrite, or the group's option if there are no indices.
+/// `None` if one of them is strict.
+fn own_limit(before: &ClusterState, group: &Group, members: &[(&ClusterState, &IndexMetadata)]) -> Option<Duration> {
+    let overwritten =
+        members.iter().filter_map(|(_, index)| before.indices.get(&index.name)).map(|index| before.alone_after(index, &group.peer.uuid));
+    let limits: Option<Vec<Duration>> =
+        members.iter().map(|(state, index)| state.alone_after(index, &group.peer.uuid)).chain(overwritten).collect();
+    limits?.into_iter().max().or(group.options.alone_after.limit)
 }
 
 fn may_be_heir(state: &ClusterState, group: &Group) -> bool {

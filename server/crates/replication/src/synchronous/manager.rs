@@ -10,6 +10,7 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Context, IndexUuid, Result, feature_level, log};
 use tandem_state::command::synchronous::{SetFollowerPart, SynchronousCommand};
+use tandem_state::groups::Waited;
 use tandem_state::synchronous::{FollowerIndex, FollowerPart, PartState};
 use tandem_state::{ClusterState, IndexMetadata};
 
@@ -101,8 +102,15 @@ async fn round(services: &CcrServices, state: &ClusterState, activity: Option<u6
     let reports = reports(services, &context, state, &goals).await;
     let mut changes = Vec::new();
     let mut before = std::mem::take(&mut *services.synchronous.awaited.lock());
+    let waited: BTreeMap<&String, Waited> = state.groups.values().map(|group| (&group.name, state.waited_for_follower(group))).collect();
     for (index, key, wanted) in parts {
-        let case = case(state, index, &key, wanted);
+        let mut case = case(state, index, &key, wanted);
+        // A follower that is catching up keeps all its time to become complete.
+        let is_complete = case.part.is_some_and(|part| part.state == PartState::Complete);
+        let group = state.group_of_leader(index).filter(|group| is_complete && group.peer.uuid == key);
+        if let Some(waited) = group.and_then(|group| waited.get(&group.name)) {
+            case.alone_after = case.alone_after.map(|limit| waited.shorten(limit));
+        }
         let mut awaited_for = Duration::ZERO;
         if let Some(part) = case.part.filter(|part| part.state == PartState::Awaited) {
             let since = before.remove(&part.epoch).unwrap_or_else(clock::now);

@@ -4,11 +4,26 @@
 //! clusters tell each other theirs, and the later one counts.
 
 use super::Group;
+use crate::synchronous::PartState;
 use crate::{ClusterState, IndexMetadata};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use tandem_common::feature_level;
 use tandem_common::settings::catalogue::ALONE_AFTER;
+
+/// How long a group that is alone still waits. A follower that is back confirms in this time, so what it has caught up with stays complete.
+const ALONE_WAIT: Duration = Duration::from_secs(1);
+
+/// The longest `alone_after` among the indices of a group that are alone; zero if none is.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Waited(Duration);
+
+impl Waited {
+    /// Returns how long to wait in place of `limit`. A group does not wait again for as long as it has already waited in vain.
+    pub fn shorten(self, limit: Duration) -> Duration {
+        if limit <= self.0 { limit.min(ALONE_WAIT) } else { limit }
+    }
+}
 
 /// The option `alone_after` of a group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,6 +65,15 @@ impl ClusterState {
         group.options.alone_after.limit
     }
 
+    /// Returns how long a led group has waited in vain for its follower. An index that cannot catch up says nothing about the follower.
+    pub fn waited_for_follower(&self, group: &Group) -> Waited {
+        let peer = &group.peer.uuid;
+        let is_alone =
+            |index: &IndexMetadata| self.synchronous.parts_of(&index.uuid).any(|(key, part)| key == peer && part.state == PartState::Alone);
+        let alone = self.members_of(group).into_iter().filter(|index| is_alone(index) && self.is_replicable(index));
+        Waited(alone.filter_map(|index| self.alone_after(index, peer)).max().unwrap_or_default())
+    }
+
     /// Returns the `alone_after` to store for a group that comes with `offered`. Older nodes do not read the field.
     pub(crate) fn merged_alone_after(&self, offered: &Group) -> AloneAfter {
         let stored = self.groups.get(&offered.name).map(|stored| stored.options.alone_after).unwrap_or_default();
@@ -60,6 +84,13 @@ impl ClusterState {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_wait_that_the_group_has_been_through_is_shortened() {
+        let [short, waited, long] = [100, 35_000, 60_000].map(Duration::from_millis);
+        assert_eq!([short, waited, long].map(|limit| Waited(waited).shorten(limit)), [short, ALONE_WAIT, long]);
+        assert_eq!(Waited::default().shorten(waited), waited);
+    }
 
     #[test]
     fn the_later_value_counts_in_both_clusters_whatever_their_clocks_say() {

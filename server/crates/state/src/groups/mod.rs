@@ -9,7 +9,7 @@ mod moments;
 mod replacements;
 mod thinning;
 
-pub use alone_after::AloneAfter;
+pub use alone_after::{AloneAfter, Waited};
 pub use metadata::{MetadataPart, TakenMetadata};
 pub use moments::{IndexPosition, IndexPositions, MOMENTS_MAX, Moment, Moments, SEQ_NOS_MAX};
 pub use replacements::{Replacement, Replacements, Source};
