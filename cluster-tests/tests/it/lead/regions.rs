@@ -23,7 +23,12 @@ pub(crate) fn start_witness(name: &str) -> TestNode {
 
 impl Regions {
     pub(crate) fn start() -> Self {
-        let regions = Self::of(|name| TestNode::start(NODE, name), start_witness);
+        Self::start_with(|name| TestNode::start(NODE, name))
+    }
+
+    /// As [`Self::start`], with a function that starts east and west by name.
+    pub(crate) fn start_with(side: fn(&str) -> TestNode) -> Self {
+        let regions = Self::of(side, start_witness);
         regions.connect(|from, to, alias| {
             from.must(
                 200,

@@ -59,6 +59,70 @@ fn each_cluster_of_a_group_keeps_its_own_node_filters_through_switchovers() {
     assert_eq!(regions.leader_with_heir(), EAST);
 }
 
+/// Returns regions in the zones `a` and `b`. `shop-zoned` requires `a` in east, and west overrides that with `zone`.
+fn zoned_regions(zone: &str) -> Regions {
+    let regions = Regions::start_with(|name| {
+        TestNode::start_with(crate::NODE, name, &[if name == "east" { "node.attr.zone=a" } else { "node.attr.zone=b" }])
+    });
+    let [east, west] = &regions.sides;
+    regions.put_group(true, json!({"lease": LEASE}));
+    assert_eq!(regions.leader_with_heir(), EAST);
+    let mut group = get(west, GROUP)["definition"].take();
+    group["settings"] = json!({ZONE: zone});
+    put(west, GROUP, &group);
+    create_with(east, "shop-zoned", ZONE, "a");
+    becomes(Some(1), || count(west, "shop-zoned"));
+    assert_eq!(regions.leader_with_heir(), EAST);
+    regions
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn an_overridden_zone_stays_with_its_cluster_through_switchovers() {
+    for zone in ["b", ""] {
+        let regions = zoned_regions(zone);
+        let [east, west] = &regions.sides;
+        for (leader, new) in [(west, "shop-of-west"), (east, "shop-of-east")] {
+            switch_over(leader);
+            create_with(leader, new, "index.gc_deletes", "77s");
+            assert_eq!([east, west].map(|side| setting(side, "shop-zoned", ZONE)), ["a", zone]);
+            assert_eq!(setting(east, new, ZONE), Value::Null);
+        }
+    }
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_former_leader_keeps_its_zone_when_it_rejoins() {
+    let mut regions = zoned_regions("b");
+    lose(&mut regions, EAST);
+    rejoin(&mut regions, EAST);
+    assert_eq!(regions.sides.each_ref().map(|side| setting(side, "shop-zoned", ZONE)), ["a", "b"]);
+}
+
+#[test]
+fn a_group_is_not_ready_while_no_node_satisfies_the_filter_of_a_member_or_a_template() {
+    let [east, west] = zoned_pair();
+    create_with(&east, "shop-zoned", "index.gc_deletes", "77s");
+    let settings = json!({NAME: east.name()});
+    put(&east, "/_component_template/part", &json!({"template": {"settings": settings}}));
+    put(&east, "/_index_template/daily", &json!({"index_patterns": ["shop-day-*"], "composed_of": ["part"]}));
+    let mut group = definition(&east, &west);
+    group["templates"] = json!(["*"]);
+    put(&west, GROUP, &group);
+    syncing(&west, 1);
+    put(&east, "/shop-zoned/_settings", &json!({ZONE: "a"}));
+    let readiness = || get(&west, &format!("{GROUP}/_readiness"));
+    for named in ["index [shop-zoned]: require [zone:", "index template [daily]: require [_name:", "component template [part]: require"] {
+        eventually(LIMIT, named, || readiness()["problems"].to_string().contains(named));
+    }
+    assert_eq!(readiness()["ready"], false);
+
+    put(&east, "/shop-zoned/_settings", &json!({ZONE: null}));
+    put(&east, "/_component_template/part", &json!({"template": {"settings": {"number_of_replicas": 0}}}));
+    becomes(true, || readiness()["ready"].take());
+}
+
 #[test]
 fn a_follower_that_cannot_be_placed_says_why_and_an_override_places_it() {
     let [east, west] = zoned_pair();

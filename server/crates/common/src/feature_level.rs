@@ -131,7 +131,7 @@ pub const STANDBY_PATTERN: u32 = 11;
 pub const GROUP_ALONE_AFTER: u32 = 11;
 /// Putting a group restarts only the replications that it changes.
 pub const UNDISTURBED_MEMBERS: u32 = 11;
-/// Allocation filters that name nodes stay with their cluster, and overrides apply without a running shard.
+/// Allocation filters that name nodes or are overridden stay with their cluster, and overrides apply without a running shard.
 pub const FOLLOWER_PLACEMENT: u32 = 11;
 /// Incarnations, by which voters tell a cluster from its copies; a new identity for a copy.
 pub const INCARNATIONS: u32 = 11;

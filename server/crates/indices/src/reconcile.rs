@@ -673,6 +673,7 @@ mod tests {
             origin: IndexOrigin::Empty,
             shards: vec![shard],
             rollover_info: BTreeMap::new(),
+            own_filters: Vec::new(),
         };
         let (index, allocation_id, session) = (Arc::new(index), AllocationId("a".into()), session.map(SessionId));
         Desired {

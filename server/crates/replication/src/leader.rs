@@ -169,7 +169,15 @@ pub fn metadata_of(response: &wire::DescribeIndexResponse) -> Result<IndexMetada
     read_metadata(&response.metadata)
 }
 
-/// Parses the metadata of a leader index.
-pub(crate) fn read_metadata(json: &[u8]) -> Result<IndexMetadata> {
+/// Parses the metadata of a leader index for a command, without what some nodes of a cluster at feature level `level` would drop.
+pub(crate) fn read_metadata_at(json: &[u8], level: u32) -> Result<IndexMetadata> {
+    let mut index = read_metadata(json)?;
+    if level < tandem_common::feature_level::FOLLOWER_PLACEMENT {
+        index.own_filters.clear();
+    }
+    Ok(index)
+}
+
+fn read_metadata(json: &[u8]) -> Result<IndexMetadata> {
     serde_json::from_slice(json).map_err(|error| Error::Corrupt { reason: format!("the leader's index metadata cannot be read: {error}") })
 }

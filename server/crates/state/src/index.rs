@@ -39,6 +39,9 @@ pub struct IndexMetadata {
     /// The rollovers of this index, by alias or data stream.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub rollover_info: BTreeMap<String, super::streams::RolloverInfo>,
+    /// The keys of the allocation filters that were overridden when the index was promoted. Its followers keep their own for these.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub own_filters: Vec<String>,
 }
 
 /// Open or closed.

@@ -228,6 +228,7 @@ impl<'a> Plan<'a> {
             origin: IndexOrigin::Snapshot(Box::new(source)),
             shards: record.shards.iter().map(shard_of).collect(),
             rollover_info: record.rollover_info,
+            own_filters: Vec::new(),
         })
     }
 

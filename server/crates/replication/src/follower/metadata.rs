@@ -126,6 +126,7 @@ mod tests {
             origin: IndexOrigin::Empty,
             shards: Vec::new(),
             rollover_info: Default::default(),
+            own_filters: Vec::new(),
         }
     }
 

@@ -105,6 +105,7 @@ pub(super) mod tests {
             origin: IndexOrigin::Empty,
             shards: vec![shard; shards],
             rollover_info: BTreeMap::new(),
+            own_filters: Vec::new(),
         }
     }
 

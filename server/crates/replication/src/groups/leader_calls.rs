@@ -46,7 +46,7 @@ pub(super) async fn take_moment(services: &CcrServices, state: &ClusterState, gr
     };
     let response = services.remotes.get(state, &group.rule.leader_alias)?.take_moment(request, limit).await?;
     check_peer(group, &response.cluster_uuid, &response.cluster_name)?;
-    read(response)
+    read(response, state.feature_level)
 }
 
 /// Asks the leader for a fingerprint of its activity, and its wall clock. Returns `None` if it gives none, as with an older release.
@@ -99,7 +99,7 @@ fn known(state: &ClusterState, group: &Group) -> Vec<wire::KnownIndex> {
     known.collect()
 }
 
-fn read(response: wire::TakeMomentResponse) -> Result<LeaderMoment> {
+fn read(response: wire::TakeMomentResponse, level: u32) -> Result<LeaderMoment> {
     let mut moment = LeaderMoment {
         at_millis: response.at_millis,
         age: Duration::from_millis(response.age_millis),
@@ -108,7 +108,7 @@ fn read(response: wire::TakeMomentResponse) -> Result<LeaderMoment> {
     };
     for index in response.indices {
         if !index.metadata.is_empty() {
-            moment.metadata.push(Arc::new(crate::leader::read_metadata(&index.metadata)?));
+            moment.metadata.push(Arc::new(crate::leader::read_metadata_at(&index.metadata, level)?));
         }
         let position = IndexPosition {
             name: index.name,

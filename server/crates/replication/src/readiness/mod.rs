@@ -5,6 +5,7 @@
 mod digests;
 mod last_seen;
 mod members;
+mod placement;
 
 pub use digests::Differences;
 pub(crate) use digests::Digests;
@@ -214,6 +215,7 @@ async fn check_leader(
             .add("not_covered", format!("indices of the leader are in no group and have no follower: {}", named(&not_covered, bare.len())));
     }
     findings.add_definitions(&survey, &|_, _| true);
+    findings.add_index_filters(&state, singles.iter().filter(|name| is_shown(name)));
     let (mut groups, mut asked) = (Vec::new(), Vec::new());
     for group in &followed {
         asked.push(check_group(services, context, group, &survey, lag_max, source));
@@ -262,6 +264,7 @@ async fn check_group(
         findings.add_definitions(survey, &|kind, name| kept.has(kind, name));
     }
     findings.add_lacks(&state, group);
+    findings.add_group_filters(&state, group, &kept);
     let synchronous = part.filter(|_| group.options.synchronous).and_then(|part| Some(part["state"].as_str()?.to_owned()));
     if let Some(part) = synchronous.as_deref().filter(|part| *part != "complete") {
         findings.add("synchronous", format!("the leader may have acknowledged writes without this cluster, which is [{part}]"));

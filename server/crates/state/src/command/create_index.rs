@@ -60,6 +60,7 @@ impl CreateIndex {
             rollover_info: BTreeMap::new(),
             origin: self.origin.clone(),
             shards: self.histories.iter().map(shard).collect(),
+            own_filters: Vec::new(),
         };
         replicas::expand(&mut index, state.data_nodes());
         state.check_shards_limit(index.copies_configured())?;

@@ -269,6 +269,9 @@ impl StopReplication {
         if Arc::make_mut(&mut index.settings).remove(LEADER_INDEX.key).is_some() {
             index.settings_version += 1;
         }
+        if state.feature_level >= tandem_common::feature_level::FOLLOWER_PLACEMENT {
+            index.own_filters = crate::node_filters::overridden(&entry.overrides);
+        }
         index.origin = IndexOrigin::Empty;
         for (shard, history) in index.shards.iter_mut().zip(&self.histories) {
             shard.history = history.clone();

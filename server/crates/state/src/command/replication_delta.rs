@@ -90,6 +90,7 @@ impl FollowAgain {
         let leader = format!("{}:{}", self.leader_alias, self.leader_index);
         Arc::make_mut(&mut index.settings).set(LEADER_INDEX.key, leader);
         index.settings_version += 1;
+        index.own_filters.clear();
         index.replace_mapping(&self.mapping);
         index.origin =
             IndexOrigin::Leader { alias: self.leader_alias.clone(), index: self.leader_index.clone(), uuid: self.leader_uuid.clone() };

@@ -3,7 +3,7 @@
 use super::delete_index::DeleteIndex;
 use super::replication::{entry_of, stale};
 use super::{Facts, UpdateIndexSettings, overrides};
-use crate::node_filters::names_nodes;
+use crate::node_filters::{names_nodes, stays_with};
 use crate::{AliasMetadata, ClusterState, IndexMetadata, IndexState, LeaderVersions, ReplicationState};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -52,7 +52,7 @@ impl IndexMetadata {
 
     fn settings_except(&self, left_out: &[&Definition]) -> Settings {
         let is_left_out = |key: &str| NOT_COPIED.iter().chain(left_out).any(|setting| setting.key == key);
-        let wanted = |key: &str| !is_left_out(key) && !names_nodes(key) && scope_of(key) != Some(SettingScope::IndexPrivate);
+        let wanted = |key: &str| !is_left_out(key) && !stays_with(self, key) && scope_of(key) != Some(SettingScope::IndexPrivate);
         self.settings.iter().filter(|(key, _)| wanted(key)).map(|(key, value)| (key.to_owned(), value.clone())).collect()
     }
 
@@ -74,12 +74,12 @@ impl IndexMetadata {
 
     /// Returns the changes that make a follower's settings equal to these plus the overrides. Null removes a setting.
     pub fn changes_for_follower(&self, overrides: &Settings, follower: &Settings) -> Settings {
-        Self::changes(self.replicated_settings(), overrides, follower)
+        self.changes(self.replicated_settings(), overrides, follower)
     }
 
     /// As [`Self::changes_for_follower`], for a member of a group.
     pub(super) fn changes_for_member(&self, overrides: &Settings, follower: &Settings) -> Settings {
-        Self::changes(self.settings_except(&[]), overrides, follower)
+        self.changes(self.settings_except(&[]), overrides, follower)
     }
 
     /// Adds the changes that give a follower its leader's filters that name nodes, as nodes below feature level 11 do.
@@ -94,11 +94,11 @@ impl IndexMetadata {
         }
     }
 
-    fn changes(mut wanted: Settings, overrides: &Settings, follower: &Settings) -> Settings {
+    fn changes(&self, mut wanted: Settings, overrides: &Settings, follower: &Settings) -> Settings {
         wanted.apply(overrides);
         let expands = AUTO_EXPAND_REPLICAS.text(&wanted) != "false";
         // These are about the follower's own disks and nodes, so leave them alone.
-        let own = |key: &str| (key == BLOCKS_READ_ONLY_ALLOW_DELETE.key || names_nodes(key)) && overrides.get(key).is_none();
+        let own = |key: &str| (key == BLOCKS_READ_ONLY_ALLOW_DELETE.key || stays_with(self, key)) && overrides.get(key).is_none();
         let compared = |key: &str| can_change(key) && !own(key) && !(expands && key == NUMBER_OF_REPLICAS.key);
         let mut changes = Settings::new();
         for (key, value) in wanted.iter().filter(|(key, value)| compared(key) && follower.get(key) != Some(*value)) {

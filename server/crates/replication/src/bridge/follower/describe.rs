@@ -87,6 +87,7 @@ pub(super) async fn describe(connection: &Connection, name: &str, accepts_filter
         aliases_version,
         origin: IndexOrigin::Empty,
         rollover_info: BTreeMap::new(),
+        own_filters: Vec::new(),
     };
     let cluster_uuid = state["cluster_uuid"].as_str().unwrap_or_default().to_owned();
     Ok(Described { index, cluster_uuid, versions, mappings: translated.mappings })

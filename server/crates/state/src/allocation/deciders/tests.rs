@@ -52,6 +52,7 @@ fn state(cluster: &[(&str, &str)], index: &[(&str, &str)]) -> ClusterState {
         origin: IndexOrigin::Empty,
         rollover_info: Default::default(),
         shards: vec![ShardMetadata { primary_term: PrimaryTerm(1), in_sync, history: HistoryId("h".into()) }],
+        own_filters: Vec::new(),
     };
     let started = |name: &str, primary: bool| {
         let mut copy = unassigned(primary);
