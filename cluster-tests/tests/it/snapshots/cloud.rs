@@ -9,7 +9,7 @@ use tandem_cluster_tests::process::{TestNode, assert_same, free_port};
 use tempfile::TempDir;
 
 /// Starts a node that knows no credentials of the machine, and for which `services` is every metadata and token service.
-fn node(name: &str, services: &Bucket, settings: Vec<String>, variables: &[(&str, &str)]) -> TestNode {
+pub(super) fn node(name: &str, services: &Bucket, settings: Vec<String>, variables: &[(&str, &str)]) -> TestNode {
     let mut node = TestNode::new(NODE, name, name, settings);
     for name in ["ACCESS_KEY_ID", "SECRET_ACCESS_KEY", "SESSION_TOKEN", "SHARED_CREDENTIALS_FILE", "CONTAINER_CREDENTIALS_RELATIVE_URI"] {
         node.set_variable(&format!("AWS_{name}"), "");

@@ -47,6 +47,11 @@ fn a_false_listing_hides_and_removes_no_snapshot() {
         bucket.fail(move |request| (!request.target.contains("list-type")).then(|| (status, PAGE.to_owned())));
         both_fail("a web page");
     }
+    for body in ["", "404 page not found", r#"{"message":"no route"}"#] {
+        let reads_catalog = |target: &str| target.contains("catalog") && !target.contains("list-type");
+        bucket.fail(move |request| reads_catalog(&request.target).then(|| (404, body.to_owned())));
+        both_fail("does not say that the object is missing");
+    }
     bucket.fail(|_| None);
     assert_eq!(bucket.keys(), before);
 
@@ -102,6 +107,9 @@ fn the_folder_of_an_absent_mount_is_not_made_anew() {
     }
     node.must(500, "PUT", "/_snapshot/r", Some(&definition));
     assert_eq!(mount.read_dir().unwrap().count(), 0);
+    std::fs::create_dir(mount.join("tandem")).unwrap();
+    fails(&node, "PUT", "/_snapshot/r/t?wait_for_completion=true", "has no catalog");
+    std::fs::remove_dir(mount.join("tandem")).unwrap();
 
     std::fs::rename(&away, &mount).unwrap();
     snapshot(&node, "t", "a");

@@ -1,7 +1,7 @@
 //! A repository whose mount hangs. A named pipe in its catalog stands for that: opening it waits for a writer.
 
 use super::bucket::Bucket;
-use super::cloud::{node_with_keys, register};
+use super::cloud::{self, node_with_keys, register};
 use super::{LIMIT, Store, create_index, snapshot};
 use serde_json::json;
 use std::io::Write as _;
@@ -44,6 +44,28 @@ fn a_hung_mount_holds_up_only_its_own_repository() {
     });
     drop(waiting);
     assert_eq!(node.terminate().0, Some(0));
+}
+
+#[test]
+fn a_hung_file_of_credentials_holds_up_no_write() {
+    for setting in ["credentials_file", "identity_token_file"] {
+        let (bucket, folder) = (Bucket::start(), tempfile::tempdir().unwrap());
+        let pipe = folder.path().join("pipe");
+        nix::unistd::mkfifo(&pipe, nix::sys::stat::Mode::S_IRWXU).unwrap();
+        let settings = [format!("endpoint={}", bucket.url()), format!("{setting}={}", pipe.display()), "role_arn=role".to_owned()];
+        let settings = settings.iter().map(|setting| format!("s3.client.default.{setting}")).collect();
+        let mut node = cloud::node("hung-credentials", &bucket, settings, &[]);
+        node.must(200, "PUT", "/_snapshot/r?verify=false", Some(&json!({"type": "s3", "settings": {"bucket": "bucket"}})));
+        let count = std::thread::available_parallelism().unwrap().get() + 20;
+        let waiting: Vec<TcpStream> = (0..count).map(|_| unanswered(&node, "/_snapshot/r/_all")).collect();
+        eventually(LIMIT, "all of them wait", || {
+            node.must(200, "GET", "/_tasks", None).to_string().matches("cluster:admin/snapshot/get").count() == count
+        });
+        node.must(201, "PUT", "/b/_doc/1", Some(&json!({"n": 1})));
+        node.must(200, "GET", "/b/_doc/1", None);
+        drop(waiting);
+        assert_eq!(node.terminate().0, Some(0));
+    }
 }
 
 #[test]

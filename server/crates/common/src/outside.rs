@@ -4,6 +4,7 @@
 //! caller stops waiting at a limit. The threads are bounded, also for each target, so that one that hangs leaves room for the others.
 
 use crate::env::{clock, simulation};
+use crate::error::Result;
 use crate::{blocking, budget};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -11,6 +12,18 @@ use std::io;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::sync::{Semaphore, oneshot};
+
+static FILES: Outside = Outside::new("files", 32, 2);
+const FILES_LIMIT: Duration = Duration::from_secs(30);
+
+/// Runs `work`, which reads files that settings name, such as credentials and certificates. They may be on a mount that hangs. `target`
+/// names the file, or what the files are for.
+///
+/// # Errors
+/// `work` fails, or does not end in time.
+pub async fn read_files<T: Send + 'static>(target: &str, work: impl FnOnce() -> Result<T> + Send + 'static) -> Result<T> {
+    FILES.run(target, FILES_LIMIT, work).await?
+}
 
 /// The threads for one kind of call.
 pub struct Outside {

@@ -3,7 +3,8 @@
 //! A sweep first lists its candidates for removal, and then determines which objects were needed at one later instant. This is safe because
 //! a snapshot that starts after that instant can reuse only those objects, and its own objects are not among the candidates.
 //!
-//! That a listing lacks a snapshot is no evidence of its deletion. A tombstone is, and so is the store's answer that its objects are gone.
+//! That a listing lacks a snapshot is no evidence of its deletion. A tombstone is, and so is the store's answer that its marker,
+//! its manifest and its list of keys are gone.
 
 use super::Repository;
 use super::catalog::{ABANDONED_AFTER, Catalog, REQUESTS_MAX};
@@ -38,28 +39,50 @@ impl Repository {
         if !marks.is_empty() {
             marks = &marks - &garbage.iter().map(|(key, _)| layout::damage_key(key)).collect();
         }
-        let Needed { catalog, keys } = self.needed().await?;
+        let Needed { catalog, mut keys } = self.needed().await?;
         garbage.retain(|(key, _)| !keys.contains(key) && layout::owner_of(key).is_some_and(|uuid| !catalog.running.contains(uuid)));
-        let folders: BTreeSet<&str> = garbage.iter().filter_map(|(key, _)| layout::owner_of(key)).collect();
-        for uuid in folders.iter().filter(|uuid| !catalog.has_ended(uuid)) {
-            // In this order, because a marker is removed only after the manifest is written.
-            self.confirm_absent(&layout::marker_key(uuid)).await?;
-            self.confirm_absent(&layout::manifest_key(uuid)).await?;
+        keys.extend(self.keys_of_unlisted(&catalog, &folders_of(&garbage)).await?);
+        garbage.retain(|(key, _)| !keys.contains(key));
+        // A deletion leaves a tombstone, so a catalog without any entry explains no file.
+        if catalog.keys.is_empty() && !garbage.is_empty() {
+            log::warn!(repository = self.name, "no file is removed, because the catalog is empty");
+            return Ok(FileCount::default());
         }
         let probes = self.list(PROBES).await?;
-        let mut leftovers = overridden(&catalog, clock::wall_millis());
+        let (mut leftovers, tombstones) = overridden(&catalog, &keys, clock::wall_millis());
         leftovers.extend(probes.iter().map(|(key, _)| key.as_str()).filter(|key| is_old_probe(key, clock::wall_millis())));
         leftovers.extend(marks.iter().map(String::as_str));
-        // Remove them in order, so that a tombstone is never removed before the manifest that it overrides.
         for key in leftovers {
             self.remove(key).await?;
         }
         let removals: Vec<_> = garbage.iter().map(|(key, _)| self.remove(key)).collect();
         stream::iter(removals).buffer_unordered(REQUESTS_MAX).try_collect::<()>().await?;
-        for uuid in folders {
+        // Last, so that a tombstone is never removed before the manifest and the list of keys that it overrides.
+        for key in tombstones {
+            self.remove(key).await?;
+        }
+        for uuid in folders_of(&garbage) {
             self.store.prune(&format!("{DATA}{uuid}")).await.map_err(|error| self.failure(error))?;
         }
         Ok(FileCount { files: garbage.len() as u64, bytes: garbage.iter().map(|(_, length)| length).sum() })
+    }
+
+    /// Returns the keys that are needed by snapshots that have one of `folders`, but no entry in `catalog`. Fails if the store has an entry.
+    async fn keys_of_unlisted(&self, catalog: &Catalog, folders: &BTreeSet<&str>) -> Result<Vec<String>> {
+        let mut keys = Vec::new();
+        for uuid in folders {
+            if catalog.has_ended(uuid) {
+                continue;
+            }
+            // In this order, because a marker is removed only after the manifest is written.
+            self.confirm_absent(&layout::marker_key(uuid)).await?;
+            self.confirm_absent(&layout::manifest_key(uuid)).await?;
+            if let Some(needed) = self.read::<Vec<String>>(&layout::keys_key(uuid)).await? {
+                log::warn!(repository = self.name, folder = *uuid, "keeping the files of a snapshot that is neither listed nor deleted");
+                keys.extend(needed);
+            }
+        }
+        Ok(keys)
     }
 
     /// Deletes the unfinished snapshots of writers that are gone.
@@ -117,20 +140,26 @@ impl Repository {
     }
 }
 
-/// Returns the obsolete keys of the catalog, tombstones last.
-fn overridden(catalog: &Catalog, now: i64) -> Vec<&str> {
+fn folders_of(objects: &[(String, u64)]) -> BTreeSet<&str> {
+    objects.iter().filter_map(|(key, _)| layout::owner_of(key)).collect()
+}
+
+/// Returns the obsolete entries of the catalog, and its obsolete tombstones. One stays while the list of keys of its snapshot is `needed`.
+fn overridden<'a>(catalog: &'a Catalog, needed: &BTreeSet<String>, now: i64) -> (Vec<&'a str>, Vec<&'a str>) {
     let (mut entries, mut tombstones) = (Vec::new(), Vec::new());
     for key in &catalog.keys {
         let Some((uuid, kind)) = key.strip_prefix(CATALOG).and_then(|name| name.split_once('.')) else { continue };
         let deleted = catalog.deleted.get(uuid);
         if kind.starts_with("deleted-") {
-            tombstones.extend(deleted.filter(|millis| now.saturating_sub(**millis) > KEPT_MILLIS).map(|_| key.as_str()));
+            let is_old = deleted.is_some_and(|millis| now.saturating_sub(*millis) > KEPT_MILLIS);
+            if is_old && !needed.contains(&layout::keys_key(uuid)) {
+                tombstones.push(key.as_str());
+            }
         } else if deleted.is_some() || (kind == "running" && catalog.finished.contains(uuid)) {
             entries.push(key.as_str());
         }
     }
-    entries.extend(tombstones);
-    entries
+    (entries, tombstones)
 }
 
 fn is_old_probe(key: &str, now: i64) -> bool {

@@ -125,6 +125,30 @@ async fn a_sweep_removes_nothing_while_it_cannot_read_what_a_snapshot_needs() {
 }
 
 #[tokio::test]
+async fn a_snapshot_that_only_vanished_from_the_catalog_keeps_its_files() {
+    let folder = tempfile::tempdir().unwrap();
+    let repository = open(&folder).await;
+    take(&repository, "a").await;
+    begin(&repository, "b", &["a"], clock::wall_millis()).await;
+    finish(&repository, "b", &["a"]).await;
+    repository.write_tombstone("a").await.unwrap();
+    repository.remove(&layout::manifest_key("b")).await.unwrap();
+    assert_eq!(swept(&repository).await, "ab");
+    repository.write_tombstone("b").await.unwrap();
+    assert_eq!(swept(&repository).await, "");
+}
+
+#[tokio::test]
+async fn no_file_is_removed_while_the_catalog_is_empty() {
+    let folder = tempfile::tempdir().unwrap();
+    let repository = open(&folder).await;
+    repository.put(&file("x"), Bytes::new()).await.unwrap();
+    assert_eq!(swept(&repository).await, "x");
+    take(&repository, "a").await;
+    assert_eq!(swept(&repository).await, "a");
+}
+
+#[tokio::test]
 async fn a_crash_at_any_file_operation_leaves_each_listed_snapshot_whole() {
     let folder = tempfile::tempdir().unwrap();
     let disk = TestDisk::install(folder.path()).unwrap();

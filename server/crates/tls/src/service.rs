@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::NODES_DN;
-use tandem_common::{Error, Result, blocking, log};
+use tandem_common::{Error, Result, log, outside};
 
 /// How often certificate files are checked for changes, and generated certificates for expiry.
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
@@ -123,7 +123,8 @@ impl Tls {
             clock::sleep(WATCH_INTERVAL).await;
             for (port, known) in &mut stamps {
                 let (tls, port, before) = (Arc::clone(&self), *port, known.clone());
-                if let Ok(now) = blocking::run(move || Ok(tls.reload_if_needed(port, before))).await {
+                let target = format!("the certificates of {}", port.as_str());
+                if let Ok(now) = outside::read_files(&target, move || Ok(tls.reload_if_needed(port, before))).await {
                     *known = now;
                 }
             }

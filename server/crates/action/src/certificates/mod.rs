@@ -14,7 +14,7 @@ use crate::requests::GetCertificates;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_cluster::ClusterService;
-use tandem_common::{Context, Error, NodeId, Result, blocking, feature_level, log};
+use tandem_common::{Context, Error, NodeId, Result, blocking, feature_level, log, outside};
 use tandem_proto::cluster as wire;
 use tandem_tls::{Description, Port, Tls};
 
@@ -57,7 +57,7 @@ pub async fn list(services: &Services, context: &Context, nodes: &[NodeId]) -> R
 #[tandem_common::boxed]
 pub async fn reload(services: &Services, port: Port) -> Result<()> {
     let tls = tls_of(&services.cluster)?;
-    blocking::run(move || tls.reload(port)).await
+    outside::read_files(&format!("the certificates of {}", port.as_str()), move || tls.reload(port)).await
 }
 
 /// Sends the cluster's certificate authority to a new node that presents a join token issued by this node.

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::fs;
 use tandem_common::settings::catalogue::{WEBHOOK_ALLOWLIST, WEBHOOK_AUTHORITIES};
-use tandem_common::{Error, Result, Settings, blocking};
+use tandem_common::{Error, Result, Settings, outside};
 use tandem_tls::http;
 
 const JSON: &str = "application/json";
@@ -160,7 +160,7 @@ fn undelivered(status: u16, url: &Url, why: &str) -> Error {
 /// Rereads the trusted authorities, so that renewed ones need no restart.
 async fn client(services: &Services) -> Result<reqwest::Client> {
     let (settings, folder) = (Arc::clone(&services.settings), services.authenticator.folder().to_owned());
-    blocking::run(move || {
+    outside::read_files("the authorities of webhooks", move || {
         let files = WEBHOOK_AUTHORITIES.get(&settings).iter().map(|path| fs::read(&folder.join(path))).collect::<Result<Vec<_>, _>>()?;
         let authorities = files.join(&b'\n');
         let builder = http::client(Some(authorities.as_slice()).filter(|pem| !pem.is_empty()))?;

@@ -24,7 +24,7 @@ use tandem_common::settings::catalogue::{
     REST_AUTHORITIES, REST_AWS_CLIENT, REST_AWS_REGION, REST_CERTIFICATE, REST_KEY, REST_PASSWORD_FILE, REST_POLL_INTERVAL,
     REST_SOCKET_TIMEOUT, REST_TOKEN_FILE, REST_TOKEN_TYPE, REST_URLS, REST_USERNAME,
 };
-use tandem_common::{Error, Result, Settings, blocking};
+use tandem_common::{Error, Result, Settings, outside};
 use tandem_repository::AwsSigner;
 use tandem_tls::http;
 
@@ -251,7 +251,8 @@ impl Connection {
             return Ok(open);
         }
         let shared = Arc::clone(&self.0);
-        let open = Arc::new(blocking::run(move || Open::new(&shared.alias, &shared.settings, &shared.folder)).await?);
+        let target = format!("the files of the connection {}", shared.alias);
+        let open = Arc::new(outside::read_files(&target, move || Open::new(&shared.alias, &shared.settings, &shared.folder)).await?);
         *self.0.open.lock() = Some(Arc::clone(&open));
         Ok(open)
     }

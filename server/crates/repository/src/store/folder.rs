@@ -9,7 +9,7 @@
 
 use super::http::time_limit;
 use super::{Head, RECORD_BYTES_MAX, Source, Store};
-use crate::layout::{DATA, ROOT};
+use crate::layout::{CATALOG, CATALOG_LIST, DATA, ROOT};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
@@ -104,16 +104,28 @@ impl Folder {
             return Ok(());
         }
         let own = self.root.join(ROOT);
-        if length_of(&own)?.is_some() {
-            if let Some(mark) = &self.seen_mark {
-                // A full data disk must not stop a snapshot. The next access tries again.
-                fs::create_folders(mark).ok();
-            }
-        } else if self.seen_mark.as_ref().is_some_and(|mark| fs::exists(mark)) || used.iter().any(|location| self.is_at(location)) {
+        let is_used = || used.iter().any(|location| self.is_at(location));
+        let refusal = |fault: &str| {
             let cure = "mount its file system, or unregister the repository and register it again to begin an empty one";
-            return Err(Error::Io { reason: format!("the folder [{}] is missing: {cure}", own.display()) });
+            Error::Io { reason: format!("the folder [{}] {fault}: {cure}", own.display()) }
+        };
+        if length_of(&own)?.is_none() {
+            let is_known = self.seen_mark.as_ref().is_some_and(|mark| fs::exists(mark)) || is_used();
+            return if is_known { Err(refusal("is missing")) } else { Ok(()) };
+        }
+        if !used.is_empty() && !self.has_catalog()? && is_used() {
+            return Err(refusal("has held snapshots, but has no catalog"));
+        }
+        if let Some(mark) = &self.seen_mark {
+            // A full data disk must not stop a snapshot. The next access tries again.
+            fs::create_folders(mark).ok();
         }
         Ok(())
+    }
+
+    /// Whether the folder shows that it has held a snapshot. The published list stays when the last one is deleted. Blocking.
+    fn has_catalog(&self) -> Result<bool> {
+        Ok(length_of(&self.root.join(CATALOG_LIST))?.is_some() || !fs::list(&self.root.join(CATALOG))?.is_empty())
     }
 
     fn path(&self, key: &str) -> Result<PathBuf> {

@@ -13,7 +13,7 @@ use crate::options::Options;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use std::sync::Arc;
-use tandem_common::{Error, Result, Settings, blocking};
+use tandem_common::{Error, Result, Settings, outside};
 use tandem_state::snapshots::RepositoryMetadata;
 
 /// The types of repositories.
@@ -88,7 +88,11 @@ pub(crate) async fn open(metadata: &RepositoryMetadata, options: Options, node: 
     // Resolving the links in a location already touches its mount.
     match metadata.settings.text(if metadata.kind == "url" { "url" } else { "location" }) {
         Some(location) => folder::MOUNTS.run(location, http::time_limit(0), open).await?,
-        None => blocking::run(open).await,
+        None => {
+            let client = metadata.settings.text("client").unwrap_or("default");
+            let target = format!("the files of {}.client.{client}", metadata.kind);
+            outside::read_files(&target, open).await
+        }
     }
 }
 

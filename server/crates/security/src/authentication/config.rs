@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use tandem_common::env::fs;
 use tandem_common::settings::split_list;
-use tandem_common::{Result, blocking};
+use tandem_common::{Result, outside};
 
 /// The sign-in configuration.
 pub struct SignInConfig {
@@ -301,8 +301,8 @@ impl Authorities {
             Self::System => Ok(None),
             Self::Text(text) => Ok(Some(text.clone().into_bytes())),
             Self::File(path) => {
-                let path = path.clone();
-                blocking::run(move || Ok(Some(fs::read(&path)?))).await
+                let (target, path) = (path.display().to_string(), path.clone());
+                outside::read_files(&target, move || Ok(Some(fs::read(&path)?))).await
             }
         }
     }

@@ -8,7 +8,7 @@ use serde_json::Value;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Error, Result, blocking, json, log};
+use tandem_common::{Error, Result, json, log, outside};
 use tandem_tls::http;
 
 /// Older keys are fetched again, so that a withdrawn key stops working.
@@ -87,7 +87,8 @@ impl KeySet {
 
     async fn fetch(&self) -> Result<Vec<(Option<String>, DecodingKey)>> {
         let pem = self.authorities.pem().await?;
-        let client = blocking::run(move || http::client(pem.as_deref())?.build().map_err(failed)).await?;
+        let client =
+            outside::read_files("the authorities of key sets", move || http::client(pem.as_deref())?.build().map_err(failed)).await?;
         let url = match &self.location {
             Location::Keys(url) => url.clone(),
             Location::Discovery(url) => {

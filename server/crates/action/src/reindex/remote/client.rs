@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::fs;
 use tandem_common::settings::catalogue::{REINDEX_AUTHORITIES, REINDEX_CERTIFICATE, REINDEX_KEY};
-use tandem_common::{Error, Result, blocking};
+use tandem_common::{Error, Result, outside};
 use tandem_tls::{Issued, certified, http};
 
 /// The largest response, as in OpenSearch.
@@ -51,7 +51,7 @@ impl Client {
             setting_keys: [REINDEX_CERTIFICATE.to_string(), REINDEX_KEY.to_string()],
         };
         let (folder, remote) = (services.authenticator.folder().to_owned(), remote.clone());
-        blocking::run(move || Self::open(remote, &files, &folder)).await
+        outside::read_files("the certificates of reindex", move || Self::open(remote, &files, &folder)).await
     }
 
     /// Reads `files`, whose relative paths are resolved against the configuration `folder`. Blocking.

@@ -16,6 +16,11 @@ pub(super) fn is_web_page(body: &[u8]) -> bool {
     start.trim_start_matches('\u{feff}').trim_start().starts_with('<') && (start.contains("<html") || start.contains("<!doctype html"))
 }
 
+/// Whether the body of a 404 is the store's own word that there is no such object: that of S3 and Google Cloud Storage, or that of Azure.
+pub(super) fn says_no_such_object(body: &str) -> bool {
+    element(body, "Code").is_some_and(|code| ["NoSuchKey", "BlobNotFound"].contains(&code.trim()))
+}
+
 /// Returns why a body is not a whole page of a listing, if it is not.
 pub(super) fn listing_fault(body: &str) -> Option<&'static str> {
     let body = body.trim_start_matches('\u{feff}').trim();
@@ -65,6 +70,16 @@ mod tests {
             (String::new(), false),
         ] {
             assert_eq!(listing_fault(&body).is_none(), is_listing, "{body}");
+        }
+    }
+
+    #[test]
+    fn only_the_code_of_a_store_says_that_an_object_is_missing() {
+        for code in ["NoSuchKey", "BlobNotFound"] {
+            assert!(says_no_such_object(&format!("<?xml version='1.0'?><Error><Code>{code}</Code></Error>")));
+        }
+        for body in ["", "404 page not found", r#"{"message":"no route"}"#, "<Error><Code>NoSuchBucket</Code></Error>"] {
+            assert!(!says_no_such_object(body), "{body}");
         }
     }
 

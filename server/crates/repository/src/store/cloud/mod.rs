@@ -11,6 +11,7 @@ mod client;
 mod gcs;
 mod s3;
 mod s3_credentials;
+mod token_file;
 mod transport;
 
 pub use aws_signer::AwsSigner;
@@ -144,7 +145,7 @@ impl Store for Cloud {
     }
 }
 
-/// Turns "no such object" into `None`. The transport has made a missing bucket another error.
+/// Turns "no such object" into `None`. The transport has made any other 404 another error, unless it answers a `HEAD`.
 fn found<T>(outcome: object_store::Result<T>) -> Result<Option<T>> {
     match outcome {
         Ok(value) => Ok(Some(value)),

@@ -2,7 +2,7 @@
 
 use super::client::{Client, DEFAULT_CLIENT, base_of, url_of};
 use super::transport::{FEW_RETRIES, Server, Transport};
-use super::{Variables, failed, unusable};
+use super::{Variables, failed, token_file, unusable};
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey as Key, AwsCredential, AwsCredentialProvider};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use tandem_common::settings::catalogue::{
     S3_CREDENTIALS_FILE, S3_CREDENTIALS_SOURCE, S3_IDENTITY_TOKEN_FILE, S3_METADATA_ENDPOINT, S3_ROLE_ARN, S3_ROLE_SESSION_NAME,
     S3_STS_ENDPOINT,
 };
-use tandem_common::{Error, Result, blocking};
+use tandem_common::{Error, Result, outside};
 
 #[derive(Debug)]
 pub(super) enum Credentials {
@@ -34,10 +34,12 @@ impl Credentials {
             Error::illegal_argument(format!("[{}] is [{source}], which needs {what}", S3_CREDENTIALS_SOURCE.key_for(client.name)))
         };
         let builder = AmazonS3Builder::new().with_bucket_name("unused").with_region(region).with_retry(FEW_RETRIES);
+        let mut file: Option<String> = None;
         // The library turns to the instance metadata service unless all keys of another source are set, so each is checked here.
         let builder = match source.as_str() {
             "web_identity" => {
                 let token = client.text(&S3_IDENTITY_TOKEN_FILE).or_else(|| variable("AWS_WEB_IDENTITY_TOKEN_FILE"));
+                file.clone_from(&token);
                 let role = client.text(&S3_ROLE_ARN).or_else(|| variable("AWS_ROLE_ARN"));
                 let session = client.text(&S3_ROLE_SESSION_NAME).or_else(|| variable("AWS_ROLE_SESSION_NAME"));
                 let endpoint = client.text(&S3_STS_ENDPOINT).or_else(|| variable("AWS_ENDPOINT_URL_STS"));
@@ -59,6 +61,7 @@ impl Credentials {
             }
             "container" => {
                 let full = variable("AWS_CONTAINER_CREDENTIALS_FULL_URI").zip(variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"));
+                file = full.as_ref().map(|(_, token)| token.clone());
                 let builder = match (variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"), full) {
                     (Some(path), _) => builder.with_config(Key::ContainerCredentialsRelativeUri, path),
                     (None, Some((url, token))) => builder
@@ -81,7 +84,7 @@ impl Credentials {
             }
             _ => return Ok(Self::keys(client, variable)),
         };
-        Ok(Self::Role(Arc::clone(builder.build().map_err(unusable)?.credentials())))
+        Ok(Self::Role(token_file::guarded(Arc::clone(builder.build().map_err(unusable)?.credentials()), file)))
     }
 
     fn keys(client: &Client<'_>, variable: Variables<'_>) -> Self {
@@ -99,8 +102,8 @@ impl Credentials {
     pub(super) async fn get(&self) -> Result<Arc<AwsCredential>> {
         match self {
             Self::File(path, name) => {
-                let (path, name) = (path.clone(), name.clone());
-                blocking::run(move || read_credentials(&path, &name).map(Arc::new)).await
+                let (target, path, name) = (path.display().to_string(), path.clone(), name.clone());
+                outside::read_files(&target, move || read_credentials(&path, &name).map(Arc::new)).await
             }
             Self::Variables(credential) => Ok(Arc::clone(credential)),
             Self::Role(provider) => provider.get_credential().await.map_err(failed),

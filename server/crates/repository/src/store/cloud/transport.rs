@@ -168,7 +168,19 @@ impl Inner {
                 return Ok(Err(lasting(format!("status [{}], but {fault}", status.as_u16()))));
             }
         }
+        // The answer to a HEAD has no body to tell by. Nothing is removed on its word: a file that it calls missing is copied anew.
+        let is_foreign = status == StatusCode::NOT_FOUND
+            && head.method != Method::HEAD
+            && !matches!(self.server, Server::Credentials)
+            && !answer::says_no_such_object(&String::from_utf8_lossy(&body));
         let body = if status.is_success() { Ok(body.freeze()) } else { refusal(status, &String::from_utf8_lossy(&body)) };
+        let body = match body {
+            Ok(text) if is_foreign => {
+                let text = String::from_utf8_lossy(&text);
+                Err(lasting(format!("status [404], but the store does not say that the object is missing: {text}")))
+            }
+            body => body,
+        };
         Ok(body.map(|body| {
             let mut answer = HttpResponse::new(body.into());
             (*answer.status_mut(), *answer.headers_mut()) = (status, std::mem::take(response.headers_mut()));

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::env::net;
-use tandem_common::{Error, Result, blocking, log};
+use tandem_common::{Error, Result, log, outside};
 use tandem_tls::http;
 use tokio::sync::Semaphore;
 
@@ -91,7 +91,7 @@ impl Server {
         let tls = match &self.authorities {
             Some(authorities) => {
                 let pem = authorities.pem().await?;
-                Some(Arc::new(blocking::run(move || http::tls_config(pem.as_deref())).await?))
+                Some(Arc::new(outside::read_files("the authorities of directories", move || http::tls_config(pem.as_deref())).await?))
             }
             None => None,
         };
