@@ -69,7 +69,7 @@ pub enum FilledFrom {
 
 impl FilledFrom {
     /// Returns where the documents of a leader index came from, unless it began empty.
-    pub fn of(leader: &super::IndexMetadata) -> Option<Self> {
+    pub fn of(leader: &IndexMetadata) -> Option<Self> {
         let source = tandem_common::settings::catalogue::RESIZE_SOURCE_NAME.text(&leader.settings);
         if leader.is_restored() { Some(Self::Snapshot) } else { (!source.is_empty()).then(|| Self::Index(source.to_owned())) }
     }
