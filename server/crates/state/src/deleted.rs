@@ -77,19 +77,20 @@ impl ClusterState {
     }
 
     /// Iterates over the deleted indices that a follower may replace, if its first copy is unfinished or has failed: it has their name,
-    /// or was resized from them. One that was restored may replace any index of its leader.
+    /// or was resized from them. One that was restored or resized also replaces those whose aliases it has.
     pub(crate) fn deleted_sources_of<'a>(&'a self, follower: &'a str) -> impl Iterator<Item = &'a IndexUuid> {
         let entry = self.replications.get(follower);
         let copy = entry.and_then(|entry| self.indices.get(follower).filter(|index| entry.follows(index)));
         let entry = entry.filter(|_| copy.is_none_or(|copy| !copy.all_shards_have_started()));
         entry.into_iter().flat_map(move |entry| {
             let is_taken = move |name: &String| name == follower || copy.is_some_and(|copy| copy.aliases.contains_key(name));
-            let has_filled = move |(connection, index): &(String, String)| match &entry.filled_from {
-                Some(FilledFrom::Index(source)) => *connection == entry.leader_alias && index == source,
-                Some(FilledFrom::Snapshot) => *connection == entry.leader_alias,
-                None => false,
+            let has_filled = move |(connection, index): &(String, String)| {
+                *connection == entry.leader_alias && matches!(&entry.filled_from, Some(FilledFrom::Index(source)) if source == index)
             };
-            let is_source = move |retired: &Retired| is_taken(&retired.index) || retired.leader.as_ref().is_some_and(has_filled);
+            let is_source = move |retired: &Retired| {
+                let shares_alias = entry.filled_from.is_some() && retired.aliases.keys().any(is_taken);
+                is_taken(&retired.index) || shares_alias || retired.leader.as_ref().is_some_and(has_filled)
+            };
             self.deleted_indices().filter(move |(_, retired)| is_source(retired)).map(|(uuid, _)| uuid)
         })
     }

@@ -63,7 +63,7 @@ pub struct ReplicationEntry {
 pub enum FilledFrom {
     /// The leader index of this name, by a shrink, a split or a clone.
     Index(String),
-    /// A snapshot of any index.
+    /// A snapshot.
     Snapshot,
 }
 

@@ -121,7 +121,7 @@ fn patience(before: &ClusterState, after: &ClusterState, group: &Group, members:
     let (mut deciding, mut own) = (members.to_vec(), None);
     if members.iter().all(|member| holds_writes(member).is_none()) {
         deciding = after.members_of(group).into_iter().map(|index| (after, &**index)).collect();
-        own = own_limit(before, group, members);
+        own = group.options.alone_after.limit.and_then(|_| own_limit(before, group, members));
     }
     if deciding.is_empty() {
         return group.awaited_metadata().is_none_or(|part| !part.is_awaited).then_some(Duration::ZERO).or(group.options.alone_after.limit);

@@ -61,6 +61,17 @@ pub(super) async fn drain(
     }
 }
 
+/// Waits for the unfinished copies of a group whose leader is up, and fails as [`refuse_fallback`] after `limit`.
+pub(super) async fn await_replacements(services: &CcrServices, context: &Context, name: &str, limit: Duration) -> Result<()> {
+    if refuse_fallback(services, name).await.is_ok() {
+        return Ok(());
+    }
+    let waiting = Context::with_timeout(context.subject.clone(), context.action, limit);
+    let are_done = |state: &ClusterState| state.groups.get(name).is_none_or(|group| group.replacements.is_empty()).then_some(());
+    services.cluster.wait_for(&waiting, are_done).await;
+    refuse_fallback(services, name).await
+}
+
 /// Refuses to open a source in the place of an unfinished copy while the leader is up: that would drop the writes to the new index.
 pub(super) async fn refuse_fallback(services: &CcrServices, name: &str) -> Result<()> {
     let state = services.cluster.state();

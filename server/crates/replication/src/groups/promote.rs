@@ -1,7 +1,7 @@
 //! Promotes a group: one command makes all its members writable. They keep all received operations or, under a delay, go back to a retained
 //! moment.
 
-use super::drain::{drain, refuse_fallback};
+use super::drain::{await_replacements, drain, refuse_fallback};
 use super::{require_whole, submit};
 use crate::bridge::push;
 use crate::delay::{self, Target};
@@ -93,6 +93,9 @@ pub async fn promote(services: &CcrServices, context: &Context, name: &str, requ
     }
     // Validate the request before the leader is told to stop.
     plan(services, context, name, &request).await?;
+    if request.target.is_none() && !request.drain_timeout.is_zero() && state.seat(name).is_some() {
+        await_replacements(services, context, name, request.drain_timeout).await?;
+    }
     lead::promote_through_votes(services, context, name, request.accept_two_leaders, drain_and_open(services, context, name, &request))
         .await
         .map(with_doubt)

@@ -102,7 +102,9 @@ async fn round(services: &CcrServices, state: &ClusterState, activity: Option<u6
     let reports = reports(services, &context, state, &goals).await;
     let mut changes = Vec::new();
     let mut before = std::mem::take(&mut *services.synchronous.awaited.lock());
-    let waited: BTreeMap<&String, Waited> = state.groups.values().map(|group| (&group.name, state.waited_for_follower(group))).collect();
+    // One index may be alone while the follower is there. It is away if it has not confirmed the metadata either.
+    let away = state.groups.values().filter(|group| group.awaited_metadata().is_some_and(|part| !part.is_awaited));
+    let waited: BTreeMap<&String, Waited> = away.map(|group| (&group.name, state.waited_for_follower(group))).collect();
     for (index, key, wanted) in parts {
         let mut case = case(state, index, &key, wanted);
         // A follower that is catching up keeps all its time to become complete.

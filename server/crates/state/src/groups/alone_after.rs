@@ -66,7 +66,11 @@ impl ClusterState {
     }
 
     /// Returns how long a led group has waited in vain for its follower. An index that cannot catch up says nothing about the follower.
+    /// A group without the option never shortens a wait.
     pub fn waited_for_follower(&self, group: &Group) -> Waited {
+        if group.options.alone_after.limit.is_none() {
+            return Waited::default();
+        }
         let peer = &group.peer.uuid;
         let is_alone =
             |index: &IndexMetadata| self.synchronous.parts_of(&index.uuid).any(|(key, part)| key == peer && part.state == PartState::Alone);

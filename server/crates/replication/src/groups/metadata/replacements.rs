@@ -9,6 +9,7 @@ use crate::CcrServices;
 use crate::promote::{LOOK_INTERVAL, Promoted, observe};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+use tandem_common::env::clock;
 use tandem_common::settings::catalogue::RESIZE_SOURCE_UUID;
 use tandem_common::{Context, IndexUuid, feature_level, poll_until};
 use tandem_state::groups::{Group, Replacement, Replacements, Source};
@@ -17,6 +18,8 @@ use tandem_state::{ClusterState, IndexMetadata, IndexState, ReplicationEntry};
 
 /// How long a plan waits for a copy to catch up. An ordinary swap of aliases then arrives in one step.
 const CATCH_UP_WAIT: Duration = Duration::from_millis(500);
+/// How long after its deletion a member counts as the source of an index that is restored in its place.
+const DELETED_SOURCE_MILLIS: i64 = 24 * 60 * 60 * 1_000;
 /// How many copies are compared with their leader indices at once.
 const AT_ONCE: usize = 64;
 
@@ -102,7 +105,7 @@ fn is_marked(entry: &ReplicationEntry) -> bool {
     entry.taken.as_ref().is_some_and(|taken| taken.is_deleted)
 }
 
-/// What the members lose with a response of the leader. Pure.
+/// What the members lose with a response of the leader.
 struct View<'a> {
     state: &'a ClusterState,
     group: &'a Group,
@@ -180,8 +183,11 @@ impl<'a> View<'a> {
 
     /// Returns the member that was last deleted with the name of a new index, or else with one of its aliases.
     fn deleted_before(&self, new: &Replacement) -> Option<(IndexUuid, Source)> {
-        let was_member = |retired: &Retired| retired.group == self.group.name && retired.reason == RetiredReason::Deleted;
-        let had_alias = |retired: &Retired| retired.aliases.keys().chain([&retired.index]).any(|name| new.aliases.contains(name));
+        let since = clock::wall_millis().saturating_sub(DELETED_SOURCE_MILLIS);
+        let was_member = |old: &Retired| old.group == self.group.name && old.reason == RetiredReason::Deleted && old.at_millis >= since;
+        // An alias that other indices still have has not lost its data.
+        let is_vacant = |name: &String| new.aliases.contains(name) && self.state.alias(name).iter().all(|index| index.name == new.index);
+        let had_alias = |old: &Retired| old.aliases.keys().chain([&old.index]).any(is_vacant);
         let fitting = self.state.retired.iter().filter(|(_, old)| was_member(old) && (old.index == new.index || had_alias(old)));
         let (uuid, old) = fitting.max_by_key(|(_, old)| (old.index == new.index, old.at_millis))?;
         Some((uuid.clone(), Source { index: old.index.clone(), aliases: old.aliases.clone(), ..Source::default() }))
