@@ -123,7 +123,7 @@ pub(crate) async fn ask_leader(
     let asked =
         wire::DescribeIndexRequest { index: leader.to_owned(), role, user, feature_level: state.feature_level, ..Default::default() };
     let response = remote.describe_index(asked, ASK_LIMIT).await?;
-    let mut described = leader::metadata_of(&response)?;
+    let mut described = leader::metadata_of(&response, state.feature_level)?;
     check_leader(&state, alias, leader, &response, &described, request)?;
     super::mapping_trial::of_leader(&described).await?;
     roles::drop_foreign_aliases(services, request.roles.as_ref(), &request.follower_index, &mut described);
@@ -440,7 +440,7 @@ pub(crate) async fn plan_resume(
     }
     let remote = services.remotes.get(state, &entry.leader_alias)?;
     let response = remote.describe_index(describe_request(state, entry), ASK_LIMIT).await?;
-    let described = leader::metadata_of(&response)?;
+    let described = leader::metadata_of(&response, state.feature_level)?;
     if described.state == IndexState::Close && entry.taken.is_none() {
         return Err(Error::IndexClosed { index: entry.leader_index.clone(), uuid: described.uuid });
     }

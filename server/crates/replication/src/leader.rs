@@ -161,12 +161,12 @@ async fn chain(services: &Services, index: &IndexMetadata) -> Vec<String> {
     }
 }
 
-/// Parses the index metadata in a response.
+/// Parses the index metadata in a response, for a follower cluster at feature level `level`.
 ///
 /// # Errors
 /// The metadata cannot be parsed.
-pub fn metadata_of(response: &wire::DescribeIndexResponse) -> Result<IndexMetadata> {
-    read_metadata(&response.metadata)
+pub fn metadata_of(response: &wire::DescribeIndexResponse, level: u32) -> Result<IndexMetadata> {
+    read_metadata_at(&response.metadata, level)
 }
 
 /// Parses the metadata of a leader index for a command, without what some nodes of a cluster at feature level `level` would drop.

@@ -78,7 +78,13 @@ impl Repository {
             self.confirm_absent(&layout::marker_key(uuid)).await?;
             self.confirm_absent(&layout::manifest_key(uuid)).await?;
             if let Some(needed) = self.read::<Vec<String>>(&layout::keys_key(uuid)).await? {
-                log::warn!(repository = self.name, folder = *uuid, "keeping the files of a snapshot that is neither listed nor deleted");
+                log::warn!(
+                    repository = self.name,
+                    folder = *uuid,
+                    object = layout::keys_key(uuid),
+                    "keeping the files of a snapshot that is neither listed nor deleted; if it was deleted, remove this object by hand \
+                     and run _cleanup"
+                );
                 keys.extend(needed);
             }
         }

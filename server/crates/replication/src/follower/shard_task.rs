@@ -363,7 +363,7 @@ impl ShardTask {
         let remote = self.services.remotes.get(&state, &entry.leader_alias)?;
         let response =
             remote.describe_index(wire::DescribeIndexRequest { position, ..describe_request(&state, entry) }, CALL_LIMIT).await?;
-        let leader = leader::metadata_of(&response)?;
+        let leader = leader::metadata_of(&response, state.feature_level)?;
         if leader.uuid != entry.leader_uuid {
             return Err(Error::IndexNotFound { index: entry.leader_index.clone() });
         }

@@ -145,7 +145,7 @@ impl Store for Cloud {
     }
 }
 
-/// Turns "no such object" into `None`. The transport has made any other 404 another error, unless it answers a `HEAD`.
+/// Turns "no such object" into `None`. The transport has made any other 404 another error, unless it answers a `HEAD` or a `DELETE`.
 fn found<T>(outcome: object_store::Result<T>) -> Result<Option<T>> {
     match outcome {
         Ok(value) => Ok(Some(value)),

@@ -169,8 +169,10 @@ impl Inner {
             }
         }
         // The answer to a HEAD has no body to tell by. Nothing is removed on its word: a file that it calls missing is copied anew.
+        // Some stores answer the DELETE of a missing object without a code.
         let is_foreign = status == StatusCode::NOT_FOUND
             && head.method != Method::HEAD
+            && head.method != Method::DELETE
             && !matches!(self.server, Server::Credentials)
             && !answer::says_no_such_object(&String::from_utf8_lossy(&body));
         let body = if status.is_success() { Ok(body.freeze()) } else { refusal(status, &String::from_utf8_lossy(&body)) };
