@@ -160,9 +160,20 @@ fn a_promotion_does_not_give_up_the_writes_of_a_leader_that_answers_unless_it_is
     assert_eq!(written_to(&east, "big"), "shop-small");
     let refusal = west.must(409, "POST", &format!("{GROUP}/_promote?drain_timeout=2s"), None);
     assert!(refusal.to_string().contains("[shop-small] is not complete"), "{refusal}");
+    west.must(200, "POST", &format!("{GROUP}/_pause"), Some(&json!({})));
+    west.must(409, "POST", &format!("{GROUP}/_promote?drain_timeout=1s"), None);
     let report = west.must(200, "POST", &format!("{GROUP}/_promote?drain_timeout=0"), None);
     assert!(report["not_promoted"]["shop-small"].is_string(), "{report}");
     assert_eq!(count(&west, "big"), Some(DOCUMENTS));
+}
+
+#[test]
+fn the_promotion_of_a_paused_group_names_the_index_that_it_has_not_heard_of() {
+    let [east, west] = following();
+    west.must(200, "POST", &format!("{GROUP}/_pause"), Some(&json!({})));
+    shrink(&east);
+    let report = west.must(200, "POST", &format!("{GROUP}/_promote"), None);
+    assert!(report["not_promoted"]["shop-small"].is_string(), "{report}");
 }
 
 #[test]
@@ -175,15 +186,33 @@ fn outside_a_group_a_deleted_source_does_not_expire_and_is_retired_when_its_copy
     tandem_cluster_tests::process::follow(&east, &west, "shop-other", "shop-other");
     becomes(Some(DOCUMENTS), || count(&west, "big"));
     throttle(&west);
-    shrink(&east);
     let connection = replication_status(&west, "shop-other")["leader_alias"].clone();
-    put(&west, "/_plugins/_replication/shop-small/_start", &json!({"leader_alias": connection, "leader_index": "shop-small"}));
+    shrink(&east);
     east.must(200, "DELETE", "/shop-other", None);
     let deleted = || texts(&get(&west, "/_plugins/_replication/_deleted")["deleted"], "name");
     becomes(2, || deleted().len());
+    put(&west, "/_plugins/_replication/shop-small/_start", &json!({"leader_alias": connection, "leader_index": "shop-small"}));
     set(&west, "plugins.replication.keep_deleted", "0s");
     becomes(["shop-big"], deleted);
     west.must(200, "POST", "/_plugins/_replication/shop-small/_stop", Some(&json!({})));
+    assert_eq!(retired_names(&west), ["shop-big"]);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn outside_a_group_an_index_does_not_expire_before_the_copy_that_was_under_way_at_its_deletion() {
+    let [east, west] = clusters(["east", "west"]);
+    create_source(&east);
+    tandem_cluster_tests::process::follow(&east, &west, "shop-big", "shop-big");
+    becomes(Some(DOCUMENTS), || count(&west, "big"));
+    throttle(&west);
+    put(&east, "/shop-new", &json!({"settings": {"number_of_replicas": 0}}));
+    fill(&east, "shop-new");
+    let connection = replication_status(&west, "shop-big")["leader_alias"].clone();
+    put(&west, "/_plugins/_replication/shop-new/_start", &json!({"leader_alias": connection, "leader_index": "shop-new"}));
+    replace(&east, "shop-new");
+    becomes(["shop-big"], || texts(&get(&west, "/_plugins/_replication/_deleted")["deleted"], "name"));
+    west.must(200, "POST", "/_plugins/_replication/shop-new/_stop", Some(&json!({})));
     assert_eq!(retired_names(&west), ["shop-big"]);
 }
 

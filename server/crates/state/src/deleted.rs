@@ -77,7 +77,7 @@ impl ClusterState {
     }
 
     /// Iterates over the deleted indices that a follower may replace, if its first copy is unfinished or has failed: it has their name,
-    /// or was resized from them. One that was restored or resized also replaces those whose aliases it has.
+    /// was resized from them, or is awaited by them. One that was restored or resized also replaces those whose aliases it has.
     pub(crate) fn deleted_sources_of<'a>(&'a self, follower: &'a str) -> impl Iterator<Item = &'a IndexUuid> {
         let entry = self.replications.get(follower);
         let copy = entry.and_then(|entry| self.indices.get(follower).filter(|index| entry.follows(index)));
@@ -89,7 +89,8 @@ impl ClusterState {
             };
             let is_source = move |retired: &Retired| {
                 let shares_alias = entry.filled_from.is_some() && retired.aliases.keys().any(is_taken);
-                is_taken(&retired.index) || shares_alias || retired.leader.as_ref().is_some_and(has_filled)
+                let is_awaited = retired.awaits.contains(&entry.leader_uuid);
+                is_taken(&retired.index) || shares_alias || is_awaited || retired.leader.as_ref().is_some_and(has_filled)
             };
             self.deleted_indices().filter(move |(_, retired)| is_source(retired)).map(|(uuid, _)| uuid)
         })

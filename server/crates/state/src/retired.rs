@@ -29,6 +29,9 @@ pub struct Retired {
     /// The aliases that a deleted index had.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub aliases: BTreeMap<String, AliasMetadata>,
+    /// The leader indices that were being copied when an index outside a group was deleted. Any of them may replace it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub awaits: Vec<IndexUuid>,
 }
 
 /// Why an index was retired.

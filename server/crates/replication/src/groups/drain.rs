@@ -5,6 +5,7 @@
 use super::leader_calls::{self, LeaderMoment};
 use crate::CcrServices;
 use crate::promote::{LOOK_INTERVAL, Promoted, is_draining, observe};
+use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, IndexUuid, Result};
@@ -61,6 +62,15 @@ pub(super) async fn drain(
     }
 }
 
+/// Returns the indices that the leader of a paused group has, if it answers, and that no member follows. They may replace members.
+pub(super) async fn unknown_while_paused(services: &CcrServices, name: &str) -> Vec<String> {
+    let state = services.cluster.state();
+    let is_asked = |group: &&Arc<Group>| group.is_paused() && !crate::bridge::is_rest(&services.settings, &group.rule.leader_alias);
+    let Some(group) = state.groups.get(name).filter(is_asked) else { return Vec::new() };
+    let Ok(moment) = leader_calls::take_moment(services, &state, group, ASK_LIMIT).await else { return Vec::new() };
+    without_member(&state, group, &moment)
+}
+
 /// Waits for the unfinished copies of a group whose leader is up, and fails as [`refuse_fallback`] after `limit`.
 pub(super) async fn await_replacements(services: &CcrServices, context: &Context, name: &str, limit: Duration) -> Result<()> {
     if refuse_fallback(services, name).await.is_ok() {
@@ -75,13 +85,13 @@ pub(super) async fn await_replacements(services: &CcrServices, context: &Context
 /// Refuses to open a source in the place of an unfinished copy while the leader is up: that would drop the writes to the new index.
 pub(super) async fn refuse_fallback(services: &CcrServices, name: &str) -> Result<()> {
     let state = services.cluster.state();
-    let Some(group) = state.followed_group(name).ok().filter(|group| !group.is_paused()) else { return Ok(()) };
+    let Ok(group) = state.followed_group(name) else { return Ok(()) };
     let unfinished: Vec<String> = state.unfinished_replacements(group).into_values().map(|replacement| replacement.index).collect();
     if unfinished.is_empty() || leader_calls::take_moment(services, &state, group, ASK_LIMIT).await.is_err() {
         return Ok(());
     }
     let reason = format!(
-        "replication group [{name}] was not promoted: its leader answers, and [{}] is not complete here yet. Wait for that, or promote with \
+        "replication group [{name}] was not promoted: its leader answers, and [{}] is not complete here yet. Let it finish, or promote with \
          [drain_timeout=0] to open the indices that it replaces and give up the writes to it",
         unfinished.join(", ")
     );
@@ -129,6 +139,11 @@ fn unfollowed(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> Vec
     if group.takes_metadata() {
         return group.unfollowed.keys().filter(|name| !members.iter().any(|(member, _)| member == name)).cloned().collect();
     }
+    without_member(state, group, moment)
+}
+
+fn without_member(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> Vec<String> {
+    let members = state.followers_of(group);
     let is_followed = |leader: &IndexUuid| group.promoted.contains(leader) || members.iter().any(|(_, entry)| entry.leader_uuid == *leader);
     moment.indices.iter().filter(|(leader, _)| !is_followed(leader)).map(|(_, position)| position.name.clone()).collect()
 }

@@ -1,7 +1,7 @@
 //! Promotes a group: one command makes all its members writable. They keep all received operations or, under a delay, go back to a retained
 //! moment.
 
-use super::drain::{await_replacements, drain, refuse_fallback};
+use super::drain::{await_replacements, drain, refuse_fallback, unknown_while_paused};
 use super::{require_whole, submit};
 use crate::bridge::push;
 use crate::delay::{self, Target};
@@ -127,10 +127,13 @@ pub(crate) async fn open(services: &CcrServices, context: &Context, name: &str, 
 #[tandem_common::boxed]
 async fn drain_and_open(services: &CcrServices, context: &Context, name: &str, request: &GroupPromotion) -> Result<PromotedGroup> {
     let waits = request.target.is_none() && !request.dry_run;
-    let (seen, unfollowed) =
+    let (seen, mut unfollowed) =
         drain(services, context, name, &request.indices, if waits { request.drain_timeout } else { Duration::ZERO }).await;
     if waits && request.indices.is_empty() && !request.drain_timeout.is_zero() {
         refuse_fallback(services, name).await?;
+    }
+    if request.target.is_none() && request.indices.is_empty() {
+        unfollowed.extend(unknown_while_paused(services, name).await);
     }
     let context = &Context::with_timeout(context.subject.clone(), context.action, OPEN_LIMIT);
     let (planned, after) = if request.dry_run {

@@ -187,6 +187,9 @@ impl<'a> Task<'a> {
             Done::Call(request, sent, reply) => {
                 self.contender.hear(&request, reply.as_ref().ok(), sent, now);
                 let failure = reply.err().map(|error| error.to_string());
+                if failure.is_none() && !self.report.replied.contains(&request.to) {
+                    self.report.replied.insert(request.to.clone());
+                }
                 let voter = request.record.name_of(&request.to);
                 match (self.report.voters.insert(request.to.clone(), failure.clone()).flatten(), failure) {
                     (None, Some(error)) => log::warn!(group, voter, error, "a voter of a replication group does not reply"),

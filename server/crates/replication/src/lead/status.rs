@@ -21,6 +21,8 @@ const REPORT_LIMIT: Duration = Duration::from_secs(1);
 pub struct Report {
     /// The outcome of the last request to each voter, by UUID: the error, if it failed.
     pub voters: BTreeMap<String, Option<String>>,
+    /// The voters that have replied to this cluster manager, by UUID.
+    pub replied: BTreeSet<String>,
     /// Whether this cluster may stand for election.
     pub standing: Option<Standing>,
     /// Why its indices are not ready.

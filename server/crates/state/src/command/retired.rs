@@ -68,12 +68,25 @@ pub(super) fn reinstate(state: &mut ClusterState, facts: &mut Facts, uuid: &Inde
 /// Deletes a follower because its leader index is deleted. It can be restored, with its aliases, until it expires.
 pub(super) fn delete_with_leader(state: &mut ClusterState, facts: &mut Facts, index: (&IndexUuid, PrimaryTerm), group: &str) -> Result<()> {
     let Some(aliases) = state.live_index(index.0).map(|index| index.aliases.clone()) else { return Ok(()) };
+    let awaits = if group.is_empty() { copies_beside(state, index.0) } else { Vec::new() };
     retire(state, facts, index, group, RetiredReason::Deleted)?;
     state.pushes.remove(index.0);
     if let Some(retired) = state.retired.get_mut(index.0).map(Arc::make_mut) {
-        (retired.expires, retired.aliases) = (true, aliases);
+        (retired.expires, retired.aliases, retired.awaits) = (true, aliases, awaits);
     }
     Ok(())
+}
+
+/// Returns the leader indices whose first copy is under way on the connection of a follower. One that is placed nowhere is left
+/// out, because it may be waiting for the room.
+fn copies_beside(state: &ClusterState, follower: &IndexUuid) -> Vec<IndexUuid> {
+    let Some(own) = state.replications.values().find(|entry| entry.follower_uuid == *follower) else { return Vec::new() };
+    let is_under_way = |uuid: &IndexUuid| {
+        state.index_by_uuid(uuid).is_some_and(|index| !index.all_shards_have_started())
+            && state.shards(uuid).iter().flatten().any(|copy| copy.is_assigned())
+    };
+    let beside = state.replications.values().filter(|entry| entry.leader_alias == own.leader_alias && is_under_way(&entry.follower_uuid));
+    beside.map(|entry| entry.leader_uuid.clone()).collect()
 }
 
 /// Takes an index out of its name, its aliases, its data stream, its replication and its policy, and closes it. `highest_op_term` is as for
@@ -108,7 +121,7 @@ pub(super) fn retire(
     lifecycle.removed.insert(uuid.clone());
     let leader = entry.map(|entry| (entry.leader_alias.clone(), entry.leader_index.clone()));
     let (index, group, at_millis) = (index.wanted_name().to_owned(), group.to_owned(), facts.at_millis);
-    let retired = Retired { index, group, reason, at_millis, leader, expires: false, aliases: Default::default() };
+    let retired = Retired { index, group, reason, at_millis, leader, expires: false, aliases: Default::default(), awaits: Vec::new() };
     state.retired.insert(uuid.clone(), Arc::new(retired));
     Ok(())
 }
