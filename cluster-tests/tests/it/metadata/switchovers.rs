@@ -44,6 +44,7 @@ fn parameter(name: &str) -> Option<usize> {
 /// `TANDEM_SWITCHOVERS` and `TANDEM_SWITCHOVER_SHARDS` set the size. Only a run with the first compares times, which needs a quiet machine.
 #[test]
 #[ignore = "long: scripts/check.sh runs it"]
+#[expect(clippy::print_stdout, reason = "it reports the times")]
 fn switchovers_of_many_shards_in_a_row_all_end_protected() {
     let (asked, shards) = (parameter("TANDEM_SWITCHOVERS"), parameter("TANDEM_SWITCHOVER_SHARDS").unwrap_or(40));
     let regions = Regions::start();
