@@ -268,3 +268,39 @@ fn restarts_and_moved_folders_need_no_person() {
     assert_has(follower, 0..10);
     assert!(vote_of(&regions.witness)["clones"].is_null());
 }
+
+/// Returns the warning of a promotion that asks no voter.
+fn warning_of_forced_promotion(node: &TestNode) -> String {
+    let report = node.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({"accept_two_leaders": true})));
+    let index = &report["indices"]["shop-orders"];
+    assert!(index["shards"].as_array().unwrap().iter().all(|shard| shard["missing_operations"] != 0), "{report}");
+    index["warning"].as_str().unwrap_or_default().to_owned()
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_follower_that_no_other_voter_has_answered_since_its_start_is_promoted_with_a_warning() {
+    let mut regions = protected();
+    regions.witness.kill();
+    let [east, west] = &mut regions.sides;
+    west.kill();
+    east.kill();
+    west.restart();
+    eventually(LIMIT, "it has asked every voter", || {
+        let (_, status) = west.client().json("GET", &format!("{GROUP}/_failover"), None).unwrap_or_default();
+        status["voters"].as_array().is_some_and(|voters| voters.iter().all(|voter| voter["reachable"].is_boolean()))
+    });
+    let warning = warning_of_forced_promotion(west);
+    assert!(warning.contains("the voters cannot tell"), "{warning}");
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_paused_follower_is_promoted_with_a_warning() {
+    let mut regions = protected();
+    let [east, west] = &mut regions.sides;
+    west.must(200, "POST", &format!("{GROUP}/_pause"), Some(&json!({})));
+    east.kill();
+    let warning = warning_of_forced_promotion(west);
+    assert!(warning.contains("may lack acknowledged writes"), "{warning}");
+}

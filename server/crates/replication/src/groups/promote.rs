@@ -24,6 +24,9 @@ const AT_ONCE: usize = 64;
 /// How long a promotion to a target waits for a primary to report its checkpoints, as after the failure of a node.
 const PRIMARY_WAIT_MAX: Duration = Duration::from_secs(10);
 
+/// Why the last contact of a paused, synchronous group proves nothing.
+const PAUSED: &str = "this cluster may lack acknowledged writes: the group is paused, and its leader may have gone on alone";
+
 /// The parsed request of `_group/{name}/_promote`.
 #[derive(Clone, Debug, Default)]
 pub struct GroupPromotion {
@@ -78,6 +81,8 @@ pub async fn promote(services: &CcrServices, context: &Context, name: &str, requ
     }
     // Asked first, because the voters do not judge a cluster that is being promoted by hand.
     let doubt = lead::status(services, context, name).await.and_then(|status| status.doubt);
+    let group = state.followed_group(name)?;
+    let doubt = doubt.or_else(|| (group.options.synchronous && group.is_paused()).then_some(PAUSED));
     let with_doubt = |mut promoted: PromotedGroup| {
         if let Some(why) = doubt {
             // A promotion has asked a leader that answers for its checkpoints. A dry run only has those of the last contact.

@@ -70,7 +70,7 @@ pub(super) fn is_suspect(seat: Seat<'_>, report: &Report) -> bool {
 /// Returns why what this follower remembers of its last contact with the leader does not show that it has every acknowledged write.
 pub(super) fn doubt(seat: Seat<'_>, report: &Report) -> Option<&'static str> {
     let record = seat.record();
-    let is_unheard = report.replied.is_empty() || !report.voters.contains_key(&record.terms.witness.uuid);
+    let is_unheard = report.replied.iter().all(|voter| voter == seat.me) || !report.voters.contains_key(&record.terms.witness.uuid);
     let is_unchecked = !report.objections.is_empty() || is_unheard;
     if is_suspect(seat, report) || report.is_stranger {
         Some("this cluster may lack acknowledged writes: it was started from a copy of its data, or has had a clone")
