@@ -304,3 +304,18 @@ fn a_paused_follower_is_promoted_with_a_warning() {
     let warning = warning_of_forced_promotion(west);
     assert!(warning.contains("may lack acknowledged writes"), "{warning}");
 }
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_follower_whose_leader_went_on_alone_is_promoted_with_a_warning() {
+    let mut regions = protected();
+    let [east, west] = &mut regions.sides;
+    west.pause();
+    east.must(200, "PUT", &format!("{GROUP}/_alone_after?accept_data_loss=true"), Some(&json!({"alone_after": "1s"})));
+    write_all(east, 5..7);
+    east.kill();
+    west.resume();
+    eventually(LIMIT, "it is no heir", || failover(west)["heirs"] == json!(["east"]));
+    let warning = warning_of_forced_promotion(west);
+    assert!(warning.contains("may lack acknowledged writes"), "{warning}");
+}

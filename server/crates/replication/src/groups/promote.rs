@@ -14,8 +14,9 @@ use std::time::Duration;
 use tandem_action::requests::copy_stats;
 use tandem_common::{Context, Error, PrimaryTerm, Result, log, planted};
 use tandem_state::command::groups::{GroupCommand, OpenedIndex, PromoteGroup};
+use tandem_state::groups::Group;
 use tandem_state::retired::RetiredReason;
-use tandem_state::{ClusterState, IndexMetadata, resolve};
+use tandem_state::{ClusterState, IndexMetadata, ReplicationState, resolve};
 
 /// The maximum attempts to plan a promotion, if the group keeps changing before the commit.
 const ATTEMPTS: usize = 3;
@@ -23,9 +24,6 @@ const ATTEMPTS: usize = 3;
 const AT_ONCE: usize = 64;
 /// How long a promotion to a target waits for a primary to report its checkpoints, as after the failure of a node.
 const PRIMARY_WAIT_MAX: Duration = Duration::from_secs(10);
-
-/// Why the last contact of a paused, synchronous group proves nothing.
-const PAUSED: &str = "this cluster may lack acknowledged writes: the group is paused, and its leader may have gone on alone";
 
 /// The parsed request of `_group/{name}/_promote`.
 #[derive(Clone, Debug, Default)]
@@ -82,7 +80,7 @@ pub async fn promote(services: &CcrServices, context: &Context, name: &str, requ
     // Asked first, because the voters do not judge a cluster that is being promoted by hand.
     let doubt = lead::status(services, context, name).await.and_then(|status| status.doubt);
     let group = state.followed_group(name)?;
-    let doubt = doubt.or_else(|| (group.options.synchronous && group.is_paused()).then_some(PAUSED));
+    let doubt = doubt.or_else(|| doubt_of_synchronous(&state, group));
     let with_doubt = |mut promoted: PromotedGroup| {
         if let Some(why) = doubt {
             // A promotion has asked a leader that answers for its checkpoints. A dry run only has those of the last contact.
@@ -104,6 +102,18 @@ pub async fn promote(services: &CcrServices, context: &Context, name: &str, requ
     lead::promote_through_votes(services, context, name, request.accept_two_leaders, drain_and_open(services, context, name, &request))
         .await
         .map(with_doubt)
+}
+
+/// Returns why the last contact of a synchronous group does not show that it has every acknowledged write. Pure.
+fn doubt_of_synchronous(state: &ClusterState, group: &Group) -> Option<&'static str> {
+    if !group.options.synchronous {
+        return None;
+    }
+    if state.seat(&group.name).is_some_and(|seat| seat.record().is_automatic() && !seat.record().heirs.contains(seat.me)) {
+        return Some("this cluster may lack acknowledged writes: the voters do not count it as an heir");
+    }
+    let is_paused = group.is_paused() || state.followers_of(group).iter().any(|(_, entry)| entry.state == ReplicationState::Paused);
+    is_paused.then_some("this cluster may lack acknowledged writes: replication is paused, and the leader may have gone on alone")
 }
 
 /// Promotes a group for an automatic failover: without a drain, a report or a call to its leader. Returns once that is committed.
