@@ -124,7 +124,7 @@ fn a_follower_and_its_clone_do_not_take_over_until_a_person_has_kept_one() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn a_follower_that_was_away_while_its_clone_confirmed_writes_is_no_heir() {
     let mut regions = protected();
     let mut clone = copy_of(&regions.sides[1], "west");
@@ -147,7 +147,7 @@ fn a_follower_that_was_away_while_its_clone_confirmed_writes_is_no_heir() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn the_promotion_of_a_kept_follower_whose_clone_confirmed_writes_warns_of_their_loss() {
     let mut regions = protected();
     let mut clone = copy_of(&regions.sides[1], "west");
@@ -166,7 +166,7 @@ fn the_promotion_of_a_kept_follower_whose_clone_confirmed_writes_warns_of_their_
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn a_clone_of_the_leader_never_leads_and_the_leader_goes_on() {
     let mut regions = protected();
     let mut clone = copy_of(&regions.sides[0], "east");
@@ -207,7 +207,7 @@ fn a_follower_from_an_old_copy_is_no_heir_until_it_has_caught_up() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn the_witness_knows_a_follower_from_an_old_image_of_its_disk() {
     let mut regions = protected();
     let copy = copy_of(&regions.sides[1], "west");
@@ -226,7 +226,7 @@ fn the_witness_knows_a_follower_from_an_old_image_of_its_disk() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn a_witness_from_an_old_copy_does_not_give_the_lead_back_to_a_deposed_leader() {
     let mut regions = protected();
     let copy = copy_of(&regions.witness, "witness");
@@ -247,7 +247,7 @@ fn a_witness_from_an_old_copy_does_not_give_the_lead_back_to_a_deposed_leader() 
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn restarts_and_moved_folders_need_no_person() {
     let mut regions = protected();
     let [east, west] = &mut regions.sides;

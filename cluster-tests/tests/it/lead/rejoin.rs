@@ -74,7 +74,7 @@ fn a_leader_that_has_restored_a_global_state_rejoins_after_a_takeover() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn a_follower_is_not_ready_while_the_connection_of_its_leader_has_no_roles() {
     let regions = Regions::start_secured();
     let [_, west] = &regions.sides;

@@ -39,7 +39,7 @@ fn the_cure_for_a_lost_standby_holds_for_new_indices_and_metadata_and_outlasts_i
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn the_option_is_set_on_either_side_and_goes_along_with_a_switchover_and_a_failback() {
     let mut regions = Regions::start();
     let [east, west] = &regions.sides;

@@ -144,7 +144,7 @@ fn an_index_stays_while_the_one_that_it_was_reindexed_into_lags() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "long: scripts/check.sh runs a share"]
 fn a_promotion_that_catches_up_moves_the_alias() {
     let [_east, west] = reindexed();
     put(&west, "/shop-new/_settings", &json!({"index.blocks.read_only_allow_delete": null}));
