@@ -495,6 +495,14 @@ pub fn copy_folder(from: &Path, to: &Path) {
     assert!(copied.success(), "[{}] could not be copied", from.display());
 }
 
+/// Makes a file that stands for one on a hung mount. It is a named pipe: opening it waits for a writer.
+///
+/// # Panics
+/// The path exists, or its folder does not.
+pub fn make_hung_file(path: &Path) {
+    nix::unistd::mkfifo(path, nix::sys::stat::Mode::S_IRWXU).expect("a named pipe");
+}
+
 /// Waits until `condition` holds.
 ///
 /// # Panics

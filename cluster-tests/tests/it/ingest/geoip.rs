@@ -4,7 +4,7 @@ use crate::NODE;
 use serde_json::{Value, json};
 use std::fs;
 use std::time::Duration;
-use tandem_cluster_tests::process::{TestNode, eventually};
+use tandem_cluster_tests::process::{TestNode, eventually, make_hung_file};
 
 /// Encodes a value for the data section of a MaxMind database. Nothing in it may be longer than 28.
 fn encoded(value: &Value) -> Vec<u8> {
@@ -73,6 +73,12 @@ fn addresses_are_looked_up_in_the_file_that_the_node_has_now() {
     assert_eq!(run(json!("example.org"))["error"]["reason"], "'example.org' is not an IP string literal.");
     city("Harstad, Troms");
     eventually(Duration::from_secs(30), "the new file is read", || place(json!("192.0.2.1"))["city_name"] == "Harstad, Troms");
+    make_hung_file(&folder.join("hung"));
+    fs::rename(folder.join("hung"), folder.join("GeoLite2-City.mmdb")).unwrap();
+    eventually(Duration::from_secs(30), "the node gives up on the file", || {
+        assert_eq!(place(json!("192.0.2.1"))["city_name"], "Harstad, Troms");
+        node.log().contains("a file does not answer")
+    });
 
     fs::write(folder.join("networks.mmdb"), database("GeoLite2-ASN", &json!({"autonomous_system_number": 7}))).unwrap();
     put(200, json!({"field": "ip", "database_file": "networks.mmdb", "first_only": false}));

@@ -3,7 +3,7 @@
 use crate::NODE;
 use serde_json::{Value, json};
 use std::fs;
-use tandem_cluster_tests::process::TestNode;
+use tandem_cluster_tests::process::{TestNode, make_hung_file};
 use tempfile::TempDir;
 
 /// Creates a node with these files in its configuration folder, which is `config` in the temporary folder.
@@ -54,8 +54,10 @@ fn an_index_reads_its_files_whenever_it_is_opened() {
 fn a_file_that_cannot_be_used_is_refused_with_the_cause() {
     let (node, home) = node_with(&[("latin1.txt", b"\xe4"), ("utf16.txt", b"a\0\n\0"), ("../outside.txt", b"a")]);
     let outside = home.path().join("outside.txt");
+    make_hung_file(&home.path().join("config/hung.txt"));
     for (path, cause) in [
         ("missing.txt", "config/missing.txt"),
+        ("hung.txt", "its mount may hang"),
         ("analysis", "file not readable"),
         ("latin1.txt", "must be UTF-8"),
         ("utf16.txt", "must be UTF-8"),

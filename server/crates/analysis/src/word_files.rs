@@ -1,10 +1,12 @@
 //! Reads the files that analysis settings such as `synonyms_path` refer to. They must be inside the configuration folder of the process.
 //!
 //! A standby has copies of its leader's files. They are looked up by the text of the setting, and never touch the file system.
+//! The folder may be on a mount that hangs, so every access goes through [`bounded_fs`].
 
 use std::path::{Component, Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use tandem_common::env::fs;
+use tandem_common::outside::bounded_fs;
 use tandem_common::{Error, Result};
 
 /// An absolute path. No file is read until it is set.
@@ -38,9 +40,9 @@ pub fn set_config_folder(folder: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Whether the path in an analysis setting resolves to a file on this node, or to a copy.
+/// Whether the path in an analysis setting resolves to a file on this node, or to a copy. A file that hangs is not missing.
 pub fn has_word_file(path: &str) -> bool {
-    current_copy(path).is_some() || config_file(path).is_some_and(|file| fs::exists(&file))
+    current_copy(path).is_some() || config_file(path).is_some_and(|file| bounded_fs::exists(&file).unwrap_or(true))
 }
 
 /// Returns the contents that an index gets for the path in an analysis setting.
@@ -68,12 +70,12 @@ pub(crate) fn read_lines(key: &str, path: &str) -> Result<Vec<String>> {
 
 /// Returns the bytes of a file that declares its own encoding, or why there are none. Such files have no copies.
 pub(crate) fn read_bytes(path: &str) -> Result<Vec<u8>, String> {
-    fs::read(&required_file(path)?).map_err(|error| error.to_string())
+    bounded_fs::read(&required_file(path)?).map_err(|error| error.to_string())
 }
 
 /// Returns the names in a folder below the configuration folder, or why there are none.
 pub(crate) fn list_folder(path: &str) -> Result<Vec<String>, String> {
-    fs::list(&required_file(path)?).map_err(|error| error.to_string())
+    bounded_fs::inspect(&required_file(path)?, fs::list).map_err(|error| error.to_string())
 }
 
 fn required_file(path: &str) -> Result<PathBuf, String> {
@@ -89,21 +91,25 @@ fn read(key: &str, path: &str, bytes_max: u64) -> Result<Arc<str>> {
         cause: Some(Box::new(Error::illegal_argument(why))),
     };
     let file = required_file(path).map_err(unreadable)?;
-    if fs::file_len(&file).is_ok_and(|bytes| bytes > bytes_max) {
+    if bounded_fs::inspect(&file, fs::file_len).is_ok_and(|bytes| bytes > bytes_max) {
         return Err(unreadable(format!("[{path}] has more than [{bytes_max}] bytes")));
     }
-    let bytes = fs::read(&file).map_err(|error| unreadable(error.to_string()))?;
+    let bytes = bounded_fs::read(&file).map_err(|error| unreadable(error.to_string()))?;
     // UTF-16 without a byte order mark may be valid UTF-8, with a zero beside each letter.
     std::str::from_utf8(&bytes).ok().filter(|text| !text.contains('\0')).map(Arc::from).ok_or_else(|| {
         Error::illegal_argument(format!("Unsupported character encoding detected while reading {key}: files must be UTF-8 encoded"))
     })
 }
 
-/// Returns the copy of a file, unless this node's file has replaced it.
+/// Returns the copy of a file, unless this node's file has replaced it, or hangs and so may have.
 fn current_copy(path: &str) -> Option<Arc<str>> {
     let copy = COPIES.get()?(path)?;
-    let written = config_file(path).and_then(|file| fs::modified_millis(&file).ok());
-    written.is_none_or(|written| written <= copy.outdated_after_millis).then_some(copy.text)
+    let is_newer = |file: PathBuf| match bounded_fs::inspect(&file, fs::modified_millis) {
+        Ok(written) => written > copy.outdated_after_millis,
+        Err(error) => bounded_fs::is_hang(&error),
+    };
+    let is_outdated = copy.outdated_after_millis < i64::MAX && config_file(path).is_some_and(is_newer);
+    (!is_outdated).then_some(copy.text)
 }
 
 /// Resolves a path in the configuration folder; `None` if it leads out of it.

@@ -2,6 +2,9 @@
 //!
 //! Such a call may never return, and cannot be interrupted. So it gets a thread of its own rather than one of the blocking pool, and its
 //! caller stops waiting at a limit. The threads are bounded, also for each target, so that one that hangs leaves room for the others.
+//! Code that cannot await uses [`bounded_fs`].
+
+pub mod bounded_fs;
 
 use crate::env::{clock, simulation};
 use crate::error::Result;

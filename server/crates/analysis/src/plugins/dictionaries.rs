@@ -3,7 +3,7 @@
 use crate::word_files::config_file;
 use parking_lot::Mutex;
 use std::path::{Path, PathBuf};
-use tandem_common::env::fs;
+use tandem_common::outside::bounded_fs;
 use tandem_common::{Error, Result, budget, log};
 
 /// Names the folder of the dictionaries, instead of the places of the packages.
@@ -29,15 +29,16 @@ pub(super) const BEIDER_MORSE: Source = Source { name: "beider-morse", file: "ge
 /// Whether this node has the dictionary of the plugin with this name in OpenSearch, if it needs one.
 pub fn is_plugin_usable(plugin: &str) -> bool {
     match plugin {
-        "analysis-kuromoji" => IPADIC.folder().is_some(),
-        "analysis-nori" => KO_DIC.folder().is_some(),
-        "analysis-smartcn" => JIEBA.folder().is_some(),
+        "analysis-kuromoji" => IPADIC.folder().is_ok(),
+        "analysis-nori" => KO_DIC.folder().is_ok(),
+        "analysis-smartcn" => JIEBA.folder().is_ok(),
         _ => true,
     }
 }
 
 impl Source {
-    fn folder(&self) -> Option<PathBuf> {
+    /// Returns the first folder that has it. One that hangs is not passed over, because the next may have another version.
+    fn folder(&self) -> Result<PathBuf> {
         let mut folders: Vec<PathBuf> = config_file("dictionaries").map(|folder| folder.join(self.name)).into_iter().collect();
         if let Some(named) = std::env::var_os(VARIABLE) {
             folders.push(Path::new(&named).join(self.name));
@@ -47,7 +48,12 @@ impl Source {
             folders.extend(prefixes.map(|prefix| prefix.join("share/tandem/dictionaries").join(self.name)));
             folders.extend(self.debian.map(|(_, folder)| PathBuf::from(folder)));
         }
-        folders.into_iter().find(|folder| fs::exists(&folder.join(self.file)))
+        for folder in folders {
+            if bounded_fs::exists(&folder.join(self.file))? {
+                return Ok(folder);
+            }
+        }
+        Err(self.missing())
     }
 
     fn missing(&self) -> Error {
@@ -74,7 +80,7 @@ impl<T> Loaded<T> {
         if let Some(dictionary) = *kept {
             return Ok(dictionary);
         }
-        let folder = source.folder().ok_or_else(|| source.missing())?;
+        let folder = source.folder()?;
         let dictionary = budget::unstoppable(|| load(&folder)).map_err(|why| {
             Error::illegal_argument(format!("the dictionary [{}] in [{}] cannot be read: {why}", source.name, folder.display()))
         })?;

@@ -9,7 +9,7 @@ use crate::token::Word;
 use crate::{filters, languages};
 use jieba_rs::Jieba;
 use std::sync::Arc;
-use tandem_common::env::fs;
+use tandem_common::outside::bounded_fs;
 use tandem_common::{Result, budget};
 
 /// The most characters that are segmented at once, as in Lucene.
@@ -29,7 +29,7 @@ impl std::fmt::Debug for Chinese {
 impl Chinese {
     pub(super) fn new() -> Result<Self> {
         let dictionary = DICTIONARY.get(&JIEBA, |folder| {
-            let words = fs::read(&folder.join("dict.txt")).map_err(|error| error.to_string())?;
+            let words = bounded_fs::read(&folder.join("dict.txt")).map_err(|error| error.to_string())?;
             Jieba::with_dict(&mut words.as_slice()).map_err(|error| error.to_string())
         })?;
         Ok(Chinese(dictionary))

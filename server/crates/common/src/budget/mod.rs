@@ -291,7 +291,7 @@ pub fn with_room_for_copies<T>(copies: usize, make: impl FnOnce() -> T) -> T {
     made
 }
 
-/// Charges a response from another node. The task of the connection has allocated it, and the request will free it.
+/// Charges what another task or thread has allocated and the request will free, such as a response from another node.
 pub fn adopt(bytes: usize) {
     with_account(|account| account.add(bytes.cast_signed()));
 }

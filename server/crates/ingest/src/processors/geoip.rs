@@ -1,6 +1,7 @@
 //! `geoip`: the place or the network of an IP address, from a MaxMind database in the folder `ingest-geoip` of the configuration.
 //!
-//! A database is looked up when a document needs it, so that a file can be added or replaced while the node runs.
+//! A database is looked up when a document needs it, so that a file can be added or replaced while the node runs. While
+//! its file hangs, the version in memory stays in use.
 
 use super::{Change, Field, change, fail};
 use crate::config::Config;
@@ -16,6 +17,7 @@ use tandem_analysis::config_file;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::env::fs;
 use tandem_common::json::Options;
+use tandem_common::outside::bounded_fs;
 use tandem_common::{Error, Result, budget, log};
 use tandem_script::Value;
 
@@ -25,13 +27,15 @@ const USUAL_DATABASES: [&str; 3] = ["GeoLite2-City.mmdb", "GeoLite2-Country.mmdb
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 
 type Database = Reader<Vec<u8>>;
+/// The length and the modification time of a file.
+type Version = (u64, i64);
 
 static DATABASES: Mutex<BTreeMap<String, Loaded>> = Mutex::new(BTreeMap::new());
 
 struct Loaded {
     database: Arc<Database>,
-    /// The length and the modification time of the file that was last read.
-    version: (u64, i64),
+    /// The version of the file that was last read.
+    version: Version,
     checked: Instant,
 }
 
@@ -161,27 +165,38 @@ fn database(name: &str) -> Result<Arc<Database>> {
     if let Some(loaded) = databases.get(name).filter(|loaded| now < loaded.checked + RELOAD_INTERVAL) {
         return Ok(Arc::clone(&loaded.database));
     }
-    let file = config_file(&format!("ingest-geoip/{name}")).filter(|_| name.ends_with(".mmdb") && !name.contains('/'));
-    let Some((version, file)) = file.and_then(|file| Some(((fs::file_len(&file).ok()?, fs::modified_millis(&file).ok()?), file))) else {
-        databases.remove(name);
-        return fail(format!("database file [{name}] doesn't exist; put it into the folder [ingest-geoip] of each node's configuration"));
-    };
-    let known = databases.get(name).map(|loaded| (Arc::clone(&loaded.database), loaded.version));
-    let read = || Reader::from_source(fs::read(&file).map_err(|error| error.to_string())?).map_err(|error| error.to_string());
-    let database = match known {
-        Some((database, known)) if known == version => database,
-        // The database belongs to the node, not to the request that needs it first.
-        known => match (budget::unstoppable(read), known) {
-            (Ok(database), _) => Arc::new(database),
-            (Err(error), Some((previous, _))) => {
-                log::warn!(name, %error, "keeping the previous version of a geoip database");
-                previous
-            }
-            (Err(error), None) => return fail(format!("database file [{name}] cannot be read: {error}")),
-        },
-    };
+    let known = databases.remove(name).map(|loaded| (loaded.database, loaded.version));
+    let (database, version) = refreshed(name, known)?;
     databases.insert(name.to_owned(), Loaded { database: Arc::clone(&database), version, checked: now });
     Ok(database)
+}
+
+/// Returns the database that is in its file now, or the `known` one if the file is the same, is damaged or hangs.
+fn refreshed(name: &str, known: Option<(Arc<Database>, Version)>) -> Result<(Arc<Database>, Version)> {
+    let missing =
+        || fail(format!("database file [{name}] doesn't exist; put it into the folder [ingest-geoip] of each node's configuration"));
+    let unreadable = |why: String| fail(format!("database file [{name}] cannot be read: {why}"));
+    let Some(file) = config_file(&format!("ingest-geoip/{name}")).filter(|_| name.ends_with(".mmdb") && !name.contains('/')) else {
+        return missing();
+    };
+    let version = match bounded_fs::inspect(&file, |file| Ok((fs::file_len(file)?, fs::modified_millis(file)?))) {
+        Ok(version) => version,
+        Err(error) if bounded_fs::is_hang(&error) => return known.map_or_else(|| unreadable(error.to_string()), Ok),
+        Err(_) => return missing(),
+    };
+    if let Some(same) = known.as_ref().filter(|(_, read)| *read == version) {
+        return Ok(same.clone());
+    }
+    // The database belongs to the node, not to the request that needs it first.
+    let why = match budget::unstoppable(|| bounded_fs::read(&file).map(Reader::from_source)) {
+        Ok(Ok(database)) => return Ok((Arc::new(database), version)),
+        Ok(Err(damage)) => damage.to_string(),
+        Err(error) if bounded_fs::is_hang(&error) => return known.map_or_else(|| unreadable(error.to_string()), Ok),
+        Err(error) => error.to_string(),
+    };
+    let Some((previous, _)) = known else { return unreadable(why) };
+    log::warn!(name, error = %why, "keeping the previous version of a geoip database");
+    Ok((previous, version))
 }
 
 /// Returns the wanted properties of an address, or null if the database has none of them.

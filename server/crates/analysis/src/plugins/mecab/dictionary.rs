@@ -1,7 +1,7 @@
 //! Reads a dictionary as `mecab-dict-index` compiles it, which is the form that Debian and PyPI distribute.
 
 use std::path::Path;
-use tandem_common::env::fs;
+use tandem_common::outside::bounded_fs;
 
 /// The first number of a lexicon is its length with these bits flipped.
 const MAGIC: u32 = 0xEF71_8F77;
@@ -125,7 +125,7 @@ impl std::fmt::Debug for Dictionary {
 impl Dictionary {
     /// Reads the files. They are not mapped, because `mecab-dict-index` rewrites them in place.
     pub(in crate::plugins) fn load(folder: &Path) -> Result<Self, String> {
-        let read = |name: &str| fs::read(&folder.join(name)).map_err(|error| error.to_string());
+        let read = |name: &str| bounded_fs::read(&folder.join(name)).map_err(|error| error.to_string());
         let (known, unknown) = (Lexicon::new(read("sys.dic")?, Origin::Known)?, Lexicon::new(read("unk.dic")?, Origin::Unknown)?);
         let (connections, characters) = (read("matrix.bin")?, read("char.bin")?);
         let [right_ids, left_ids] = [0, 2].map(|at| usize::from(u16_at(&connections, at).unwrap_or(0)));

@@ -3,7 +3,7 @@
 use regex::Regex;
 use std::collections::HashMap;
 use std::path::Path;
-use tandem_common::env::fs;
+use tandem_common::outside::bounded_fs;
 
 /// A set of languages, one bit each.
 pub(super) type Languages = u64;
@@ -38,7 +38,7 @@ pub(super) struct NameRules {
 
 /// Returns the words of each line, without comments and quotes.
 fn rows(folder: &Path, name: &str) -> Result<Vec<Vec<String>>, String> {
-    let bytes = fs::read(&folder.join(format!("{name}.txt"))).map_err(|error| error.to_string())?;
+    let bytes = bounded_fs::read(&folder.join(format!("{name}.txt"))).map_err(|error| error.to_string())?;
     let (mut rows, mut is_comment) = (Vec::new(), false);
     for line in String::from_utf8_lossy(&bytes).lines().map(str::trim) {
         if is_comment || line.starts_with("/*") {
