@@ -1,4 +1,4 @@
-//! A repository whose mount hangs. A named pipe in its catalog stands for that: opening it waits for a writer.
+//! A repository whose mount hangs.
 
 use super::bucket::Bucket;
 use super::cloud::{self, node_with_keys, register};
@@ -6,12 +6,7 @@ use super::{LIMIT, Store, create_index, snapshot};
 use serde_json::json;
 use std::io::Write as _;
 use std::net::TcpStream;
-use tandem_cluster_tests::process::{TestNode, eventually};
-
-fn hang(store: &Store) {
-    let pipe = store.folder.path().join("r/tandem/catalog/hung.manifest");
-    nix::unistd::mkfifo(&pipe, nix::sys::stat::Mode::S_IRWXU).unwrap();
-}
+use tandem_cluster_tests::process::{TestNode, eventually, make_hung_file};
 
 /// Sends a request, and does not wait for its answer.
 fn unanswered(node: &TestNode, target: &str) -> TcpStream {
@@ -20,22 +15,36 @@ fn unanswered(node: &TestNode, target: &str) -> TcpStream {
     socket
 }
 
+/// Lists repositories that hang, and asserts that a write and a get pass meanwhile. Returns the listings, which still wait.
+fn write_while_listing(node: &TestNode, repositories: &[&str]) -> Vec<TcpStream> {
+    // More than the blocking pool has threads for short work, and more than one repository may have.
+    let count = std::thread::available_parallelism().unwrap().get() + 8;
+    let names = repositories.iter().flat_map(|name| std::iter::repeat_n(name, count));
+    let waiting: Vec<TcpStream> = names.map(|name| unanswered(node, &format!("/_snapshot/{name}/_all"))).collect();
+    eventually(LIMIT, "all of them wait", || {
+        node.must(200, "GET", "/_tasks", None).to_string().matches("cluster:admin/snapshot/get").count() == waiting.len()
+    });
+    node.must(201, "PUT", "/b/_doc/1", Some(&json!({"n": 1})));
+    node.must(200, "GET", "/b/_doc/1", None);
+    waiting
+}
+
 #[test]
 fn a_hung_mount_holds_up_only_its_own_repository() {
     let store = Store::folder();
     let mut node = store.node("hung-mount");
-    store.register(&node, json!({}));
     create_index(&node, "a", 1, 0);
+    let hung = ["r", "r2", "r3", "r4", "r5", "r6", "r7", "r8", "r9"];
+    for name in hung {
+        node.must(200, "PUT", &format!("/_snapshot/{name}"), Some(&json!({"type": "fs", "settings": {"location": name}})));
+    }
     snapshot(&node, "s", "a");
-    hang(&store);
-    // More than the blocking pool has threads for short work.
-    let count = std::thread::available_parallelism().unwrap().get() + 20;
-    let waiting: Vec<TcpStream> = (0..count).map(|_| unanswered(&node, "/_snapshot/r/_all")).collect();
-    eventually(LIMIT, "all of them wait", || {
-        node.must(200, "GET", "/_tasks", None).to_string().matches("cluster:admin/snapshot/get").count() == count
-    });
-    node.must(201, "PUT", "/b/_doc/1", Some(&json!({"n": 1})));
-    node.must(200, "GET", "/b/_doc/1", None);
+    for name in hung {
+        let catalog = store.folder.path().join(name).join("tandem/catalog");
+        std::fs::create_dir_all(&catalog).unwrap();
+        make_hung_file(&catalog.join("hung.manifest"));
+    }
+    let waiting = write_while_listing(&node, &hung);
     node.must(200, "PUT", "/_snapshot/sound", Some(&json!({"type": "fs", "settings": {"location": "sound"}})));
     node.must(200, "PUT", "/_snapshot/sound/s?wait_for_completion=true", None);
     eventually(LIMIT, "the metrics tell them apart", || {
@@ -51,19 +60,12 @@ fn a_hung_file_of_credentials_holds_up_no_write() {
     for setting in ["credentials_file", "identity_token_file"] {
         let (bucket, folder) = (Bucket::start(), tempfile::tempdir().unwrap());
         let pipe = folder.path().join("pipe");
-        nix::unistd::mkfifo(&pipe, nix::sys::stat::Mode::S_IRWXU).unwrap();
+        make_hung_file(&pipe);
         let settings = [format!("endpoint={}", bucket.url()), format!("{setting}={}", pipe.display()), "role_arn=role".to_owned()];
         let settings = settings.iter().map(|setting| format!("s3.client.default.{setting}")).collect();
         let mut node = cloud::node("hung-credentials", &bucket, settings, &[]);
         node.must(200, "PUT", "/_snapshot/r?verify=false", Some(&json!({"type": "s3", "settings": {"bucket": "bucket"}})));
-        let count = std::thread::available_parallelism().unwrap().get() + 20;
-        let waiting: Vec<TcpStream> = (0..count).map(|_| unanswered(&node, "/_snapshot/r/_all")).collect();
-        eventually(LIMIT, "all of them wait", || {
-            node.must(200, "GET", "/_tasks", None).to_string().matches("cluster:admin/snapshot/get").count() == count
-        });
-        node.must(201, "PUT", "/b/_doc/1", Some(&json!({"n": 1})));
-        node.must(200, "GET", "/b/_doc/1", None);
-        drop(waiting);
+        drop(write_while_listing(&node, &["r"]));
         assert_eq!(node.terminate().0, Some(0));
     }
 }

@@ -29,8 +29,9 @@ const DATA_LISTING_BYTES: u64 = 256 << 20;
 /// How many levels of folders a listing descends. The layout has one below `data`.
 const DEPTH_MAX: usize = 1;
 
-/// The calls to folders, by their location. One folder can serve all uploads of a node and still be listed.
-pub(super) static MOUNTS: Outside = Outside::new("repository", 64, 8);
+/// The calls to folders, by their location. One folder can serve all uploads of a node and still be listed. The bound for the node only
+/// protects the process: threads exist while their calls last, and dozens of folders can hang before another waits for one.
+pub(super) static MOUNTS: Outside = Outside::new("repository", 1_024, 8);
 
 /// A folder inside one of the `path.repo` entries.
 #[derive(Clone)]
@@ -52,7 +53,10 @@ impl Folder {
     /// Finds `location` in `path.repo`. A relative location is relative to the first entry. Blocking.
     pub(super) fn open(location: &Path, node: &Settings) -> Result<Self> {
         let paths = REPOSITORY_PATHS.get(node);
-        for path in paths.iter().filter(|path| !path.is_empty()) {
+        let mut entries: Vec<&String> = paths.iter().filter(|path| !path.is_empty()).collect();
+        // The entry that the location begins with comes first, because the mount of another may hang.
+        entries.sort_by_key(|path| !(location.is_absolute() && location.starts_with(path.as_str())));
+        for path in entries {
             let Ok(allowed) = resolved(Path::new(path)) else { continue };
             if let Some(root) = resolved(&allowed.join(location)).ok().filter(|root| root.starts_with(&allowed)) {
                 let base = PathBuf::from(paths.iter().find(|first| !first.is_empty()).unwrap_or(path));
