@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
-use tandem_common::{Error, IndexUuid, NodeId, PrimaryTerm, Result, Settings};
+use tandem_common::settings::parse_bool;
+use tandem_common::{Error, IndexUuid, NodeId, PrimaryTerm, Result, Settings, feature_level};
 
 /// The prefix of the id of a history that a restore has forked. It lets followers distinguish a restore from a failover.
 pub(crate) const RESTORED: &str = "restored-";
@@ -35,6 +36,18 @@ pub struct Snapshots {
     /// The locations of the `fs` repositories that are known to have held a snapshot, by name.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub used_folders: BTreeMap<String, String>,
+    /// What [`Self::folders_in_doubt`] returned when the cluster reached feature level 11, less the repositories unregistered since.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub inherited_folders: BTreeMap<String, String>,
+}
+
+/// The locations, as they were spelled, at which a missing folder must not be made anew.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct UsedLocations {
+    /// These have held a snapshot.
+    pub known: Vec<String>,
+    /// These may hold snapshots of an earlier release.
+    pub in_doubt: Vec<String>,
 }
 
 /// A registered repository. Its settings hold no credentials.
@@ -235,15 +248,40 @@ impl Snapshots {
 
     /// Whether a repository that is still registered at this location has held a snapshot there. Its folder must then not be made anew.
     pub fn is_used_folder(&self, location: &str) -> bool {
-        let is_there = |name: &String| self.repositories.get(name).is_some_and(|metadata| metadata.folder() == Some(location));
-        self.used_folders.iter().any(|(name, used)| used == location && is_there(name))
+        self.used_folders.iter().any(|(name, used)| used == location && self.is_registered_at(name, location))
+    }
+
+    fn is_registered_at(&self, name: &str, location: &str) -> bool {
+        self.repositories.get(name).is_some_and(|metadata| metadata.folder() == Some(location))
     }
 
     /// Returns the locations that the repository `name` must not make anew, as they were spelled. Its own counts even if it was registered
-    /// with another location since, which may be the same folder.
-    pub fn used_locations(&self, name: &str) -> Vec<String> {
-        let used = self.used_folders.iter().filter(|(user, location)| user.as_str() == name || self.is_used_folder(location));
-        used.map(|(_, location)| location.clone()).collect()
+    /// with another location since, which may be the same folder. `level` is the feature level of the cluster.
+    pub fn used_locations(&self, name: &str, level: u32) -> UsedLocations {
+        let binding = |folders: &BTreeMap<String, String>| -> Vec<String> {
+            let binding = folders.iter().filter(|(user, location)| user.as_str() == name || self.is_registered_at(user, location));
+            binding.map(|(_, location)| location.clone()).collect()
+        };
+        let in_doubt =
+            if level < feature_level::USED_FOLDERS { binding(&self.folders_in_doubt()) } else { binding(&self.inherited_folders) };
+        UsedLocations { known: binding(&self.used_folders), in_doubt }
+    }
+
+    /// Returns the locations that may have been filled below feature level 11, by name. The state then says only whether the cluster has
+    /// used snapshots at all, and not in which repository.
+    pub(crate) fn folders_in_doubt(&self) -> BTreeMap<String, String> {
+        if self.outcomes.is_empty() && self.running.is_empty() {
+            return BTreeMap::new();
+        }
+        let is_readonly = |settings: &Settings| settings.text("readonly").is_some_and(|text| parse_bool(text).unwrap_or(false));
+        let writable = self.repositories.iter().filter(|(_, metadata)| !is_readonly(&metadata.settings));
+        writable.filter_map(|(name, metadata)| Some((name.clone(), metadata.folder()?.to_owned()))).collect()
+    }
+
+    /// Forgets what is known of the folder of a repository that was unregistered.
+    pub(crate) fn forget_folder(&mut self, name: &str) {
+        self.used_folders.remove(name);
+        self.inherited_folders.remove(name);
     }
 
     /// Looks up a policy of snapshot management.

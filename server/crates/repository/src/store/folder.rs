@@ -4,7 +4,7 @@
 //!
 //! Once this node has seen the folder, or the cluster knows of a snapshot in it, only a new registration creates it again. If any write
 //! did, the snapshots of a node whose mount is absent would go to its own disk. A promoted standby with a disk of its own knows neither,
-//! and begins a new one.
+//! and begins a new one. A folder that an earlier release may have filled is begun only where its file system shows itself.
 //! A mount can also hang, so nothing here touches it on a thread that requests need.
 
 use super::http::time_limit;
@@ -21,6 +21,7 @@ use tandem_common::ids::random_text_id;
 use tandem_common::outside::Outside;
 use tandem_common::settings::catalogue::{DATA_PATH, REPOSITORY_PATHS};
 use tandem_common::{Error, Result, Settings, blocking, hash, log};
+use tandem_state::snapshots::UsedLocations;
 
 /// The size of each write of an upload, in bytes.
 const WRITE_BYTES: u64 = 4 << 20;
@@ -41,8 +42,8 @@ pub(super) struct Folder {
     allowed: PathBuf,
     /// Exists in the data directory once this node has seen the folder. From then on a missing folder is an error, and not empty.
     seen_mark: Option<PathBuf>,
-    /// The locations that the cluster knows to have held a snapshot. A missing folder is an error too if it is at one of them.
-    used: Arc<Mutex<Vec<String>>>,
+    /// A missing folder is an error too if it is at one of these.
+    used: Arc<Mutex<UsedLocations>>,
     /// The first entry of `path.repo`, where relative locations begin.
     base: PathBuf,
     /// Its location below `base`, unresolved.
@@ -103,21 +104,26 @@ impl Folder {
     }
 
     fn check_still_there(&self) -> Result<()> {
-        let used = self.used.lock().clone();
-        if self.seen_mark.is_none() && used.is_empty() {
+        let UsedLocations { known, in_doubt } = self.used.lock().clone();
+        if self.seen_mark.is_none() && known.is_empty() && in_doubt.is_empty() {
             return Ok(());
         }
         let own = self.root.join(ROOT);
-        let is_used = || used.iter().any(|location| self.is_at(location));
+        let is_among = |locations: &[String]| locations.iter().any(|location| self.is_at(location));
         let refusal = |fault: &str| {
             let cure = "mount its file system, or unregister the repository and register it again to begin an empty one";
             Error::Io { reason: format!("the folder [{}] {fault}: {cure}", own.display()) }
         };
         if length_of(&own)?.is_none() {
-            let is_known = self.seen_mark.as_ref().is_some_and(|mark| fs::exists(mark)) || is_used();
-            return if is_known { Err(refusal("is missing")) } else { Ok(()) };
+            if self.seen_mark.as_ref().is_some_and(|mark| fs::exists(mark)) || is_among(&known) {
+                return Err(refusal("is missing"));
+            }
+            if is_among(&in_doubt) && !self.is_mounted()? {
+                return Err(refusal("is missing, and an earlier release may have put snapshots there"));
+            }
+            return Ok(());
         }
-        if !used.is_empty() && !self.has_catalog()? && is_used() {
+        if !known.is_empty() && !self.has_catalog()? && is_among(&known) {
             return Err(refusal("has held snapshots, but has no catalog"));
         }
         if let Some(mark) = &self.seen_mark {
@@ -127,7 +133,19 @@ impl Folder {
         Ok(())
     }
 
-    /// Whether the folder shows that it has held a snapshot. The published list stays when the last one is deleted. Blocking.
+    /// Whether there is evidence that no mount is absent here. An existing location must be a mount point. One that was never created must
+    /// have another repository beside it, on the file system of their parent. Blocking.
+    fn is_mounted(&self) -> Result<bool> {
+        let parent = parent_of(&self.root);
+        let Ok(device) = fs::device(parent) else { return Ok(false) };
+        if let Ok(own) = fs::device(&self.root) {
+            return Ok(own != device);
+        }
+        let is_repository = |name: &String| fs::device(&parent.join(name).join(ROOT)).is_ok_and(|other| other == device);
+        Ok(fs::list(parent)?.iter().any(is_repository))
+    }
+
+    /// Whether the folder shows that it has held a snapshot. The list of manifests stays when the last one is deleted. Blocking.
     fn has_catalog(&self) -> Result<bool> {
         Ok(length_of(&self.root.join(CATALOG_LIST))?.is_some() || !fs::list(&self.root.join(CATALOG))?.is_empty())
     }
@@ -240,7 +258,7 @@ impl Store for Folder {
         })
     }
 
-    fn set_used(&self, locations: Vec<String>) {
+    fn set_used(&self, locations: UsedLocations) {
         *self.used.lock() = locations;
     }
 
@@ -331,14 +349,19 @@ mod tests {
         assert!(Folder::open(Path::new("a"), &Settings::new()).is_err());
     }
 
+    /// Returns an empty folder, and the settings of a node that has it as `path.repo`.
+    fn node_with_folder() -> (tempfile::TempDir, Settings) {
+        let (top, mut node) = (tempfile::tempdir().unwrap(), Settings::new());
+        node.set(REPOSITORY_PATHS.key, top.path().to_str().unwrap());
+        (top, node)
+    }
+
     #[test]
     fn a_used_folder_that_is_missing_is_an_error_under_every_spelling() {
-        let top = tempfile::tempdir().unwrap();
-        let mut node = Settings::new();
-        node.set(REPOSITORY_PATHS.key, top.path().to_str().unwrap());
+        let (top, node) = node_with_folder();
         let is_refused = |location: &str, used: &str| {
             let folder = Folder::open(Path::new(location), &node).unwrap();
-            folder.set_used(vec![used.to_owned()]);
+            folder.set_used(UsedLocations { known: vec![used.to_owned()], in_doubt: Vec::new() });
             folder.path(ROOT).is_err()
         };
         let absolute = top.path().join("backups");
@@ -346,5 +369,23 @@ mod tests {
             assert!(is_refused(spelling, "backups") && is_refused("backups", spelling), "{spelling}");
         }
         assert!(!is_refused("other", "backups") && !is_refused("a/backups", "backups"));
+    }
+
+    #[test]
+    fn a_folder_that_an_earlier_release_may_have_filled_is_not_begun_without_a_sign_of_its_file_system() {
+        for (present, is_usable) in [
+            (&[][..], false),
+            (&["r"][..], false),
+            (&["other"][..], false),
+            (&["r", "other/tandem"][..], false),
+            (&["other/tandem"][..], true),
+            (&["r/tandem"][..], true),
+        ] {
+            let (top, node) = node_with_folder();
+            present.iter().for_each(|folder| fs::create_folders(&top.path().join(folder)).unwrap());
+            let folder = Folder::open(Path::new("r"), &node).unwrap();
+            folder.set_used(UsedLocations { known: Vec::new(), in_doubt: vec!["r".to_owned()] });
+            assert_eq!(folder.path(ROOT).is_ok(), is_usable, "{present:?}");
+        }
     }
 }

@@ -14,7 +14,7 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use std::sync::Arc;
 use tandem_common::{Error, Result, Settings, outside};
-use tandem_state::snapshots::RepositoryMetadata;
+use tandem_state::snapshots::{RepositoryMetadata, UsedLocations};
 
 /// The types of repositories.
 pub(crate) const KINDS: [&str; 5] = ["azure", "fs", "gcs", "s3", "url"];
@@ -29,8 +29,8 @@ pub(crate) trait Store: Send + Sync {
         Box::pin(async { Ok(()) })
     }
 
-    /// Tells the store which locations the cluster knows to have held a snapshot. Only a file system can be missing without an error.
-    fn set_used(&self, _locations: Vec<String>) {}
+    /// Tells the store which locations have held a snapshot, or may have. Only a file system can be missing without an error.
+    fn set_used(&self, _locations: UsedLocations) {}
 
     /// Reads a whole object; `None` if there is none.
     fn get<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<Bytes>>>;

@@ -68,6 +68,10 @@ impl NodeJoined {
         if level_before < feature_level::INGEST_PIPELINES && state.feature_level >= feature_level::INGEST_PIPELINES {
             ingest::await_named_pipelines(state);
         }
+        if level_before < feature_level::USED_FOLDERS && state.feature_level >= feature_level::USED_FOLDERS {
+            let snapshots = Arc::make_mut(&mut state.snapshots);
+            snapshots.inherited_folders = snapshots.folders_in_doubt();
+        }
         if state.feature_level >= feature_level::INCARNATIONS {
             self.begin_incarnation(state);
         }

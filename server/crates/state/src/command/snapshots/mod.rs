@@ -97,7 +97,7 @@ impl SnapshotCommand {
             Self::PutRepository(name, metadata) => put_repository(&mut snapshots, name, metadata)?,
             Self::DeleteRepositories(names) => {
                 names.iter().try_for_each(|name| remove_repository(&mut snapshots, name))?;
-                snapshots.used_folders.retain(|name, _| !names.contains(name));
+                names.iter().for_each(|name| snapshots.forget_folder(name));
             }
             Self::NoteUsedFolder(name, location) => {
                 if snapshots.repository(name)?.folder() == Some(location.as_str()) {

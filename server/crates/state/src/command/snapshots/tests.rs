@@ -154,3 +154,29 @@ fn a_folder_counts_as_used_from_its_first_snapshot_until_it_is_unregistered() {
         assert!(state.snapshots.is_used_folder("backups"));
     }
 }
+
+#[test]
+fn the_writable_folders_of_an_earlier_release_are_in_doubt_if_the_cluster_has_used_snapshots() {
+    let put = |name: &str, readonly: &str| {
+        let mut settings = Settings::new();
+        settings.set("location", name).set("readonly", readonly);
+        SnapshotCommand::PutRepository(name.into(), RepositoryMetadata { kind: "fs".into(), settings })
+    };
+    let in_doubt = |state: &ClusterState| state.snapshots.used_locations("r", state.feature_level).in_doubt;
+    let mut state = ClusterState { feature_level: 10, ..cluster() };
+    for command in [put("r", "false"), put("archive", "true")] {
+        apply(&mut state, command).unwrap();
+    }
+    assert!(in_doubt(&state).is_empty());
+    for command in [started("s", false), SnapshotCommand::Succeed("s".into())] {
+        apply(&mut state, command).unwrap();
+    }
+    assert_eq!(in_doubt(&state), ["r"]);
+    joined_as("n1", 2).apply(&mut state, &mut facts()).unwrap();
+    apply(&mut state, put("later", "false")).unwrap();
+    assert_eq!(in_doubt(&state), ["r"]);
+    for command in [SnapshotCommand::DeleteRepositories(vec!["r".into()]), put("r", "false")] {
+        apply(&mut state, command).unwrap();
+    }
+    assert!(in_doubt(&state).is_empty());
+}

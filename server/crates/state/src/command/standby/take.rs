@@ -80,7 +80,7 @@ pub(super) fn set_definition(state: &mut ClusterState, kind: Kind, change: &Chan
             let snapshots = Arc::make_mut(&mut state.snapshots);
             set(&mut snapshots.repositories, change)?;
             if !snapshots.repositories.contains_key(name) {
-                snapshots.used_folders.remove(name);
+                snapshots.forget_folder(name);
             }
         }
         Kind::SnapshotPolicy => {
