@@ -2,7 +2,7 @@
 
 use super::director::{Checked, Director};
 use super::faults::{PATIENCE, impatient};
-use super::plan::{Change, Fault};
+use super::plan::Change;
 use crate::chaos::regions::operator::{GROUP, led_epoch};
 use crate::chaos::regions::{Act, Region};
 use std::time::Duration;
@@ -13,23 +13,8 @@ const MISSED: usize = 2;
 const TEMPTATION_LEASES: u32 = 3;
 
 impl Director<'_> {
-    /// Plays one of [`Fault::COPIES`].
-    pub(super) fn round_with_copy(&mut self, fault: Fault) -> Checked {
-        self.settle()?;
-        self.note(&format!("{fault:?}"));
-        self.report.counts.faults += 1;
-        match fault {
-            Fault::FollowerCloned => self.clone_follower()?,
-            Fault::FollowerFromOldCopy => self.put_follower_back()?,
-            _ => self.put_witness_back()?,
-        }
-        self.act(Act::Heal);
-        self.settle()?;
-        self.compare_all()
-    }
-
     /// The clone could confirm a write that the real follower cannot get. Then the leader is lost.
-    fn clone_follower(&mut self) -> Checked {
+    pub(super) fn clone_follower(&mut self) -> Checked {
         let (operator, leader, follower) = (self.operator, self.leader, self.leader.other());
         self.act(Act::KeepCopy(follower));
         self.change_and_write()?;
@@ -58,7 +43,7 @@ impl Director<'_> {
     }
 
     /// The record still names the follower as an heir. The leader may be lost at the same time, or soon afterwards.
-    fn put_follower_back(&mut self) -> Checked {
+    pub(super) fn put_follower_back(&mut self) -> Checked {
         let (leader, follower) = (self.leader, self.leader.other());
         self.act(Act::KeepCopy(follower));
         self.change_and_write()?;
@@ -77,7 +62,7 @@ impl Director<'_> {
     }
 
     /// The witness forgets a takeover. With the old leader, which has missed that too, it would be a quorum.
-    fn put_witness_back(&mut self) -> Checked {
+    pub(super) fn put_witness_back(&mut self) -> Checked {
         let (old, new) = (self.leader, self.leader.other());
         self.act(Act::KeepCopy(Region::Witness));
         self.act(Act::Kill(old));

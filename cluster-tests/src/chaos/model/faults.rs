@@ -20,21 +20,42 @@ const HEAD_STARTS_MILLIS: [u64; 7] = [10, 20, 40, 70, 120, 1_300, 1_300];
 impl Director<'_> {
     pub(super) fn round(&mut self, fault: Fault) -> Checked {
         self.change(BEFORE)?;
-        if Fault::COPIES.contains(&fault) {
-            return self.round_with_copy(fault);
+        match fault {
+            Fault::FollowerCloned => self.play_scenario(fault, Self::clone_follower),
+            Fault::FollowerFromOldCopy => self.play_scenario(fault, Self::put_follower_back),
+            Fault::WitnessFromOldCopy => self.play_scenario(fault, Self::put_witness_back),
+            Fault::LeaderFromOldCopy => self.play_scenario(fault, Self::put_leader_back),
+            Fault::IndexingFails => self.play_scenario(fault, Self::fail_in_indexing),
+            Fault::LostDuringCopy => self.play_scenario(fault, Self::lose_leader_during_copy),
+            _ => self.hit_request(fault),
         }
-        if Fault::OBEYED.contains(&fault) {
-            return self.round_of_obedience(fault);
-        }
+    }
+
+    /// Plays a fault that has a scenario of its own, heals all regions, and compares them.
+    fn play_scenario(&mut self, fault: Fault, scenario: fn(&mut Self) -> Checked) -> Checked {
+        self.begin_fault(fault)?;
+        scenario(self)?;
+        self.act(Act::Heal);
+        self.settle()?;
+        self.compare_all()
+    }
+
+    fn begin_fault(&mut self, fault: Fault) -> Checked {
+        self.settle()?;
+        self.note(&format!("{fault:?}"));
+        self.report.counts.faults += 1;
+        Ok(())
+    }
+
+    /// Lets a fault hit the last request of a change.
+    fn hit_request(&mut self, fault: Fault) -> Checked {
         let change = self.steps.pick(Change::is_atomic);
         let mut steps = self.draw(change)?;
         let hit = steps.pop().expect("a change has a request");
         steps.iter().try_for_each(|step| self.perform(step))?;
-        self.settle()?;
+        self.begin_fault(fault)?;
 
         let (leader, follower) = (self.leader, self.leader.other());
-        self.note(&format!("{fault:?}"));
-        self.report.counts.faults += 1;
         let response = self.inject(fault, &impatient(&hit))?;
         let response = response.filter(|(status, body)| *status < 300 && body["acknowledged"] != false);
         if Fault::TAKEOVERS.contains(&fault) {

@@ -2,7 +2,7 @@
 
 use super::director::{Checked, Director};
 use super::faults::PATIENCE;
-use super::plan::{Change, Fault};
+use super::plan::Change;
 use super::steps::{Call, Step};
 use crate::chaos::regions::operator::{GROUP, led_epoch};
 use crate::chaos::regions::{Act, Region};
@@ -18,23 +18,8 @@ const RATE: &str = "indices.recovery.max_bytes_per_sec";
 const DELETE_WITH_LEADER: &str = "plugins.replication.replicate.delete_index";
 
 impl Director<'_> {
-    /// Plays one of [`Fault::OBEYED`].
-    pub(super) fn round_of_obedience(&mut self, fault: Fault) -> Checked {
-        self.settle()?;
-        self.note(&format!("{fault:?}"));
-        self.report.counts.faults += 1;
-        match fault {
-            Fault::IndexingFails => self.fail_in_indexing()?,
-            Fault::LostDuringCopy => self.lose_leader_during_copy()?,
-            _ => self.put_leader_back()?,
-        }
-        self.act(Act::Heal);
-        self.settle()?;
-        self.compare_all()
-    }
-
     /// A document panics on every copy that indexes it. Both regions restart with it in their translogs.
-    fn fail_in_indexing(&mut self) -> Checked {
+    pub(super) fn fail_in_indexing(&mut self) -> Checked {
         let (operator, leader, follower) = (self.operator, self.leader, self.leader.other());
         let (target, source) = (format!("/{SOURCE}/_doc/failing"), json!({FAILING_FIELD: self.report.counts.faults}));
         self.create_source()?;
@@ -60,7 +45,7 @@ impl Director<'_> {
     }
 
     /// The leader is lost at some step of putting a resized or restored index in the place of its source. The follower may be slow to copy.
-    fn lose_leader_during_copy(&mut self) -> Checked {
+    pub(super) fn lose_leader_during_copy(&mut self) -> Checked {
         let (operator, leader, follower) = (self.operator, self.leader, self.leader.other());
         self.create_source()?;
         let mut calls = self.draw_replacement()?;
@@ -127,7 +112,7 @@ impl Director<'_> {
     }
 
     /// The copy may be from when the leader was the follower. Either the other cluster takes over, or it waits for a person.
-    fn put_leader_back(&mut self) -> Checked {
+    pub(super) fn put_leader_back(&mut self) -> Checked {
         let operator = self.operator;
         if self.random.percent(30) {
             let next = self.leader.other();

@@ -123,9 +123,8 @@ fn a_follower_and_its_clone_do_not_take_over_until_a_person_has_kept_one() {
     assert!(!leads(&clone));
 }
 
-#[test]
-#[ignore = "long: scripts/check.sh runs a share"]
-fn a_follower_that_was_away_while_its_clone_confirmed_writes_is_no_heir() {
+/// West is paused, and its running clone has confirmed the documents 5 to 9. East was killed afterwards.
+fn confirmed_by_a_clone() -> (Regions, TestNode) {
     let mut regions = protected();
     let mut clone = copy_of(&regions.sides[1], "west");
     let [east, west] = &mut regions.sides;
@@ -133,6 +132,14 @@ fn a_follower_that_was_away_while_its_clone_confirmed_writes_is_no_heir() {
     clone.restart();
     write_all(east, 5..10);
     east.kill();
+    (regions, clone)
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs a share"]
+fn a_follower_that_was_away_while_its_clone_confirmed_writes_is_no_heir() {
+    let (mut regions, mut clone) = confirmed_by_a_clone();
+    let [east, west] = &mut regions.sides;
     clone.kill();
     west.resume();
     assert_not_elected(west, &regions.witness);
@@ -149,13 +156,8 @@ fn a_follower_that_was_away_while_its_clone_confirmed_writes_is_no_heir() {
 #[test]
 #[ignore = "long: scripts/check.sh runs a share"]
 fn the_promotion_of_a_kept_follower_whose_clone_confirmed_writes_warns_of_their_loss() {
-    let mut regions = protected();
-    let mut clone = copy_of(&regions.sides[1], "west");
-    let [east, west] = &mut regions.sides;
-    west.pause();
-    clone.restart();
-    write_all(east, 5..10);
-    east.kill();
+    let (regions, mut clone) = confirmed_by_a_clone();
+    let west = &regions.sides[1];
     west.resume();
     eventually(LIMIT, "the witness notices", || vote_of(&regions.witness)["clones"].is_array());
     clone.kill();

@@ -1,6 +1,5 @@
 //! Switchover, failback and rejoin as operations of the server.
 
-use super::LONG_LEASE;
 use super::regions::{GROUP, LIMIT, Regions, failover, leads, write, write_eventually};
 use serde_json::{Value, json};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -128,9 +127,8 @@ fn a_switchover_loses_no_write_and_takes_the_definition_along() {
 #[test]
 #[ignore = "long: scripts/check.sh runs it"]
 fn secured_clusters_with_failover_switch_over_and_back() {
-    let regions = Regions::start_secured();
+    let regions = Regions::start_secured().with_long_lease();
     let [east, west] = &regions.sides;
-    regions.put_group(true, json!({"lease": LONG_LEASE}));
     for (old, new, first_id) in [(east, west, 1), (west, east, 1_000_000)] {
         regions.leader_with_heir();
         switch_under_writes(old, new, first_id);

@@ -95,6 +95,12 @@ impl Regions {
         west.must(200, "PUT", GROUP, Some(&group));
     }
 
+    /// Adds a synchronous group whose lead changes only when a test asks for it.
+    pub(crate) fn with_long_lease(self) -> Self {
+        self.put_group(true, json!({"lease": super::LONG_LEASE}));
+        self
+    }
+
     /// Waits until one side leads and the other could take over. Returns the leader.
     pub(crate) fn leader_with_heir(&self) -> usize {
         let mut leader = None;

@@ -1,6 +1,5 @@
 //! The connections and consents that a former leader needs to follow after a takeover.
 
-use super::LONG_LEASE;
 use super::regions::{GROUP, LIMIT, Regions, write, write_eventually};
 use serde_json::{Value, json};
 use tandem_cluster_tests::process::{TestNode, eventually};
@@ -15,26 +14,34 @@ fn readiness(node: &TestNode) -> Value {
     node.must(200, "GET", &format!("{GROUP}/_readiness"), None)
 }
 
+fn await_ready(follower: &TestNode) {
+    eventually(LIMIT, "the follower is ready", || readiness(follower)["ready"] == true);
+}
+
+/// Waits until the follower is not ready, because its leader could not rejoin for this reason.
+fn await_problem(follower: &TestNode, reason: &str) {
+    eventually(LIMIT, reason, || {
+        let is_named = |problem: &Value| problem["kind"] == "rejoin" && problem["reason"].as_str().unwrap().contains(reason);
+        let answer = readiness(follower);
+        answer["ready"] == false && answer["problems"].as_array().unwrap().iter().any(is_named)
+    });
+}
+
 #[test]
 #[ignore = "long: scripts/check.sh runs it"]
 fn a_follower_is_not_ready_while_its_leader_could_not_rejoin() {
-    let regions = Regions::start();
+    let regions = Regions::start().with_long_lease();
     let [east, west] = &regions.sides;
-    regions.put_group(true, json!({"lease": LONG_LEASE}));
-    eventually(LIMIT, "the follower is ready", || readiness(west)["ready"] == true);
+    await_ready(west);
     for (node, key, broken, mended, reason) in [
         (west, CONSENT, Value::Null, json!(["east"]), CONSENT),
         (west, "plugins.replication.leader.allowed_followers", json!(["north"]), Value::Null, "allowed_followers"),
         (east, "cluster.remote.west.seeds", Value::Null, json!([west.seed()]), "no connection of cluster [east]"),
     ] {
         set(node, key, &broken);
-        eventually(LIMIT, reason, || {
-            let is_named = |problem: &Value| problem["kind"] == "rejoin" && problem["reason"].as_str().unwrap().contains(reason);
-            let answer = readiness(west);
-            answer["ready"] == false && answer["problems"].as_array().unwrap().iter().any(is_named)
-        });
+        await_problem(west, reason);
         set(node, key, &mended);
-        eventually(LIMIT, "the follower is ready again", || readiness(west)["ready"] == true);
+        await_ready(west);
     }
 }
 
@@ -70,23 +77,18 @@ fn a_leader_that_has_restored_a_global_state_rejoins_after_a_takeover() {
             follower.client().json("GET", target, None).is_ok_and(|(status, _)| status == 200)
         });
     }
-    eventually(LIMIT, "the follower is ready", || readiness(follower)["ready"] == true);
+    await_ready(follower);
 }
 
 #[test]
 #[ignore = "long: scripts/check.sh runs a share"]
 fn a_follower_is_not_ready_while_the_connection_of_its_leader_has_no_roles() {
-    let regions = Regions::start_secured();
+    let regions = Regions::start_secured().with_long_lease();
     let [_, west] = &regions.sides;
-    regions.put_group(true, json!({"lease": LONG_LEASE}));
-    eventually(LIMIT, "the follower is ready", || readiness(west)["ready"] == true);
+    await_ready(west);
     let give = |roles: Value| west.must(200, "PUT", "/_plugins/_security/api/remote_clusters/east", Some(&json!({"roles": roles})));
     give(json!([]));
-    eventually(LIMIT, "the rejoin is named as a problem", || {
-        let is_named = |problem: &Value| problem["kind"] == "rejoin" && problem["reason"].as_str().unwrap().contains("permissions");
-        let answer = readiness(west);
-        answer["ready"] == false && answer["problems"].as_array().unwrap().iter().any(is_named)
-    });
+    await_problem(west, "permissions");
     give(json!(["cross_cluster_replication_leader_full_access"]));
-    eventually(LIMIT, "the follower is ready again", || readiness(west)["ready"] == true);
+    await_ready(west);
 }

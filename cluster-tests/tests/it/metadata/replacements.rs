@@ -176,15 +176,20 @@ fn the_promotion_of_a_paused_group_names_the_index_that_it_has_not_heard_of() {
     assert!(report["not_promoted"]["shop-small"].is_string(), "{report}");
 }
 
+fn following_without_a_group() -> [TestNode; 2] {
+    let [east, west] = clusters(["east", "west"]);
+    create_source(&east);
+    tandem_cluster_tests::process::follow(&east, &west, "shop-big", "shop-big");
+    becomes(Some(DOCUMENTS), || count(&west, "big"));
+    [east, west]
+}
+
 #[test]
 #[ignore = "long: scripts/check.sh runs it"]
 fn outside_a_group_a_deleted_source_does_not_expire_and_is_retired_when_its_copy_is_stopped() {
-    let [east, west] = clusters(["east", "west"]);
-    create_source(&east);
+    let [east, west] = following_without_a_group();
     put(&east, "/shop-other", &json!({"settings": {"number_of_replicas": 0}}));
-    tandem_cluster_tests::process::follow(&east, &west, "shop-big", "shop-big");
     tandem_cluster_tests::process::follow(&east, &west, "shop-other", "shop-other");
-    becomes(Some(DOCUMENTS), || count(&west, "big"));
     throttle(&west);
     let connection = replication_status(&west, "shop-other")["leader_alias"].clone();
     shrink(&east);
@@ -201,10 +206,7 @@ fn outside_a_group_a_deleted_source_does_not_expire_and_is_retired_when_its_copy
 #[test]
 #[ignore = "long: scripts/check.sh runs it"]
 fn outside_a_group_an_index_does_not_expire_before_the_copy_that_was_under_way_at_its_deletion() {
-    let [east, west] = clusters(["east", "west"]);
-    create_source(&east);
-    tandem_cluster_tests::process::follow(&east, &west, "shop-big", "shop-big");
-    becomes(Some(DOCUMENTS), || count(&west, "big"));
+    let [east, west] = following_without_a_group();
     throttle(&west);
     put(&east, "/shop-new", &json!({"settings": {"number_of_replicas": 0}}));
     fill(&east, "shop-new");

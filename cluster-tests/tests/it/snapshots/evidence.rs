@@ -3,7 +3,7 @@
 use super::bucket::Bucket;
 use super::cloud::{node_with_keys, register};
 use super::{Store, create_index, restore, snapshot, write};
-use serde_json::json;
+use serde_json::{Value, json};
 use tandem_cluster_tests::process::{TestNode, assert_same};
 
 const PAGE: &str = "<html><body>Back soon</body></html>";
@@ -89,23 +89,37 @@ fn an_archived_file_is_not_shared_with_a_new_snapshot_until_it_is_thawed() {
     node.must(200, "PUT", "/_snapshot/r/s/_clone/d", Some(&json!({"indices": "a"})));
 }
 
-#[test]
-fn the_folder_of_an_absent_mount_is_not_made_anew() {
-    let store = Store::folder();
-    let mut node = store.node("unmounted");
-    let definition = json!({"type": "fs", "settings": {"location": "r"}});
-    node.must(200, "PUT", "/_snapshot/r?verify=false", Some(&definition));
+/// Returns a node that was killed after it took the snapshot `s` of its index `a`.
+fn killed_after_snapshot(store: &Store, name: &str) -> TestNode {
+    let mut node = store.node(name);
+    node.must(200, "PUT", "/_snapshot/r?verify=false", Some(&folder_r()));
     create_index(&node, "a", 1, 0);
     snapshot(&node, "s", "a");
     node.kill();
+    node
+}
+
+fn folder_r() -> Value {
+    json!({"type": "fs", "settings": {"location": "r"}})
+}
+
+#[track_caller]
+fn assert_unmounted(node: &TestNode) {
+    for (method, target) in [("PUT", "t?wait_for_completion=true"), ("GET", "_all"), ("POST", "_verify"), ("POST", "_cleanup")] {
+        fails(node, method, &format!("/_snapshot/r/{target}"), "mount its file system");
+    }
+}
+
+#[test]
+fn the_folder_of_an_absent_mount_is_not_made_anew() {
+    let store = Store::folder();
+    let mut node = killed_after_snapshot(&store, "unmounted");
     let (mount, away) = (store.folder.path().join("r"), store.folder.path().join("away"));
     std::fs::rename(&mount, &away).unwrap();
     std::fs::create_dir(&mount).unwrap();
     node.restart();
-    for (method, target) in [("PUT", "t?wait_for_completion=true"), ("GET", "_all"), ("POST", "_verify"), ("POST", "_cleanup")] {
-        fails(&node, method, &format!("/_snapshot/r/{target}"), "mount its file system");
-    }
-    node.must(500, "PUT", "/_snapshot/r", Some(&definition));
+    assert_unmounted(&node);
+    node.must(500, "PUT", "/_snapshot/r", Some(&folder_r()));
     assert_eq!(mount.read_dir().unwrap().count(), 0);
     std::fs::create_dir(mount.join("tandem")).unwrap();
     fails(&node, "PUT", "/_snapshot/r/t?wait_for_completion=true", "has no catalog");
@@ -122,19 +136,13 @@ fn the_folder_of_an_absent_mount_is_not_made_anew() {
 #[test]
 fn a_node_that_has_never_seen_a_used_folder_does_not_make_it_anew() {
     let store = Store::folder();
-    let mut node = store.node("never-mounted");
-    store.register(&node, json!({}));
-    create_index(&node, "a", 1, 0);
-    snapshot(&node, "s", "a");
-    node.kill();
+    let mut node = killed_after_snapshot(&store, "never-mounted");
     let mount = store.folder.path().join("r");
     std::fs::remove_dir_all(&mount).unwrap();
     // Without its marks it is like a node that has joined since.
     std::fs::remove_dir_all(node.data().join("repositories")).unwrap();
     node.restart();
-    for (method, target) in [("PUT", "t?wait_for_completion=true"), ("POST", "_verify")] {
-        fails(&node, method, &format!("/_snapshot/r/{target}"), "mount its file system");
-    }
-    node.must(500, "PUT", "/_snapshot/second", Some(&json!({"type": "fs", "settings": {"location": "r"}})));
+    assert_unmounted(&node);
+    node.must(500, "PUT", "/_snapshot/second", Some(&folder_r()));
     assert!(!mount.exists());
 }

@@ -409,7 +409,7 @@ impl RaftNode {
     pub(crate) async fn replace_log_by_snapshot(&self) {
         let mut metrics = self.raft.metrics();
         let version = self.state.borrow().version;
-        // The metrics follow the published state. Every version takes at least one entry.
+        // The metrics may lag behind the applied state. Every version takes at least one entry.
         let is_applied = |metrics: &openraft::RaftMetrics<u64, BasicNode>| metrics.last_applied.map(|id| id.index) >= Some(version);
         let Some(applied) = metrics.wait_for(is_applied).await.ok().and_then(|metrics| metrics.last_applied) else { return };
         if self.raft.trigger().snapshot().await.is_ok() && metrics.wait_for(|metrics| metrics.snapshot >= Some(applied)).await.is_ok() {

@@ -47,13 +47,11 @@ async fn a_background_merge_that_fails_does_not_hold_its_writer() {
     let store = TestStore::new().with("index.refresh_interval", "-1");
     let shard = unmergeable(&store).await;
     add_segments(&shard, 7, "{}").await;
-    let released = async {
-        while shard.inner.engine.lock().await.has_writer() {
-            shard.inner.retire().await.unwrap();
-            clock::sleep(Duration::from_millis(10)).await;
-        }
+    let holds_writer = || async {
+        shard.inner.retire().await.unwrap();
+        shard.inner.engine.lock().await.has_writer()
     };
-    assert!(clock::timeout(Duration::from_secs(60), released).await.is_some());
+    assert!(!tandem_common::poll_until(Duration::from_millis(10), Duration::from_secs(60), holds_writer, |holds| !*holds).await);
     let stats = shard.stats();
     assert_eq!((shard.failure(), stats.docs, stats.segments), (None, 8, 8));
 }
