@@ -4,7 +4,7 @@
 //!
 //! Once this node has seen the folder, or the cluster knows of a snapshot in it, only a new registration creates it again. If any write
 //! did, the snapshots of a node whose mount is absent would go to its own disk. A promoted standby with a disk of its own knows neither,
-//! and begins a new one. A folder that an earlier release may have filled is begun only where its file system shows itself.
+//! and begins a new one. A folder that an earlier release may have filled is begun only if it is evidently new.
 //! A mount can also hang, so nothing here touches it on a thread that requests need.
 
 use super::http::time_limit;
@@ -118,7 +118,7 @@ impl Folder {
             if self.seen_mark.as_ref().is_some_and(|mark| fs::exists(mark)) || is_among(&known) {
                 return Err(refusal("is missing"));
             }
-            if is_among(&in_doubt) && !self.is_mounted()? {
+            if is_among(&in_doubt) && !self.is_evidently_new()? {
                 return Err(refusal("is missing, and an earlier release may have put snapshots there"));
             }
             return Ok(());
@@ -133,14 +133,11 @@ impl Folder {
         Ok(())
     }
 
-    /// Whether there is evidence that no mount is absent here. An existing location must be a mount point. One that was never created must
-    /// have another repository beside it, on the file system of their parent. Blocking.
-    fn is_mounted(&self) -> Result<bool> {
+    /// Whether the location was never created, in a file system that is there because it has another repository beside it. An empty location
+    /// proves nothing, even as a mount point: a container may have been given the empty folder below its host's mount. Blocking.
+    fn is_evidently_new(&self) -> Result<bool> {
         let parent = parent_of(&self.root);
-        let Ok(device) = fs::device(parent) else { return Ok(false) };
-        if let Ok(own) = fs::device(&self.root) {
-            return Ok(own != device);
-        }
+        let (Ok(device), None) = (fs::device(parent), length_of(&self.root)?) else { return Ok(false) };
         let is_repository = |name: &String| fs::device(&parent.join(name).join(ROOT)).is_ok_and(|other| other == device);
         Ok(fs::list(parent)?.iter().any(is_repository))
     }
