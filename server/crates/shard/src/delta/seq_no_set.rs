@@ -1,16 +1,17 @@
 //! A set of sequence numbers, and its compressed form for the wire.
 //!
-//! Sequence numbers are dense, so the set is a map of fixed-size bitmap blocks. On the wire, each block uses the shorter of two encodings:
-//! the raw bitmap, or the lengths of its alternating runs of absent and present numbers. For an index without updates, a block takes a few
-//! bytes.
+//! Sequence numbers are dense, so the wire form is a list of fixed-size blocks. Each block uses the shorter of two encodings: the raw bitmap,
+//! or the lengths of its alternating runs of absent and present numbers. For an index without updates, a block takes a few bytes. Other
+//! releases read this form, so it is not Roaring's own.
 
-use std::collections::BTreeMap;
+use roaring::RoaringTreemap;
+use std::collections::BTreeSet;
 use tandem_common::{Error, Result, SeqNo};
 
 /// The number of sequence numbers in a block.
-pub(super) const BLOCK_LENGTH: i64 = 1 << 16;
-
-const WORDS: usize = 1 << 10;
+const BLOCK_LENGTH: u64 = 1 << 16;
+/// The size of a block's raw bitmap.
+const BITMAP_BYTES: usize = 1 << 13;
 
 /// The size of a block header: block number, encoding and length.
 const BLOCK_HEADER: usize = 8 + 1 + 4;
@@ -18,16 +19,9 @@ const BLOCK_HEADER: usize = 8 + 1 + 4;
 const FORM_BITS: u8 = 0;
 const FORM_RUNS: u8 = 1;
 
-/// A set of sequence numbers, stored as bitmap blocks.
+/// A set of sequence numbers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct SeqNoSet {
-    blocks: BTreeMap<i64, Box<[u64]>>,
-}
-
-fn bit_position(seq_no: SeqNo) -> Option<(i64, usize, u32)> {
-    let within = u32::try_from(seq_no.0.rem_euclid(BLOCK_LENGTH)).ok()?;
-    (seq_no.0 >= 0).then_some((seq_no.0 / BLOCK_LENGTH, (within / 64) as usize, within % 64))
-}
+pub struct SeqNoSet(RoaringTreemap);
 
 fn damaged(detail: &str) -> Error {
     Error::illegal_argument(format!("a set of sequence numbers cannot be read: {detail}"))
@@ -36,27 +30,22 @@ fn damaged(detail: &str) -> Error {
 impl SeqNoSet {
     /// Adds a sequence number. Negative numbers are ignored.
     pub fn insert(&mut self, seq_no: SeqNo) {
-        let Some((block, word, bit)) = bit_position(seq_no) else { return };
-        let words = self.blocks.entry(block).or_insert_with(|| vec![0; WORDS].into_boxed_slice());
-        if let Some(word) = words.get_mut(word) {
-            *word |= 1 << bit;
-        }
+        self.0.extend(u64::try_from(seq_no.0).ok());
     }
 
     /// Whether the set contains a sequence number.
     pub fn contains(&self, seq_no: SeqNo) -> bool {
-        let word = |(block, word, bit): (i64, usize, u32)| Some(self.blocks.get(&block)?.get(word)? & (1 << bit) != 0);
-        bit_position(seq_no).and_then(word).unwrap_or(false)
+        u64::try_from(seq_no.0).is_ok_and(|number| self.0.contains(number))
     }
 
     /// Returns the number of elements.
     pub fn len(&self) -> u64 {
-        self.blocks.values().flat_map(|words| words.iter()).map(|word| u64::from(word.count_ones())).sum()
+        self.0.len()
     }
 
     /// Whether the set is empty.
     pub fn is_empty(&self) -> bool {
-        self.len() == 0
+        self.0.is_empty()
     }
 
     /// Iterates in ascending order.
@@ -66,58 +55,39 @@ impl SeqNoSet {
 
     /// Iterates in ascending order, starting at `from`.
     pub fn iter_from(&self, from: SeqNo) -> impl Iterator<Item = SeqNo> + '_ {
-        let blocks = self.blocks.range(from.0.max(0) / BLOCK_LENGTH..).flat_map(|(block, words)| {
-            (block * BLOCK_LENGTH..).step_by(64).zip(words.iter()).flat_map(|(base, word)| {
-                let mut left = *word;
-                std::iter::from_fn(move || {
-                    let bit = left.trailing_zeros();
-                    left &= left.checked_sub(1)?;
-                    Some(SeqNo(base + i64::from(bit)))
-                })
-            })
-        });
-        blocks.skip_while(move |seq_no| *seq_no < from)
+        self.numbers_from(from.0.max(0).cast_unsigned()).map(|number| SeqNo(number.cast_signed()))
+    }
+
+    fn numbers_from(&self, from: u64) -> impl Iterator<Item = u64> + '_ {
+        let mut numbers = self.0.iter();
+        numbers.advance_to(from);
+        numbers
     }
 
     /// Returns the elements that are not in `other`.
     #[must_use]
     pub fn without(&self, other: &SeqNoSet) -> SeqNoSet {
-        let mut left = self.clone();
-        for (block, words) in &mut left.blocks {
-            let Some(others) = other.blocks.get(block) else { continue };
-            for (word, other) in words.iter_mut().zip(others.iter()) {
-                *word &= !other;
-            }
-        }
-        left
+        SeqNoSet(&self.0 - &other.0)
     }
 
     /// Adds all elements of another set.
     pub fn merge(&mut self, other: SeqNoSet) {
-        for (block, others) in other.blocks {
-            match self.blocks.get_mut(&block) {
-                Some(words) => words.iter_mut().zip(others.iter()).for_each(|(word, other)| *word |= other),
-                None => {
-                    self.blocks.insert(block, others);
-                }
-            }
-        }
+        self.0 |= other.0;
     }
 
     /// Encodes the blocks starting with the one that contains `from`, up to about `bytes_max` bytes but at least one block. Also returns
     /// the first sequence number that is not covered, if any blocks remain.
     pub fn encode(&self, from: SeqNo, bytes_max: usize) -> (Vec<u8>, Option<SeqNo>) {
         let mut bytes = Vec::new();
-        for (block, words) in self.blocks.range(from.0.max(0) / BLOCK_LENGTH..) {
+        let mut numbers = self.numbers_from(from.0.max(0).cast_unsigned() / BLOCK_LENGTH * BLOCK_LENGTH).peekable();
+        while let Some(block) = numbers.peek().map(|first| first / BLOCK_LENGTH) {
             if !bytes.is_empty() && bytes.len() >= bytes_max {
-                return (bytes, Some(SeqNo(block * BLOCK_LENGTH)));
+                return (bytes, Some(SeqNo((block * BLOCK_LENGTH).cast_signed())));
             }
-            let runs = runs_of(words);
-            let (form, body) = if runs.len() < WORDS * 8 {
-                (FORM_RUNS, runs)
-            } else {
-                (FORM_BITS, words.iter().flat_map(|word| word.to_le_bytes()).collect())
-            };
+            let in_block = std::iter::from_fn(|| numbers.next_if(|number| number / BLOCK_LENGTH == block));
+            let offsets: Vec<u64> = in_block.map(|number| number % BLOCK_LENGTH).collect();
+            let runs = runs_of(&offsets);
+            let (form, body) = if runs.len() < BITMAP_BYTES { (FORM_RUNS, runs) } else { (FORM_BITS, bitmap_of(&offsets)) };
             bytes.extend_from_slice(&block.to_le_bytes());
             bytes.push(form);
             bytes.extend_from_slice(&u32::try_from(body.len()).unwrap_or(u32::MAX).to_le_bytes());
@@ -131,69 +101,62 @@ impl SeqNoSet {
     /// # Errors
     /// [`Error::IllegalArgument`] if the input is malformed or has a sequence number above `highest`.
     pub fn decode(mut bytes: &[u8], highest: SeqNo) -> Result<SeqNoSet> {
-        let mut set = SeqNoSet::default();
+        let (mut set, mut blocks, highest) = (RoaringTreemap::new(), BTreeSet::new(), u64::try_from(highest.0).ok());
         while !bytes.is_empty() {
             let (header, rest) = bytes.split_at_checked(BLOCK_HEADER).ok_or_else(|| damaged("a block is cut off"))?;
             let (block, header) = header.split_first_chunk::<8>().ok_or_else(|| damaged("no block number"))?;
             let (form, length) = header.split_first().ok_or_else(|| damaged("no form"))?;
             let length = length.first_chunk::<4>().map(|length| u32::from_le_bytes(*length) as usize);
             let (body, rest) = length.and_then(|length| rest.split_at_checked(length)).ok_or_else(|| damaged("a block is cut off"))?;
-            let block = i64::from_le_bytes(*block);
-            if highest < SeqNo(0) || !(0..=highest.0 / BLOCK_LENGTH).contains(&block) {
+            let block = u64::from_le_bytes(*block);
+            if highest.is_none_or(|highest| block > highest / BLOCK_LENGTH) {
                 return Err(damaged("a block lies above what was asked for"));
             }
-            let words = match *form {
-                FORM_BITS if body.len() == WORDS * 8 => {
-                    body.chunks_exact(8).map(|word| word.try_into().map_or(0, u64::from_le_bytes)).collect()
-                }
-                FORM_RUNS => bits_of(body).ok_or_else(|| damaged("runs leave their block"))?,
-                _ => return Err(damaged("unknown form of a block")),
-            };
-            if set.blocks.insert(block, words).is_some() {
+            if !blocks.insert(block) {
                 return Err(damaged("a block comes twice"));
+            }
+            let first = block * BLOCK_LENGTH;
+            match *form {
+                FORM_BITS if body.len() == BITMAP_BYTES => {
+                    let offsets = (0..BLOCK_LENGTH).filter(|offset| body[(offset / 8) as usize] & (1u8 << (offset % 8)) != 0);
+                    set.extend(offsets.map(|offset| first + offset));
+                }
+                FORM_RUNS => insert_runs(&mut set, first, body).ok_or_else(|| damaged("runs leave their block"))?,
+                _ => return Err(damaged("unknown form of a block")),
             }
             bytes = rest;
         }
-        if set.blocks.last_key_value().is_some_and(|(block, words)| highest_in(*block, words) > highest) {
+        if set.max() > highest {
             return Err(damaged("a number lies above what was asked for"));
         }
-        Ok(set)
+        Ok(SeqNoSet(set))
     }
 }
 
-/// Returns the highest sequence number in a block, or a number below the block if it is empty.
-fn highest_in(block: i64, words: &[u64]) -> SeqNo {
-    let word = words.iter().enumerate().rev().find(|(_, word)| **word != 0);
-    let within = word.map_or(-1, |(at, word)| at as i64 * 64 + 63 - i64::from(word.leading_zeros()));
-    SeqNo(block * BLOCK_LENGTH + within)
+/// Encodes the ascending offsets of a block as a raw bitmap, lowest bit first.
+fn bitmap_of(offsets: &[u64]) -> Vec<u8> {
+    let mut bitmap = vec![0; BITMAP_BYTES];
+    for offset in offsets {
+        bitmap[(offset / 8) as usize] |= 1u8 << (offset % 8);
+    }
+    bitmap
 }
 
-/// Encodes the lengths of the alternating runs of absent and present bits as variable-length integers. Stops early once the output is
-/// longer than the raw bitmap.
-fn runs_of(words: &[u64]) -> Vec<u8> {
-    let mut runs = Vec::new();
-    let (mut present, mut length) = (false, 0u32);
-    for word in words {
-        let mut at = 0;
-        while at < 64 {
-            let ahead = if present { !(word >> at) } else { word >> at };
-            let same = ahead.trailing_zeros().min(64 - at);
-            length += same;
-            at += same;
-            if at < 64 {
-                put_number(&mut runs, length);
-                (present, length) = (!present, 0);
-            }
-        }
-        if runs.len() >= WORDS * 8 {
-            return runs;
-        }
+/// Encodes them as the lengths of the alternating runs of absent and present numbers, in variable-length integers.
+fn runs_of(offsets: &[u64]) -> Vec<u8> {
+    let (mut runs, mut end) = (Vec::new(), 0);
+    for run in offsets.chunk_by(|one, next| one + 1 == *next) {
+        put_number(&mut runs, run[0] - end);
+        put_number(&mut runs, run.len() as u64);
+        end = run[0] + run.len() as u64;
     }
-    put_number(&mut runs, length);
+    if end < BLOCK_LENGTH {
+        put_number(&mut runs, BLOCK_LENGTH - end);
+    }
     runs
 }
 
-fn put_number(bytes: &mut Vec<u8>, mut number: u32) {
+fn put_number(bytes: &mut Vec<u8>, mut number: u64) {
     while number >= 0x80 {
         bytes.push((number & 0x7f) as u8 | 0x80);
         number >>= 7;
@@ -201,12 +164,12 @@ fn put_number(bytes: &mut Vec<u8>, mut number: u32) {
     bytes.push(number as u8);
 }
 
-fn take_number(bytes: &mut &[u8]) -> Option<u32> {
+fn take_number(bytes: &mut &[u8]) -> Option<u64> {
     let mut number = 0;
     for shift in [0, 7, 14] {
         let (byte, rest) = bytes.split_first()?;
         *bytes = rest;
-        number |= u32::from(byte & 0x7f) << shift;
+        number |= u64::from(byte & 0x7f) << shift;
         if byte & 0x80 == 0 {
             return Some(number);
         }
@@ -214,25 +177,20 @@ fn take_number(bytes: &mut &[u8]) -> Option<u32> {
     None
 }
 
-fn bits_of(mut runs: &[u8]) -> Option<Box<[u64]>> {
-    let mut words = vec![0u64; WORDS].into_boxed_slice();
-    let (mut present, mut at) = (false, 0usize);
+/// Adds the runs of the block that begins at `first`; `None` unless they fill it exactly.
+fn insert_runs(set: &mut RoaringTreemap, first: u64, mut runs: &[u8]) -> Option<()> {
+    let (mut present, mut at) = (false, 0);
     while !runs.is_empty() {
-        let end = at + take_number(&mut runs)? as usize;
-        if end > WORDS * 64 {
+        let end = at + take_number(&mut runs)?;
+        if end > BLOCK_LENGTH {
             return None;
         }
-        while present && at < end {
-            // To the end of the word or of the run.
-            let stop = ((at / 64 + 1) * 64).min(end);
-            let bits = if stop - at == 64 { u64::MAX } else { ((1 << (stop - at)) - 1) << (at % 64) };
-            *words.get_mut(at / 64)? |= bits;
-            at = stop;
+        if present {
+            set.insert_range(first + at..first + end);
         }
-        at = end;
-        present = !present;
+        (present, at) = (!present, end);
     }
-    (at == WORDS * 64).then_some(words)
+    (at == BLOCK_LENGTH).then_some(())
 }
 
 impl FromIterator<SeqNo> for SeqNoSet {
@@ -247,7 +205,6 @@ impl FromIterator<SeqNo> for SeqNoSet {
 mod tests {
     use super::*;
     use proptest::prelude::*;
-    use std::collections::BTreeSet;
 
     fn set(numbers: impl IntoIterator<Item = i64>) -> SeqNoSet {
         numbers.into_iter().map(SeqNo).collect()
@@ -273,6 +230,16 @@ mod tests {
         let mixed = set((0..1_000_000).filter(|n| (n * n / 7) % 5 < 2));
         let (same, bytes) = decoded(&mixed, 10_000);
         assert!(same == mixed && bytes < 1_000_000 / 8 + 16 * (8192 / 16 + BLOCK_HEADER), "{bytes}");
+    }
+
+    #[test]
+    fn the_wire_form_is_that_of_earlier_releases() {
+        let runs = vec![1, 0, 0, 0, 0, 0, 0, 0, FORM_RUNS, 5, 0, 0, 0, 5, 2, 0xf9, 0xff, 0x03];
+        let bitmap = [vec![0, 0, 0, 0, 0, 0, 0, 0, FORM_BITS, 0, 0x20, 0, 0], vec![0x55; BITMAP_BYTES]].concat();
+        for (numbers, bytes) in [(set([65_541, 65_542]), runs), (set((0..65_536).step_by(2)), bitmap)] {
+            assert_eq!(SeqNoSet::decode(&bytes, SeqNo(70_000)).unwrap(), numbers);
+            assert_eq!(numbers.encode(SeqNo(0), usize::MAX), (bytes, None));
+        }
     }
 
     #[test]
