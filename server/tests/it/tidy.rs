@@ -4,13 +4,14 @@ use std::path::{Path, PathBuf};
 use tandem_common::env::fs;
 
 /// The crates. Each may depend only on those before it.
-const CRATES: [&str; 22] = [
+const CRATES: [&str; 23] = [
     "macros",
     "common",
     "tls",
     "config",
     "mapping",
     "script",
+    "redaction",
     "analysis",
     "index",
     "query",
@@ -30,8 +31,12 @@ const CRATES: [&str; 22] = [
 ];
 
 /// Dependencies that the order would allow, but that would tie together what is built and tested apart.
-const APART: [(&str, &[&str]); 3] =
-    [("state", &["index", "query", "shard"]), ("cluster", &["index", "query", "shard"]), ("cli", &["shard", "query", "action", "node"])];
+const APART: [(&str, &[&str]); 4] = [
+    ("state", &["index", "query", "shard"]),
+    ("cluster", &["index", "query", "shard"]),
+    ("security", &["index", "query", "shard"]),
+    ("cli", &["shard", "query", "action", "node"]),
+];
 
 /// The code that must be pure: no async, clock or randomness.
 const PURE: [&str; 9] = [

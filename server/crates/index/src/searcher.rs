@@ -1,7 +1,5 @@
 //! An immutable point-in-time view of a shard for readers.
 
-mod field_rules;
-mod mask;
 mod origins;
 mod reopen;
 mod restricted;
@@ -9,11 +7,10 @@ mod set_aside;
 mod statistics;
 mod thresholds;
 
-pub use field_rules::FieldRules;
-pub(crate) use mask::Mask;
 pub use origins::Origin;
 pub use restricted::Shown;
 pub use statistics::VisibleCounts;
+pub use tandem_redaction::FieldRules;
 pub use thresholds::Thresholds;
 
 use super::columns::{Derived, LiveDocs, SegmentView, SegmentViews};

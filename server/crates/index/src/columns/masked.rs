@@ -2,10 +2,10 @@
 
 use super::files::SegmentFiles;
 use super::filter_cache::Reserved;
-use crate::searcher::Mask;
 use parking_lot::Mutex;
 use std::sync::Arc;
 use tandem_common::{Error, Result};
+use tandem_redaction::Mask;
 use tantivy::columnar::{ColumnarReader, ColumnarWriter, DynamicColumn, DynamicColumnHandle, StrColumn};
 use tantivy::directory::FileSlice;
 

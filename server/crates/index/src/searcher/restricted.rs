@@ -8,7 +8,6 @@
 //!
 //! Deleted documents still count in term dictionaries, so code that reads those must use the `statistics` module.
 
-use super::field_rules::FieldRules;
 use super::reopen::reopen;
 use super::statistics::VisibleCounts;
 use super::{Opened, SEARCHERS, STORED_BLOCKS_CACHED, ShardSearcher, failed};
@@ -20,6 +19,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tandem_common::{Error, Result, budget};
 use tandem_mapping::LeafField;
+use tandem_redaction::{FieldRules, Mask};
 use tantivy::schema::{Field, FieldEntry, Schema, SchemaBuilder, TextOptions};
 use tantivy::{DocAddress, DocId, SegmentReader};
 
@@ -178,7 +178,7 @@ impl ShardSearcher {
 struct NarrowedSchema {
     schema: ShardSchema,
     hidden: HashSet<Field>,
-    masked: Vec<(Field, Arc<super::Mask>)>,
+    masked: Vec<(Field, Arc<Mask>)>,
 }
 
 /// Returns the schema with these fields neither indexed nor known by their names. No path of a mapping begins with a dot.

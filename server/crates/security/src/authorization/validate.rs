@@ -5,7 +5,7 @@ use super::pattern::Pattern;
 use serde_json::Value;
 use tandem_common::security::Restrictions;
 use tandem_common::{Error, Result};
-use tandem_index::searcher::FieldRules;
+use tandem_redaction::FieldRules;
 use tandem_state::security::{Role, RoleMapping};
 
 /// The value substituted for every attribute while a rule is validated. It is valid inside and outside of a JSON string.

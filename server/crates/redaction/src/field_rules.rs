@@ -94,7 +94,7 @@ impl FieldRules {
     }
 
     /// Returns the mask of a leaf of the narrowed mapping. Numbers are never masked.
-    pub(crate) fn mask_of(&self, leaf: &LeafField) -> Option<&Arc<Mask>> {
+    pub fn mask_of(&self, leaf: &LeafField) -> Option<&Arc<Mask>> {
         self.mask(&leaf.path).filter(|_| !is_number(leaf))
     }
 

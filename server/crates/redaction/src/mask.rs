@@ -10,10 +10,12 @@ use tandem_script::java_regex::JavaRegex;
 const SALT_BYTES: usize = 16;
 
 /// The part of a `masked_fields` entry after the field pattern.
-pub(crate) enum Mask {
+pub enum Mask {
     /// BLAKE2b-256. The salt is passed as the personalization parameter, as in OpenSearch, so that both produce the same hashes.
     Salted(Vec<u8>),
+    /// A hash of the SHA family.
     Sha(&'static digest::Algorithm),
+    /// MD5.
     Md5,
     /// Regular expressions and their replacements, applied in turn.
     Replace(Vec<(JavaRegex, String)>),
@@ -49,7 +51,7 @@ impl Mask {
     }
 
     /// Returns the masked text.
-    pub(crate) fn apply(&self, text: &str) -> String {
+    pub fn apply(&self, text: &str) -> String {
         match self {
             Mask::Salted(salt) => hex(&blake2::Blake2b256::new_customized(salt).chain_update(text).finalize()),
             Mask::Sha(algorithm) => hex(digest::digest(algorithm, text.as_bytes()).as_ref()),
