@@ -133,8 +133,8 @@ impl Folder {
         Ok(())
     }
 
-    /// Whether the location was never created, in a file system that is there because it has another repository beside it. An empty location
-    /// proves nothing, even as a mount point: a container may have been given the empty folder below its host's mount. Blocking.
+    /// Whether the location was never created, in a file system that is there because it has another repository beside it. An empty
+    /// location proves nothing, even as a mount point: a container may have the empty folder below its host's mount. Blocking.
     fn is_evidently_new(&self) -> Result<bool> {
         let parent = parent_of(&self.root);
         let (Ok(device), None) = (fs::device(parent), length_of(&self.root)?) else { return Ok(false) };

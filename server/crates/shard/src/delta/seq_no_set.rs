@@ -1,8 +1,8 @@
 //! A set of sequence numbers, and its compressed form for the wire.
 //!
-//! Sequence numbers are dense, so the wire form is a list of fixed-size blocks. Each block uses the shorter of two encodings: the raw bitmap,
-//! or the lengths of its alternating runs of absent and present numbers. For an index without updates, a block takes a few bytes. Other
-//! releases read this form, so it is not Roaring's own.
+//! Sequence numbers are dense, so the wire form is a list of fixed-size blocks. Each block uses the shorter of two encodings: the raw
+//! bitmap, or the lengths of its alternating runs of absent and present numbers. For an index without updates, a block takes a few bytes.
+//! Other releases read this form, so it is not Roaring's own.
 
 use roaring::RoaringTreemap;
 use std::collections::BTreeSet;
