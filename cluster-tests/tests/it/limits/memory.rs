@@ -68,6 +68,9 @@ fn small_requests_for_huge_responses_are_refused() {
     let mut node = small_node("responses");
     index_big_document(&node);
     assert_refused(&node, "mget", &get_big_document(2_000));
+    let searches = |count: usize| post("/big/_msearch", "application/x-ndjson", "{}\n{}\n".repeat(count));
+    assert_refused_afresh(&mut node, "the responses of an msearch", &searches(2_000));
+    assert_refused_afresh(&mut node, "the searches of an msearch", &searches(1_000_000));
 
     node.bulk("many", &(0..200).map(|n| format!("{{\"index\":{{}}}}\n{{\"n\":{}}}\n", n * 250)).collect::<String>()).unwrap();
     node.must(200, "POST", "/many/_refresh", None);

@@ -1,104 +1,41 @@
-//! Node-wide accounting and limits for the memory of in-flight requests.
+//! The memory limits of a node: its breakers, and the budget of each request.
 //!
 //! A request holds a [`Permit`] from before its body is read until it is answered. A request over a limit is rejected before its body is
 //! read, so a flood costs almost nothing and admitted requests can finish. There are two limits: one for all bodies (OpenSearch's
 //! `in_flight_requests` breaker) and one for write bodies (indexing pressure). What a request allocates later counts against its [`Budget`].
 
 use super::Services;
-use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
-use tandem_common::budget::{self, Budget, Limits};
+use tandem_common::budget::{self, Breaker, Budget, Excess, Limits, MemoryUse, Reservation};
 use tandem_common::env::memory;
 use tandem_common::settings::catalogue::{
     IN_FLIGHT_LIMIT, INDEXING_PRESSURE_LIMIT, MAX_BUCKETS, REQUEST_BREAKER_LIMIT, SINGLE_REQUEST_LIMIT, TOTAL_BREAKER_LIMIT,
 };
 use tandem_common::settings::{Setting, Settings};
 use tandem_common::{Action, Error, Result, units};
-use tandem_query::{AggregationLimits, AggregationMemory};
+use tandem_query::AggregationLimits;
 
 /// A body counts twice: once raw and once parsed.
 pub const OVERHEAD: u64 = 2;
 /// How far `cluster:` actions may exceed the limit, so that operators can still reach an overloaded node.
 const RESERVE_BYTES: u64 = 16 << 20;
 
-/// The request memory accounting of a node. Cheap to clone.
+/// The breakers of a node, and the limits that its node settings give.
 #[derive(Clone, Debug)]
 pub struct RequestMemory {
-    shared: Arc<Shared>,
-}
-
-#[derive(Debug)]
-struct Shared {
+    /// The memory that percentages refer to.
     total: u64,
+    in_flight: Arc<Breaker>,
     in_flight_limit: u64,
+    writes: Arc<Breaker>,
     writes_limit: u64,
-    in_flight: Account,
-    writes: Account,
+    aggregations: Arc<Breaker>,
     aggregations_limit: u64,
-    aggregations: Arc<AggregationMemory>,
     budget_limits: Limits,
 }
 
-/// The counters for one memory limit.
-#[derive(Debug, Default)]
-struct Account {
-    used: AtomicU64,
-    taken: AtomicU64,
-    refused: AtomicU64,
-}
-
-/// The statistics of one memory limit. All fields except `refused` are in bytes.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct MemoryUse {
-    /// In use now.
-    pub used: u64,
-    /// The cumulative total of all reservations.
-    pub taken: u64,
-    /// The limit; `u64::MAX` if unlimited.
-    pub limit: u64,
-    /// How many requests were refused.
-    pub refused: u64,
-}
-
-impl Account {
-    /// Reserves `bytes` if they fit within `limit`. The error holds the usage that would have resulted.
-    fn take(&self, bytes: u64, limit: u64) -> Result<(), u64> {
-        let fits = |used: u64| used.checked_add(bytes).filter(|wanted| *wanted <= limit);
-        match self.used.fetch_update(Ordering::Relaxed, Ordering::Relaxed, fits) {
-            Ok(_) => {
-                self.taken.fetch_add(bytes, Ordering::Relaxed);
-                Ok(())
-            }
-            Err(used) => {
-                self.refused.fetch_add(1, Ordering::Relaxed);
-                Err(used.saturating_add(bytes))
-            }
-        }
-    }
-
-    /// As [`Account::take`], without reserving.
-    fn check(&self, bytes: u64, limit: u64) -> Result<(), u64> {
-        let wanted = self.used.load(Ordering::Relaxed).saturating_add(bytes);
-        if wanted <= limit {
-            return Ok(());
-        }
-        self.refused.fetch_add(1, Ordering::Relaxed);
-        Err(wanted)
-    }
-
-    fn give_back(&self, bytes: u64) {
-        self.used.fetch_sub(bytes, Ordering::Relaxed);
-    }
-
-    fn shown(&self, limit: u64) -> MemoryUse {
-        let read = |number: &AtomicU64| number.load(Ordering::Relaxed);
-        MemoryUse { used: read(&self.used), taken: read(&self.taken), limit, refused: read(&self.refused) }
-    }
-}
-
 impl RequestMemory {
-    /// Creates the accounting with the limits from the node settings.
+    /// Creates the breakers with the limits from the node settings.
     ///
     /// # Errors
     /// A limit is neither a byte size nor a percentage.
@@ -108,26 +45,29 @@ impl RequestMemory {
 
     fn of(settings: &Settings, total: u64) -> Result<Self> {
         let limit = |setting: Setting<String>| units::parse_memory(setting.text(settings), setting.key, total);
-        let (in_flight_limit, writes_limit) = (limit(IN_FLIGHT_LIMIT)?, limit(INDEXING_PRESSURE_LIMIT)?);
-        let (in_flight, writes) = (Account::default(), Account::default());
-        let (aggregations_limit, aggregations) = (limit(REQUEST_BREAKER_LIMIT)?, Arc::default());
         let heap = limit(TOTAL_BREAKER_LIMIT)?;
-        let budget_limits = Limits { request: limit(SINGLE_REQUEST_LIMIT)?, total: heap, resident: resident_limit(heap, total) };
-        let shared = Shared { budget_limits, total, in_flight_limit, writes_limit, in_flight, writes, aggregations_limit, aggregations };
-        Ok(Self { shared: Arc::new(shared) })
+        Ok(Self {
+            total,
+            in_flight: Arc::default(),
+            in_flight_limit: limit(IN_FLIGHT_LIMIT)?,
+            writes: Arc::default(),
+            writes_limit: limit(INDEXING_PRESSURE_LIMIT)?,
+            aggregations: Arc::default(),
+            aggregations_limit: limit(REQUEST_BREAKER_LIMIT)?,
+            budget_limits: Limits { request: limit(SINGLE_REQUEST_LIMIT)?, total: heap, resident: resident_limit(heap, total) },
+        })
     }
 
     /// Returns an empty permit for a request of `action`. `setting` is the dynamic cluster setting for the in-flight limit, if set.
     pub fn enter(&self, action: Action, setting: Option<&str>) -> Permit {
         let reserve = if action.0.starts_with("cluster:") { RESERVE_BYTES } else { 0 };
-        let limit = self.in_flight_limit(setting).saturating_add(reserve);
-        let is_write = action.0.starts_with("indices:data/write/");
-        Permit { memory: self.clone(), limit, is_write, bytes: 0 }
-    }
-
-    fn in_flight_limit(&self, setting: Option<&str>) -> u64 {
-        let changed = setting.and_then(|text| units::parse_memory(text, IN_FLIGHT_LIMIT.key, self.shared.total).ok());
-        changed.unwrap_or(self.shared.in_flight_limit)
+        let limit = setting.and_then(|text| units::parse_memory(text, IN_FLIGHT_LIMIT.key, self.total).ok());
+        Permit {
+            in_flight: Reservation::new(&self.in_flight),
+            in_flight_limit: limit.unwrap_or(self.in_flight_limit).saturating_add(reserve),
+            writes: action.0.starts_with("indices:data/write/").then(|| Reservation::new(&self.writes)),
+            writes_limit: self.writes_limit,
+        }
     }
 }
 
@@ -139,52 +79,53 @@ impl Services {
 
     /// Returns a new budget for a request of a client.
     pub fn budget(&self) -> Budget {
-        let (state, shared) = (self.cluster.state(), &self.memory.shared);
-        let changed = TOTAL_BREAKER_LIMIT.explicit_text(&state);
-        let changed = changed.and_then(|text| units::parse_memory(text, TOTAL_BREAKER_LIMIT.key, shared.total).ok());
-        let total = changed.unwrap_or(shared.budget_limits.total);
-        Budget::new(Limits { total, resident: resident_limit(total, shared.total), ..shared.budget_limits })
+        let memory = &self.memory;
+        let total = self.changed_limit(TOTAL_BREAKER_LIMIT).unwrap_or(memory.budget_limits.total);
+        Budget::new(Limits { total, resident: resident_limit(total, memory.total), ..memory.budget_limits })
     }
 
     /// Returns the limits for one document or batch of a background task. A busy node refuses it only when the kernel is about to end it.
     pub fn background_limits(&self) -> Limits {
-        self.memory.shared.budget_limits.for_batch()
+        self.memory.budget_limits.for_batch()
     }
 
     /// Returns the bucket and memory limits for the aggregations of a search.
     pub fn aggregation_limits(&self) -> AggregationLimits {
         let buckets_max = MAX_BUCKETS.get(&self.cluster_settings());
-        AggregationLimits::new(buckets_max, Arc::clone(&self.memory.shared.aggregations), self.aggregations_limit())
-    }
-
-    fn aggregations_limit(&self) -> u64 {
-        let state = self.cluster.state();
-        let changed = REQUEST_BREAKER_LIMIT.explicit_text(&state);
-        let changed = changed.and_then(|text| units::parse_memory(text, REQUEST_BREAKER_LIMIT.key, self.memory.shared.total).ok());
-        changed.unwrap_or(self.memory.shared.aggregations_limit)
+        AggregationLimits::new(buckets_max, Arc::clone(&self.memory.aggregations), self.aggregations_limit())
     }
 
     /// Returns the memory statistics of aggregations.
     pub fn aggregations_memory(&self) -> MemoryUse {
-        let (used, refused) = self.memory.shared.aggregations.stats();
-        MemoryUse { used, taken: 0, limit: self.aggregations_limit(), refused }
+        self.memory.aggregations.stats(self.aggregations_limit())
     }
 
     /// Returns the memory statistics of in-flight bodies: (all requests, writes).
     pub fn memory_use(&self) -> (MemoryUse, MemoryUse) {
-        let shared = &self.memory.shared;
-        let limit = self.memory.in_flight_limit(IN_FLIGHT_LIMIT.explicit_text(&self.cluster.state()));
-        (shared.in_flight.shown(limit), shared.writes.shown(shared.writes_limit))
+        let memory = &self.memory;
+        let limit = self.changed_limit(IN_FLIGHT_LIMIT).unwrap_or(memory.in_flight_limit);
+        (memory.in_flight.stats(limit), memory.writes.stats(memory.writes_limit))
+    }
+
+    fn aggregations_limit(&self) -> u64 {
+        self.changed_limit(REQUEST_BREAKER_LIMIT).unwrap_or(self.memory.aggregations_limit)
+    }
+
+    /// Returns the limit that a dynamic cluster setting gives, if it is set.
+    fn changed_limit(&self, setting: Setting<String>) -> Option<u64> {
+        let state = self.cluster.state();
+        units::parse_memory(setting.explicit_text(&state)?, setting.key, self.memory.total).ok()
     }
 }
 
-/// The memory reserved by one request. Released on drop.
+/// The memory reserved for the body of one request. Released on drop.
 #[derive(Debug)]
 pub struct Permit {
-    memory: RequestMemory,
-    limit: u64,
-    is_write: bool,
-    bytes: u64,
+    in_flight: Reservation,
+    in_flight_limit: u64,
+    /// `None` unless the request is a write.
+    writes: Option<Reservation>,
+    writes_limit: u64,
 }
 
 impl Permit {
@@ -194,16 +135,14 @@ impl Permit {
     /// `circuit_breaking_exception`, or `rejected_execution_exception` if a write exceeds the indexing pressure limit. The permit is
     /// unchanged.
     pub fn grow(&mut self, bytes: u64) -> Result<()> {
-        let shared = &self.memory.shared;
         let doubled = bytes.saturating_mul(OVERHEAD);
-        shared.in_flight.take(doubled, self.limit).map_err(|wanted| circuit_breaking(wanted, self.limit))?;
-        if self.is_write
-            && let Err(wanted) = shared.writes.take(bytes, shared.writes_limit)
+        self.in_flight.grow(doubled, self.in_flight_limit).map_err(circuit_breaking)?;
+        if let Some(writes) = &self.writes
+            && let Err(excess) = writes.grow(bytes, self.writes_limit)
         {
-            shared.in_flight.give_back(doubled);
-            return Err(rejected(wanted.saturating_sub(bytes), bytes, shared.writes_limit));
+            self.in_flight.shrink(doubled);
+            return Err(rejected(excess, bytes));
         }
-        self.bytes = self.bytes.saturating_add(bytes);
         Ok(())
     }
 
@@ -212,44 +151,37 @@ impl Permit {
     /// # Errors
     /// As [`Permit::grow`].
     pub fn check(&self, bytes: u64) -> Result<()> {
-        let shared = &self.memory.shared;
-        shared.in_flight.check(bytes.saturating_mul(OVERHEAD), self.limit).map_err(|wanted| circuit_breaking(wanted, self.limit))?;
-        if !self.is_write {
-            return Ok(());
-        }
-        shared.writes.check(bytes, shared.writes_limit).map_err(|wanted| rejected(wanted.saturating_sub(bytes), bytes, shared.writes_limit))
+        self.in_flight.breaker().check(bytes.saturating_mul(OVERHEAD), self.in_flight_limit).map_err(circuit_breaking)?;
+        let Some(writes) = &self.writes else { return Ok(()) };
+        writes.breaker().check(bytes, self.writes_limit).map_err(|excess| rejected(excess, bytes))
     }
 
     /// Releases `bytes` before the request ends.
     pub fn shrink(&mut self, bytes: u64) {
-        let bytes = bytes.min(self.bytes);
-        self.bytes -= bytes;
-        self.memory.shared.in_flight.give_back(bytes.saturating_mul(OVERHEAD));
-        if self.is_write {
-            self.memory.shared.writes.give_back(bytes);
+        self.in_flight.shrink(bytes.saturating_mul(OVERHEAD));
+        if let Some(writes) = &mut self.writes {
+            writes.shrink(bytes);
         }
     }
 
     /// Returns an empty permit with the same limits, for a part of the request; see [`Permit::join`].
     #[must_use]
     pub fn split(&self) -> Permit {
-        Permit { memory: self.memory.clone(), bytes: 0, ..*self }
+        let empty = |reservation: &Reservation| Reservation::new(reservation.breaker());
+        Permit { in_flight: empty(&self.in_flight), writes: self.writes.as_ref().map(empty), ..*self }
     }
 
     /// Moves the reservation of `part` into this permit.
-    pub fn join(&mut self, mut part: Permit) {
-        self.bytes = self.bytes.saturating_add(std::mem::take(&mut part.bytes));
+    pub fn join(&mut self, part: Permit) {
+        self.in_flight.join(part.in_flight);
+        if let (Some(writes), Some(part)) = (&mut self.writes, part.writes) {
+            writes.join(part);
+        }
     }
 
     /// Returns the number of body bytes reserved.
     pub fn bytes(&self) -> u64 {
-        self.bytes
-    }
-}
-
-impl Drop for Permit {
-    fn drop(&mut self) {
-        self.shrink(self.bytes);
+        self.in_flight.bytes() / OVERHEAD
     }
 }
 
@@ -258,17 +190,12 @@ fn resident_limit(heap_limit: u64, memory: u64) -> u64 {
     heap_limit.max(memory / 5 * 4)
 }
 
-fn circuit_breaking(wanted: u64, limit: u64) -> Error {
-    let with_unit = |bytes: u64| format!("{bytes}/{}", units::format_bytes(bytes));
-    let reason = format!(
-        "[in_flight_requests] Data too large, data for [<http_request>] would be [{}], which is larger than the limit of [{}]",
-        with_unit(wanted),
-        with_unit(limit),
-    );
-    Error::CircuitBreaking { reason, bytes_wanted: wanted, bytes_limit: limit }
+fn circuit_breaking(excess: Excess) -> Error {
+    excess.error("in_flight_requests", "http_request", None)
 }
 
-fn rejected(used: u64, bytes: u64, limit: u64) -> Error {
+fn rejected(excess: Excess, bytes: u64) -> Error {
+    let (used, limit) = (excess.wanted.saturating_sub(bytes), excess.limit);
     let reason = format!(
         "rejected execution of coordinating operation [coordinating_and_primary_bytes={used}, replica_bytes=0, all_bytes={used}, \
          coordinating_operation_bytes={bytes}, max_coordinating_and_primary_bytes={limit}]"
@@ -309,7 +236,7 @@ mod tests {
     }
 
     fn used(memory: &RequestMemory) -> (u64, u64) {
-        (memory.shared.in_flight.shown(0).used, memory.shared.writes.shown(0).used)
+        (memory.in_flight.used(), memory.writes.used())
     }
 
     #[test]
@@ -349,7 +276,7 @@ mod tests {
         assert_eq!((error.status(), error.details().len()), (429, 3));
         assert_eq!(used(&memory), (2 << 20, 1 << 20));
         assert!(memory.enter(READ, None).grow(1 << 18).is_ok());
-        assert_eq!((memory.shared.in_flight.shown(0).refused, memory.shared.writes.shown(0).refused), (1, 1));
+        assert_eq!((memory.in_flight.stats(0).refused, memory.writes.stats(0).refused), (1, 1));
     }
 
     #[test]

@@ -4,6 +4,7 @@
 
 use bytes::Bytes;
 use std::sync::Arc;
+use tandem_common::budget::{self, Allowance};
 use tandem_common::env::clock;
 use tandem_common::json::{self, Node};
 use tandem_common::script::StoredScripts;
@@ -13,8 +14,6 @@ use tandem_state::ClusterState;
 
 /// The keys of the metadata.
 pub(crate) const METADATA: [&str; 7] = ["_index", "_id", "_routing", "_version", "_version_type", "_if_seq_no", "_if_primary_term"];
-/// The total memory that processors may allocate for one document.
-const ALLOCATED_BYTES_MAX: usize = 256 << 20;
 
 /// The metadata of a document.
 #[derive(Clone, Debug, Default)]
@@ -42,7 +41,8 @@ pub struct Document {
     /// `_ingest`.
     pub(crate) ingest: Value,
     pub(crate) scripts: Arc<StoredScripts>,
-    allocated_bytes: usize,
+    /// What its processors have allocated.
+    allowance: Allowance,
 }
 
 impl Document {
@@ -78,7 +78,7 @@ impl Document {
             fields.set_entry(key, value)?;
         }
         ingest.set_entry("timestamp", Value::date_millis(clock::wall_millis()))?;
-        Ok(Document { fields, ingest, scripts: Arc::clone(&state.scripts), allocated_bytes: 0 })
+        Ok(Document { fields, ingest, scripts: Arc::clone(&state.scripts), allowance: Allowance::UNUSED })
     }
 
     /// Returns `_index`.
@@ -128,9 +128,9 @@ impl Document {
 
     /// Counts memory that a processor has allocated.
     pub(crate) fn charge(&mut self, bytes: usize) -> Result<()> {
-        self.allocated_bytes = self.allocated_bytes.saturating_add(bytes);
-        if self.allocated_bytes > ALLOCATED_BYTES_MAX {
-            let reason = format!("the processors of the document have exceeded their limit of [{ALLOCATED_BYTES_MAX}] bytes of memory");
+        self.allowance = self.allowance.plus(bytes);
+        if self.allowance.is_exceeded() {
+            let reason = format!("the processors of the document have exceeded their limit of [{}] bytes of memory", Allowance::BYTES_MAX);
             return Err(Error::illegal_argument(reason));
         }
         Ok(())
@@ -206,7 +206,7 @@ impl Document {
         let is_list = known.list_length().is_some();
         let list = if is_list { known } else { Value::list(vec![known])? };
         for value in values {
-            tandem_common::budget::spend(if duplicates == Duplicates::Keep { 1 } else { list.list_length().unwrap_or(1) });
+            budget::spend(if duplicates == Duplicates::Keep { 1 } else { list.list_length().unwrap_or(1) });
             if duplicates == Duplicates::Keep || !list.has_item(&value) {
                 self.charge(value.estimated_bytes()?)?;
                 list.push_item(value)?;

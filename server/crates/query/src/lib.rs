@@ -41,8 +41,8 @@ mod threads;
 mod top_docs;
 
 pub use aggregations::{
-    AggregationMemory, AggregationResult as AggregationAnswer, Aggregations, Held as HeldMemory, Limits as AggregationLimits,
-    Partial as AggregationPartial, Rendered as RenderedAggregations, from_wire, to_wire,
+    AggregationResult as AggregationAnswer, Aggregations, Held as HeldMemory, Limits as AggregationLimits, Partial as AggregationPartial,
+    Rendered as RenderedAggregations, from_wire, to_wire,
 };
 pub use explain::{describe_query, explain_document};
 pub use fetch::source_filter::SourceFilter;

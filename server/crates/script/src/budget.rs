@@ -5,31 +5,32 @@
 
 use super::fault::{Flow, throw};
 use std::cell::Cell;
+use tandem_common::budget::Allowance;
 
 /// Steps of one run. A step is about one token of the source, or one element of a collection.
 const STEPS_MAX: usize = 200_000_000;
 /// Bytes that one run may allocate, and that a runner may keep between runs.
-pub(crate) const BYTES_MAX: usize = 256 << 20;
+pub(crate) const BYTES_MAX: usize = Allowance::BYTES_MAX;
 
 thread_local! {
     static STEPS: Cell<usize> = const { Cell::new(0) };
-    static BYTES: Cell<usize> = const { Cell::new(0) };
+    static BYTES: Cell<Allowance> = const { Cell::new(Allowance::UNUSED) };
 }
 
 /// A fresh budget. Dropping it restores the previous one, as `_score` may run another script.
 pub(crate) struct Budget {
-    outer: (usize, usize),
+    outer: (usize, Allowance),
 }
 
 impl Budget {
     #[inline]
     pub(crate) fn open() -> Budget {
-        Budget { outer: (STEPS.replace(0), BYTES.replace(0)) }
+        Budget { outer: (STEPS.replace(0), BYTES.replace(Allowance::UNUSED)) }
     }
 
     #[inline]
     pub(crate) fn allocated(&self) -> usize {
-        BYTES.get()
+        BYTES.get().used()
     }
 }
 
@@ -54,8 +55,8 @@ pub(crate) fn steps(count: usize) -> Flow<()> {
 /// Charges for memory.
 pub(crate) fn bytes(count: usize) -> Flow<()> {
     tandem_common::budget::spend(count / 64);
-    BYTES.set(BYTES.get().saturating_add(count));
-    if BYTES.get() > BYTES_MAX {
+    BYTES.set(BYTES.get().plus(count));
+    if BYTES.get().is_exceeded() {
         throw!(Limit, "The script has exceeded its limit of [{BYTES_MAX}] bytes of memory.");
     }
     Ok(())
@@ -63,7 +64,7 @@ pub(crate) fn bytes(count: usize) -> Flow<()> {
 
 /// Gives back the charge for the elements of a collection that is dropped.
 pub(crate) fn release(count: usize) {
-    BYTES.set(BYTES.get().saturating_sub(count.saturating_mul(size_of::<super::Value>())));
+    BYTES.set(BYTES.get().minus(count.saturating_mul(size_of::<super::Value>())));
 }
 
 /// Charges for the elements of a collection.

@@ -3,10 +3,11 @@
 //! The allocator does not know who owns a block. So a request is charged for what its threads allocate, less what they free, and memory
 //! that it hands to others, such as a cache or a shard, stays on its account. That error is capped by the size of the whole heap.
 
+use super::Excess;
 use crate::env::{heap, resident};
 use crate::error::{Error, Result};
 use crate::settings::catalogue::{MAX_VALIDATION_TIME, SINGLE_REQUEST_LIMIT, TOTAL_BREAKER_LIMIT};
-use crate::units::{format_bytes, format_time};
+use crate::units::format_time;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicIsize, AtomicU64, Ordering};
 use std::time::Duration;
@@ -94,26 +95,10 @@ impl Limits {
     pub fn is_for_batch(&self) -> bool {
         self.total == u64::MAX
     }
-
-    /// Checks that the responses that clients have not read yet, with these `bytes` in all, leave half of the total to other work.
-    ///
-    /// # Errors
-    /// `circuit_breaking_exception`
-    pub fn check_unsent(&self, bytes: u64) -> Result<()> {
-        let limit = self.total / 2;
-        if bytes > limit { Err(too_large("unsent_responses", bytes, limit, TOTAL_BREAKER_LIMIT.key)) } else { Ok(()) }
-    }
 }
 
 fn too_large(breaker: &str, wanted: u64, limit: u64, setting: &str) -> Error {
-    let with_unit = |bytes: u64| format!("{bytes}/{}", format_bytes(bytes));
-    let reason = format!(
-        "[{breaker}] Data too large, data for [<http_request>] would be [{}], which is larger than the limit of [{}]. This limit can be \
-         set by changing the [{setting}] setting.",
-        with_unit(wanted),
-        with_unit(limit),
-    );
-    Error::CircuitBreaking { reason, bytes_wanted: wanted, bytes_limit: limit }
+    Excess { wanted, limit }.error(breaker, "http_request", Some(setting))
 }
 
 #[cfg(test)]

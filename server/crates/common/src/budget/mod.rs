@@ -3,7 +3,7 @@
 //! - *What it is*: while a thread works for a request, the request's [`Budget`] is the thread's current one, and what the thread allocates
 //!   is charged to it. Loops call [`tick`]. Once in a while a tick checks the budget, and unwinds if the work has to stop. So parsers,
 //!   token streams and tantivy's scorers stop without returning a `Result`, and no script or lenient parser can swallow the reason.
-//! - *Types to know*: [`Budget`], [`Limits`].
+//! - *Types to know*: [`Budget`], [`Limits`]. For what a budget cannot bound, [`Breaker`] and [`Allowance`].
 //! - **Invariants**: a tick unwinds only below a function that catches it: [`guarded`] and [`guard`] for memory and cancellation,
 //!   [`with_timeout`] and [`within`] for time. Everywhere else it does nothing, so background tasks and writes that have begun are never
 //!   stopped. Code that ticks leaves no shared state half changed, and runs in no `LazyLock` but through [`unstoppable`].
@@ -11,10 +11,14 @@
 //! - *How it is tested*: `cluster-tests/tests/it/limits`.
 
 mod account;
+mod allowance;
+mod breaker;
 mod requests;
 mod time;
 
 pub use account::Limits;
+pub use allowance::Allowance;
+pub use breaker::{Breaker, Excess, MemoryUse, Reservation};
 pub use requests::{cancel_after, guard, limit_validation, mark_heavy, move_to_pool, serve_change, serve_read};
 pub use time::{end_slice, is_late, until_timeout, with_timeout, within};
 

@@ -10,7 +10,7 @@ use super::service::Entry;
 use serde_json::{Map, Value, json};
 use std::sync::Arc;
 use tandem_common::context::DEFAULT_TIMEOUT;
-use tandem_common::env::clock;
+use tandem_common::env::{clock, heap};
 use tandem_common::json::Options;
 use tandem_common::script::StoredScripts;
 use tandem_common::{Error, Result};
@@ -22,10 +22,8 @@ pub type Hits = Vec<(String, Hit)>;
 
 /// The maximum number of processors in one list. It is needed because any search may define an inline pipeline.
 const PROCESSORS_MAX: usize = 100;
-/// The total memory that the processors of one search may add to its response.
-const ADDED_BYTES_MAX: usize = 256 << 20;
-/// The estimated memory of a JSON value, per byte of its text.
-const VALUE_BYTES_PER_BYTE: usize = 8;
+/// The memory that one list of processors may add to a request or a response.
+const ADDED_BYTES_MAX: isize = 256 << 20;
 
 type Step<T> = Box<dyn Fn(&mut T, &mut Shared) -> Result<()> + Send + Sync>;
 type Catalogue<T> = [(&'static str, fn(&mut Config<'_>) -> Result<Step<T>>)];
@@ -38,13 +36,14 @@ struct Shared {
     scripts: Arc<StoredScripts>,
     /// The field that the search itself collapses on.
     collapsed: Option<String>,
-    added_bytes: usize,
+    /// The allocator's count for this thread when the running list of processors began.
+    heap_before: isize,
 }
 
 impl Shared {
-    fn charge(&mut self, bytes: usize) -> Result<()> {
-        self.added_bytes = self.added_bytes.saturating_add(bytes);
-        if self.added_bytes > ADDED_BYTES_MAX {
+    /// Checks what the running list of processors has added to the heap.
+    fn check_memory(&self) -> Result<()> {
+        if heap::of_thread().wrapping_sub(self.heap_before) > ADDED_BYTES_MAX {
             return Err(Error::illegal_argument(format!(
                 "the search pipeline has exceeded its limit of [{ADDED_BYTES_MAX}] bytes of memory"
             )));
@@ -218,6 +217,7 @@ impl SearchRun {
         let metrics = [&self.service.search_totals[phase], &self.metrics[phase]];
         let _running = metrics.map(|metric| metric.begin());
         let deadline = clock::now() + DEFAULT_TIMEOUT;
+        self.shared.heap_before = heap::of_thread();
         for processor in processors {
             if clock::now() > deadline {
                 return Err(Error::Timeout { reason: "the search pipeline has timed out".to_owned() });
@@ -226,7 +226,7 @@ impl SearchRun {
             let running = processor.metric.begin();
             let outcome = (processor.step)(subject, &mut self.shared).inspect_err(|_| processor.metric.fail());
             drop(running);
-            self.shared.charge(0)?;
+            self.shared.check_memory()?;
             if let Some(results) = &mut self.results {
                 let millis = u64::try_from(clock::now().saturating_duration_since(began).as_millis()).unwrap_or(u64::MAX);
                 let mut result = json!({"processor_name": processor.kind, "duration_millis": millis, "status": "success"});
@@ -239,7 +239,7 @@ impl SearchRun {
                 }
                 result["input_data"] = input.unwrap_or_default();
                 result["output_data"] = if outcome.is_ok() { show(subject) } else { Value::Null };
-                self.shared.charge(result.to_string().len() * VALUE_BYTES_PER_BYTE)?;
+                self.shared.check_memory()?;
                 results.push(result);
             } else if outcome.is_err() && !processor.ignore_failure {
                 metrics.iter().for_each(|metric| metric.fail());

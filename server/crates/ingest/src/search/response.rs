@@ -63,7 +63,6 @@ fn rename_field(config: &mut Config<'_>) -> Result<Step<Hits>> {
             if let Some(fields) = &mut hit.fields
                 && let Some(values) = fields.shift_remove(&field)
             {
-                shared.charge(target.len())?;
                 fields.insert(target.clone(), values);
                 is_found = true;
             }
@@ -160,7 +159,7 @@ type Derivation<'a> = &'a dyn Fn(&Value) -> Result<Option<Value>>;
 /// Sets a target from a field, in `fields` and in `_source`.
 fn derive(
     hit: &mut Hit,
-    shared: &mut Shared,
+    shared: &Shared,
     [field, target]: [&String; 2],
     of_fields: Derivation<'_>,
     of_source: Derivation<'_>,
@@ -169,7 +168,6 @@ fn derive(
         && let Some(values) = fields.get(field).map(Value::from_json)
         && let Some(derived) = of_fields(&values)?
     {
-        shared.charge(target.len() + derived.estimated_bytes()?)?;
         fields.insert(target.clone(), derived.to_json()?);
     }
     let set = |source: &Value| of_source(&source.get(field).unwrap_or_default())?.map(|value| source.set_entry(target, value)).transpose();
@@ -181,7 +179,8 @@ fn source_of(hit: &Hit) -> Result<Option<Value>> {
 }
 
 /// Writes the source back if `edit` returns `Some`, and returns whether it did.
-fn edit_source(hit: &mut Hit, shared: &mut Shared, edit: &dyn Fn(&Value) -> Result<Option<()>>) -> Result<bool> {
+fn edit_source(hit: &mut Hit, shared: &Shared, edit: &dyn Fn(&Value) -> Result<Option<()>>) -> Result<bool> {
+    shared.check_memory()?;
     let Some(text) = hit.source.as_ref().map(|source| source.get().to_owned()) else { return Ok(false) };
     let original = json::parse_tree(text.as_bytes())?;
     let source = Value::from_node(&original);
@@ -190,7 +189,6 @@ fn edit_source(hit: &mut Hit, shared: &mut Shared, edit: &dyn Fn(&Value) -> Resu
     }
     let changed: Box<RawValue> =
         serde_json::from_slice(&source.to_source(Some(&original))?).map_err(|error| Error::internal(error.to_string()))?;
-    shared.charge(changed.get().len().saturating_sub(text.len()))?;
     hit.source = Some(changed);
     Ok(true)
 }

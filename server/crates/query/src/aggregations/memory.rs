@@ -1,23 +1,10 @@
-//! Memory accounting for aggregations, from collection until the response is rendered.
+//! Reserves the memory of aggregations from the node's breaker for them, from collection until the response is rendered.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use tandem_common::budget::{self, Breaker, Reservation};
 use tandem_common::settings::catalogue::{MAX_INNER_RESULT_WINDOW, MAX_REGEX_LENGTH};
-use tandem_common::{Error, Result, Settings, budget};
-
-/// The memory used by all aggregations on a node.
-#[derive(Debug, Default)]
-pub struct AggregationMemory {
-    used: AtomicU64,
-    refused: AtomicU64,
-}
-
-impl AggregationMemory {
-    /// Returns the bytes in use and the number of times the circuit breaker has tripped.
-    pub fn stats(&self) -> (u64, u64) {
-        (self.used.load(Ordering::Relaxed), self.refused.load(Ordering::Relaxed))
-    }
-}
+use tandem_common::{Result, Settings};
 
 /// The resource limits for aggregations on a node. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -28,19 +15,19 @@ pub struct Limits {
     pub(super) regex_length_max: usize,
     /// `index.max_inner_result_window`
     pub(super) hits_max: usize,
-    shared: Arc<AggregationMemory>,
+    breaker: Arc<Breaker>,
     /// The memory limit for all aggregations on the node together.
     pub(super) bytes_max: u64,
 }
 
 impl Limits {
-    /// Creates limits. `shared` tracks the memory of all searches that count against `bytes_max`.
-    pub fn new(buckets_max: usize, shared: Arc<AggregationMemory>, bytes_max: u64) -> Self {
+    /// Creates limits. `breaker` tracks the memory of all searches that count against `bytes_max`.
+    pub fn new(buckets_max: usize, breaker: Arc<Breaker>, bytes_max: u64) -> Self {
         Limits {
             buckets_max,
             regex_length_max: MAX_REGEX_LENGTH.default_value(),
             hits_max: MAX_INNER_RESULT_WINDOW.default_value(),
-            shared,
+            breaker,
             bytes_max,
         }
     }
@@ -61,8 +48,8 @@ impl Limits {
 pub(crate) struct Memory {
     limits: Limits,
     taken: AtomicU64,
-    /// Bytes charged to the node's counter. They are reserved ahead of use, so that the shared counter is rarely updated.
-    reserved: AtomicU64,
+    /// It runs ahead of `taken`, so that the node's counter is rarely updated.
+    reserved: Reservation,
 }
 
 /// Keeps the memory of results reserved until the last clone is dropped.
@@ -89,7 +76,7 @@ const RESERVE: u64 = 64 << 10;
 
 impl Memory {
     pub(super) fn new(limits: Limits) -> Arc<Self> {
-        Arc::new(Memory { limits, taken: AtomicU64::new(0), reserved: AtomicU64::new(0) })
+        Arc::new(Memory { reserved: Reservation::new(&limits.breaker), taken: AtomicU64::new(0), limits })
     }
 
     /// Reserves `bytes`. Call it before allocating them.
@@ -100,18 +87,12 @@ impl Memory {
         budget::spend(4);
         let bytes = bytes as u64;
         let taken = self.taken.fetch_add(bytes, Ordering::Relaxed) + bytes;
-        let reserved = self.reserved.load(Ordering::Relaxed);
+        let reserved = self.reserved.bytes();
         if taken <= reserved {
             return Ok(());
         }
         let more = (taken - reserved).next_multiple_of(RESERVE);
-        let used = self.limits.shared.used.fetch_add(more, Ordering::Relaxed) + more;
-        self.reserved.fetch_add(more, Ordering::Relaxed);
-        if used <= self.limits.bytes_max {
-            return Ok(());
-        }
-        self.limits.shared.refused.fetch_add(1, Ordering::Relaxed);
-        Err(circuit_breaker_error(used, self.limits.bytes_max))
+        self.reserved.grow(more, self.limits.bytes_max).map_err(|excess| excess.error("request", "aggregations", None))
     }
 
     /// Returns the maximum number of buckets in a response.
@@ -132,24 +113,5 @@ impl Memory {
         self.take((length - states.len()) * size_of::<T>())?;
         states.resize_with(length, T::default);
         Ok(())
-    }
-}
-
-impl Drop for Memory {
-    fn drop(&mut self) {
-        self.limits.shared.used.fetch_sub(self.reserved.load(Ordering::Relaxed), Ordering::Relaxed);
-    }
-}
-
-fn circuit_breaker_error(wanted: u64, limit: u64) -> Error {
-    let shown = |bytes: u64| format!("{bytes}/{:.1}mb", bytes as f64 / f64::from(1 << 20));
-    Error::CircuitBreaking {
-        reason: format!(
-            "[request] Data too large, data for [<aggregations>] would be [{}], which is larger than the limit of [{}]",
-            shown(wanted),
-            shown(limit)
-        ),
-        bytes_wanted: wanted,
-        bytes_limit: limit,
     }
 }

@@ -43,7 +43,7 @@ mod wire;
 mod words;
 
 pub use answer::AggregationResult;
-pub use memory::{AggregationMemory, Held, Limits};
+pub use memory::{Held, Limits};
 pub use partial::Partial;
 pub use render::Rendered;
 pub use tree::Aggregations;

@@ -282,10 +282,8 @@ async fn written(outcome: Result<Response>, view: &View) -> Result<http::Respons
     }
     headers.insert(CONTENT_LENGTH, HeaderValue::from(bytes.len()));
     if !view.head_only {
-        if answer.is_repeatable {
-            unsent::check(bytes.len())?;
-        }
-        *response.body_mut() = Full::new(unsent::counted(bytes));
+        let limit = if answer.is_repeatable { unsent::limit() } else { u64::MAX };
+        *response.body_mut() = Full::new(unsent::counted(bytes, limit)?);
     }
     Ok(response)
 }

@@ -1,46 +1,44 @@
-//! Counts the large responses that clients have not read yet. A response takes memory until its last byte is sent.
+//! Counts the large responses that clients have not read yet. A response outlives the budget of its request, until its last byte is sent.
 
 use bytes::Bytes;
-use std::sync::atomic::{AtomicU64, Ordering};
-use tandem_common::{Result, budget};
+use std::sync::{Arc, LazyLock};
+use tandem_common::Result;
+use tandem_common::budget::{self, Breaker, Reservation};
+use tandem_common::settings::catalogue::TOTAL_BREAKER_LIMIT;
 
 /// Smaller responses fit into the buffer of a socket, even if its client takes nothing.
 const COUNTED_FROM_BYTES: usize = 16 << 10;
 
-static UNSENT_BYTES: AtomicU64 = AtomicU64::new(0);
+static UNSENT: LazyLock<Arc<Breaker>> = LazyLock::new(Arc::default);
 
-struct Unsent(Vec<u8>);
+struct Unsent {
+    body: Vec<u8>,
+    _memory: Reservation,
+}
 
 impl AsRef<[u8]> for Unsent {
     fn as_ref(&self) -> &[u8] {
-        &self.0
+        &self.body
     }
 }
 
-impl Drop for Unsent {
-    fn drop(&mut self) {
-        UNSENT_BYTES.fetch_sub(self.0.len() as u64, Ordering::Relaxed);
-    }
-}
-
-/// Checks that there is room for a response of `bytes`. One response alone always has room.
-///
-/// # Errors
-/// `circuit_breaking_exception`
-pub(crate) fn check(bytes: usize) -> Result<()> {
-    let others = UNSENT_BYTES.load(Ordering::Relaxed);
-    if bytes < COUNTED_FROM_BYTES || others == 0 {
-        return Ok(());
-    }
-    budget::limits().map_or(Ok(()), |limits| limits.check_unsent(others + bytes as u64))
+/// Returns the limit for a response that may be refused: half of the heap's. One response alone always has room.
+pub(crate) fn limit() -> u64 {
+    budget::limits().filter(|_| UNSENT.used() > 0).map_or(u64::MAX, |limits| limits.total / 2)
 }
 
 /// Returns a body that counts until the connection has dropped it.
-pub(crate) fn counted(mut body: Vec<u8>) -> Bytes {
+///
+/// # Errors
+/// `circuit_breaking_exception`, if the unsent responses would exceed `limit`.
+pub(crate) fn counted(mut body: Vec<u8>, limit: u64) -> Result<Bytes> {
     if body.len() < COUNTED_FROM_BYTES {
-        return body.into();
+        return Ok(body.into());
     }
+    let memory = Reservation::new(&UNSENT);
+    memory
+        .grow(body.len() as u64, limit)
+        .map_err(|excess| excess.error("unsent_responses", "http_request", Some(TOTAL_BREAKER_LIMIT.key)))?;
     body.shrink_to_fit();
-    UNSENT_BYTES.fetch_add(body.len() as u64, Ordering::Relaxed);
-    Bytes::from_owner(Unsent(body))
+    Ok(Bytes::from_owner(Unsent { body, _memory: memory }))
 }

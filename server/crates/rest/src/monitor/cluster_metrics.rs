@@ -2,10 +2,10 @@
 
 use super::prometheus::{labels, write_series};
 use tandem_action::Services;
-use tandem_action::memory::MemoryUse;
 use tandem_action::monitor::node_stats::{self, NodeStats};
 use tandem_action::snapshots::SnapshotState;
 use tandem_action::snapshots::listings::Summary;
+use tandem_common::budget::MemoryUse;
 use tandem_common::{Context, Result};
 use tandem_shard::ShardStats;
 use tandem_state::ClusterState;

@@ -32,7 +32,6 @@ pub(super) fn routes() -> Vec<Route> {
 
 async fn search_one(app: App, mut call: Call) -> Result<Response> {
     call.body = to_bytes(&TemplateRequest::parse(&call.body)?.into_search(&app, &Budget::default())?)?;
-    call.permit.grow(call.body.len() as u64)?;
     search::search_with_status(app, call).await
 }
 

@@ -50,37 +50,39 @@ struct Responses {
 }
 
 /// Handles `_msearch`. A malformed search fails the whole request, unless `prepare` has produced it.
-pub(crate) async fn msearch_with(app: App, mut call: Call, prepare: Option<Prepare<'_>>) -> Result<Response> {
+pub(crate) async fn msearch_with(app: App, call: Call, prepare: Option<Prepare<'_>>) -> Result<Response> {
     let began = clock::now();
     let max_concurrent = request::at_least(&call.params, "max_concurrent_searches", 1, "maxConcurrentSearchRequests must be positive")?;
-    let (mut requests, formats): (Vec<_>, Vec<_>) = parse(&app, &mut call, prepare)?.into_iter().unzip();
+    let (mut requests, formats) = parse(&app, &call, prepare)?;
     // A search without names is one of all indices.
     if requests.iter().flatten().all(|request| !request.indices.names.is_empty()) {
         tenants::redirect(&app.services, &call.context, requests.iter_mut().flatten().flat_map(|request| &mut request.indices.names))?;
     }
     let mut outcomes = msearch::stream(&app.services, &call.context, requests, max_concurrent).zip(futures::stream::iter(formats));
-    let mut responses = Vec::new();
+    let (mut responses, mut bytes) = (Vec::new(), 0);
     while let Some((outcome, format)) = outcomes.next().await {
         let rendered = match outcome {
             Ok(found) => render::json(&Rendered::of(&found, format).with_status()),
             Err(error) => render::json(&errors::body(&error, call.params.bool("error_trace", false)?)),
         };
         let rendered = rendered.map_err(|error| Error::internal(error.to_string()))?;
-        call.permit.grow(rendered.len() as u64)?;
+        // The body of the response will be a copy of them all.
+        bytes += rendered.len() as u64;
+        budget::require(bytes)?;
         responses.push(serde_json::from_slice(&rendered).map_err(|error| Error::internal(error.to_string()))?);
     }
     Response::ok(&Responses { took: millis(clock::now().saturating_duration_since(began)), responses })
 }
 
-fn parse(app: &App, call: &mut Call, prepare: Option<Prepare<'_>>) -> Result<Vec<(Result<SearchRequest>, ResponseFormat)>> {
-    let whole = call.body.clone();
+fn parse(app: &App, call: &Call, prepare: Option<Prepare<'_>>) -> Result<(Vec<Result<SearchRequest>>, Vec<ResponseFormat>)> {
+    let whole = &call.body;
     if whole.is_empty() {
         return Err(Error::parse("request body or source parameter is required"));
     }
     let text =
         whole.strip_suffix(b"\n").ok_or_else(|| Error::illegal_argument("The msearch request must be terminated by a newline [\n]"))?;
     let mut lines = text.strip_prefix(b"\n").unwrap_or(text).split(|byte| *byte == b'\n');
-    let mut searches = Vec::new();
+    let (mut requests, mut formats) = (Vec::new(), Vec::new());
     while let (Some(header), Some(body)) = (lines.next(), lines.next()) {
         budget::spend(64);
         let mut item = with_header(call, header)?;
@@ -99,11 +101,10 @@ fn parse(app: &App, call: &mut Call, prepare: Option<Prepare<'_>>) -> Result<Vec
                 request::parse(&item)
             }),
         };
-        // A parsed search takes far more memory than its shortest text.
-        call.permit.grow((size_of::<SearchRequest>() + item.body.len() + item.value("index").len()) as u64)?;
-        searches.push((request, ResponseFormat::of(app, &item.params)?));
+        requests.push(request);
+        formats.push(ResponseFormat::of(app, &item.params)?);
     }
-    if searches.is_empty() { Err(Error::invalid_request("no requests added")) } else { Ok(searches) }
+    if requests.is_empty() { Err(Error::invalid_request("no requests added")) } else { Ok((requests, formats)) }
 }
 
 /// Returns the call without its body, with the indices and parameters that a header line overrides.
