@@ -8,6 +8,7 @@ pub mod backoff;
 pub mod blocking;
 pub mod budget;
 pub mod build;
+pub mod cache;
 pub mod charset;
 pub mod checked_file;
 pub mod civil;

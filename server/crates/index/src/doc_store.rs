@@ -1,15 +1,17 @@
-//! Reads tantivy's doc store through the block cache.
+//! Reads tantivy's doc store through the node's cache.
 //!
 //! tantivy's reader caches a number of blocks for each segment of each searcher. That is lost at every refresh, and has no bound in bytes.
 //!
 //! The file has compressed blocks, a skip index and a footer. A block has documents, their offsets, and their count. The skip index has
 //! layers of checkpoints, each of which maps a range of documents to bytes of the next layer, and in the last layer to a block.
 
-use crate::block_cache::{Block, CachedFile};
 use crate::stored_document::StoredDocument;
 use crate::vint::take_number;
 use std::io;
 use std::ops::Range;
+use std::sync::Arc;
+use tandem_common::budget;
+use tandem_common::cache::Cache;
 use tantivy::directory::{FileSlice, OwnedBytes};
 use tantivy::{DocId, HasLen as _};
 
@@ -23,12 +25,17 @@ const ZSTD: u8 = 4;
 const LZ4_RATIO_MAX: usize = 255;
 const ZSTD_RATIO_MAX: usize = 32 << 10;
 
+/// The cache key of a block: its offset in the file.
+#[derive(PartialEq, Eq, Hash)]
+struct BlockAt(usize);
+
 /// The stored fields of one segment.
 pub(crate) struct DocStore {
     blocks: FileSlice,
     layers: Vec<OwnedBytes>,
     compression: u8,
-    cached: CachedFile,
+    /// The decompressed blocks.
+    cached: Cache,
 }
 
 struct Checkpoint {
@@ -60,13 +67,13 @@ impl DocStore {
     pub(crate) fn open(file: FileSlice) -> io::Result<DocStore> {
         let (index, compression) = read_footer(&file)?;
         let layers = split_layers(&file.read_bytes_slice(index.clone())?).ok_or_else(|| malformed("the skip index"))?;
-        Ok(DocStore { blocks: file.slice_to(index.start), layers, compression, cached: CachedFile::new() })
+        Ok(DocStore { blocks: file.slice_to(index.start), layers, compression, cached: Cache::default() })
     }
 
     /// Loads a document. Blocks if its pages are not in memory.
     pub(crate) fn get(&self, doc: DocId) -> io::Result<StoredDocument> {
         let Checkpoint { first_doc, bytes } = self.seek(doc).ok_or_else(|| malformed("the skip index"))?;
-        let block = self.cached.block(bytes.start, || self.decompress(bytes))?;
+        let block = self.block(bytes)?;
         document_at(&block, (doc - first_doc) as usize).and_then(StoredDocument::decode).ok_or_else(|| malformed("a block"))
     }
 
@@ -76,10 +83,24 @@ impl DocStore {
         (found.first_doc <= doc && found.bytes.end <= self.blocks.len()).then_some(found)
     }
 
-    fn decompress(&self, bytes: Range<usize>) -> io::Result<Block> {
+    /// Returns a block, whose memory is charged to no request. Even a huge one is cached, because each small document in it would
+    /// otherwise decompress it again.
+    fn block(&self, bytes: Range<usize>) -> io::Result<Arc<Vec<u8>>> {
+        let key = BlockAt(bytes.start);
+        if let Some(cached) = self.cached.find(&key) {
+            return Ok(cached);
+        }
+        budget::unstoppable(|| {
+            let block = Arc::new(self.decompress(bytes)?);
+            self.cached.keep_regardless(key, &block, block.len());
+            Ok(block)
+        })
+    }
+
+    fn decompress(&self, bytes: Range<usize>) -> io::Result<Vec<u8>> {
         let stored = self.blocks.read_bytes_slice(bytes)?;
         if self.compression == UNCOMPRESSED {
-            return Ok(Block::new(stored.to_vec()));
+            return Ok(stored.to_vec());
         }
         let (length, compressed) = stored.split_first_chunk().ok_or_else(|| malformed("a block"))?;
         let length = u32::from_le_bytes(*length) as usize;
@@ -92,7 +113,7 @@ impl DocStore {
             ZSTD => zstd::bulk::decompress_to_buffer(compressed, block.as_mut_slice()).ok(),
             _ => None,
         };
-        if written == Some(block.len()) { Ok(Block::new(block)) } else { Err(malformed("a block")) }
+        if written == Some(block.len()) { Ok(block) } else { Err(malformed("a block")) }
     }
 }
 

@@ -1,19 +1,14 @@
 //! Fielddata for sorting: the terms of text fields by document, uninverted from the postings.
 //!
-//! A segment never changes, so its fielddata is cached while searchers use it, up to a limit per shard.
+//! A segment never changes, so its fielddata is cached with it.
 
 use super::searcher::ShardSearcher;
-use parking_lot::Mutex;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::pattern::matches;
 use tandem_common::{Error, Result};
-use tantivy::index::SegmentId;
 use tantivy::schema::{Field, IndexRecordOption};
-use tantivy::{DocId, DocSet as _, InvertedIndexReader, Searcher, SegmentReader, TERMINATED};
-
-/// The cache limit of a shard. Beyond it, fielddata is rebuilt for each search.
-const BYTES_MAX: u64 = 64 << 20;
+use tantivy::{DocId, DocSet as _, InvertedIndexReader, SegmentReader, TERMINATED};
 
 /// The ordinal of a document without terms.
 const NONE: u32 = u32::MAX;
@@ -79,81 +74,52 @@ impl FieldData {
     }
 }
 
-type Key = (SegmentId, Field);
+/// The cache key of the size of a field's term dictionary.
+#[derive(PartialEq, Eq, Hash)]
+struct DictionaryBytes(Field);
 
-/// The fielddata cache of a shard.
-#[derive(Default)]
-pub struct FieldDataCache {
-    kept: Mutex<HashMap<Key, Arc<FieldData>>>,
-    /// The cached sizes of term dictionaries.
-    dictionaries: Mutex<HashMap<Key, u64>>,
-}
-
-impl FieldDataCache {
-    /// Returns the fielddata of a field in a segment of `searcher`. Blocking.
+impl ShardSearcher {
+    /// Returns the fielddata of a field in one of its segments. Blocking.
     ///
     /// # Errors
     /// The index cannot be read.
-    pub fn get(&self, searcher: &Searcher, segment: &SegmentReader, field: Field) -> Result<Arc<FieldData>> {
-        let key = (segment.segment_id(), field);
-        if let Some(known) = self.kept.lock().get(&key) {
-            return Ok(Arc::clone(known));
-        }
-        let loaded = Arc::new(FieldData::load(segment, field)?);
-        let mut kept = self.kept.lock();
-        kept.retain(|(id, _), _| has(searcher, *id));
-        let bytes: u64 = kept.values().map(|data| data.bytes()).sum();
-        if bytes + loaded.bytes() <= BYTES_MAX {
-            kept.insert(key, Arc::clone(&loaded));
-        }
-        Ok(loaded)
+    pub fn field_data(&self, segment: &SegmentReader, field: Field) -> Result<Arc<FieldData>> {
+        self.view(segment).field_data.get(field, |data: &FieldData| data.bytes() as usize, || FieldData::load(segment, field))
     }
 
-    /// Returns the cached bytes, by field.
-    pub fn bytes(&self, searcher: &Searcher) -> BTreeMap<Field, u64> {
-        let mut sums = BTreeMap::new();
-        for ((id, field), data) in self.kept.lock().iter() {
-            if has(searcher, *id) {
-                *sums.entry(*field).or_default() += data.bytes();
-            }
+    /// Returns the bytes of loaded fielddata, by field path.
+    pub fn field_data_bytes(&self) -> BTreeMap<String, u64> {
+        let mut sums: BTreeMap<String, u64> = BTreeMap::new();
+        for view in self.views() {
+            view.field_data.for_each(|field: &Field, data: &FieldData| {
+                // A newer searcher may have cached a field that this schema does not have yet.
+                if (field.field_id() as usize) < self.schema.tantivy().num_fields() {
+                    *sums.entry(self.schema.path(*field).to_owned()).or_default() += data.bytes();
+                }
+            });
         }
         sums
     }
 
-    /// Returns the total size of a field's terms in all segments. Blocks if a segment has not been measured yet.
-    ///
-    /// # Errors
-    /// The index cannot be read.
-    pub fn dictionary_bytes(&self, searcher: &Searcher, field: Field) -> Result<u64> {
-        let mut sum = 0;
-        for segment in searcher.segment_readers() {
-            let key = (segment.segment_id(), field);
-            let known = self.dictionaries.lock().get(&key).copied();
-            sum += match known {
-                Some(bytes) => bytes,
-                None => {
-                    let bytes = terms_bytes(segment, field)?;
-                    let mut dictionaries = self.dictionaries.lock();
-                    dictionaries.retain(|(id, _), _| has(searcher, *id));
-                    dictionaries.insert(key, bytes);
-                    bytes
-                }
-            };
-        }
-        Ok(sum)
-    }
-}
-
-impl ShardSearcher {
     /// Drops the cached fielddata of the fields that match one of `patterns`, or of all fields if there is none.
     pub fn clear_field_data(&self, patterns: &[String]) {
-        // A newer searcher may have cached a field that this schema does not have yet.
-        let fields = self.schema.tantivy().fields();
-        let named: Vec<Field> = fields
-            .map(|(field, _)| field)
-            .filter(|field| patterns.iter().any(|pattern| matches(pattern, self.schema.path(*field))))
-            .collect();
-        self.field_data.kept.lock().retain(|(_, field), _| !patterns.is_empty() && !named.contains(field));
+        let is_named = |field: &Field| patterns.iter().any(|pattern| matches(pattern, self.schema.path(*field)));
+        let named: Vec<Field> = self.schema.tantivy().fields().map(|(field, _)| field).filter(is_named).collect();
+        for view in self.views() {
+            if patterns.is_empty() {
+                view.field_data.clear();
+            }
+            named.iter().for_each(|field| view.field_data.remove(field));
+        }
+    }
+
+    /// Returns the total size of a field's terms in all segments. Blocks if a segment has not been measured yet.
+    pub(crate) fn dictionary_bytes(&self, field: Field) -> Result<u64> {
+        let mut sum = 0;
+        for (segment, view) in self.searcher.segment_readers().iter().zip(self.views()) {
+            sum += *view.derived.get(DictionaryBytes(field), size_of_val, || terms_bytes(segment, field))?;
+        }
+        Ok(sum)
     }
 }
 
@@ -165,8 +131,4 @@ fn terms_bytes(segment: &SegmentReader, field: Field) -> Result<u64> {
         bytes += stream.key().len() as u64;
     }
     Ok(bytes)
-}
-
-fn has(searcher: &Searcher, id: SegmentId) -> bool {
-    searcher.segment_readers().iter().any(|segment| segment.segment_id() == id)
 }

@@ -8,7 +8,6 @@
 //! - *How it is tested*: unit and property tests against tantivy's own readers and writers; the tests of `shard` and `query`.
 #![warn(missing_docs)]
 
-mod block_cache;
 pub mod columns;
 pub mod doc_store;
 pub mod field_data;

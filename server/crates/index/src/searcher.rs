@@ -13,8 +13,7 @@ pub use statistics::VisibleCounts;
 pub use tandem_redaction::FieldRules;
 pub use thresholds::Thresholds;
 
-use super::columns::{Derived, LiveDocs, SegmentView, SegmentViews};
-use super::field_data::FieldDataCache;
+use super::columns::{LiveDocs, SegmentView, SegmentViews};
 use super::schema::ShardSchema;
 use crate::stored_document::GetResult;
 use restricted::Restricted;
@@ -23,6 +22,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use tandem_analysis::{AnalyzerRegistry, Similarities};
+use tandem_common::cache::Cache;
 use tandem_common::env::fs;
 use tandem_common::{Error, NodeId, PrimaryTerm, Result, SeqNo, ShardId};
 use tandem_mapping::{DerivedFields, FieldType};
@@ -57,12 +57,10 @@ pub struct ShardSearcher {
     pub analysis: Arc<AnalyzerRegistry>,
     /// The similarities that score text fields.
     pub similarities: Arc<Similarities>,
-    /// The fielddata cache for text fields.
-    pub field_data: Arc<FieldDataCache>,
     /// An id that is unique within the process.
     pub number: u64,
     /// What searches have computed from several segments. Earlier and later searchers of the shard share it.
-    pub across_segments: Arc<Derived>,
+    pub across_segments: Arc<Cache>,
     /// Where its searches change their method.
     pub thresholds: &'static Thresholds,
     /// Indexed by segment ordinal.
@@ -72,7 +70,7 @@ pub struct ShardSearcher {
     /// Set if it shows only what a user's roles allow.
     restricted: Option<Arc<Restricted>>,
     /// The cache of restricted searchers derived from this one.
-    restrictions: Arc<Derived>,
+    restrictions: Arc<Cache>,
 }
 
 /// The readers of a segment that belong to one searcher. Cached, because opening them costs more than a lookup.
@@ -119,7 +117,7 @@ impl ShardSearcher {
         searcher: tantivy::Searcher,
         schema: Arc<ShardSchema>,
         checkpoint: SeqNo,
-        (analysis, field_data, views): (Arc<AnalyzerRegistry>, Arc<FieldDataCache>, Arc<SegmentViews>),
+        (analysis, views): (Arc<AnalyzerRegistry>, Arc<SegmentViews>),
     ) -> Self {
         let opened = searcher.segment_readers().iter().map(|_| Opened::default()).collect();
         let number = SEARCHERS.fetch_add(1, Ordering::Relaxed);
@@ -137,7 +135,6 @@ impl ShardSearcher {
             checkpoint,
             analysis,
             similarities,
-            field_data,
             number,
             across_segments,
             thresholds: &Thresholds::DEFAULT,
@@ -232,19 +229,13 @@ impl ShardSearcher {
         Ok(self.find(id)?.map(|found| found.address))
     }
 
-    /// Returns the bytes of loaded fielddata, by field path.
-    pub fn field_data_bytes(&self) -> BTreeMap<String, u64> {
-        let sums = self.field_data.bytes(&self.searcher);
-        sums.into_iter().map(|(field, bytes)| (self.schema.path(field).to_owned(), bytes)).collect()
-    }
-
     /// Returns the bytes of the completion dictionaries, by field path. Blocks if there are new segments.
     pub fn suggestion_bytes(&self) -> BTreeMap<String, u64> {
         let mut sums = BTreeMap::new();
         for (number, leaf) in (0..).zip(self.schema.mapping().leaves()).filter(|(_, leaf)| leaf.field_type == FieldType::Completion) {
             let Some(field) = self.schema.second_field(number) else { continue };
             // Report 0 on an error; a later call tries again.
-            let bytes = self.field_data.dictionary_bytes(&self.searcher, field).unwrap_or(0);
+            let bytes = self.dictionary_bytes(field).unwrap_or(0);
             sums.insert(leaf.path.to_string(), bytes);
         }
         sums

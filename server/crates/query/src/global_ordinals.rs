@@ -7,8 +7,8 @@ use crate::merged_terms::{TermList, TermSource, Terms, merge_terms};
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use tandem_common::Result;
 use tandem_common::env::memory;
+use tandem_common::{Error, Result};
 use tandem_index::columns::NumberColumn;
 use tandem_index::searcher::ShardSearcher;
 use tantivy::columnar::StrColumn;
@@ -21,6 +21,14 @@ const MEMORY_PART: u64 = 40;
 const TERM_BYTES: u64 = 48;
 /// Resolving the term of one document without global ordinals takes about as long as merging this many terms.
 const TERMS_PER_DOCUMENT: u64 = 16;
+
+/// The cache key of the global ordinals of a column.
+#[derive(PartialEq, Eq, Hash)]
+struct OrdinalsOf(String);
+
+/// The cache key of the number of documents that were read without them.
+#[derive(PartialEq, Eq, Hash)]
+struct ReadWithout(String);
 
 pub(crate) struct GlobalOrdinals {
     column: String,
@@ -72,8 +80,7 @@ impl GlobalOrdinals {
         if was_too_large || largest.max(terms / 4) * TERM_BYTES > memory::total() / MEMORY_PART {
             return Ok(None);
         }
-        let key = format!("documents without global ordinals of {column}");
-        let without = shard.across_segments.get(&key, size_of_val, || Ok(AtomicU64::new(0)))?;
+        let without = shard.across_segments.get(ReadWithout(column.to_owned()), size_of_val, || Ok::<_, Error>(AtomicU64::new(0)))?;
         if (without.fetch_add(documents, Ordering::Relaxed) + documents) * TERMS_PER_DOCUMENT < terms {
             return Ok(None);
         }
@@ -116,17 +123,13 @@ impl GlobalOrdinals {
     }
 }
 
-fn cache_key(column: &str) -> String {
-    format!("global ordinals of {column}")
-}
-
 impl<'s> Dictionaries<'s> {
     fn open(shard: &'s ShardSearcher, column: &'s str) -> Result<Self> {
         let mut segments = Vec::new();
         for leaf in SegmentContext::all(shard) {
             segments.extend(leaf.view.texts(leaf.segment, column)?.map(|texts| (leaf.segment.segment_id(), texts)));
         }
-        Ok(Dictionaries { shard, column, segments, cached: shard.across_segments.find(&cache_key(column)) })
+        Ok(Dictionaries { shard, column, segments, cached: shard.across_segments.find(&OrdinalsOf(column.to_owned())) })
     }
 
     /// Returns the cached ordinals if they cover all segments.
@@ -174,7 +177,7 @@ impl<'s> Dictionaries<'s> {
         let kept = known.iter().map(|(id, old)| (*id, old.iter().map(|ordinal| renumbered[*ordinal as usize]).collect()));
         let segments = kept.chain(self.unknown().zip(maps).map(|((id, _), global)| (*id, global.into()))).collect();
         let merged = Arc::new(GlobalOrdinals { column: self.column.to_owned(), count, segments, terms });
-        self.shard.across_segments.keep(&cache_key(self.column), &merged, merged.bytes());
+        self.shard.across_segments.keep(OrdinalsOf(self.column.to_owned()), &merged, merged.bytes());
         Ok(merged)
     }
 }

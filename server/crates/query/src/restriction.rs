@@ -15,6 +15,17 @@ use tandem_index::columns::BLOCK;
 use tandem_index::searcher::{FieldRules, ShardSearcher, Shown};
 use tantivy::{DocId, TERMINATED};
 
+/// The cache key of a restricted searcher.
+#[derive(PartialEq, Eq, Hash)]
+struct RestrictedKey {
+    rules: String,
+    aliases: Arc<[String]>,
+    /// As JSON. A rule may name a derived field, whose definition changes without a refresh.
+    derived_fields: String,
+    /// The time, if a rule mentions it.
+    second: Option<i64>,
+}
+
 /// The restrictions of a user's roles on one index, with the documents and scripts that their queries refer to. Sent with each shard
 /// request.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -77,14 +88,14 @@ impl Restriction {
     /// # Errors
     /// A rule is invalid, or does not fit the mapping.
     pub fn apply(&self, shard: &ShardSearcher, settings: &Settings) -> Result<ShardSearcher> {
-        let (mut key, now_millis) = (self.key(), clock::wall_millis());
-        shard.aliases.iter().for_each(|alias| key.extend([",", alias.as_str()]));
-        // A rule may name a derived field, whose definition changes without a refresh.
-        key.push_str(&serde_json::json!(shard.derived).to_string());
-        if self.rules.dls.iter().any(|query| query.mentions_now) {
-            key.push_str(&(now_millis / 1_000).to_string());
-        }
-        shard.restrict(&key, &|| self.shown(shard, settings, now_millis)).map_err(Self::failed)
+        let now_millis = clock::wall_millis();
+        let key = RestrictedKey {
+            rules: self.key(),
+            aliases: Arc::clone(&shard.aliases),
+            derived_fields: json!(shard.derived).to_string(),
+            second: self.rules.dls.iter().any(|query| query.mentions_now).then_some(now_millis / 1_000),
+        };
+        shard.restrict(key, &|| self.shown(shard, settings, now_millis)).map_err(Self::failed)
     }
 
     /// Computes the visible documents and fields. The rules' queries see every field, so that a rule can depend on a hidden field.

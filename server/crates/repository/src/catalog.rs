@@ -13,6 +13,8 @@ use tandem_common::{Error, Result, log};
 
 /// How many small objects are read or removed at once.
 pub(crate) const REQUESTS_MAX: usize = 8;
+/// About how much memory the header of a manifest takes, and each of its indices and failures.
+const MANIFEST_PART_BYTES: usize = 512;
 /// A writer aborts if its marker is older than this many milliseconds.
 const WRITER_SILENCE_MAX: i64 = 3 * 3_600_000;
 /// A sweep removes a snapshot whose marker is older than this. The margin over [`WRITER_SILENCE_MAX`] allows for clock skew.
@@ -108,7 +110,7 @@ impl Repository {
 
     /// Reads a manifest, whether or not it has a tombstone.
     pub async fn manifest(&self, uuid: &str) -> Result<Option<Arc<Manifest>>> {
-        let cached = self.manifests.lock().get(uuid).cloned();
+        let cached = self.manifests.find(&uuid.to_owned());
         if cached.is_some() {
             return Ok(cached);
         }
@@ -116,7 +118,8 @@ impl Repository {
         if manifest.header.uuid != uuid {
             return Err(Error::Corrupt { reason: format!("the manifest of [{uuid}] describes [{}]", manifest.header.uuid) });
         }
-        self.manifests.lock().put(uuid.to_owned(), Arc::clone(&manifest));
+        let parts = 1 + manifest.indices.len() + manifest.failures.len();
+        self.manifests.keep(uuid.to_owned(), &manifest, parts * MANIFEST_PART_BYTES);
         Ok(Some(manifest))
     }
 

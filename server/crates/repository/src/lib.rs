@@ -21,15 +21,13 @@ mod transfer;
 pub use store::AwsSigner;
 pub use transfer::Progress;
 
-use layout::Manifest;
-use lru::LruCache;
 use options::Options;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
-use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::time::Duration;
 use store::Store;
+use tandem_common::cache::Cache;
 use tandem_common::throttle::{Pacing, Throttle};
 use tandem_common::{Error, Result, Settings};
 use tandem_state::ClusterState;
@@ -38,8 +36,6 @@ use tokio::sync::Semaphore;
 
 /// How many shards a node copies into repositories at once.
 const SHARD_COPIES_MAX: usize = 2;
-/// How many manifests of one repository are kept in memory.
-const CACHED_MANIFESTS: NonZeroUsize = NonZeroUsize::new(2_000).expect("it is not zero");
 
 /// The repositories that this node has opened, and its running copies into them.
 pub struct Repositories {
@@ -60,7 +56,7 @@ pub struct Repository {
     snapshot_throttle: Throttle,
     restore_throttle: Throttle,
     /// Manifests never change, so they are cached by UUID.
-    manifests: Mutex<LruCache<String, Arc<Manifest>>>,
+    manifests: Cache,
 }
 
 impl Repositories {
@@ -104,7 +100,7 @@ impl Repositories {
             store,
             snapshot_throttle: throttle(options.snapshot_rate),
             restore_throttle: throttle(options.restore_rate),
-            manifests: Mutex::new(LruCache::new(CACHED_MANIFESTS)),
+            manifests: Cache::default(),
         };
         repository.note_use(state);
         Ok(Arc::new(repository))

@@ -171,7 +171,7 @@ struct Inner {
     /// The checkpoint of the durable commit.
     durable: AtomicI64,
     counters: Counters,
-    request_cache: Arc<RequestCache>,
+    request_cache: RequestCache,
     merges: Arc<stats::MergeCounts>,
     work: Work,
     /// The lock on the folder, released when the shard is closed.

@@ -1,40 +1,16 @@
 //! The filter cache of a segment: the matches of recurring filters.
 
 use super::numbers::BlockBits;
+use lru::LruCache;
 use parking_lot::Mutex;
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, LazyLock};
-use tandem_common::env::memory;
+use std::num::NonZeroUsize;
+use std::sync::Arc;
+use tandem_common::cache::{self, Cache, Key};
 
-/// How many filters a segment remembers.
-const REMEMBERED: usize = 128;
+/// Of how many filters a segment counts the uses.
+const COUNTED: NonZeroUsize = NonZeroUsize::new(128).expect("it is not zero");
 /// A filter is cached after this many uses. One search uses it at most twice.
 const LOOKUPS: u32 = 4;
-/// All filter caches together use at most `1 / MEMORY_PART` of the memory.
-const MEMORY_PART: u64 = 10;
-
-/// The bytes that the filter caches of this process use.
-static USED: AtomicU64 = AtomicU64::new(0);
-static BYTES_MAX: LazyLock<u64> = LazyLock::new(|| memory::total() / MEMORY_PART);
-
-/// A reservation of cache memory, released on drop.
-pub(super) struct Reserved(u64);
-
-impl Reserved {
-    /// Returns `None` if the cache memory is exhausted.
-    pub(super) fn new(bytes: usize) -> Option<Self> {
-        let reserved = Reserved(bytes as u64);
-        let used = USED.fetch_add(reserved.0, Ordering::Relaxed) + reserved.0;
-        (used <= *BYTES_MAX).then_some(reserved)
-    }
-}
-
-impl Drop for Reserved {
-    fn drop(&mut self) {
-        USED.fetch_sub(self.0, Ordering::Relaxed);
-    }
-}
 
 /// The matches of a filter, deleted documents included.
 pub struct CachedMatches {
@@ -42,15 +18,6 @@ pub struct CachedMatches {
     pub blocks: Vec<BlockBits>,
     /// The number of bits that are set.
     pub count: u32,
-    _memory: Reserved,
-}
-
-impl CachedMatches {
-    /// Returns `None` if the cache memory is exhausted.
-    pub fn new(blocks: Vec<BlockBits>) -> Option<Arc<Self>> {
-        let count = blocks.iter().flatten().map(|word| word.count_ones()).sum();
-        Reserved::new(size_of_val(blocks.as_slice())).map(|memory| Arc::new(CachedMatches { blocks, count, _memory: memory }))
-    }
 }
 
 /// The result of a cache lookup.
@@ -63,65 +30,45 @@ pub enum CacheLookup {
     Cached(Arc<CachedMatches>),
 }
 
-struct Remembered {
-    hash: u64,
-    key: Box<str>,
-    /// A key has the values of its filter, which can be megabytes.
-    _key_memory: Reserved,
-    lookups: u32,
-    matches: Option<Arc<CachedMatches>>,
+/// The filters of a segment.
+pub struct FilterCache {
+    matches: Cache,
+    /// The uses of recent filters that are not cached, by the hash of their key. Most never come again, and must not fill the cache.
+    uses: Mutex<LruCache<u64, u32>>,
 }
 
-/// The filters of a segment, with the most recently used last.
-#[derive(Default)]
-pub struct FilterCache(Mutex<Vec<Remembered>>);
-
-fn hash_of(key: &str) -> u64 {
-    BuildHasherDefault::<DefaultHasher>::default().hash_one(key)
+impl Default for FilterCache {
+    fn default() -> Self {
+        FilterCache { matches: Cache::default(), uses: Mutex::new(LruCache::sparse(COUNTED)) }
+    }
 }
 
 impl FilterCache {
     /// Looks up the filter with this key.
-    pub fn ask(&self, key: &str) -> CacheLookup {
-        let hash = hash_of(key);
-        let mut all = self.0.lock();
-        let mut found = match all.iter().rposition(|one| one.hash == hash && *one.key == *key) {
-            Some(at) => all.remove(at),
-            None => {
-                let Some(memory) = Reserved::new(key.len()) else {
-                    // The next filter may find the room that the oldest one had.
-                    if !all.is_empty() {
-                        all.remove(0);
-                    }
-                    return CacheLookup::Seldom;
-                };
-                Remembered { hash, key: key.into(), _key_memory: memory, lookups: 0, matches: None }
-            }
-        };
-        found.lookups = found.lookups.saturating_add(1);
-        let asked = match &found.matches {
-            Some(matches) => CacheLookup::Cached(Arc::clone(matches)),
-            None if found.lookups >= LOOKUPS => CacheLookup::Often,
-            None => CacheLookup::Seldom,
-        };
-        if all.len() >= REMEMBERED {
-            all.remove(0);
+    pub fn ask(&self, key: &impl Key) -> CacheLookup {
+        if let Some(matches) = self.peek(key) {
+            return CacheLookup::Cached(matches);
         }
-        all.push(found);
-        asked
+        let hash = cache::hash_of(key);
+        let mut uses = self.uses.lock();
+        let count = uses.get_or_insert_mut(hash, || 0);
+        *count = count.saturating_add(1);
+        if *count >= LOOKUPS { CacheLookup::Often } else { CacheLookup::Seldom }
     }
 
-    /// Returns the cached matches of a filter, without counting a use.
-    pub fn peek(&self, key: &str) -> Option<Arc<CachedMatches>> {
-        self.0.lock().iter().rfind(|one| *one.key == *key)?.matches.clone()
+    /// Returns the cached matches of a filter. A miss does not count as a use.
+    pub fn peek(&self, key: &impl Key) -> Option<Arc<CachedMatches>> {
+        self.matches.find(key)
     }
 
-    /// Caches the matches of a filter.
-    pub fn keep(&self, key: &str, matches: &Arc<CachedMatches>) {
-        let hash = hash_of(key);
-        if let Some(found) = self.0.lock().iter_mut().find(|one| one.hash == hash && *one.key == *key) {
-            found.matches = Some(Arc::clone(matches));
-        }
+    /// Caches the matches of a filter. If they are evicted, it has to prove frequent again.
+    pub fn keep(&self, key: impl Key, blocks: Vec<BlockBits>) -> Arc<CachedMatches> {
+        let hash = cache::hash_of(&key);
+        self.uses.lock().pop(&hash);
+        let count = blocks.iter().flatten().map(|word| word.count_ones()).sum();
+        let matches = Arc::new(CachedMatches { blocks, count });
+        self.matches.keep(key, &matches, size_of_val(matches.blocks.as_slice()));
+        matches
     }
 }
 
@@ -130,17 +77,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_recurring_filter_is_cached_until_other_filters_evict_it() {
+    fn a_filter_is_cached_if_it_recurs_before_other_filters_displace_it() {
         let kept = FilterCache::default();
-        assert!((1..LOOKUPS).all(|_| matches!(kept.ask("a"), CacheLookup::Seldom)));
-        assert!(matches!(kept.ask("a"), CacheLookup::Often));
-        let matches = CachedMatches::new(vec![[3; 8]]).unwrap();
+        let is_seldom = |key: usize| matches!(kept.ask(&key), CacheLookup::Seldom);
+        assert!((1..LOOKUPS).all(|_| is_seldom(0)));
+        assert!((1..=COUNTED.get()).all(is_seldom));
+        assert!((1..LOOKUPS).all(|_| is_seldom(0)));
+        assert!(matches!(kept.ask(&0_usize), CacheLookup::Often));
+        let matches = kept.keep(0_usize, vec![[3; 8]]);
         assert_eq!(matches.count, 16);
-        kept.keep("a", &matches);
-        assert!(matches!(kept.ask("a"), CacheLookup::Cached(found) if Arc::ptr_eq(&found, &matches)));
-        (0..REMEMBERED).for_each(|other| {
-            kept.ask(&other.to_string());
-        });
-        assert!(matches!(kept.ask("a"), CacheLookup::Seldom));
+        assert!(matches!(kept.ask(&0_usize), CacheLookup::Cached(found) if Arc::ptr_eq(&found, &matches)));
     }
 }

@@ -1,9 +1,9 @@
 //! The column of a masked field: an in-memory copy with every string masked. Sorts, aggregations and scripts see only the masked strings.
 
 use super::files::SegmentFiles;
-use super::filter_cache::Reserved;
 use parking_lot::Mutex;
 use std::sync::Arc;
+use tandem_common::cache::Reserved;
 use tandem_common::{Error, Result};
 use tandem_redaction::Mask;
 use tantivy::columnar::{ColumnarReader, ColumnarWriter, DynamicColumn, DynamicColumnHandle, StrColumn};

@@ -8,7 +8,6 @@
 
 mod counts;
 mod cursor;
-mod derived;
 mod files;
 mod filter_cache;
 mod live_docs;
@@ -21,7 +20,6 @@ mod tests;
 
 pub use counts::most_values;
 pub use cursor::FirstValues;
-pub use derived::Derived;
 pub use filter_cache::CacheLookup;
 pub use filter_cache::CachedMatches;
 pub(crate) use filter_cache::FilterCache;
@@ -46,6 +44,7 @@ use parking_lot::Mutex;
 use std::borrow::Cow;
 use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
+use tandem_common::cache::Cache;
 use tandem_common::{Error, Result};
 use tantivy::columnar::{DynamicColumn, DynamicColumnHandle, StrColumn};
 use tantivy::index::SegmentId;
@@ -82,7 +81,9 @@ pub struct SegmentView {
     /// The matches of filters that came repeatedly.
     pub filters: FilterCache,
     /// Whatever else searches have computed from the segment.
-    pub derived: Derived,
+    pub derived: Cache,
+    /// The fielddata of text fields, by field.
+    pub(crate) field_data: Arc<Cache>,
     /// The files of the segment.
     pub files: SegmentFiles,
     /// By tantivy's name.
@@ -90,9 +91,12 @@ pub struct SegmentView {
 }
 
 impl SegmentView {
-    /// Returns a view of the same segment that obeys these rules, and shares no cache with this one but that of the doc store.
+    /// Returns a view of the same segment that obeys these rules, and shares no cache with this one but the doc store and,
+    /// unless a field is masked, the fielddata.
     pub(crate) fn under(&self, rules: HashMap<Box<str>, ColumnRule>) -> SegmentView {
-        SegmentView { files: self.files.clone(), doc_store: Arc::clone(&self.doc_store), rules, ..SegmentView::default() }
+        let masks = rules.values().any(|rule| matches!(rule, ColumnRule::Masked(_)));
+        let field_data = if masks { Arc::default() } else { Arc::clone(&self.field_data) };
+        SegmentView { files: self.files.clone(), doc_store: Arc::clone(&self.doc_store), field_data, rules, ..SegmentView::default() }
     }
 
     /// Returns the doc store, or `None` if a merge deleted its file before this view could hold it. The first call blocks.
@@ -207,7 +211,7 @@ impl SegmentView {
 #[derive(Default)]
 pub struct SegmentViews {
     kept: Mutex<HashMap<SegmentId, Arc<SegmentView>>>,
-    pub(crate) across_segments: Arc<Derived>,
+    pub(crate) across_segments: Arc<Cache>,
 }
 
 impl SegmentViews {

@@ -49,13 +49,7 @@ impl ShardSearcher {
             }
         }
         let reader = commit(&index, writer).map_err(failed)?;
-        Ok(ShardSearcher::new(
-            shard,
-            reader.searcher(),
-            schema,
-            SeqNo(sources.len() as i64 - 1),
-            (analysis, Arc::default(), Arc::default()),
-        ))
+        Ok(ShardSearcher::new(shard, reader.searcher(), schema, SeqNo(sources.len() as i64 - 1), (analysis, Arc::default())))
     }
 }
 

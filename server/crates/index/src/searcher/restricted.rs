@@ -17,6 +17,7 @@ use crate::stored_document::StoredDocument;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use tandem_common::cache::Key;
 use tandem_common::{Error, Result, budget};
 use tandem_mapping::LeafField;
 use tandem_redaction::{FieldRules, Mask};
@@ -26,6 +27,13 @@ use tantivy::{DocAddress, DocId, SegmentReader};
 /// The approximate memory of an open segment (excluding its live documents), and of one schema field.
 const BYTES_PER_SEGMENT: usize = 64 << 10;
 const BYTES_PER_FIELD: usize = 1 << 10;
+
+/// The cache key of a view under field rules. What a segment caches depends on the mapping, so it is shared only among the same rules.
+#[derive(PartialEq, Eq, Hash)]
+struct NarrowedView {
+    mapping_version: u64,
+    rules: String,
+}
 
 /// The additional state of a restricted searcher.
 pub(super) struct Restricted {
@@ -45,11 +53,11 @@ pub struct Shown {
 }
 
 impl ShardSearcher {
-    /// Returns the searcher that shows only what `shown` computes. It is cached under `key` for as long as this searcher lives.
+    /// Returns the searcher that shows only what `shown` computes. It is cached under `key`, at most for as long as this searcher lives.
     ///
     /// # Errors
     /// `shown` fails, or the index cannot be read.
-    pub fn restrict(&self, key: &str, shown: &dyn Fn() -> Result<Shown>) -> Result<ShardSearcher> {
+    pub fn restrict(&self, key: impl Key, shown: &dyn Fn() -> Result<Shown>) -> Result<ShardSearcher> {
         if self.restricted.is_some() {
             return Err(Error::internal("a searcher cannot be restricted twice"));
         }
@@ -89,12 +97,11 @@ impl ShardSearcher {
                     masked.iter().map(|(field, mask)| (self.name(*field).into(), ColumnRule::Masked(MaskedColumn::new(mask.clone()))));
                 hidden.chain(masked).collect::<HashMap<Box<str>, _>>()
             };
-            // What a segment caches depends on the mapping, so it is shared only among the same rules.
-            let key = format!("view of mapping {} under {key}", self.schema.mapping().version);
-            let narrowed = |view: &Arc<SegmentView>| view.derived.get(&key, |_| BYTES_PER_SEGMENT, || Ok(view.under(column_rules())));
+            let key = || NarrowedView { mapping_version: self.schema.mapping().version, rules: key.clone() };
+            let narrowed =
+                |view: &Arc<SegmentView>| view.derived.get(key(), |_| BYTES_PER_SEGMENT, || Ok::<_, Error>(view.under(column_rules())));
             restricted.views = self.views.iter().map(narrowed).collect::<Result<_>>()?;
             restricted.schema = Arc::new(schema);
-            restricted.field_data = if masked.is_empty() { Arc::clone(&self.field_data) } else { Arc::default() };
         }
         let searcher = reopen(&self.searcher, &self.views, &shown.live, &opened_schema).map_err(failed)?;
         let counts = shown.hides_documents.then(|| Arc::new(VisibleCounts::new(searcher.clone())));

@@ -4,54 +4,48 @@
 //! reading postings: otherwise scores, explanations and suggestions would leak the contents of the hidden documents.
 
 use super::{ShardSearcher, failed};
-use crate::columns::{Derived, SegmentView};
-use lru::LruCache;
-use parking_lot::Mutex;
+use crate::columns::SegmentView;
 use std::io;
 use std::sync::Arc;
 use tandem_common::Result;
+use tandem_common::cache::Cache;
 use tantivy::postings::TermInfo;
 use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, InvertedIndexReader, Searcher, SegmentReader, Term};
 
-/// The number of document frequencies that a restricted searcher caches.
-const TERMS_MAX: usize = 1_024;
-/// A longer term is not cached.
-const TERM_BYTES_MAX: usize = 256;
+/// The cache keys of counts over the visible documents.
+#[derive(PartialEq, Eq, Hash)]
+enum Count {
+    Documents(Term),
+    Postings(Field),
+    Tokens(Field),
+    Column(String),
+}
 
 /// The counts of a searcher that hides documents.
 pub struct VisibleCounts {
     searcher: Searcher,
-    frequencies: Mutex<LruCache<Term, u64>>,
-    sums: Derived,
+    sums: Cache,
 }
 
 impl VisibleCounts {
     pub(super) fn new(searcher: Searcher) -> Self {
-        VisibleCounts { searcher, frequencies: Mutex::new(LruCache::unbounded()), sums: Derived::default() }
+        VisibleCounts { searcher, sums: Cache::default() }
     }
 
     /// Returns the number of visible documents with a term.
     pub fn doc_freq(&self, term: &Term) -> tantivy::Result<u64> {
-        if let Some(known) = self.frequencies.lock().get(term) {
-            return Ok(*known);
-        }
-        let mut sum = 0;
-        for segment in self.searcher.segment_readers() {
-            let index = segment.inverted_index(term.field())?;
-            if let Some(info) = index.get_term_info(term)? {
-                sum += read_postings(&index, &info, IndexRecordOption::Basic, &|doc| !segment.is_deleted(doc))?.documents;
+        let add_up = || -> tantivy::Result<u64> {
+            let mut sum = 0;
+            for segment in self.searcher.segment_readers() {
+                let index = segment.inverted_index(term.field())?;
+                if let Some(info) = index.get_term_info(term)? {
+                    sum += read_postings(&index, &info, IndexRecordOption::Basic, &|doc| !segment.is_deleted(doc))?.documents;
+                }
             }
-        }
-        if term.serialized_value_bytes().len() > TERM_BYTES_MAX {
-            return Ok(sum);
-        }
-        let mut frequencies = self.frequencies.lock();
-        frequencies.push(term.clone(), sum);
-        if frequencies.len() > TERMS_MAX {
-            frequencies.pop_lru();
-        }
-        Ok(sum)
+            Ok(sum)
+        };
+        Ok(*self.sums.get(Count::Documents(term.clone()), size_of_val, add_up)?)
     }
 }
 
@@ -140,7 +134,7 @@ impl ShardSearcher {
     /// Returns the sums over all postings of a field; `None` unless documents are hidden. Reads them all the first time.
     pub fn visible_postings(&self, field: Field) -> Result<Option<PostingSums>> {
         let Some(counts) = self.visible_counts() else { return Ok(None) };
-        let add_up = || {
+        let add_up = || -> Result<PostingSums> {
             let mut sums = PostingSums::default();
             for segment in self.searcher.segment_readers() {
                 let index = segment.inverted_index(field).map_err(failed)?;
@@ -151,7 +145,7 @@ impl ShardSearcher {
             }
             Ok(sums)
         };
-        Ok(Some(*counts.sums.get(&format!("postings {field:?}"), size_of_val, add_up)?))
+        Ok(Some(*counts.sums.get(Count::Postings(field), size_of_val, add_up)?))
     }
 
     /// Returns the number of tokens of a field in all documents. If documents are hidden, this is the sum of the field lengths of the
@@ -168,7 +162,7 @@ impl ShardSearcher {
         if !entry.has_fieldnorms() {
             return Ok(self.visible_postings(field)?.unwrap_or_default().occurrences);
         }
-        let add_up = || {
+        let add_up = || -> Result<u64> {
             let mut sum = 0;
             for segment in segments {
                 let Some(lengths) = segment.fieldnorms_readers().get_field(field).map_err(failed)? else { continue };
@@ -176,7 +170,7 @@ impl ShardSearcher {
             }
             Ok(sum)
         };
-        Ok(*counts.sums.get(&format!("tokens {field:?}"), size_of_val, add_up)?)
+        Ok(*counts.sums.get(Count::Tokens(field), size_of_val, add_up)?)
     }
 
     /// Returns the number of documents with a value in a column, and the number of values.
@@ -196,7 +190,7 @@ impl ShardSearcher {
             })
         };
         match self.visible_counts() {
-            Some(counts) => Ok(*counts.sums.get(&format!("column {path}"), size_of_val, add_up)?),
+            Some(counts) => Ok(*counts.sums.get(Count::Column(path.to_owned()), size_of_val, add_up)?),
             None => add_up(),
         }
     }

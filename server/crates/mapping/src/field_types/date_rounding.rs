@@ -6,10 +6,11 @@
 use super::date::offset_millis;
 use jiff::Timestamp;
 use jiff::tz::{AmbiguousOffset, TimeZone};
+use std::hash::{Hash, Hasher};
 use tandem_common::civil::{DAY_MILLIS, civil_from_days, days_from_civil, weekday};
 
 /// An interval of the calendar or the clock.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum DateInterval {
     /// `1s`
     Second,
@@ -32,7 +33,7 @@ pub enum DateInterval {
 }
 
 /// A rounding of instants to intervals.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DateRounding {
     interval: DateInterval,
     zone: TimeZone,
@@ -40,6 +41,13 @@ pub struct DateRounding {
     fixed_offset: Option<i64>,
     /// The offset that is added to the start of each interval.
     shift: i64,
+}
+
+/// A time zone has no hash. Its name or its offset stands for it.
+impl Hash for DateRounding {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        (self.interval, self.zone.iana_name(), self.fixed_offset, self.shift).hash(state);
+    }
 }
 
 impl DateRounding {

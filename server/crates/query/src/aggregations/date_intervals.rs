@@ -20,6 +20,13 @@ const CELLS_MAX: usize = 1 << 14;
 /// Up to this many cells, a pass over the dates for each is faster than a look-up for each date.
 const PASSES_MAX: i64 = 12;
 
+/// The cache key of a segment's [`DocCounts`].
+#[derive(PartialEq, Eq, Hash)]
+struct CountsByInterval {
+    column: String,
+    rounding: DateRounding,
+}
+
 /// The starts of intervals with their doc counts.
 pub(super) type DocCounts = Vec<(i64, u64)>;
 
@@ -101,7 +108,7 @@ impl DateIntervals {
         let are_few =
             values.bounds().and_then(|(low, high)| high.checked_sub(low)).is_some_and(|span| span >> self.shift < CELLS_MAX as i64);
         let Some(column) = whole_column(values.field(), leaf, docs).filter(|_| are_few) else { return Ok(None) };
-        let key = format!("documents of {column} by {:?}", self.rounding);
+        let key = CountsByInterval { column: column.to_owned(), rounding: self.rounding.clone() };
         let count = || {
             let (mut intervals, mut numbers, mut counts) = (Self::new(&self.rounding), Read::default(), Vec::new());
             each_list(docs.clone(), &mut |docs| {
@@ -114,7 +121,7 @@ impl DateIntervals {
             })?;
             Ok(intervals.starts.into_iter().zip(counts).collect())
         };
-        leaf.view.derived.get(&key, |counts: &DocCounts| size_of_val(counts.as_slice()), count).map(Some)
+        leaf.view.derived.get(key, |counts: &DocCounts| size_of_val(counts.as_slice()), count).map(Some)
     }
 
     /// Returns the start of the interval with this number.

@@ -4,12 +4,14 @@
 //! blocks of 512 documents. Unsupported queries fall back to a tantivy scorer, which finds documents one by one.
 
 mod column;
+mod key;
 mod matcher;
 mod matches;
 mod postings;
 mod scorer;
 
 pub(crate) use column::keep_between;
+pub(crate) use key::FilterKey;
 pub(crate) use matcher::NO_BLOCK;
 pub(crate) use matches::{Matches, Segment, are_rare, count_matches};
 pub(crate) use scorer::ColumnRange;
@@ -60,7 +62,7 @@ pub(crate) enum Filter {
     /// A wildcard pattern over doc values, with the equivalent tantivy query as a fallback.
     Fitting(String, Glob, Arc<dyn IndexQuery>),
     /// A cacheable filter with its cache key.
-    Recurring(Box<Filter>, Box<str>),
+    Recurring(Box<Filter>, Arc<FilterKey>),
     Every(Vec<Filter>),
     Any(Vec<Filter>),
     Not(Box<Filter>),
@@ -206,29 +208,10 @@ impl Filter {
         }
     }
 
-    /// Returns the cache key, or `None` if the filter is not cacheable. A cacheable filter's matches in a segment never change.
-    fn key(&self) -> Option<String> {
-        let all = |parts: &[Filter]| parts.iter().map(Filter::key).collect::<Option<Vec<_>>>().map(|keys| keys.join(","));
-        match self {
-            Filter::Same(_) | Filter::Library(_) | Filter::Terms(_) => None,
-            Filter::Ranges(ranges) => Some(format!("{:?}", ranges.ranges)),
-            Filter::Predicate(ColumnPredicate { path, key, .. }) => key.as_ref().map(|key| format!("{path:?}{key}")),
-            Filter::Term(term) => Some(format!("{term:?}")),
-            Filter::Numbers(path, bounds) => Some(format!("{path:?}{bounds:?}")),
-            Filter::Texts(path, between) => Some(format!("{path:?}{between:?}")),
-            Filter::Addresses(path, bounds) => Some(format!("{path:?}{bounds:?}")),
-            Filter::Fitting(path, glob, _) => Some(format!("{path:?}{glob:?}")),
-            Filter::Recurring(_, key) => Some(key.to_string()),
-            Filter::Every(parts) => all(parts).map(|keys| format!("every({keys})")),
-            Filter::Any(parts) => all(parts).map(|keys| format!("any({keys})")),
-            Filter::Not(inner) => inner.key().map(|key| format!("not({key})")),
-        }
-    }
-
     /// Wraps a cacheable filter so that its matches are cached once it has been used often.
     pub(crate) fn cacheable(self) -> Filter {
-        match self.key().filter(|_| !matches!(self, Filter::Recurring(..))) {
-            Some(key) => Filter::Recurring(Box::new(self), key.into()),
+        match FilterKey::of(&self).filter(|_| !matches!(self, Filter::Recurring(..))) {
+            Some(key) => Filter::Recurring(Box::new(self), key),
             None => self,
         }
     }
@@ -239,7 +222,7 @@ impl Filter {
     }
 
     /// Returns the filter's cached matches in a segment, computing them first if it has now been used often enough.
-    fn kept(&self, key: &str, leaf: SegmentContext<'_>, order: Order) -> Result<Option<Arc<CachedMatches>>> {
+    fn kept(&self, key: &Arc<FilterKey>, leaf: SegmentContext<'_>, order: Order) -> Result<Option<Arc<CachedMatches>>> {
         if leaf.segment.max_doc() < LARGE {
             return Ok(None);
         }
@@ -252,9 +235,7 @@ impl Filter {
             CacheLookup::Often => {
                 let mut matches = self.open(leaf, Order::Ascending)?.with_deleted();
                 let blocks = (0..matches.blocks()).map(|block| matches.block(block)).collect::<Result<_>>()?;
-                let matches = CachedMatches::new(blocks);
-                matches.iter().for_each(|matches| leaf.view.filters.keep(key, matches));
-                Ok(matches)
+                Ok(Some(leaf.view.filters.keep(Arc::clone(key), blocks)))
             }
         }
     }

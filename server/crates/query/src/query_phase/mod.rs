@@ -17,6 +17,7 @@ pub(crate) use ranking::Ranking;
 pub(crate) use rescore::{Rescoring, Windows};
 pub use result::{QueryResult, TopDoc, TotalRelation};
 pub(crate) use result::{compare_top_docs, counted, sort_top_docs};
+pub(crate) use slice::SliceKey;
 
 use super::aggregations::Limits;
 use super::deadline::Deadline;

@@ -1,6 +1,6 @@
 //! The documents of a slice on one shard. They are hashed as in OpenSearch, so a slice has the same documents in both.
 
-use crate::filter::Filter;
+use crate::filter::{Filter, FilterKey};
 use crate::query::{Bits, Built, Constant, QueryContext};
 use crate::sort::keys::index_error;
 use crate::source::Slice;
@@ -19,11 +19,17 @@ use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED};
 
 const ID_HASH_SEED: u32 = 7_919;
 
+/// Identifies a slice in the caches of a segment.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct SliceKey {
+    part_of_shard: Option<(u32, u32)>,
+    column: Option<String>,
+}
+
 /// Matches the documents of a slice.
 #[derive(Clone, Debug)]
 pub(super) struct SliceQuery {
-    /// Identifies the slice in the caches of a segment.
-    key: String,
+    key: SliceKey,
     /// Empty if the slice includes no part of this shard.
     segments: HashMap<SegmentId, Arc<Bits>>,
 }
@@ -32,7 +38,7 @@ impl SliceQuery {
     pub(super) fn resolve(context: &QueryContext<'_>, slice: &Slice) -> Result<Self> {
         let shard = context.shard;
         let column = column_name(shard, &slice.field)?;
-        let key = format!("slice {:?} of {column:?}", slice.part_of_shard());
+        let key = SliceKey { part_of_shard: slice.part_of_shard(), column: column.map(str::to_owned) };
         let mut segments = HashMap::new();
         if let Some((part, parts)) = slice.part_of_shard() {
             let is_own = |hash: u32| i64::from(hash.cast_signed()).rem_euclid(parts.into()) == i64::from(part);
@@ -42,7 +48,7 @@ impl SliceQuery {
                     Some(column) => by_number(shard, segment, column, is_own),
                     None => by_id(shard, segment, is_own),
                 };
-                segments.insert(segment.segment_id(), shard.view(segment).derived.get(&key, Bits::bytes, find)?);
+                segments.insert(segment.segment_id(), shard.view(segment).derived.get(key.clone(), Bits::bytes, find)?);
             }
         }
         Ok(SliceQuery { key, segments })
@@ -59,7 +65,7 @@ impl SliceQuery {
 
     /// Returns the slice as a cacheable filter, so that a page does not have to visit all its documents.
     pub(super) fn filter(&self) -> Filter {
-        Filter::Recurring(Box::new(Filter::Library(Box::new(self.clone()))), self.key.as_str().into())
+        Filter::Recurring(Box::new(Filter::Library(Box::new(self.clone()))), Arc::new(FilterKey::Slice(self.key.clone())))
     }
 }
 

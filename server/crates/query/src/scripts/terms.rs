@@ -7,13 +7,16 @@ use tandem_index::searcher::ShardSearcher;
 use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, DocSet, SegmentReader, TERMINATED};
 
+/// The cache key of a field's [`Uninverted`] terms.
+#[derive(PartialEq, Eq, Hash)]
+struct TermsOf(Field);
+
 /// The sorted pairs of document and term ordinal, for a field without doc values.
 pub(super) struct Uninverted(Vec<(DocId, u32)>);
 
 impl Uninverted {
     pub(super) fn of(shard: &ShardSearcher, segment: &SegmentReader, field: Field) -> Result<Arc<Self>> {
-        let key = format!("uninverted field {}", field.field_id());
-        shard.view(segment).derived.get(&key, |terms: &Self| size_of_val(terms.0.as_slice()), || Self::read(segment, field))
+        shard.view(segment).derived.get(TermsOf(field), |terms: &Self| size_of_val(terms.0.as_slice()), || Self::read(segment, field))
     }
 
     fn read(segment: &SegmentReader, field: Field) -> Result<Self> {

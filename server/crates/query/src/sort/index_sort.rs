@@ -14,6 +14,10 @@ use tandem_index::columns::seq_no_of;
 use tandem_mapping::{FieldType, Mapping};
 use tantivy::{DocId, SegmentReader};
 
+/// The cache key of the ranks of a segment's documents in the index sort.
+#[derive(PartialEq, Eq, Hash)]
+struct Ranks;
+
 /// Validates the sort settings of a new index.
 ///
 /// # Errors
@@ -99,7 +103,7 @@ impl DocNumbers {
         let older = by_age.iter().take_while(|(_, other)| other.segment_id() != segment.segment_id());
         let base = older.map(|(_, other)| i64::from(other.max_doc())).sum();
         let bytes = |ranks: &Vec<u32>| size_of_val(ranks.as_slice());
-        let ranks = context.shard.view(segment).derived.get("ranks in the index sort", bytes, || ranks(context, segment, sort))?;
+        let ranks = context.shard.view(segment).derived.get(Ranks, bytes, || ranks(context, segment, sort))?;
         Ok(DocNumbers { base, ranks })
     }
 

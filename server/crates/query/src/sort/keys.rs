@@ -206,7 +206,7 @@ impl<'s> SortKey<'s> {
                 self.text_reader(texts, Some(entries))?
             }
             KeySource::Words(field) => {
-                let data = context.shard.field_data.get(&context.shard.searcher, segment, *field)?;
+                let data = context.shard.field_data(segment, *field)?;
                 let missing = self.missing_text(|text| data.place_of(text).map(OrdinalLookup::of))?;
                 KeyReader::Words { data, mode: self.mode(), missing }
             }

@@ -24,6 +24,10 @@ use tandem_mapping::{FieldType, PositionedToken};
 use tantivy::schema::IndexRecordOption;
 use tantivy::{DocSet as _, InvertedIndexReader, SegmentReader, TERMINATED};
 
+/// The cache key of the weights of a completion field in a segment.
+#[derive(PartialEq, Eq, Hash)]
+struct WeightsOf(String);
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct CompletionOptions {
     pub(super) skip_duplicates: bool,
@@ -85,7 +89,7 @@ pub(super) fn suggest(input: &Input<'_>, options: &CompletionOptions) -> Result<
     };
     for ((segment, reader), view) in (0..).zip(shard.searcher.segment_readers()).zip(shard.views()) {
         let index = reader.inverted_index(field).map_err(index_error)?;
-        let weights = view.derived.get(&format!("completion weights {}", leaf.path), Weights::bytes, || Weights::load(index.terms()))?;
+        let weights = view.derived.get(WeightsOf(leaf.path.to_string()), Weights::bytes, || Weights::load(index.terms()))?;
         let mut entries = Entries { weights: &weights, ranges: BinaryHeap::new() };
         for (context, boost) in contexts.matching(index.terms())? {
             for prefix in &prefixes {

@@ -9,6 +9,10 @@ use tandem_mapping::LeafField;
 use tantivy::schema::Field;
 use tantivy::{InvertedIndexReader, Term};
 
+/// The cache key of the number of a field's postings in a segment.
+#[derive(PartialEq, Eq, Hash)]
+struct SumDocFreq(Field);
+
 /// The TF-IDF score of a term in a text.
 pub(crate) fn tf_idf(frequency: usize, doc_freq: u64, documents: u64) -> f32 {
     frequency as f32 * (((documents + 1) as f64 / (doc_freq + 1) as f64).ln() + 1.0) as f32
@@ -71,10 +75,10 @@ pub(crate) fn sum_doc_freq(shard: &ShardSearcher, field: Field) -> Result<u64> {
     if let Some(visible) = shard.visible_postings(field)? {
         return Ok(visible.documents);
     }
-    let (key, mut sum) = (format!("sum_doc_freq {}", shard.schema.tantivy().get_field_name(field)), 0);
+    let mut sum = 0;
     for (segment, view) in shard.searcher.segment_readers().iter().zip(shard.views()) {
         let index = segment.inverted_index(field).map_err(index_error)?;
-        sum += *view.derived.get(&key, |_| size_of::<u64>(), || postings_of(&index).map_err(index_error))?;
+        sum += *view.derived.get(SumDocFreq(field), |_| size_of::<u64>(), || postings_of(&index).map_err(index_error))?;
     }
     Ok(sum)
 }

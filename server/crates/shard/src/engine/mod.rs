@@ -48,7 +48,6 @@ use tandem_analysis::AnalyzerRegistry;
 use tandem_common::env::simulation;
 use tandem_common::{Error, Result, SeqNo, ShardId, log};
 use tandem_index::columns::SegmentViews;
-use tandem_index::field_data::FieldDataCache;
 use tandem_index::index_document::IndexDocument;
 use tandem_index::schema::ShardSchema;
 use tandem_index::searcher::{STORED_BLOCKS_CACHED, ShardSearcher};
@@ -93,8 +92,6 @@ pub(crate) struct Engine {
     graph_threshold: Arc<AtomicUsize>,
     /// Without a codec, that of the last commit stays.
     codec: Option<Codec>,
-    /// The fielddata cache of text fields, shared by all searchers.
-    field_data: Arc<FieldDataCache>,
     /// The cached per-segment readers, shared by all searchers.
     views: Arc<SegmentViews>,
     applied: SeqNo,
@@ -180,7 +177,6 @@ impl Engine {
             merges: Arc::default(),
             graph_threshold,
             codec: None,
-            field_data: Arc::default(),
             views: Arc::default(),
             applied: payload.checkpoint,
             operation_id_max: payload.operation_id_max,
@@ -395,7 +391,7 @@ impl Engine {
     /// A searcher on the last commit that was refreshed.
     pub(crate) fn searcher(&self) -> ShardSearcher {
         let (shard, schema) = (self.shard.clone(), self.schema.clone());
-        let kept = (self.analysis.clone(), self.field_data.clone(), self.views.clone());
+        let kept = (self.analysis.clone(), self.views.clone());
         ShardSearcher::new(shard, self.reader.searcher(), schema, self.applied, kept)
     }
 

@@ -250,7 +250,7 @@ impl OpenedStore {
             progress: watch::Sender::new(progress),
             durable: AtomicI64::new(applied.0),
             counters: Counters::default(),
-            request_cache: RequestCache::new(),
+            request_cache: RequestCache::default(),
             merges,
             work: Work::new(),
             folder_lock: Mutex::new(Some(lock)),

@@ -5,12 +5,10 @@
 
 use super::{Change, Field, change};
 use crate::config::Config;
-use lru::LruCache;
-use parking_lot::Mutex;
 use serde_json::{Value as Json, json};
 use std::io::Read as _;
-use std::num::NonZeroUsize;
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
+use tandem_common::cache::Cache;
 use tandem_common::json::Options;
 use tandem_common::{Error, Result};
 use tandem_script::Value;
@@ -21,11 +19,12 @@ const PROPERTIES: [&str; 12] =
     ["NAME", "OS", "DEVICE", "ORIGINAL", "VERSION", "MAJOR", "MINOR", "PATCH", "OS_NAME", "OS_MAJOR", "OS_MINOR", "BUILD"];
 /// Only this many characters of a header are parsed.
 const HEADER_CHARACTERS_MAX: usize = 2_048;
-const CACHE_ENTRIES: NonZeroUsize = NonZeroUsize::new(1_000).expect("it is not zero");
+/// About how much memory the details of a header take.
+const DETAILS_BYTES: usize = 2_048;
 
 static RULES: LazyLock<Result<Extractor<'static>>> = LazyLock::new(rules);
 /// A cache of parsed headers. A few distinct headers account for most requests in a log.
-static CACHE: LazyLock<Mutex<LruCache<String, Json>>> = LazyLock::new(|| Mutex::new(LruCache::new(CACHE_ENTRIES)));
+static CACHE: LazyLock<Cache> = LazyLock::new(Cache::default);
 
 pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
     let (field, target) = (Field::read(config)?, config.text_or("target_field", "user_agent")?);
@@ -42,7 +41,8 @@ pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
     }
     change(move |document| {
         let Some(header) = field.text(document, "parse user-agent")? else { return Ok(()) };
-        let mut details = details(header.chars().take(HEADER_CHARACTERS_MAX).collect())?;
+        let start: String = header.chars().take(HEADER_CHARACTERS_MAX).collect();
+        let mut details = Arc::unwrap_or_clone(CACHE.get(start.clone(), |_| DETAILS_BYTES, || details(&start))?);
         details["original"] = Json::from(&*header);
         let is_wanted = |key: &str| wanted.as_ref().is_none_or(|names| names.iter().any(|name| name.eq_ignore_ascii_case(key)));
         if let Some(fields) = details.as_object_mut() {
@@ -52,26 +52,22 @@ pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
     })
 }
 
-fn details(header: String) -> Result<Json> {
-    if let Some(known) = CACHE.lock().get(&header) {
-        return Ok(known.clone());
-    }
+fn details(header: &str) -> Result<Json> {
     let rules = RULES.as_ref().map_err(Error::clone)?;
     let mut details = json!({"name": "Other", "original": null, "os": null, "device": {"name": "Other"}, "version": null});
-    if let Some(agent) = rules.ua.extract(&header) {
+    if let Some(agent) = rules.ua.extract(header) {
         details["name"] = json!(agent.family);
         details["version"] = json!(version([agent.major, agent.minor, agent.patch, agent.patch_minor]));
     }
-    if let Some(os) = rules.os.extract(&header) {
+    if let Some(os) = rules.os.extract(header) {
         details["os"] = match version([os.major.as_deref(), os.minor.as_deref(), os.patch.as_deref(), os.patch_minor.as_deref()]) {
             Some(version) => json!({"name": os.os, "version": version, "full": format!("{} {version}", os.os)}),
             None => json!({"name": os.os}),
         };
     }
-    if let Some(device) = rules.dev.extract(&header) {
+    if let Some(device) = rules.dev.extract(header) {
         details["device"]["name"] = json!(device.device);
     }
-    CACHE.lock().put(header, details.clone());
     Ok(details)
 }
 

@@ -20,6 +20,13 @@ use tandem_index::searcher::ShardSearcher;
 use tandem_script::DecimalFormat;
 use tantivy::DocId;
 
+/// The cache key of a segment's doc counts in ranges. The bounds are the bits of floats.
+#[derive(PartialEq, Eq, Hash)]
+struct CountsByRange {
+    column: String,
+    bounds: Vec<(u64, u64)>,
+}
+
 /// A range as given in the request, `from` inclusive and `to` exclusive.
 #[derive(Clone, Debug, PartialEq)]
 struct Interval {
@@ -267,8 +274,9 @@ impl Collector for RangeCollector<'_> {
         if let Some(leaf) = self.leaf.filter(|_| self.subs.is_empty() && !matches!(self.format, Format::Date { .. }))
             && let Some(column) = whole_column(self.values.field(), leaf, &docs)
         {
-            let key = format!("documents of {column} in {:?}", self.bounds);
-            let counts = leaf.view.derived.get(&key, |counts: &Vec<u64>| size_of_val(&counts[..]), || self.count_all(docs))?;
+            let bounds = self.bounds.iter().map(|range| (range.start.to_bits(), range.end.to_bits())).collect();
+            let key = CountsByRange { column: column.to_owned(), bounds };
+            let counts = leaf.view.derived.get(key, |counts: &Vec<u64>| size_of_val(&counts[..]), || self.count_all(docs))?;
             return (0..).zip(counts.iter()).try_for_each(|(number, count)| self.count(owning, number, *count));
         }
         each_stretch(self, docs, Self::ranges_of_block, |this, docs, ranges| match ranges {

@@ -32,6 +32,17 @@ const TEXT_BYTES: usize = 160;
 /// Looking up one term takes as long as merging this many.
 const TERMS_PER_LOOKUP: usize = 50;
 
+/// The cache key of a segment's doc counts for the terms of a column.
+#[derive(PartialEq, Eq, Hash)]
+struct CountsByTerm(String);
+
+/// The cache key of a segment's most frequent terms.
+#[derive(PartialEq, Eq, Hash)]
+struct FullestTerms {
+    column: String,
+    wanted: usize,
+}
+
 /// Whether the field supports this fast path.
 pub(super) fn fits(field: &ValuesField) -> bool {
     field.kind == ValuesKind::Text && field.column.is_some() && field.flat_path.is_none() && field.missing.is_none()
@@ -111,7 +122,7 @@ fn count_all(ords: &NumberColumn, docs: &[DocId], read: &mut Read<u64>, counts: 
 /// Returns how many documents of a segment have each term of a column, deleted ones included. The result is cached.
 pub(super) fn documents_by_term(leaf: SegmentContext<'_>, name: &str) -> Result<Arc<Vec<u32>>> {
     let bytes = |counts: &Vec<u32>| size_of_val(counts.as_slice());
-    leaf.view.derived.get(&format!("documents by term of {name}"), bytes, || {
+    leaf.view.derived.get(CountsByTerm(name.to_owned()), bytes, || {
         let opened = leaf.view.texts(leaf.segment, name)?.zip(leaf.view.numbers(leaf.segment, name)?);
         let Some((column, ords)) = opened else { return Ok(Vec::new()) };
         let (mut counts, mut read) = (vec![0; column.num_terms()], Read::default());
@@ -169,7 +180,7 @@ impl TopKeywords<'_> {
         let leaf = Some(SegmentContext::at(self.shard, segment.ord as u32)).filter(|_| segment.is_whole);
         match (leaf, &self.field.column) {
             (Some(leaf), Some(name)) => {
-                leaf.view.derived.get(&format!("{wanted} fullest terms of {name}"), Fullest::bytes, || segment.top_terms(wanted))
+                leaf.view.derived.get(FullestTerms { column: name.to_owned(), wanted }, Fullest::bytes, || segment.top_terms(wanted))
             }
             _ => segment.top_terms(wanted).map(Arc::new),
         }

@@ -31,6 +31,13 @@ const SPARSE_BITS: u32 = 25;
 const PRECISION_MIN: u32 = 4;
 const PRECISION_MAX: u32 = 18;
 
+/// The cache key of the sketch of all values in a segment.
+#[derive(PartialEq, Eq, Hash)]
+struct SketchOf {
+    column: String,
+    precision: u8,
+}
+
 /// A HyperLogLog sketch of distinct values.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Distinct {
@@ -413,7 +420,8 @@ impl Collector for CardinalityCollector<'_> {
             }
             return Ok(());
         };
-        let all = leaf.view.derived.get(&format!("values of {name} in {} bits", self.precision), Distinct::bytes, || {
+        let key = SketchOf { column: name.to_owned(), precision: self.precision };
+        let all = leaf.view.derived.get(key, Distinct::bytes, || -> Result<Distinct> {
             let mut all = Distinct::new(self.precision);
             self.keys.hash_all(leaf, &mut |hash| {
                 all.add(hash);

@@ -21,6 +21,10 @@ const NEAR_VALUES_MIN: usize = 64;
 /// Below a bucket, fewer fractions than this are added one by one, so that their sum has the last digits that OpenSearch's has.
 const SUBTOTAL_VALUES_MIN: usize = BLOCK / 2;
 
+/// The cache key of the moments of a column in a segment.
+#[derive(PartialEq, Eq, Hash)]
+struct MomentsOf(String);
+
 /// The moments that must be right. The count of `Min` and `Max` only tells whether there is a value.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Needs {
@@ -185,7 +189,7 @@ impl Collector for MomentsCollector<'_> {
         if let Some(leaf) = self.leaf
             && let Some(column) = whole_column(self.values.field(), leaf, &docs)
         {
-            let moments = leaf.view.derived.get(&format!("moments of {column}"), size_of_val, || self.moments_of(docs))?;
+            let moments = leaf.view.derived.get(MomentsOf(column.to_owned()), size_of_val, || self.moments_of(docs))?;
             self.grow(owning)?;
             self.found[owning as usize].merge(&moments);
             return Ok(());

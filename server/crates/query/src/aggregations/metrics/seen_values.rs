@@ -19,6 +19,10 @@ const BITS_PER_DOCUMENT: u64 = 16;
 /// If a search meets one in this many terms of a segment, the hashes of all are cached.
 const TERMS_PER_SEEN: usize = 16;
 
+/// The cache key of the hashes of a column's terms in a segment.
+#[derive(PartialEq, Eq, Hash)]
+struct HashesOf(String);
+
 /// What the raw values of a column stand for.
 #[derive(Clone, Copy)]
 pub(in crate::aggregations) enum RawValues {
@@ -116,11 +120,11 @@ impl<'s> SeenValues<'s> {
         let Some(texts) = self.leaf.view.texts(self.leaf.segment, &self.name)? else { return Ok(()) };
         let mut any = vec![0_u64; self.words];
         self.bits.chunks(self.words).for_each(|bucket| any.iter_mut().zip(bucket).for_each(|(any, word)| *any |= word));
-        let (cache, key) = (&self.leaf.view.derived, format!("hashes of {}", self.name));
+        let (cache, key) = (&self.leaf.view.derived, HashesOf(self.name.clone()));
         let seen: usize = any.iter().map(|word| word.count_ones() as usize).sum();
-        let all = match cache.find::<Vec<u64>>(&key) {
+        let all = match cache.find::<_, Vec<u64>>(&key) {
             None if seen * TERMS_PER_SEEN >= texts.num_terms() => {
-                Some(cache.get(&key, |all: &Vec<u64>| size_of_val(&all[..]), || hashes(&texts, 0..texts.num_terms() as u64))?)
+                Some(cache.get(key, |all: &Vec<u64>| size_of_val(&all[..]), || hashes(&texts, 0..texts.num_terms() as u64))?)
             }
             cached => cached,
         };

@@ -8,6 +8,10 @@ use tandem_index::searcher::ShardSearcher;
 use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, DocSet, SegmentReader, TERMINATED, Term};
 
+/// The cache key of the documents at a nested path, or of the root documents.
+#[derive(PartialEq, Eq, Hash)]
+struct LevelAt(Option<String>);
+
 /// Whether the objects at `path` are inside those of `scope`.
 pub(crate) fn is_below(path: &str, scope: Option<&str>) -> bool {
     scope.is_none_or(|scope| path.strip_prefix(scope).is_some_and(|rest| rest.starts_with('.')))
@@ -15,7 +19,7 @@ pub(crate) fn is_below(path: &str, scope: Option<&str>) -> bool {
 
 /// Returns the nested documents at `path`, or the root documents. They are cached with the segment.
 pub(crate) fn level(shard: &ShardSearcher, segment: &SegmentReader, path: Option<&str>) -> Result<Arc<Bits>> {
-    shard.view(segment).derived.get(&format!("level {path:?}"), Bits::bytes, || match shard.schema.nested() {
+    shard.view(segment).derived.get(LevelAt(path.map(str::to_owned)), Bits::bytes, || match shard.schema.nested() {
         Some(fields) => {
             around(segment, fields.path, path.map(|path| Term::from_field_text(fields.path, path)).as_ref()).map_err(index_error)
         }

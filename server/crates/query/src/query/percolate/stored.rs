@@ -15,6 +15,14 @@ use tantivy::{DocId, SegmentReader};
 /// The estimated memory of a parsed query, per `u64` of its stored form.
 const BYTES_PER_WORD: usize = 96;
 
+/// The cache key of a segment's [`StoredQueries`].
+#[derive(PartialEq, Eq, Hash)]
+struct QueriesIn {
+    path: String,
+    mapping_version: Option<u64>,
+    default_fields: Vec<String>,
+}
+
 pub(super) fn parse_stored(words: impl Iterator<Item = u64>) -> Result<Query> {
     Query::parse_at(&parse_tree(&unpack_query(words))?, 0)
 }
@@ -62,7 +70,7 @@ impl StoredQueries {
             Ok(stored)
         };
         let default_fields = QUERY_DEFAULT_FIELD.get(documents.context().settings);
-        view.derived.get(&format!("stored queries {path} {mapping_version:?} {default_fields:?}"), |stored: &Self| stored.bytes, read)
+        view.derived.get(QueriesIn { path: path.to_owned(), mapping_version, default_fields }, |stored: &Self| stored.bytes, read)
     }
 
     fn push(&mut self, query: StoredQuery) {

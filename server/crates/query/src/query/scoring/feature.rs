@@ -31,7 +31,7 @@ pub(super) trait Curve: Debug + Send + Sync {
 }
 
 /// Where the encoded values are.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Feature {
     Column(Field),
     /// The positions of a term.

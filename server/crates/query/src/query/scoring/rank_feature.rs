@@ -16,6 +16,10 @@ const PARSER: &str = "feature";
 /// The low bits of an `f32` that the index does not keep.
 const DROPPED_BITS: u32 = 15;
 
+/// The cache key of the sum and the count of a feature's codes in a segment.
+#[derive(PartialEq, Eq, Hash)]
+struct TotalsOf(Feature);
+
 #[derive(Debug)]
 struct RankFeatureQuery {
     field: String,
@@ -156,7 +160,7 @@ fn default_pivot(shard: &ShardSearcher, feature: &Feature) -> Result<f32> {
         };
         let totals = match shard.hides_documents() {
             true => add_up()?,
-            false => *view.derived.get(&format!("sum and count of {feature:?}"), size_of_val, add_up)?,
+            false => *view.derived.get(TotalsOf(feature.clone()), size_of_val, add_up)?,
         };
         (sum, count) = (sum + totals.0, count + totals.1);
     }

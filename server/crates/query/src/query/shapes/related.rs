@@ -12,6 +12,10 @@ use tandem_mapping::geometry::{Bounds, PartKind, Shape};
 use tantivy::query::{BitSetDocSet, ConstScorer, EnableScoring, Explanation, Query as IndexQuery, Scorer, Weight};
 use tantivy::{BitSet, DocId, Score, SegmentReader, TantivyError};
 
+/// The cache key of the bounding boxes of a field's shapes in a segment.
+#[derive(PartialEq, Eq, Hash)]
+struct BoxesOf(Arc<str>);
+
 #[derive(Clone)]
 pub(super) struct Related {
     shard: ShardSearcher,
@@ -50,7 +54,7 @@ impl Related {
     fn find(&self, segment: &SegmentReader) -> Result<BitSet> {
         let (view, mut shape, mut found) = (self.shard.view(segment), Shape::default(), BitSet::with_max_value(segment.max_doc()));
         let Some(column) = view.numbers(segment, &self.path)? else { return Ok(found) };
-        let tree = view.derived.get(&format!("bounding boxes {}", self.path), BoxTree::bytes, || {
+        let tree = view.derived.get(BoxesOf(Arc::clone(&self.path)), BoxTree::bytes, || -> Result<BoxTree> {
             let boxes = (0..segment.max_doc()).map(|doc| {
                 self.read(&column, doc, &mut shape);
                 (shape.bounds(), doc)
