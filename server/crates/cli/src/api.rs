@@ -1,7 +1,7 @@
 //! A JSON client for the REST API of one node. A status of 400 or above becomes an error that keeps the server's type and status.
 
 use super::answer::{reason, text};
-use super::client::{Access, Request, Response, send};
+use super::client::{Access, Failure, Request, Response, send};
 use super::progress::POLL_INTERVAL;
 use super::words::quoted;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::escape::escaped;
-use tandem_common::{Backoff, Error, Result, retry};
+use tandem_common::{Backoff, Error, ErrorKind, Result, retry};
 
 /// The default response timeout. [`Api::within`] overrides it.
 const ANSWER_WAIT_MAX: Duration = Duration::from_secs(120);
@@ -65,10 +65,10 @@ impl Api {
             ..Request::default()
         };
         // A command may call two clusters, so these errors include the URL.
-        let response = Box::pin(send(&request, &self.access, self.limit)).await.map_err(|error| match error {
-            Error::Timeout { reason } => Error::Timeout { reason: format!("{}: {reason}", self.url) },
-            other if other.to_string().starts_with("cannot connect to") => other,
-            other => Error::unreachable(format!("{}: {other}", self.url)),
+        let response = Box::pin(send(&request, &self.access, self.limit)).await.map_err(|failure| match failure {
+            Failure::NoConnection(error) => error,
+            Failure::Other(Error::Timeout { reason }) => Error::Timeout { reason: format!("{}: {reason}", self.url) },
+            Failure::Other(other) => Error::unreachable(format!("{}: {other}", self.url)),
         })?;
         if response.status == 401 {
             let reason = format!("{} wants a user and password that it knows: see --user and --password-file", self.url);
@@ -109,6 +109,10 @@ fn refusal(status: u16, body: &[u8]) -> Error {
         [reason(&response["error"]), text(&response["message"]).to_owned()].into_iter().find(|why| !why.is_empty()).unwrap_or_else(|| {
             format!("status {status}: {}", String::from_utf8_lossy(body).trim().chars().take(SHOWN_MAX).collect::<String>())
         });
+    // OpenSearch has no type for an unknown route: its error is a string, where others are objects.
+    if status == 400 && response["error"].is_string() {
+        return ErrorKind::UnknownRoute.because(escaped(&why, &[]));
+    }
     Error::named(response["error"]["type"].as_str().unwrap_or("exception"), status, escaped(&why, &[]))
 }
 
@@ -121,6 +125,8 @@ mod tests {
         let error = refusal(404, br#"{"error": {"type": "index_not_found_exception", "reason": "no\nindex"}}"#);
         assert_eq!((error.type_name(), error.status(), error.to_string().as_str()), ("index_not_found_exception", 404, "no\\u000aindex"));
         assert_eq!(refusal(502, b"Bad Gateway\n").to_string(), "status 502: Bad Gateway");
+        assert!(refusal(400, br#"{"error": "no handler found for uri [/_x] and method [GET]"}"#).is(ErrorKind::UnknownRoute));
+        assert!(!refusal(400, b"Bad Request").is(ErrorKind::UnknownRoute));
     }
 
     #[test]

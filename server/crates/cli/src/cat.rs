@@ -8,7 +8,7 @@ use super::{complain, words};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::process::ExitCode;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, ErrorKind, Result};
 
 #[derive(Debug, clap::Args)]
 pub struct Arguments {
@@ -46,7 +46,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         output.print(&json!(names), &page);
         return Ok(ExitCode::SUCCESS);
     };
-    let unknown = |error: Error| match error.is_untyped() && error.status() == 400 {
+    let unknown = |error: Error| match error.is(ErrorKind::UnknownRoute) {
         true => Error::illegal_argument(format!("{error}; `tandem cat` lists the tables")),
         false => error,
     };

@@ -65,21 +65,42 @@ impl Response {
     }
 }
 
+/// Why a request got no response.
+pub(crate) enum Failure {
+    /// No socket could be opened. The error names the address.
+    NoConnection(Error),
+    Other(Error),
+}
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Self {
+        Failure::Other(error)
+    }
+}
+
+impl From<Failure> for Error {
+    fn from(failure: Failure) -> Self {
+        match failure {
+            Failure::NoConnection(error) | Failure::Other(error) => error,
+        }
+    }
+}
+
 /// Sends `request` and waits for the whole response.
 ///
 /// # Errors
 /// The connection fails, no response arrives within `limit`, or the response is not HTTP.
-pub(crate) async fn send(request: &Request, access: &Access, limit: Duration) -> Result<Response> {
+pub(crate) async fn send(request: &Request, access: &Access, limit: Duration) -> std::result::Result<Response, Failure> {
     let exchange = async {
         let (authority, prefix) = split_url(&request.url)?;
         let stream = if request.url.starts_with("https://") {
-            tandem_tls::connect_https(&authority, access.trusted.as_deref(), access.certificate.as_ref()).await.map_err(untrusted)?
+            tandem_tls::connect_https(&authority, access.trusted.as_deref(), access.certificate.as_ref()).await.map_err(not_connected)?
         } else {
-            Stream::plain(net::connect(&authority).await.map_err(|error| Error::unreachable(error.to_string()))?)
+            Stream::plain(net::connect(&authority).await.map_err(not_connected)?)
         };
         let path = if request.path.starts_with('/') { request.path.clone() } else { format!("/{}", request.path) };
         if [&request.method, &request.content_type].iter().any(|text| text.contains(char::is_control)) {
-            return Err(Error::illegal_argument("a method or content type must not contain control characters"));
+            return Err(Failure::Other(Error::illegal_argument("a method or content type must not contain control characters")));
         }
         let target = utf8_percent_encode(&(prefix + &path), ESCAPED).to_string();
         let mut head = http::Request::builder().method(request.method.as_str()).uri(target);
@@ -98,9 +119,11 @@ pub(crate) async fn send(request: &Request, access: &Access, limit: Duration) ->
         }
         let message = head.body(Full::new(Bytes::copy_from_slice(&request.body)));
         let message = message.map_err(|error| Error::illegal_argument(format!("the request is not HTTP: {error}")))?;
-        Box::pin(round_trip(stream, message)).await
+        Box::pin(round_trip(stream, message)).await.map_err(Failure::Other)
     };
-    clock::timeout(limit, exchange).await.unwrap_or_else(|| Err(Error::Timeout { reason: format!("no answer within {limit:?}") }))
+    clock::timeout(limit, exchange)
+        .await
+        .unwrap_or_else(|| Err(Failure::Other(Error::Timeout { reason: format!("no answer within {limit:?}") })))
 }
 
 async fn round_trip(stream: impl AsyncRead + AsyncWrite, request: http::Request<Full<Bytes>>) -> Result<Response> {
@@ -129,13 +152,16 @@ async fn round_trip(stream: impl AsyncRead + AsyncWrite, request: http::Request<
     }
 }
 
-fn untrusted(error: io::Error) -> Error {
+fn not_connected(error: io::Error) -> Failure {
+    if net::is_connect_failure(&error) {
+        return Failure::NoConnection(Error::unreachable(error.to_string()));
+    }
     let advice = match error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
         Some(rustls::Error::InvalidCertificate(_)) => "; --cacert names the authority, which a node keeps in tls/ca.pem of its data",
         Some(rustls::Error::InvalidMessage(_)) => "; the server may speak plain http://",
         _ => "",
     };
-    Error::unreachable(format!("{error}{advice}"))
+    Failure::Other(Error::unreachable(format!("{error}{advice}")))
 }
 
 /// Splits `http://host:port/prefix` into host and port, and the prefix without a trailing slash.

@@ -170,7 +170,7 @@ impl Target {
     /// As [`Self::resolve`]; no response within `limit`.
     pub(crate) async fn send(&self, request: Request, limit: Duration) -> Result<Response> {
         let (url, access) = self.resolve()?;
-        send(&Request { url, ..request }, &access, limit).await
+        Ok(send(&Request { url, ..request }, &access, limit).await?)
     }
 
     /// Sends a request with an optional JSON body, and returns the status and the response. A response that is not JSON becomes a string.

@@ -1046,6 +1046,7 @@ fn to_value(error: &Error) -> serde_json::Result<serde_json::Value> {
 #[inline(never)]
 fn from_value(value: &serde_json::Value) -> serde_json::Result<Error> {
     let error = Error::deserialize(value)?;
+    // In the form that 0.10.5 sends and reads, only the text tells. It becomes a type here, and nothing else reads it.
     if let Error::UnavailableShards { reason } = &error
         && let Some(reason) = reason.strip_suffix(NOTHING_WRITTEN)
     {

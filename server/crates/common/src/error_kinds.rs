@@ -22,6 +22,8 @@ pub enum ErrorKind {
     ChangesGone,
     /// The target of a push cannot take it. It pauses the push.
     PushRefused,
+    /// A node has no route for a request of the command line.
+    UnknownRoute,
 }
 
 impl ErrorKind {
@@ -41,6 +43,7 @@ impl ErrorKind {
             Self::CannotFollow => ("cannot_follow_exception", 400),
             Self::ChangesGone => ("changes_gone_exception", 410),
             Self::PushRefused => ("push_refused_exception", 400),
+            Self::UnknownRoute => ("unknown_route_exception", 400),
         }
     }
 }
@@ -74,11 +77,6 @@ impl Error {
     /// Whether the error is little more than a status, such as one that another server has answered with.
     pub fn is_status(&self) -> bool {
         self.type_name() == "status_exception"
-    }
-
-    /// Whether OpenSearch has no type for the error, as for an unknown route.
-    pub fn is_untyped(&self) -> bool {
-        self.type_name() == "exception"
     }
 
     /// Whether an index does not exist.

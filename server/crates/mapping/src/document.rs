@@ -236,11 +236,16 @@ impl<'m> Reader<'m> {
     }
 
     fn does_not_fit(&self, path: &str, type_name: &str, value: &Json<'_>, cause: Error) -> Error {
-        let id = self.id;
         // A value that contains a syntax error has no preview.
-        let shown = match value.to_value() {
-            Ok(_) => format!("Preview of field's value: '{}'", value.preview()),
-            Err(_) => "Could not parse field value preview,".to_owned(),
+        let preview = value.to_value().is_ok().then(|| value.preview());
+        self.does_not_fit_as(path, type_name, preview.as_deref(), cause)
+    }
+
+    fn does_not_fit_as(&self, path: &str, type_name: &str, preview: Option<&str>, cause: Error) -> Error {
+        let id = self.id;
+        let shown = match preview {
+            Some(preview) => format!("Preview of field's value: '{preview}'"),
+            None => "Could not parse field value preview,".to_owned(),
         };
         Error::MapperParsing {
             reason: format!("failed to parse field [{path}] of type [{type_name}] in document with id '{id}'. {shown}"),
@@ -518,13 +523,9 @@ impl<'m> Reader<'m> {
             }
             field_type => {
                 let type_name = if field_type == FieldType::TokenCount { "integer" } else { field_type.name() };
-                let error = self.does_not_fit(&leaf.path, type_name, &self.as_read(leaf, value), *misfit.cause);
-                match (error, misfit.shown) {
-                    (Error::MapperParsing { reason, cause }, Some(shown)) => {
-                        let start = reason.split(" Preview of field's value: ").next().unwrap_or_default();
-                        Error::MapperParsing { reason: format!("{start} Preview of field's value: '{shown}'"), cause }
-                    }
-                    (error, _) => error,
+                match misfit.shown {
+                    Some(shown) => self.does_not_fit_as(&leaf.path, type_name, Some(&shown), *misfit.cause),
+                    None => self.does_not_fit(&leaf.path, type_name, &self.as_read(leaf, value), *misfit.cause),
                 }
             }
         }

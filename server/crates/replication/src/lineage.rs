@@ -9,6 +9,7 @@ use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, Result, feature_level};
 use tandem_state::ClusterState;
 use tandem_state::lineage::StatePosition;
+use tandem_state::pause_cause::PUT_BACK;
 
 const MISMATCH: &str = "metadata_history_mismatch_exception";
 
@@ -52,7 +53,7 @@ pub(crate) fn is_mismatch(error: &Error) -> bool {
 
 fn mismatch(leader: &str, position: &StatePosition) -> Error {
     let reason = format!(
-        "cluster [{leader}] was put back to an older state: it lacks version [{}] of its metadata, which its follower has taken. The follower \
+        "cluster [{leader}] {PUT_BACK}: it lacks version [{}] of its metadata, which its follower has taken. The follower \
          keeps what it has. Promote it to go on with that, or resume it with [force_resume] to take the older state",
         position.version
     );

@@ -17,6 +17,7 @@ use tandem_mapping::{Mapping, MappingRules};
 use tandem_proto::history as wire;
 use tandem_shard::HistoryState;
 use tandem_state::command::{Command, FollowAgain, WantedDeltas};
+use tandem_state::pause_cause::RESTORED;
 use tandem_state::{ClusterState, IndexMetadata, IndexState, ReplicationEntry, UseRoles};
 
 /// How long comparing the history of one shard may take.
@@ -174,7 +175,7 @@ pub(crate) async fn is_restored(
 /// Returns the error for resuming, without force, the follower of a restored leader.
 pub(crate) fn restored(index: &str) -> Error {
     Error::illegal_argument(format!(
-        "The leader of {index} was restored from a snapshot. Use force_resume=true to take over its state by a delta; what is dropped here \
+        "The leader of {index} was {RESTORED}. Use force_resume=true to take over its state by a delta; what is dropped here \
          is saved."
     ))
 }

@@ -11,11 +11,9 @@ use bytes::Bytes;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use std::collections::BTreeSet;
+use std::fmt;
 use tandem_common::{Error, Result};
 use tandem_state::snapshots::{FileCount, ShardOutcome};
-
-/// The one fault that passes: the object is whole, and can be read again once it is thawed.
-const ARCHIVED: &str = "it is in an archive class";
 
 /// What reading a snapshot has found.
 #[derive(Debug, Default)]
@@ -36,7 +34,40 @@ pub struct Damage {
     /// Its key in the repository.
     pub key: String,
     /// What is wrong with it.
-    pub reason: String,
+    pub fault: Fault,
+}
+
+/// What can be wrong with an object.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Fault {
+    /// It does not exist.
+    Missing,
+    /// It is shorter than its file.
+    CutShort,
+    /// It is longer than its file.
+    TooLong,
+    /// It lacks the checksum of the file with this name.
+    Changed(String),
+    /// It is a record that cannot be decoded, for this reason.
+    Unreadable(String),
+    /// An earlier check has marked it as damaged.
+    Marked,
+    /// The one fault that passes: the object is whole, and can be read again once it is thawed.
+    Archived,
+}
+
+impl fmt::Display for Fault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Missing => f.write_str("it is missing"),
+            Self::CutShort => f.write_str("it is cut short"),
+            Self::TooLong => f.write_str("it is too long"),
+            Self::Changed(name) => write!(f, "it does not have the checksum of [{name}]"),
+            Self::Unreadable(reason) => f.write_str(reason),
+            Self::Marked => f.write_str("it is damaged"),
+            Self::Archived => f.write_str("it is in an archive class"),
+        }
+    }
 }
 
 impl Repository {
@@ -53,15 +84,10 @@ impl Repository {
                 let ShardOutcome::Done { list, .. } = outcome else { continue };
                 let Some(record) = self.check_record::<ShardRecord>(list, (Some(name), Some(shard)), &mut found).await? else { continue };
                 let checks: Vec<_> = record.files.iter().map(|file| self.fault_of(file)).collect();
-                let faults: Vec<Option<String>> = stream::iter(checks).buffered(FILES_IN_FLIGHT).try_collect().await?;
+                let faults: Vec<Option<Fault>> = stream::iter(checks).buffered(FILES_IN_FLIGHT).try_collect().await?;
                 for (file, fault) in record.files.into_iter().zip(faults) {
                     found.checked = FileCount { files: found.checked.files + 1, bytes: found.checked.bytes.saturating_add(file.length) };
-                    found.damaged.extend(fault.map(|reason| Damage {
-                        index: Some(name.clone()),
-                        shard: Some(shard),
-                        key: file.key,
-                        reason,
-                    }));
+                    found.damaged.extend(fault.map(|fault| Damage { index: Some(name.clone()), shard: Some(shard), key: file.key, fault }));
                 }
             }
         }
@@ -74,39 +100,39 @@ impl Repository {
         (index, shard): (Option<&String>, Option<u32>),
         found: &mut Integrity,
     ) -> Result<Option<T>> {
-        let reason = match self.read(key).await {
+        let fault = match self.read(key).await {
             Ok(Some(record)) => return Ok(Some(record)),
-            Ok(None) => "it is missing".to_owned(),
-            Err(error @ Error::Corrupt { .. }) => error.to_string(),
+            Ok(None) => Fault::Missing,
+            Err(error @ Error::Corrupt { .. }) => Fault::Unreadable(error.to_string()),
             Err(error) => return Err(error),
         };
-        found.damaged.push(Damage { index: index.cloned(), shard, key: key.to_owned(), reason });
+        found.damaged.push(Damage { index: index.cloned(), shard, key: key.to_owned(), fault });
         Ok(None)
     }
 
-    async fn fault_of(&self, file: &StoredFile) -> Result<Option<String>> {
+    async fn fault_of(&self, file: &StoredFile) -> Result<Option<Fault>> {
         layout::check_key(&file.key)?;
         let mut hasher = crc32fast::Hasher::new();
         for offset in (0..file.length).step_by(READ_BYTES as usize) {
             let length = READ_BYTES.min(file.length - offset);
             match self.store.read(&file.key, offset, length).await {
                 Ok(bytes) if bytes.len() as u64 == length => hasher.update(&bytes),
-                Ok(_) => return Ok(Some("it is cut short".to_owned())),
+                Ok(_) => return Ok(Some(Fault::CutShort)),
                 Err(error) => {
                     let fault = self.store.head(&file.key).await.ok().and_then(|head| fault_in(head, file));
-                    return fault.map(|fault| Some(fault.to_owned())).ok_or_else(|| self.failure(error));
+                    return fault.map(Some).ok_or_else(|| self.failure(error));
                 }
             }
             self.restore_throttle.admit_in_steps(length, &|_: u64| {}).await;
         }
-        Ok((hasher.finalize() != file.crc32).then(|| format!("it does not have the checksum of [{}]", file.name)))
+        Ok((hasher.finalize() != file.crc32).then(|| Fault::Changed(file.name.clone())))
     }
 
     /// Returns why a new snapshot must not share a stored file, if there is a reason. `marks` are the [`Self::damage_marks`].
-    pub(crate) async fn obstacle_to_reuse(&self, file: &StoredFile, marks: &BTreeSet<String>) -> Result<Option<&'static str>> {
+    pub(crate) async fn obstacle_to_reuse(&self, file: &StoredFile, marks: &BTreeSet<String>) -> Result<Option<Fault>> {
         layout::check_key(&file.key)?;
         if marks.contains(&layout::damage_key(&file.key)) {
-            return Ok(Some("it is damaged"));
+            return Ok(Some(Fault::Marked));
         }
         Ok(fault_in(self.store.head(&file.key).await.map_err(|error| self.failure(error))?, file))
     }
@@ -115,7 +141,7 @@ impl Repository {
     pub async fn require_reusable(&self, shard: &ShardRecord) -> Result<()> {
         let marks = self.damage_marks().await?;
         let checks: Vec<_> = shard.files.iter().map(|file| self.obstacle_to_reuse(file, &marks)).collect();
-        let obstacles: Vec<Option<&str>> = stream::iter(checks).buffered(REQUESTS_MAX).try_collect().await?;
+        let obstacles: Vec<Option<Fault>> = stream::iter(checks).buffered(REQUESTS_MAX).try_collect().await?;
         match shard.files.iter().zip(obstacles).find_map(|(file, obstacle)| Some((&file.key, obstacle?))) {
             Some((key, obstacle)) => Err(self.failure(format!("[{key}] cannot be shared: {obstacle}"))),
             None => Ok(()),
@@ -124,7 +150,7 @@ impl Repository {
 
     /// Keeps later snapshots from reusing the damaged objects. A mark is for good, so an archived object gets none.
     pub async fn mark_damaged(&self, damaged: &[Damage]) -> Result<()> {
-        for damage in damaged.iter().filter(|damage| damage.reason != ARCHIVED) {
+        for damage in damaged.iter().filter(|damage| damage.fault != Fault::Archived) {
             self.put(&layout::damage_key(&damage.key), Bytes::new()).await?;
         }
         Ok(())
@@ -137,11 +163,11 @@ impl Repository {
 }
 
 /// Returns what is wrong with the object of a file, as far as that shows without reading it.
-fn fault_in(head: Option<Head>, file: &StoredFile) -> Option<&'static str> {
+fn fault_in(head: Option<Head>, file: &StoredFile) -> Option<Fault> {
     match head {
-        None => Some("it is missing"),
-        Some(head) if head.length < file.length => Some("it is cut short"),
-        Some(head) if head.length > file.length => Some("it is too long"),
-        Some(head) => head.is_archived.then_some(ARCHIVED),
+        None => Some(Fault::Missing),
+        Some(head) if head.length < file.length => Some(Fault::CutShort),
+        Some(head) if head.length > file.length => Some(Fault::TooLong),
+        Some(head) => head.is_archived.then_some(Fault::Archived),
     }
 }

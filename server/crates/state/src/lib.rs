@@ -29,6 +29,7 @@ pub mod nesting;
 pub mod node_filters;
 pub mod notifications;
 pub mod operations;
+pub mod pause_cause;
 mod persistent_task;
 pub mod push;
 mod replication;

@@ -135,18 +135,19 @@ function followerOf(sites, site, index, raw) {
     rate: site.isLive ? site.rates[index] : undefined,
     isCutOff: own.leader === "unreachable",
     isRunning: !["PAUSED", "FAILED"].includes(raw.status),
+    // `_status` tells this only by the form of the reason, as OpenSearch does. Nothing else in the console decides by it.
+    isAutoPaused: raw.status === "PAUSED" && Boolean(raw.reason?.startsWith("AutoPaused")),
     isCopying: raw.status === "BOOTSTRAPPING" || own.delta?.state === "running",
     synchronous: own.synchronous?.state,
   };
   return { ...follower, state: stateOf(follower), loss: lossOf(follower) };
 }
 
-function stateOf({ site, raw, lag, isCutOff, isCopying }) {
+function stateOf({ site, raw, lag, isCutOff, isAutoPaused, isCopying }) {
   const failure = inWords(raw.tandem?.last_failure?.reason);
   if (!site.isLive) return { tone: "muted", word: "Unknown", detail: site.errors.status?.message };
   if (raw.status === "FAILED") return { tone: "bad", word: "Failed", detail: raw.reason };
-  if (raw.status === "PAUSED")
-    return { tone: raw.reason?.startsWith("AutoPaused") ? "bad" : "warn", word: "Paused", detail: inWords(raw.reason) };
+  if (raw.status === "PAUSED") return { tone: isAutoPaused ? "bad" : "warn", word: "Paused", detail: inWords(raw.reason) };
   if (isCopying) {
     const { bootstrap, delta } = raw.tandem ?? {};
     const left = bootstrap?.seconds_left ? `${bytes(bootstrap.bytes_per_second)}/s, ${seconds(bootstrap.seconds_left)} left` : undefined;

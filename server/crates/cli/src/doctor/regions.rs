@@ -9,12 +9,13 @@ use crate::words::{listed, quoted};
 use serde_json::json;
 use std::collections::BTreeMap;
 use tandem_common::settings::catalogue::ALONE_AFTER;
+use tandem_state::pause_cause::PauseCause;
 
 pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
     synchronous(facts, report);
     for group in &facts.replication.groups {
         let name = &group.name;
-        if group.state() == "PAUSED" && text(&group.status["reason"]).contains("was put back to an older state") {
+        if group.state() == "PAUSED" && PauseCause::of(text(&group.status["reason"])) == PauseCause::LeaderPutBack {
             report.add(Problem, "leader_put_back", format!("the group {name} is paused: {}", text(&group.status["reason"])));
             report
                 .advise("This cluster has the newer state. To go on with it:")

@@ -10,21 +10,31 @@ use crate::words::{counted, listed, millis, quoted, seconds};
 use serde_json::json;
 use std::time::Duration;
 use tandem_common::units::format_bytes;
+use tandem_state::pause_cause::PauseCause;
 
 /// A follower renews its lease far more often than this.
 const RENEWAL_MILLIS_MAX: u64 = 10 * 60_000;
 
-/// The remedies for a paused follower, from docs/replication/README.md: (part of the pause reason, advice, options for `resume`).
-const REMEDIES: [(&str, &str, &str); 8] = [
-    ("IndexNotFoundException", "The leader index is gone or was made anew. Keep this copy with `stop`, or take the new one:", " --force"),
-    ("restored from a snapshot", "The leader index was restored. Keep the newer documents with `stop`, or take its state:", " --force"),
-    ("HistoryMismatchException", "The leader has lost what was followed. Keep this side with `stop`, or take the leader's:", " --force"),
-    ("RetentionLeaseNotFoundException", "Its retention lease has expired. Resume it; if that is refused, add --force:", ""),
-    ("OpenSearchSecurityException", "Grant its role the permission again, then:", ""),
-    ("IndexClosedException", "Open the leader index, then:", ""),
-    ("NoSuchRemoteClusterException", "Add the connection again with `tandem remote add`, then:", ""),
-    ("OpenSearchStatusException", "Allow this cluster in plugins.replication.leader.allowed_followers of the leader, then:", ""),
-];
+/// Returns the remedy for a paused follower, from docs/replication/README.md: the advice, and the options for `resume`.
+fn remedy(cause: PauseCause) -> (&'static str, &'static str) {
+    match cause {
+        PauseCause::LeaderMissing => {
+            ("The leader index is gone or was made anew. Keep this copy with `stop`, or take the new one:", " --force")
+        }
+        PauseCause::LeaderRestored => {
+            ("The leader index was restored. Keep the newer documents with `stop`, or take its state:", " --force")
+        }
+        PauseCause::HistoryLost => ("The leader has lost what was followed. Keep this side with `stop`, or take the leader's:", " --force"),
+        PauseCause::LeaseExpired => ("Its retention lease has expired. Resume it; if that is refused, add --force:", ""),
+        PauseCause::PermissionMissing => ("Grant its role the permission again, then:", ""),
+        PauseCause::LeaderClosed => ("Open the leader index, then:", ""),
+        PauseCause::ConnectionMissing => ("Add the connection again with `tandem remote add`, then:", ""),
+        PauseCause::NotAllowed => ("Allow this cluster in plugins.replication.leader.allowed_followers of the leader, then:", ""),
+        PauseCause::Requested | PauseCause::Lacking | PauseCause::LeaderPutBack | PauseCause::Other => {
+            ("Resume it before its retention lease at the leader expires:", "")
+        }
+    }
+}
 
 pub(super) fn check(facts: &Facts, lag_max: Duration, report: &mut Report<'_>) {
     connections(facts, report);
@@ -76,10 +86,9 @@ fn one_follower(follower: &Follower, lag_max: Duration, report: &mut Report<'_>)
         let leader = format!("--from {} --leader-index {}", quoted(follower.alias()), quoted(follower.leader_index()));
         report.advise("Mend the cause, and start it again:").command(&format!("replication start {} {leader}", quoted(index)));
     } else if follower.state() == "PAUSED" {
-        let remedy = REMEDIES.iter().find(|(part, ..)| why.contains(part));
-        let severity = if remedy.is_some() || why.starts_with("AutoPaused") { Problem } else { Warning };
-        let (advice, options) =
-            remedy.map_or(("Resume it before its retention lease at the leader expires:", ""), |remedy| (remedy.1, remedy.2));
+        let cause = PauseCause::of(why);
+        let severity = if cause == PauseCause::Requested { Warning } else { Problem };
+        let (advice, options) = remedy(cause);
         report.add(severity, "follower_paused", format!("the follower {index} is paused: {why}"));
         report.advise(advice).command(&format!("replication resume {word}{options}"));
     } else if let Some(why) = follower.unplaced() {

@@ -8,7 +8,7 @@ use crate::progress::{POLL_INTERVAL, Progress};
 use crate::words::{counted, parse_name, quoted};
 use serde_json::{Value, json};
 use std::process::ExitCode;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, ErrorKind, Result};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Operations {
@@ -71,7 +71,7 @@ fn row(operation: &Value) -> (Tone, Vec<String>) {
 /// Calls a route that earlier releases lack.
 pub(crate) async fn call_new(api: &Api, method: &str, path: &str, body: Option<&Value>) -> Result<Value> {
     api.call(method, path, body).await.map_err(|error| {
-        if error.status() != 405 && !error.to_string().starts_with("no handler found") {
+        if error.status() != 405 && !error.is(ErrorKind::UnknownRoute) {
             return error;
         }
         let reason =

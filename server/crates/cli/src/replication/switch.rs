@@ -160,6 +160,7 @@ impl Switch {
         if self.selection.all {
             plan.steps.push(format!("Turn the auto-follow rules between {here} and {there} round."));
         }
+        // The warnings of a plan are plain texts in the API of every release. That of a missing consent is known by the route it names.
         let warnings = texts(&planned["warnings"]).into_iter().filter(|warning| !(consents && warning.contains("_allow_switchover")));
         plan.warnings = warnings.map(str::to_owned).collect();
         plan

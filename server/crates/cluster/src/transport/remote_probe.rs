@@ -52,6 +52,7 @@ pub(super) async fn identify(address: &str) -> Option<OtherService> {
 }
 
 fn recognize(response: &str) -> Option<OtherService> {
+    // OpenSearch's transport port answers HTTP with nothing but this sentence.
     if response.starts_with("This is not an HTTP port") {
         return Some(OtherService::OpenSearchTransport);
     }

@@ -77,7 +77,8 @@ pub fn to_error(status: &Status, address: &str) -> Error {
     }
 }
 
-/// Whether a call timed out. tonic uses the same status code for a broken connection.
+/// Whether a call timed out. tonic uses the same status code for a broken connection, so only its text tells. [`to_error`] turns
+/// that into a type, and nothing else reads it.
 fn is_timeout(status: &Status) -> bool {
     match status.code() {
         Code::DeadlineExceeded => true,

@@ -103,10 +103,19 @@ pub async fn connect(address: &str) -> io::Result<TcpStream> {
         },
         None => connect_by(&NODE_LOOKUPS, address).await.map(Connected::Real),
     };
-    let stream =
-        connected.map(TcpStream::of).map_err(|error| io::Error::new(error.kind(), format!("cannot connect to {address}: {error}")))?;
+    let failed = |error: io::Error| io::Error::new(error.kind(), ConnectFailure(format!("cannot connect to {address}: {error}")));
+    let stream = connected.map(TcpStream::of).map_err(failed)?;
     stream.set_nodelay(true)?;
     Ok(stream)
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+struct ConnectFailure(String);
+
+/// Whether an error is that of [`connect`], and not one of a later step such as a handshake.
+pub fn is_connect_failure(error: &io::Error) -> bool {
+    error.get_ref().is_some_and(|inner| inner.is::<ConnectFailure>())
 }
 
 /// Connects to the `host:port` of a server that is no node, for a library that would otherwise resolve it on the blocking pool.

@@ -6,10 +6,8 @@ use tandem_cluster::ClusterService;
 use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
 use tandem_common::{Context, Error, Result, Subject, log, retry};
 use tandem_state::command::{AbandonReplication, AliasChange, Command, PauseReplication, UpdateAliases};
+use tandem_state::pause_cause::{AUTOMATIC, PauseCause};
 use tandem_state::{ReplicationEntry, ReplicationState};
-
-/// How the reason of an automatic pause begins.
-pub(crate) const REASON_PREFIX: &str = "AutoPaused: ";
 
 /// The cause of an automatic pause.
 #[derive(Clone, Copy)]
@@ -54,10 +52,10 @@ fn pause(index: &str, entry: &ReplicationEntry, cause: Cause<'_>) -> Command {
     let follower_index = index.to_owned();
     // The messages match those of the OpenSearch replication plugin.
     let reason = match cause {
-        Cause::Cancelled => format!("{REASON_PREFIX}Index replication task was cancelled by user"),
+        Cause::Cancelled => format!("{AUTOMATIC}Index replication task was cancelled by user"),
         Cause::Failed(shard, error) => {
             log::error!(index, shard, %error, "replication is paused");
-            format!("{REASON_PREFIX} + [[{index}][{shard}] - {} - \"{error}\"], ", class_name(error))
+            format!("{AUTOMATIC} + [[{index}][{shard}] - {} - \"{error}\"], ", class_name(error))
         }
     };
     Command::PauseReplication(PauseReplication { follower_index, state: ReplicationState::Paused, reason, epoch: Some(entry.epoch) })
@@ -65,8 +63,7 @@ fn pause(index: &str, entry: &ReplicationEntry, cause: Cause<'_>) -> Command {
 
 /// Whether a follower has paused itself because its leader has lost what it has. It may be the only copy of that.
 pub(crate) fn has_lost_history(entry: &ReplicationEntry) -> bool {
-    let class = class_name(&Error::HistoryMismatch { seq_no: 0, detail: String::new() });
-    entry.state == ReplicationState::Paused && entry.reason.starts_with(REASON_PREFIX) && entry.reason.contains(&class)
+    entry.state == ReplicationState::Paused && PauseCause::of(&entry.reason) == PauseCause::HistoryLost
 }
 
 /// What becomes of a follower whose leader index is not found.
@@ -131,17 +128,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_class_is_named_with_its_package() {
-        for (error, class) in [
-            (Error::Forbidden { reason: String::new() }, "org.opensearch.OpenSearchStatusException"),
-            (Error::illegal_argument(""), "java.lang.IllegalArgumentException"),
+    fn a_class_is_named_with_its_package_and_tells_the_cause() {
+        for (error, class, cause) in [
+            (Error::Forbidden { reason: String::new() }, "org.opensearch.OpenSearchStatusException", PauseCause::NotAllowed),
+            (Error::illegal_argument(""), "java.lang.IllegalArgumentException", PauseCause::Other),
             (
                 Error::RetentionLeaseNotFound { id: String::new(), ended: None },
                 "org.opensearch.index.seqno.RetentionLeaseNotFoundException",
+                PauseCause::LeaseExpired,
             ),
-            (Error::HistoryMismatch { seq_no: 1, detail: String::new() }, "HistoryMismatchException"),
+            (Error::HistoryMismatch { seq_no: 1, detail: String::new() }, "HistoryMismatchException", PauseCause::HistoryLost),
         ] {
             assert_eq!(class_name(&error), class);
+            assert_eq!(PauseCause::of(&format!("{AUTOMATIC}{class}")), cause);
         }
     }
 }

@@ -120,6 +120,7 @@ pub(crate) async fn add_health(app: &App, _call: &Call, health: &mut Value) {
     let (Some(tls), Some(health)) = (app.services.cluster.tls(), health.as_object_mut()) else { return };
     let expires = PORTS.into_iter().filter_map(|port| tls.expires_millis(port)).min().unwrap_or_default();
     let mut warnings = tls.expiry_warnings();
+    // `tandem doctor` expects this one last.
     if tls.is_dual_mode() {
         warnings.push(format!("the transport port also takes connections without TLS, from anybody, until [{DUAL_MODE}] is false"));
     }

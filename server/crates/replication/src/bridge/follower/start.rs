@@ -12,6 +12,7 @@ use tandem_common::settings::catalogue::{BLOCK_START, warnings};
 use tandem_common::{Context, Error, PrimaryTerm, Result, feature_level, poll_until};
 use tandem_proto::history as wire;
 use tandem_state::command::{Command, ResumeReplication, StartReplication, WantedDeltas};
+use tandem_state::pause_cause::PauseCause;
 use tandem_state::{IndexMetadata, ReplicationEntry, RestLeader, resolve, settings as index_settings};
 
 /// How long a start waits for the first copy, if it is asked to, and how often it looks.
@@ -113,7 +114,7 @@ pub(crate) async fn plan_resume(
     analysis::check_follower(services, context, &leader, &entry.overrides).await?;
     let histories = histories(&connection, &leader).await?;
     let is_same = leader.uuid == entry.leader_uuid && entry.rest.as_ref().is_some_and(|rest| rest.histories == histories);
-    if force && (!is_same || entry.reason.starts_with(crate::follower::auto_pause::REASON_PREFIX)) {
+    if force && (!is_same || PauseCause::of(&entry.reason) != PauseCause::Requested) {
         return Ok(None);
     }
     if !is_same {

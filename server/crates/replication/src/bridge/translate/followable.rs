@@ -1,6 +1,6 @@
 //! What keeps an index from being followed, although Tandem could create one like it.
 
-use super::{Translated, Verdict};
+use super::{Note, Translated, Verdict};
 use serde_json::Value;
 
 /// The id of Elasticsearch 6.0.0, the first release with sequence numbers. Those of OpenSearch are all higher.
@@ -31,7 +31,7 @@ pub(super) fn check_source(index: &mut Translated) {
     if source["enabled"] == false || source["mode"] == "disabled" {
         index.note(Verdict::Refused, "mapping option [_source]", "it is disabled, so searches do not return the documents");
     } else if has_entries(&source["includes"]) || has_entries(&source["excludes"]) {
-        index.note(Verdict::Refused, "mapping option [_source]", FILTERED);
+        index.notes.push(Note { is_filtered_source: true, ..Note::new(Verdict::Refused, "mapping option [_source]", FILTERED) });
     }
     if index.mappings.get_mut("_source").and_then(Value::as_object_mut).and_then(|source| source.shift_remove("mode")).is_some() {
         index.note(Verdict::WithoutEffect, "mapping option [_source.mode]", "the source is stored as the old cluster returns it");
@@ -39,7 +39,7 @@ pub(super) fn check_source(index: &mut Translated) {
 }
 
 pub(super) fn accept_filtered_source(index: &mut Translated) {
-    for note in index.notes.iter_mut().filter(|note| note.reason == FILTERED) {
+    for note in index.notes.iter_mut().filter(|note| note.is_filtered_source) {
         note.verdict = Verdict::Translated;
         "it is filtered, so searches do not find the copied documents by the fields that are left out".clone_into(&mut note.reason);
     }

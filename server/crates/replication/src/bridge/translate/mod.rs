@@ -55,12 +55,15 @@ pub struct Note {
     pub subject: String,
     /// Why, or into what.
     pub reason: String,
+    /// Whether it is about a filtered `_source`, which a user can accept.
+    #[serde(skip)]
+    is_filtered_source: bool,
 }
 
 impl Note {
     /// Creates a note.
     pub fn new(verdict: Verdict, subject: impl Into<String>, reason: impl Into<String>) -> Self {
-        Self { verdict, subject: subject.into(), reason: reason.into() }
+        Self { verdict, subject: subject.into(), reason: reason.into(), is_filtered_source: false }
     }
 
     /// Creates the note for something that the validation has refused, with the innermost cause.

@@ -9,11 +9,10 @@ use tandem_common::IndexUuid;
 use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
 use tandem_state::delay::held_name;
 use tandem_state::groups::Group;
+use tandem_state::pause_cause::PauseCause;
 use tandem_state::retired::RetiredReason;
 use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry, ReplicationState};
 
-/// The start of the reason of a member that has paused for want of something. It resumes by itself when that is there.
-pub(super) const LACKS: &str = "AutoPaused: this cluster lacks what the index needs: ";
 /// How long after a failed bootstrap the next one begins.
 const RETRY_MILLIS: i64 = 5_000;
 
@@ -112,7 +111,7 @@ fn was_restored(entry: &ReplicationEntry, listed: &LeaderIndex) -> bool {
 impl<'a> Differences<'a> {
     fn member(&mut self, listed: &'a LeaderIndex, index: &'a IndexMetadata, entry: &'a ReplicationEntry) {
         let Some(leader) = &listed.metadata else { return };
-        if entry.state == ReplicationState::Paused && !entry.reason.starts_with(LACKS) {
+        if entry.state == ReplicationState::Paused && PauseCause::of(&entry.reason) != PauseCause::Lacking {
             self.unfollowed.insert(index.wanted_name().to_owned(), format!("its follower is paused: {}", entry.reason));
         } else {
             self.wanted.push(Wanted { listed, leader, name: index.wanted_name().to_owned(), here: Here::Member(index, entry) });

@@ -1,7 +1,7 @@
 //! Turns the differences between the two clusters into one command. It checks permissions and analyzers, and compares histories.
 
 use super::super::submit;
-use super::compare::{Here, LACKS, Wanted, compare};
+use super::compare::{Here, Wanted, compare};
 use super::watch::LeaderState;
 use super::{replacements, streams};
 use crate::api::{self, StartRequest};
@@ -16,6 +16,7 @@ use tandem_common::{Context, Error, IndexUuid, PrimaryTerm, Result, Settings};
 use tandem_proto::history as wire;
 use tandem_state::command::groups::{GroupCommand, Removal, TakeMetadata, TakeStep, TakenIndex};
 use tandem_state::groups::Group;
+use tandem_state::pause_cause::LACKS;
 use tandem_state::retired::RetiredReason;
 use tandem_state::standby::Definitions;
 use tandem_state::{ClusterState, IndexMetadata, ReplicationState};

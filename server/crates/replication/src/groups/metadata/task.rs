@@ -3,7 +3,6 @@
 use super::super::{moment_task, submit};
 use super::plan::{Plan, plan};
 use super::watch::{Cursor, LeaderState, known, watch};
-use crate::follower::auto_pause::REASON_PREFIX;
 use crate::{CcrServices, lineage, standby, synchronous};
 use std::time::Duration;
 use tandem_cluster::ClusterService;
@@ -12,6 +11,7 @@ use tandem_common::env::clock;
 use tandem_common::{Action, Context, Error, IndexUuid, Result, Subject, feature_level, log, planted};
 use tandem_state::command::groups::{GroupCommand, PauseGroup, TakeMetadata, TakeStep};
 use tandem_state::groups::Group;
+use tandem_state::pause_cause::AUTOMATIC;
 use tandem_state::standby::Kind;
 use tandem_state::{ClusterState, resolve};
 
@@ -64,7 +64,7 @@ pub(in crate::groups) async fn run(services: &CcrServices, name: &str) {
 
 /// Leaves it to a person what becomes of a group whose leader was put back. If the commit fails, the next round tries again.
 async fn pause(services: &CcrServices, name: &str, error: &Error) {
-    let command = GroupCommand::Pause(PauseGroup { group: name.to_owned(), reason: format!("{REASON_PREFIX}{error}") });
+    let command = GroupCommand::Pause(PauseGroup { group: name.to_owned(), reason: format!("{AUTOMATIC}{error}") });
     log::error!(group = name, %error, "a replication group is paused");
     _ = submit(services, &Context::with_timeout(Subject::Node, ACTION, ROUND_LIMIT), command).await;
 }

@@ -1,0 +1,88 @@
+//! Why a follower or a group is paused.
+//!
+//! The cluster state and `_status` hold a pause as its reason alone, in the form of OpenSearch's replication plugin, and nodes and clusters
+//! of 0.10.5 write nothing else. [`PauseCause::of`] is the one place that reads this form; all other code decides by the cause.
+
+/// How the reason of an automatic pause begins.
+pub const AUTOMATIC: &str = "AutoPaused: ";
+/// How the reason of [`PauseCause::Lacking`] begins.
+pub const LACKS: &str = "AutoPaused: this cluster lacks what the index needs: ";
+/// A part of the reason of [`PauseCause::LeaderPutBack`].
+pub const PUT_BACK: &str = "was put back to an older state";
+/// A part of the reason of [`PauseCause::LeaderRestored`].
+pub const RESTORED: &str = "restored from a snapshot";
+
+/// What a pause calls for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PauseCause {
+    /// A user has asked for it, or for something that entails it.
+    Requested,
+    /// This cluster lacks something that a member of a group needs. It resumes by itself when that is there.
+    Lacking,
+    /// The leader has lost what the follower has, which may be the only copy of it.
+    HistoryLost,
+    /// The leader index is gone, or was made anew.
+    LeaderMissing,
+    /// The leader index was restored from a snapshot.
+    LeaderRestored,
+    /// The leader cluster was put back to an older state.
+    LeaderPutBack,
+    /// The leader index is closed.
+    LeaderClosed,
+    /// The retention lease has expired.
+    LeaseExpired,
+    /// A role of the replication lacks a permission.
+    PermissionMissing,
+    /// The connection to the leader was removed.
+    ConnectionMissing,
+    /// The leader does not allow this cluster to follow.
+    NotAllowed,
+    /// Any other failure, or a cancelled task.
+    Other,
+}
+
+/// What marks each cause in a reason, mostly the Java class of an error. The first that is found counts.
+const MARKS: [(&str, PauseCause); 10] = [
+    (LACKS, PauseCause::Lacking),
+    ("HistoryMismatchException", PauseCause::HistoryLost),
+    ("IndexNotFoundException", PauseCause::LeaderMissing),
+    (RESTORED, PauseCause::LeaderRestored),
+    (PUT_BACK, PauseCause::LeaderPutBack),
+    ("RetentionLeaseNotFoundException", PauseCause::LeaseExpired),
+    ("OpenSearchSecurityException", PauseCause::PermissionMissing),
+    ("IndexClosedException", PauseCause::LeaderClosed),
+    ("NoSuchRemoteClusterException", PauseCause::ConnectionMissing),
+    ("OpenSearchStatusException", PauseCause::NotAllowed),
+];
+
+impl PauseCause {
+    /// Returns the cause of a pause with this reason.
+    pub fn of(reason: &str) -> Self {
+        if !reason.starts_with(AUTOMATIC) {
+            return Self::Requested;
+        }
+        MARKS.iter().find(|(mark, _)| reason.contains(mark)).map_or(Self::Other, |(_, cause)| *cause)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_reasons_that_the_release_before_stores_have_their_causes() {
+        let failed = |class: &str, error: &str| format!("AutoPaused:  + [[f][0] - {class} - \"{error}\"], ");
+        for (reason, cause) in [
+            ("after a HistoryMismatchException".to_owned(), PauseCause::Requested),
+            ("AutoPaused: Index replication task was cancelled by user".to_owned(), PauseCause::Other),
+            ("AutoPaused: this cluster lacks what the index needs: a file".to_owned(), PauseCause::Lacking),
+            ("AutoPaused: cluster [a] was put back to an older state: it lacks version [7]".to_owned(), PauseCause::LeaderPutBack),
+            (failed("HistoryMismatchException", "it was put back to an older state"), PauseCause::HistoryLost),
+            (failed("MetadataHistoryMismatchException", "cluster [a] was put back to an older state"), PauseCause::HistoryLost),
+            (failed("java.lang.IllegalArgumentException", "The leader of f was restored from a snapshot."), PauseCause::LeaderRestored),
+            (failed("org.opensearch.index.IndexNotFoundException", "no such index [l]"), PauseCause::LeaderMissing),
+        ] {
+            assert_eq!(PauseCause::of(&reason), cause, "{reason}");
+        }
+    }
+}
