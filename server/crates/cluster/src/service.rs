@@ -341,6 +341,18 @@ impl ClusterService {
         clock::timeout(context.remaining(), search).await.flatten()
     }
 
+    /// Calls `look` with each new cluster state, and after the time that it returns: a node can become the cluster manager without a
+    /// change of the state. Returns when the node stops.
+    pub async fn for_each_state(&self, mut look: impl FnMut(&ClusterState) -> Duration) {
+        let mut states = self.watch();
+        loop {
+            let state = Arc::clone(&states.borrow_and_update());
+            if let Some(Err(_)) = clock::timeout(look(&state), states.changed()).await {
+                return;
+            }
+        }
+    }
+
     /// Runs a call to another node, and cancels it if that node leaves the cluster, since a hung process never responds.
     ///
     /// # Errors

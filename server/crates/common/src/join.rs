@@ -10,6 +10,23 @@ pub fn join_all<F: Future<Output: Send> + Send>(futures: impl IntoIterator<Item 
     all(futures.into_iter().collect())
 }
 
+/// As [`join_all`], but runs only `size` futures together, one batch after the other.
+pub fn join_in_batches<F: Future<Output: Send> + Send>(
+    size: usize,
+    futures: impl IntoIterator<Item = F>,
+) -> impl Future<Output = Vec<F::Output>> + Send {
+    in_batches(size, futures.into_iter().collect())
+}
+
+async fn in_batches<F: Future<Output: Send> + Send>(size: usize, futures: Vec<F>) -> Vec<F::Output> {
+    let (mut outputs, mut left) = (Vec::with_capacity(futures.len()), futures.into_iter());
+    while !left.as_slice().is_empty() {
+        let batch: Vec<F> = left.by_ref().take(size.max(1)).collect();
+        outputs.extend(all(batch).await);
+    }
+    outputs
+}
+
 async fn all<F: Future<Output: Send> + Send>(futures: Vec<F>) -> Vec<F::Output> {
     let mut outputs = Vec::new();
     outputs.resize_with(futures.len(), || None);
@@ -37,5 +54,10 @@ mod tests {
         let waits = async { receiver.await.unwrap() }.boxed();
         let wakes = async { sender.send("first").map(|()| "second").unwrap() }.boxed();
         assert_eq!(join_all([waits, wakes]).await, ["first", "second"]);
+    }
+
+    #[tokio::test]
+    async fn batches_keep_the_order_and_include_the_remainder() {
+        assert_eq!(join_in_batches(2, (0..5).map(std::future::ready)).await, [0, 1, 2, 3, 4]);
     }
 }

@@ -44,7 +44,7 @@ pub use error::{Error, Result};
 pub use error_kinds::ErrorKind;
 pub use ids::{AllocationId, Checkpoint, HistoryId, IndexUuid, NodeId, PrimaryTerm, SeqNo, SessionId, ShardId};
 pub use interner::Interner;
-pub use join::join_all;
+pub use join::{join_all, join_in_batches};
 pub use reconciler::Reconciler;
 pub use settings::{Setting, SettingScope, Settings};
 /// Boxes the future of an `async fn`, for one allocation per call. An unboxed body is compiled again by every crate that awaits it, and

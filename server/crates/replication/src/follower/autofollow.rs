@@ -55,14 +55,11 @@ pub fn start(services: &CcrServices, tasks: &Tasks, check: PolicyCheck) {
     let services = services.clone();
     tasks.spawn("autofollow", async move {
         let mut running = Reconciler::new(&services.tasks, "autofollow-rule");
-        let mut states = services.cluster.watch();
-        loop {
-            let state = states.borrow_and_update().clone();
-            reconcile(&services, &state, check, &mut running);
-            if clock::timeout(LOOK_INTERVAL, states.changed()).await.is_some_and(|changed| changed.is_err()) {
-                return;
-            }
-        }
+        let look = |state: &ClusterState| {
+            reconcile(&services, state, check, &mut running);
+            LOOK_INTERVAL
+        };
+        services.cluster.for_each_state(look).await;
     });
 }
 

@@ -58,15 +58,11 @@ pub(super) fn start(services: &CcrServices) {
     let services = services.clone();
     services.tasks.clone().spawn("groups", async move {
         let mut running = Reconciler::new(&services.tasks, "group-moments");
-        let mut states = services.cluster.watch();
-        loop {
-            let state = states.borrow_and_update().clone();
-            reconcile(&services, &state, &mut running);
-            // Becoming the cluster manager need not change the state.
-            if clock::timeout(INTERVAL, states.changed()).await.is_some_and(|changed| changed.is_err()) {
-                return;
-            }
-        }
+        let look = |state: &ClusterState| {
+            reconcile(&services, state, &mut running);
+            INTERVAL
+        };
+        services.cluster.for_each_state(look).await;
     });
 }
 

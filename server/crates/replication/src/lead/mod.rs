@@ -56,19 +56,14 @@ pub struct LeadMemory {
 pub fn start(services: &CcrServices) {
     let services = services.clone();
     services.tasks.clone().spawn("leads", async move {
-        let mut states = services.cluster.watch();
-        loop {
-            let state = Arc::clone(&states.borrow_and_update());
+        let look = |state: &ClusterState| {
             if let Some(term) = services.cluster.manager_term().filter(|_| !state.leads.votes.is_empty()) {
                 services.lead.voters.observe(&services, term);
-                start_contenders(&services, &state);
+                start_contenders(&services, state);
             }
-            // A node can become the cluster manager, and thus the voter, without a change of the cluster state.
-            let limit = if state.leads.votes.is_empty() { Duration::from_secs(3600) } else { clock::until_tick() };
-            if let Some(Err(_)) = clock::timeout(limit, states.changed()).await {
-                return;
-            }
-        }
+            if state.leads.votes.is_empty() { Duration::from_secs(3600) } else { clock::until_tick() }
+        };
+        services.cluster.for_each_state(look).await;
     });
 }
 
