@@ -17,6 +17,7 @@ mod bulk_tasks;
 pub mod definitions;
 pub mod delay;
 pub mod deleted;
+mod drain;
 mod follow_progress;
 pub mod follower;
 pub mod followers;
@@ -42,6 +43,8 @@ pub mod stats;
 pub mod status;
 pub mod synchronous;
 pub mod verify;
+mod workflow;
+mod write_aliases;
 
 pub use services::CcrServices;
 

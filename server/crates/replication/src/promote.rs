@@ -4,6 +4,7 @@
 //! its own history. The response reports the missing operations per shard, and what the index needs and this cluster lacks.
 
 use super::definitions::Lacks;
+use super::drain::{Drain, LOOK_INTERVAL};
 use super::groups::refuse_member;
 use super::status::{ShardStatus, SharedHistory, StatusDetails, ask_leader, describe_request, progress};
 use super::{CcrServices, api, names, roles, synchronous};
@@ -11,12 +12,10 @@ use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use tandem_action::requests::{ForkStats, copy_stats};
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, Result, planted, poll_until};
+use tandem_common::{Context, Error, Result, join_in_batches, planted, poll_until};
 use tandem_security::access;
 use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry, ReplicationState, resolve};
 
-/// The polling interval while waiting for catch-up or for the promoted primaries.
-pub(crate) const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 /// How many indices are promoted at once.
 const AT_ONCE: usize = 8;
 /// How long to wait for the promoted primaries to become active before reporting the missing operations.
@@ -109,12 +108,7 @@ pub async fn promote(services: &CcrServices, context: &Context, request: Promote
     }
     let chosen = chosen?;
     roles::require_each(services, context, PROMOTE, &chosen)?;
-    let mut responses = Vec::with_capacity(chosen.len());
-    for some in chosen.chunks(AT_ONCE) {
-        let each = some.iter().map(|index| promote_one(services, context, index, &request));
-        responses.extend(tandem_common::join_all(each).await);
-    }
-    Ok(responses)
+    Ok(join_in_batches(AT_ONCE, chosen.iter().map(|index| promote_one(services, context, index, &request))).await)
 }
 
 fn chosen(state: &ClusterState, request: &PromoteRequest) -> Result<Vec<String>> {
@@ -148,10 +142,10 @@ async fn promote_one(services: &CcrServices, context: &Context, index: &str, req
     if let Err(refusal) = refuse_member(&before, context, index, "_promote").and_then(|()| synchronous::check_promote(&before, index)) {
         return Promoted { index: index.to_owned(), failure: Some(refusal), ..Promoted::default() };
     }
-    let is_drained = |seen: &Promoted| !is_draining(&services.cluster.state(), seen);
+    let is_behind = |seen: &Promoted| is_draining(&services.cluster.state(), seen);
     let mut promoted = match before.follows_rest(index) {
         true => crate::bridge::follower::drain_for_promotion(services, context, index, drain).await,
-        false => poll_until(LOOK_INTERVAL, drain, || observe(services, context, index), is_drained).await,
+        false => Drain::within(drain).run(|| observe(services, context, index), is_behind).await,
     };
     let opening = Context::with_timeout(context.subject.clone(), context.action, OPEN_LIMIT);
     promoted.failure = match request.pushes_back {

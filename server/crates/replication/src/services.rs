@@ -33,8 +33,6 @@ pub struct CcrServices {
     pub(crate) delay: Arc<super::delay::DelayMemory>,
     /// The in-memory state of automatic failover.
     pub(crate) lead: Arc<super::lead::LeadMemory>,
-    /// The in-memory state of switchovers, failbacks and rejoins.
-    pub(crate) operations: Arc<super::operations::OperationMemory>,
     /// The open connections in `rest` mode.
     pub(crate) connections: Arc<super::bridge::Connections>,
     /// The in-memory state of followers of REST leaders.
@@ -62,7 +60,6 @@ impl CcrServices {
             groups: Arc::default(),
             delay: Arc::default(),
             lead: Arc::default(),
-            operations: Arc::default(),
             connections: Arc::default(),
             rest_followers: Arc::default(),
             pushes: Arc::default(),

@@ -1,6 +1,6 @@
 //! Restores a deleted definition, and says who may.
 
-use crate::operations::{Call, call};
+use crate::operations::{RestoreOnLeader, call};
 use crate::{CcrServices, roles};
 use serde_json::Value;
 use std::time::Duration;
@@ -103,8 +103,8 @@ pub(super) async fn restore(
         }
     }
     let Some(group) = state.followed_standby_group() else { return commit(services, context, context, command).await };
-    let request = Call::RestoreDefinition(roles::leader_role(group.rule.roles.as_ref()), command);
-    call::<()>(services, (&group.rule.leader_alias, &group.peer), &request, RESTORE_LIMIT).await?;
+    let request = RestoreOnLeader(roles::leader_role(group.rule.roles.as_ref()), command);
+    call(services, (&group.rule.leader_alias, &group.peer), request, RESTORE_LIMIT).await?;
     let is_back =
         |now: &ClusterState| (Definitions::of_cluster(now).change(&definition.kind, &definition.name) == *definition).then_some(());
     if group.is_paused() || services.cluster.wait_for(&own(context), is_back).await.is_none() {

@@ -4,13 +4,14 @@
 
 use super::leader_calls::{self, LeaderMoment};
 use crate::CcrServices;
-use crate::promote::{LOOK_INTERVAL, Promoted, is_draining, observe};
+use crate::drain::{Drain, has_versions, is_copied};
+use crate::promote::{Promoted, is_draining, observe};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, IndexUuid, Result};
+use tandem_common::{Context, Error, IndexUuid, Result, join_in_batches};
 use tandem_state::groups::{Group, IndexPosition};
-use tandem_state::{ClusterState, LeaderVersions, ReplicationState};
+use tandem_state::{ClusterState, ReplicationState};
 
 /// The timeout for asking the leader which indices it has. A leader that is down must not hold up a promotion.
 const ASK_LIMIT: Duration = Duration::from_secs(1);
@@ -32,7 +33,7 @@ pub(super) async fn drain(
     if let Some(group) = state.groups.get(name).filter(|group| crate::bridge::is_rest(&services.settings, &group.rule.leader_alias)) {
         return crate::bridge::follower::drain_group(services, context, group, only, limit).await;
     }
-    let deadline = clock::now() + limit;
+    let drain = Drain::within(limit);
     let (mut moment, mut attempts, mut is_taken) = (None, 0, false);
     loop {
         let state = services.cluster.state();
@@ -48,17 +49,16 @@ pub(super) async fn drain(
         let lacks_metadata = moment.as_ref().map_or(wants_moment && !is_silent, |moment| !has_metadata(services, &state, group, moment));
         // The members are observed again afterwards, because there may be new ones.
         let answers = moment.is_some() || seen.iter().any(|seen| seen.leader_answered);
-        if answers && !is_taken && only.is_empty() && group.takes_metadata() && !group.is_paused() && clock::now() < deadline {
-            let taken = clock::timeout(deadline.saturating_duration_since(clock::now()), super::metadata::take_now(services, name)).await;
+        if answers && !is_taken && only.is_empty() && group.takes_metadata() && !group.is_paused() && !drain.left().is_zero() {
+            let taken = clock::timeout(drain.left(), super::metadata::take_now(services, name)).await;
             is_taken = matches!(taken, Some(Ok(true))) || matches!(taken, Some(Err(error)) if !matches!(error, Error::IllegalState { .. }));
             continue;
         }
         // Otherwise aliases would stay on an index that the leader has replaced.
         let is_replacing = answers && only.is_empty() && !group.is_paused() && !group.replacements.is_empty();
-        if !(is_behind || lacks_metadata || is_replacing) || clock::now() >= deadline {
+        if !drain.goes_on(is_behind || lacks_metadata || is_replacing).await {
             return (seen, moment.map(|moment| unfollowed(&state, group, &moment)).unwrap_or_default());
         }
-        clock::sleep(LOOK_INTERVAL).await;
     }
 }
 
@@ -101,16 +101,11 @@ pub(super) async fn refuse_fallback(services: &CcrServices, name: &str) -> Resul
 async fn observe_members(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group, only: &[String]) -> Vec<Promoted> {
     let mut members = state.followers_of(group);
     members.retain(|(name, _)| only.is_empty() || only.contains(name));
-    let mut seen = Vec::new();
-    for some in members.chunks(AT_ONCE) {
-        seen.extend(tandem_common::join_all(some.iter().map(|(name, _)| observe(services, context, name))).await);
-    }
-    seen
+    join_in_batches(AT_ONCE, members.iter().map(|(name, _)| observe(services, context, name))).await
 }
 
 /// Whether the group has all indices, settings and aliases of a moment, ignoring indices that cannot be followed.
 fn has_metadata(services: &CcrServices, state: &ClusterState, group: &Group, moment: &LeaderMoment) -> bool {
-    let covers = |here: LeaderVersions, wanted: LeaderVersions| here.settings >= wanted.settings && here.aliases >= wanted.aliases;
     let (members, attempts) = (state.followers_of(group), services.rules.of(&group.rule.key()).attempts);
     let has = |(leader, position): (&IndexUuid, &IndexPosition)| {
         let Some((name, entry)) = members.iter().find(|(_, entry)| entry.leader_uuid == *leader) else {
@@ -124,11 +119,10 @@ fn has_metadata(services: &CcrServices, state: &ClusterState, group: &Group, mom
         };
         // Below feature level 6 the write aliases come from the newest recorded moment, as does the metadata of a delayed group.
         let noted = group.moments.newest().and_then(|newest| newest.indices.get(leader));
-        let is_noted = group.takes_metadata() || noted.is_some_and(|noted| covers(noted.versions, position.versions));
-        let is_whole = state.indices.get(*name).is_some_and(|index| index.all_shards_have_started())
-            && entry.deltas.values().all(|delta| delta.wanted().is_none());
+        let is_noted = group.takes_metadata() || noted.is_some_and(|noted| has_versions(noted.versions, position.versions));
+        let is_whole = state.indices.get(*name).is_some_and(|index| is_copied(entry, index));
         entry.state != ReplicationState::Running
-            || (is_whole && is_noted && (group.may_hold_back() || covers(entry.taken_over, position.versions)))
+            || (is_whole && is_noted && (group.may_hold_back() || has_versions(entry.taken_over, position.versions)))
     };
     moment.indices.iter().all(has)
 }

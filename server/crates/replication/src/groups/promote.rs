@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::requests::copy_stats;
-use tandem_common::{Context, Error, PrimaryTerm, Result, log, planted};
+use tandem_common::{Context, Error, PrimaryTerm, Result, join_in_batches, log, planted};
 use tandem_state::command::groups::{GroupCommand, OpenedIndex, PromoteGroup};
 use tandem_state::groups::Group;
 use tandem_state::retired::RetiredReason;
@@ -156,15 +156,10 @@ async fn drain_and_open(services: &CcrServices, context: &Context, name: &str, r
     } else {
         commit(services, context, name, request).await.map(|(planned, after)| (planned, Some(after)))?
     };
-    let mut indices = Vec::new();
-    for some in planned.opened.chunks(AT_ONCE) {
-        let each = some.iter().map(|index| report(services, context, (&planned.before, after.as_deref()), index, &seen));
-        indices.extend(tandem_common::join_all(each).await);
-    }
+    let reports = planned.opened.iter().map(|index| report(services, context, (&planned.before, after.as_deref()), index, &seen));
+    let indices = join_in_batches(AT_ONCE, reports).await;
     if request.pushes_back && !request.dry_run {
-        for some in planned.opened.chunks(AT_ONCE) {
-            tandem_common::join_all(some.iter().map(|index| push::begin_or_warn(services, context, &index.name))).await;
-        }
+        join_in_batches(AT_ONCE, planned.opened.iter().map(|index| push::begin_or_warn(services, context, &index.name))).await;
     }
     let mut not_promoted = left_out(&planned);
     if request.target.is_none() {

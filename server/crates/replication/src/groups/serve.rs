@@ -219,7 +219,6 @@ impl<'a> Asked<'a> {
         if has_metadata {
             index.check_follower_level(self.feature_level)?;
         }
-        let own = || index.aliases.iter().filter(|(_, alias)| alias.is_write_index == Some(true)).map(|(name, _)| name.clone()).collect();
         Ok(wire::MomentIndex {
             uuid: index.uuid.to_string(),
             name: index.name.clone(),
@@ -227,7 +226,7 @@ impl<'a> Asked<'a> {
             settings_version: index.settings_version,
             aliases_version: index.aliases_version,
             mapping_version: index.mapping.version,
-            write_aliases: write_aliases.map_or_else(own, <[String]>::to_vec),
+            write_aliases: write_aliases.map_or_else(|| crate::write_aliases::of(index), <[String]>::to_vec),
             metadata: if has_metadata { to_bytes(index)? } else { bytes::Bytes::new() },
         })
     }

@@ -3,7 +3,7 @@
 use super::plan::{self, OperationRequest};
 use super::{change, require_level, submit};
 use crate::promote::PROMOTE;
-use crate::{CcrServices, names, roles, standby};
+use crate::{CcrServices, names, roles, standby, workflow};
 use std::sync::Arc;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result, ids, log};
@@ -93,10 +93,10 @@ pub async fn get(services: &CcrServices, context: &Context, id: &str, waits: boo
 /// As [`get`]; the promotion may be under way, and `force` is not set.
 #[tandem_common::boxed]
 pub async fn cancel(services: &CcrServices, context: &Context, id: &str, force: bool) -> Result<Arc<Operation>> {
-    loop {
+    workflow::retry_on_conflict(context, || async {
         let operation = get(services, context, id, false).await?;
         if operation.outcome.is_some() {
-            return get(services, context, id, true).await;
+            return Ok(());
         }
         if operation.is_committed() && !force {
             return Err(Error::illegal_argument(format!(
@@ -108,11 +108,10 @@ pub async fn cancel(services: &CcrServices, context: &Context, id: &str, force: 
         if operation.is_committed() {
             log::warn!(id, "an operation is cancelled during its promotion, on request; two clusters may take writes");
         }
-        match change(services, &operation, Progress::Stop(Outcome::Cancelled)).await {
-            Err(Error::IllegalState { .. }) if !context.remaining().is_zero() => drop(services.cluster.read_index(context).await?),
-            outcome => drop(outcome?),
-        }
-    }
+        change(services, &operation, Progress::Stop(Outcome::Cancelled)).await
+    })
+    .await?;
+    get(services, context, id, true).await
 }
 
 /// Lets a cluster take these indices over once. The handover runs with the caller's permissions.

@@ -1,6 +1,8 @@
-//! The calls of `Region.Operate`. They are sent as JSON, so the names must not change between releases.
+//! The calls of `Region.Operate`. They are sent as JSON, so their names on the wire must not change between releases.
 
+use crate::readiness::Digests;
 use crate::{CcrServices, roles};
+use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -12,36 +14,80 @@ use tandem_proto::region as wire;
 use tandem_state::command::standby::RestoreDefinition;
 use tandem_state::groups::Peer;
 use tandem_state::operations::{Definition, Operation, Outcome, Scope};
+use tandem_state::standby::Definitions;
 use tandem_state::{LeaderVersions, UseRoles};
 
 /// The timeout of a call that waits for nothing but a commit.
 pub(super) const CALL_LIMIT: Duration = Duration::from_secs(10);
 
-/// A request from one cluster to another, each with the type of its reply.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) enum Call {
-    /// What the cluster knows of this group: [`GroupView`].
-    Describe(String),
-    /// Keeps the caller's definition of a group: `()`.
-    Remember(Arc<Definition>),
-    /// Puts the caller in the place of this group's lost follower: `()`.
-    Replace { group: String, credentials: Credentials, is_dry_run: bool },
-    /// Begins a handover to the caller, unless it has begun: [`Status`]. For a dry run `None`, or one whose `detail` is a warning.
-    HandOver(Box<Handover>),
-    /// The indices of this handover, whose writes have stopped: `Vec<`[`Stopped`]`>`.
-    Stopped(String),
-    /// Agrees to the promotion, unless this handover was given up: [`Status`].
-    Release(String),
-    /// Ends this handover, because no promotion will happen: `()`.
-    Abandon(String),
-    /// How far the operation with this id is: [`Status`].
-    Status(String),
+/// A request from one cluster to another.
+pub(crate) trait Request: Into<Call> {
+    /// What the called cluster replies.
+    type Reply: Serialize + DeserializeOwned;
+
+    /// Encodes a reply.
+    fn reply(reply: &Self::Reply) -> Result<Bytes> {
+        to_bytes(reply)
+    }
+}
+
+/// Makes a [`Request`] and a variant of [`Call`] of each row, which ends with its name on the wire.
+macro_rules! calls {
+    ($($(#[$doc:meta])* $name:ident($($field:ident: $kind:ty),+) -> $reply:ty, $wire:tt;)*) => {
+        /// Any request, as it is sent.
+        #[derive(Serialize, Deserialize)]
+        pub(crate) enum Call {
+            $(#[serde(rename = $wire)] $name($($kind),+),)*
+        }
+
+        $(
+            $(#[$doc])*
+            pub(crate) struct $name($(pub(crate) $kind),+);
+
+            impl Request for $name {
+                type Reply = $reply;
+            }
+
+            impl From<$name> for Call {
+                fn from($name($($field),+): $name) -> Self {
+                    Self::$name($($field),+)
+                }
+            }
+        )*
+    };
+}
+
+calls! {
+    /// What the cluster knows of a group.
+    Describe(group: String) -> GroupView, "Describe";
+    /// Keeps the caller's definition of a group.
+    Remember(definition: Arc<Definition>) -> (), "Remember";
+    /// Puts the caller in the place of a group's lost follower.
+    Replace(asked: Replacement) -> (), "Replace";
+    /// Begins a handover to the caller, unless it has begun. A dry run gets `None`, or a status whose `detail` is a warning.
+    BeginHandover(asked: Box<Handover>) -> Option<Status>, "HandOver";
+    /// The indices of a handover, whose writes have stopped.
+    GetStopped(id: String) -> Vec<Stopped>, "Stopped";
+    /// Agrees to the promotion, unless the handover was given up.
+    Release(id: String) -> Status, "Release";
+    /// Ends a handover, because no promotion will happen.
+    Abandon(id: String) -> (), "Abandon";
+    /// How far an operation is.
+    GetStatus(id: String) -> Status, "Status";
     /// The digests of the definitions, for a follower with this `leader_cluster_role`.
-    Digests(String),
+    GetDigests(role: String) -> Digests, "Digests";
     /// The same for the standby of the called cluster, of all that it takes.
-    StandbyDigests(String),
-    /// Restores a deleted definition, for the standby with this `leader_cluster_role`: `()`.
-    RestoreDefinition(String, RestoreDefinition),
+    GetStandbyDigests(role: String) -> Definitions, "StandbyDigests";
+    /// Restores a deleted definition, for the standby with this `leader_cluster_role`.
+    RestoreOnLeader(role: String, command: RestoreDefinition) -> (), "RestoreDefinition";
+}
+
+/// The body of [`Replace`].
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Replacement {
+    pub(super) group: String,
+    pub(super) credentials: Credentials,
+    pub(super) is_dry_run: bool,
 }
 
 /// The `leader_cluster_role` of a call, and the user who asks, as JSON. Both are empty without security.
@@ -57,7 +103,7 @@ impl Credentials {
     }
 }
 
-/// The body of [`Call::HandOver`].
+/// The body of [`BeginHandover`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Handover {
     /// The id of the operation; empty for a dry run.
@@ -73,7 +119,7 @@ pub(crate) struct Handover {
 
 /// What a cluster knows of a group.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct GroupView {
+pub(crate) struct GroupView {
     /// The cluster that it follows the group from, if it does.
     pub(super) leader: Option<Peer>,
     /// The follower that its writes depend on, if there is one.
@@ -85,7 +131,7 @@ pub(super) struct GroupView {
 
 /// An index of the leader after its last write.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Stopped {
+pub(crate) struct Stopped {
     pub(super) name: String,
     pub(super) uuid: IndexUuid,
     /// The highest sequence number of each shard; `None` if its stores are closed.
@@ -98,7 +144,7 @@ pub(super) struct Stopped {
 
 /// How far one cluster's half of a switch is.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Status {
+pub(crate) struct Status {
     pub(super) outcome: Option<Outcome>,
     pub(super) detail: String,
     /// For a handover: whether writes have stopped. For the other half: whether it is promoted.
@@ -108,14 +154,14 @@ pub(super) struct Status {
 }
 
 /// Calls the cluster `peer`, which must be the one that the connection reaches.
-pub(crate) async fn call<T: DeserializeOwned>(
+pub(crate) async fn call<R: Request>(
     services: &CcrServices,
     (alias, peer): (&str, &Peer),
-    call: &Call,
+    request: R,
     limit: Duration,
-) -> Result<T> {
+) -> Result<R::Reply> {
     let remote = services.remotes.get(&services.cluster.state(), alias)?;
-    let request = wire::OperateRequest { cluster_uuid: peer.uuid.clone(), call: to_bytes(call)? };
+    let request = wire::OperateRequest { cluster_uuid: peer.uuid.clone(), call: to_bytes::<Call>(&request.into())? };
     // All calls are idempotent, and only a call reveals that an idle connection is broken.
     let response = match remote.operate(request.clone(), limit).await {
         Err(Error::ConnectTransport { .. }) => remote.operate(request, limit).await,
@@ -132,6 +178,19 @@ pub(crate) async fn call<T: DeserializeOwned>(
 }
 
 /// Calls the other cluster of an operation.
-pub(super) async fn call_peer<T: DeserializeOwned>(services: &CcrServices, operation: &Operation, message: &Call) -> Result<T> {
-    call(services, (&operation.alias, &operation.peer), message, CALL_LIMIT).await
+pub(super) async fn call_peer<R: Request>(services: &CcrServices, operation: &Operation, request: R) -> Result<R::Reply> {
+    call(services, (&operation.alias, &operation.peer), request, CALL_LIMIT).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn calls_keep_their_form_on_the_wire() {
+        let replacement = Replacement { group: "shop".into(), credentials: Credentials::default(), is_dry_run: true };
+        let replace = r#"{"Replace":{"group":"shop","credentials":{"role":"","user":""},"is_dry_run":true}}"#;
+        assert_eq!(serde_json::to_string(&Call::from(Replace(replacement))).unwrap(), replace);
+        assert_eq!(serde_json::to_string(&Call::from(GetStatus("7".into()))).unwrap(), r#"{"Status":"7"}"#);
+    }
 }

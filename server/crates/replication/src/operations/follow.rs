@@ -9,7 +9,7 @@ use crate::{CcrServices, lead, readiness, synchronous};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
-use tandem_common::{Context, Error, Result, Settings};
+use tandem_common::{Context, Error, Result, Settings, join_in_batches};
 use tandem_state::lead::Record;
 use tandem_state::operations::{Definition, Kind, Operation, Pairs, Report, Scope, Start, Step};
 use tandem_state::{ClusterState, DeltaOutcome, FollowRule, ShardDelta, node_filters};
@@ -108,12 +108,8 @@ async fn start_indices(services: &CcrServices, context: &Context, operation: &Op
             });
         }
     }
-    let mut failure = None;
-    for some in requests.chunks(AT_ONCE) {
-        let started = tandem_common::join_all(some.iter().map(|request| api::start(services, context, request.clone()))).await;
-        failure = failure.or(started.into_iter().find_map(Result::err));
-    }
-    failure.map_or(Ok(()), Err)?;
+    let started = join_in_batches(AT_ONCE, requests.into_iter().map(|request| api::start(services, context, request))).await;
+    started.into_iter().find_map(Result::err).map_or(Ok(()), Err)?;
     if indices.with_rules && operation.kind != Kind::Failback {
         set_rules_paused(services, context, &operation.alias, false).await?;
     }

@@ -1,12 +1,11 @@
 //! The old leader's half of a switch: whether it agrees to one, and its steps.
 
-use super::calls::{self, CALL_LIMIT, Call, Handover, Status, Stopped};
+use super::calls::{self, CALL_LIMIT, GetStatus, Handover, Status, Stopped};
 use super::{ACTION, Attempt, api, follow, full_disk, plan, submit};
 use crate::follower::metadata;
-use crate::{CcrServices, lead, names, readiness};
+use crate::{CcrServices, drain, lead, names, readiness, write_aliases};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_action::admin::block;
 use tandem_action::requests::copy_stats;
 use tandem_common::env::clock;
 use tandem_common::security::{User, UserKind};
@@ -22,8 +21,6 @@ use tandem_state::{ClusterState, IndexMetadata, IndexState, resolve};
 const STATUS_LIMIT: Duration = Duration::from_secs(2);
 /// How long it waits for a connection to say which cluster it reaches.
 const IDENTIFY_LIMIT: Duration = Duration::from_secs(4);
-/// For how many indices the writes in flight are awaited at once.
-const AT_ONCE: usize = 64;
 
 pub(super) fn given_up(reason: String) -> Error {
     ErrorKind::SwitchoverGivenUp.because(reason)
@@ -171,14 +168,10 @@ fn consenting(state: &ClusterState, caller: &Peer, asked: &Handover) -> Result<S
 /// Waits until every primary knows of the fence, and has finished the writes that it admitted before.
 pub(super) async fn stop_writes(services: &CcrServices, operation: &Operation) -> Result<Attempt> {
     let (state, context) = (services.cluster.state(), Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT));
-    for some in members(&state, &operation.scope).chunks(AT_ONCE) {
-        let open = some.iter().filter(|index| index.state == IndexState::Open);
-        let drained = futures::future::try_join_all(open.map(|index| block::drain(services, &context, &state, index))).await;
-        if let Err(error) = drained {
-            return Ok(Attempt::Waiting(error.to_string()));
-        }
-    }
-    Ok(Attempt::Done(None))
+    let mut open = members(&state, &operation.scope);
+    open.retain(|index| index.state == IndexState::Open);
+    let finished = drain::finish_writes(services, &context, &state, &open).await;
+    Ok(finished.map_or_else(|error| Attempt::Waiting(error.to_string()), |()| Attempt::Done(None)))
 }
 
 /// Returns the indices of a handover whose writes have stopped.
@@ -197,14 +190,13 @@ pub(super) async fn stopped(services: &CcrServices, state: &ClusterState, operat
             copy.map(|copy| copy.stats.max_seq_no).ok_or_else(|| Error::UnavailableShards { reason: reason() })
         };
         let is_open = state.is_replicable(index);
-        let written = index.aliases.iter().filter(|(_, alias)| alias.is_write_index == Some(true));
         Ok(Stopped {
             name: index.name.clone(),
             uuid: index.uuid.clone(),
             max_seq_nos: is_open.then(|| (0..index.number_of_shards()).map(last).collect::<Result<_>>()).transpose()?,
             versions: metadata::versions(index),
             mapping_version: index.mapping.version,
-            write_aliases: written.map(|(name, _)| name.clone()).collect(),
+            write_aliases: write_aliases::of(index),
         })
     };
     members.iter().map(describe).collect()
@@ -212,15 +204,14 @@ pub(super) async fn stopped(services: &CcrServices, state: &ClusterState, operat
 
 /// Asks the follower how far it is. Fails if it has given up.
 async fn follower_status(services: &CcrServices, operation: &Operation) -> Result<Status> {
-    let message = Call::Status(operation.id.clone());
-    let status: Status = calls::call(services, (&operation.alias, &operation.peer), &message, STATUS_LIMIT).await?;
+    let status = calls::call(services, (&operation.alias, &operation.peer), GetStatus(operation.id.clone()), STATUS_LIMIT).await?;
     if status.is_abandoned {
         return Err(given_up(format!("cluster [{}] has given the switch up", operation.peer.name)));
     }
     Ok(status)
 }
 
-/// Waits for [`Call::Release`], which ends this step.
+/// Waits for [`calls::Release`], which ends this step.
 pub(super) async fn wait_for_follower(services: &CcrServices, operation: &Operation) -> Result<Attempt> {
     follower_status(services, operation).await?;
     Ok(Attempt::Waiting(format!("[{}] does not have every write yet", operation.peer.name)))

@@ -1,6 +1,6 @@
 //! Turns a request into the steps that are left to do, and checks them against both clusters. Changes nothing.
 
-use super::calls::{self, CALL_LIMIT, Call, GroupView};
+use super::calls::{self, CALL_LIMIT, Describe, GroupView};
 use super::{api, full_disk, plan_indices, rebuilt, switch};
 use crate::{CcrServices, lead, names, readiness, roles};
 use std::collections::BTreeMap;
@@ -188,7 +188,7 @@ async fn find_group(
         }
     };
     let peer = identify(services, state, &alias).await?;
-    let view: GroupView = calls::call(services, (&alias, &peer), &Call::Describe(name.to_owned()), CALL_LIMIT).await?;
+    let view = calls::call(services, (&alias, &peer), Describe(name.to_owned()), CALL_LIMIT).await?;
     let mut rejoin = rejoin_steps(&state.cluster_uuid, own, name, (&alias, &peer), &view)?;
     // An earlier rejoin may have failed after this cluster began to follow, and before the failover was on again.
     let is_unfinished = request.kind == Kind::Rejoin

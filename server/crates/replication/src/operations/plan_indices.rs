@@ -1,7 +1,7 @@
 //! Finds the indices outside groups that a request means, and pairs them with the leader's.
 
 use super::plan::{self, Found, OperationRequest, Selection};
-use crate::{CcrServices, names, readiness};
+use crate::{CcrServices, names, readiness, write_aliases};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::{Context, Error, Result};
@@ -84,8 +84,7 @@ fn pair(
 fn write_indices(state: &ClusterState, pairs: &[Pair]) -> BTreeMap<String, String> {
     let mut found = BTreeMap::new();
     for index in pairs.iter().filter_map(|pair| state.indices.get(&pair.here)) {
-        let flagged = index.aliases.iter().filter(|(_, alias)| alias.is_write_index == Some(true));
-        found.extend(flagged.map(|(alias, _)| (alias.clone(), index.name.clone())));
+        found.extend(write_aliases::of(index).into_iter().map(|alias| (alias, index.name.clone())));
     }
     found
 }

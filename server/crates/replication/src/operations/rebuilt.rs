@@ -3,15 +3,14 @@
 //! Followers leave their definitions with the leader, which gives them back. If the leader's writes depend on the lost cluster, it puts
 //! the new one in its place, but only on evidence of its own that the old one is gone. The caller's word is none.
 
-use super::calls::{self, CALL_LIMIT, Call, Credentials, GroupView};
+use super::calls::{self, CALL_LIMIT, Credentials, GroupView, Remember, Replace, Replacement};
 use super::{ACTION, handover, submit};
 use crate::{CcrServices, lead, names, readiness, roles, synchronous};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
 use tandem_common::settings::catalogue::MAY_HOLD_WRITES;
-use tandem_common::{Context, Error, Result, Settings, log};
+use tandem_common::{Backoff, Context, Error, Reconciler, Result, Settings, log, retry};
 use tandem_indices::history::guard::{Follower, VALIDATE};
 use tandem_state::command::operations::OperationCommand;
 use tandem_state::groups::{Group, Peer};
@@ -19,7 +18,7 @@ use tandem_state::operations::{Definition, Operation};
 use tandem_state::{ClusterState, node_filters};
 
 /// When a definition is sent again that the leader has not taken.
-pub(super) const TELL_AGAIN: Duration = Duration::from_secs(30);
+const TELL_AGAIN: Duration = Duration::from_secs(30);
 /// The largest definition that a leader keeps.
 const DEFINITION_BYTES_MAX: usize = 64 * 1024;
 /// How long a connection may take to say which cluster it reaches.
@@ -27,28 +26,33 @@ const IDENTIFY_LIMIT: Duration = Duration::from_secs(4);
 /// The timeout of a replacement, which waits for the voters.
 const REPLACE_LIMIT: Duration = Duration::from_secs(40);
 
-/// On the follower's cluster manager, sends the definitions that have changed to their leaders.
-pub(super) fn leave_definitions(services: &CcrServices, state: &ClusterState) {
-    let (mut told, now) = (services.operations.told.lock(), clock::now());
-    told.retain(|name, _| state.followed_group(name).is_ok());
-    // A failback follows without its delay for a while, and a rejoin without its failover.
-    let is_settled = |group: &Group| state.operations.running().all(|operation| operation.scope.group() != Some(&group.name));
-    for group in state.groups.values().filter(|group| group.is_followed() && is_settled(group)) {
-        if told.get(&group.name).is_some_and(|(epoch, again)| *epoch == group.epoch && again.is_none_or(|again| now < again)) {
-            continue;
-        }
-        told.insert(group.name.clone(), (group.epoch, Some(now + TELL_AGAIN)));
-        let mut definition = Definition::of(state, group);
-        // Failover can be changed on the leader, so what the leader has stored counts.
-        (definition.group.options.failover, definition.witness) = (None, None);
-        let (services, group, message) = (services.clone(), Arc::clone(group), Call::Remember(Arc::new(definition)));
-        services.tasks.clone().spawn("group-definition", async move {
-            match calls::call::<()>(&services, (&group.rule.leader_alias, &group.peer), &message, CALL_LIMIT).await {
-                Ok(()) => drop(services.operations.told.lock().insert(group.name.clone(), (group.epoch, None))),
-                Err(error) => log::debug!(group = group.name, %error, "the leader has not taken the definition of a group"),
-            }
-        });
-    }
+/// Starts the loop by which a follower's cluster manager sends each epoch of a group's definition to its leader.
+pub(super) fn start(services: &CcrServices) {
+    let (services, mut telling) = (services.clone(), Reconciler::new(&services.tasks, "group-definition"));
+    services.tasks.clone().spawn("group-definitions", async move {
+        let reconcile = |state: &ClusterState| {
+            // A failback follows without its delay for a while, and a rejoin without its failover.
+            let is_settled = |group: &Group| state.operations.running().all(|operation| operation.scope.group() != Some(&group.name));
+            let groups = state.groups.values().filter(|group| services.cluster.is_manager() && group.is_followed() && is_settled(group));
+            let wanted = groups.map(|group| ((group.name.clone(), group.epoch), Arc::clone(group)));
+            telling.reconcile(wanted, |_, group| leave_definition(services.clone(), Definition::of(state, &group), group));
+            TELL_AGAIN
+        };
+        services.cluster.for_each_state(reconcile).await;
+    });
+}
+
+/// Sends a definition until the leader has taken it.
+async fn leave_definition(services: CcrServices, mut definition: Definition, group: Arc<Group>) {
+    // Failover can be changed on the leader, so what the leader has stored counts.
+    (definition.group.options.failover, definition.witness) = (None, None);
+    let definition = Arc::new(definition);
+    let tell = || calls::call(&services, (&group.rule.leader_alias, &group.peer), Remember(Arc::clone(&definition)), CALL_LIMIT);
+    let again = |error: &Error| {
+        log::debug!(group = group.name, %error, "the leader has not taken the definition of a group");
+        true
+    };
+    let _ = retry(Backoff::constant(TELL_AGAIN), tell, again).await;
 }
 
 /// Keeps the caller's definition of a group.
@@ -107,12 +111,12 @@ fn definition_for(state: &ClusterState, caller: &Peer, name: &str) -> Option<Def
 
 /// Asks the leader to put this cluster in the place of its lost follower. For a plan, which has no id, it only checks.
 pub(super) async fn ask_to_replace(services: &CcrServices, context: &Context, operation: &Operation) -> Result<()> {
-    let message = Call::Replace {
+    let asked = Replacement {
         group: operation.scope.group().unwrap_or_default().to_owned(),
         credentials: Credentials::of(context, operation.scope.roles())?,
         is_dry_run: operation.id.is_empty(),
     };
-    calls::call(services, (&operation.alias, &operation.peer), &message, REPLACE_LIMIT).await
+    calls::call(services, (&operation.alias, &operation.peer), Replace(asked), REPLACE_LIMIT).await
 }
 
 /// Checks that the caller may take the place of a group's follower. Returns `false` if it has that place already.

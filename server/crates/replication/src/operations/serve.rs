@@ -1,11 +1,10 @@
 //! Serves `Region.Operate`.
 
-use super::calls::{Call, Status};
+use super::calls::{self, Call, Replacement, Request as _, Status};
 use super::{change, full_disk, handover, rebuilt, require_level, switch};
 use crate::{CcrServices, deleted, readiness, standby};
 use bytes::Bytes;
 use std::sync::Arc;
-use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, Result, Subject};
 use tandem_indices::history::guard::Follower;
 use tandem_proto::region as wire;
@@ -42,56 +41,57 @@ pub async fn answer_operate(services: &CcrServices, context: &Context, request: 
 }
 
 async fn answer(services: &CcrServices, context: &Context, state: &Arc<ClusterState>, caller: &Peer, call: Call) -> Result<Bytes> {
-    if !matches!(call, Call::Digests(_)) {
+    if !matches!(call, Call::GetDigests(_)) {
         require_level(state, &format!("switchover, failback and rejoin with cluster [{}]", state.cluster_name))?;
     }
     match call {
-        Call::Digests(role) => {
+        Call::GetDigests(role) => {
             Follower::of(&services.access, context, &role, &[])?.require_definitions()?;
-            to_bytes(&readiness::Digests::of(state))
+            calls::GetDigests::reply(&readiness::Digests::of(state))
         }
-        Call::StandbyDigests(role) => {
-            to_bytes(&standby::definitions(state, standby_group(services, context, state, caller, &role)?).await?.without_contents())
+        Call::GetStandbyDigests(role) => {
+            let group = standby_group(services, context, state, caller, &role)?;
+            calls::GetStandbyDigests::reply(&standby::definitions(state, group).await?.without_contents())
         }
-        Call::RestoreDefinition(role, command) => {
+        Call::RestoreOnLeader(role, command) => {
             standby_group(services, context, state, caller, &role)?;
-            to_bytes(&deleted::restore_for_standby(services, context, command).await?)
+            calls::RestoreOnLeader::reply(&deleted::restore_for_standby(services, context, command).await?)
         }
-        Call::Describe(group) => to_bytes(&rebuilt::describe(services, context, state, caller, &group)?),
-        Call::Remember(definition) => to_bytes(&rebuilt::remember(services, context, state, caller, definition).await?),
-        Call::Replace { group, credentials, is_dry_run } => {
+        Call::Describe(group) => calls::Describe::reply(&rebuilt::describe(services, context, state, caller, &group)?),
+        Call::Remember(definition) => calls::Remember::reply(&rebuilt::remember(services, context, state, caller, definition).await?),
+        Call::Replace(Replacement { group, credentials, is_dry_run }) => {
             if rebuilt::check_replace(services, context, state, caller, &group, &credentials).await? && !is_dry_run {
                 rebuilt::replace(services, state, caller, &group).await?;
             }
-            to_bytes(&())
+            calls::Replace::reply(&())
         }
-        Call::HandOver(asked) => {
+        Call::BeginHandover(asked) => {
             let (id, warning) = (asked.id.clone(), full_disk::handover_warning(state, &asked.scope, &caller.name));
             if state.operations.get(&id).is_err() {
                 handover::begin(services, context, state, caller, *asked).await?;
             }
-            if id.is_empty() {
-                return to_bytes(&warning.map(|detail| Status { outcome: None, detail, is_ready: false, is_abandoned: false }));
-            }
-            to_bytes(&status(&services.cluster.state(), caller, &id)?)
+            calls::BeginHandover::reply(&match id.is_empty() {
+                true => warning.map(|detail| Status { outcome: None, detail, is_ready: false, is_abandoned: false }),
+                false => Some(status(&services.cluster.state(), caller, &id)?),
+            })
         }
-        Call::Stopped(id) => to_bytes(&handover::stopped(services, state, shared(state, caller, &id)?).await?),
+        Call::GetStopped(id) => calls::GetStopped::reply(&handover::stopped(services, state, shared(state, caller, &id)?).await?),
         Call::Release(id) => {
             let operation = shared(state, caller, &id).map_err(|error| handover::given_up(error.to_string()))?;
             match operation.step() {
-                Some(Step::HandOver) => drop(change(services, operation, Progress::Advance(None)).await?),
+                Some(Step::HandOver) => change(services, operation, Progress::Advance(None)).await?,
                 Some(Step::StopWrites) => return Err(Error::illegal_argument("writes have not stopped yet")),
                 _ => {}
             }
-            to_bytes(&status(&services.cluster.state(), caller, &id)?)
+            calls::Release::reply(&status(&services.cluster.state(), caller, &id)?)
         }
         Call::Abandon(id) => {
             if let Some(operation) = shared(state, caller, &id).ok().filter(|operation| operation.is_fence()) {
                 change(services, operation, Progress::Stop(Outcome::Cancelled)).await?;
             }
-            to_bytes(&())
+            calls::Abandon::reply(&())
         }
-        Call::Status(id) => to_bytes(&status(state, caller, &id)?),
+        Call::GetStatus(id) => calls::GetStatus::reply(&status(state, caller, &id)?),
     }
 }
 

@@ -1,17 +1,17 @@
 //! The steps by which a follower takes the lead from a leader that answers.
 
-use super::calls::{self, Call, Credentials, Handover, Status, Stopped};
+use super::calls::{self, BeginHandover, Credentials, GetStatus, GetStopped, Handover, Release, Status, Stopped};
 use super::{ACTION, Attempt, follow, full_disk, handover};
+use crate::drain::{has_versions, is_copied};
 use crate::groups::{self, GroupPromotion};
 use crate::promote::PromoteRequest;
-use crate::{CcrServices, promote as single};
+use crate::{CcrServices, promote as single, write_aliases};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_action::requests::copy_stats;
 use tandem_common::{Context, Error, IndexUuid, Result};
-use tandem_state::command::{AliasChange, Command, UpdateAliases};
 use tandem_state::operations::{Operation, Outcome, Pair, Pairs, Report, Scope, Start, Step};
-use tandem_state::{AliasMetadata, ClusterState, IndexMetadata, ReplicationEntry};
+use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry};
 
 /// Asks the leader to begin its handover. For a plan, which has no id, it only checks.
 pub(super) async fn ask_to_hand_over(services: &CcrServices, context: &Context, operation: &Operation) -> Result<Option<Status>> {
@@ -30,7 +30,7 @@ pub(super) async fn ask_to_hand_over(services: &CcrServices, context: &Context, 
         drain_timeout: operation.drain_timeout,
         catch_up_timeout: operation.catch_up_timeout,
     };
-    calls::call_peer(services, operation, &Call::HandOver(Box::new(handover))).await
+    calls::call_peer(services, operation, BeginHandover(Box::new(handover))).await
 }
 
 /// Makes the leader stop its writes.
@@ -82,7 +82,7 @@ pub(super) fn is_abandoned(state: &ClusterState, operation: &Operation) -> bool 
 
 /// Waits until this cluster has every index of the leader, with its last operation and its metadata.
 pub(super) async fn drain(services: &CcrServices, operation: &Operation) -> Result<Attempt> {
-    let stopped: Vec<Stopped> = calls::call_peer(services, operation, &Call::Stopped(operation.id.clone())).await?;
+    let stopped = calls::call_peer(services, operation, GetStopped(operation.id.clone())).await?;
     let state = services.cluster.state();
     full_disk::refuse_to_lead(&state, &operation.scope)?;
     let group = operation.scope.group().map(|name| state.followed_group(name)).transpose()?;
@@ -122,12 +122,10 @@ fn lack(
     is_delayed: bool,
     confirmed: &dyn Fn(u32) -> Option<i64>,
 ) -> Option<String> {
-    if !index.all_shards_have_started() || entry.deltas.values().any(|delta| delta.wanted().is_some()) {
+    if !is_copied(entry, index) {
         return Some("is being copied".into());
     }
-    let has_metadata = entry.taken_over.settings >= leader.versions.settings
-        && entry.taken_over.aliases >= leader.versions.aliases
-        && index.mapping.version >= leader.mapping_version;
+    let has_metadata = has_versions(entry.taken_over, leader.versions) && index.mapping.version >= leader.mapping_version;
     if !has_metadata && !is_delayed {
         return Some("lacks a change of its settings, aliases or mapping".into());
     }
@@ -144,7 +142,7 @@ fn lack(
 pub(super) async fn promote(services: &CcrServices, context: &Context, operation: &Operation) -> Result<Attempt> {
     let state = services.cluster.state();
     if !is_promoted(&state, operation) {
-        let status: Status = calls::call_peer(services, operation, &Call::Release(operation.id.clone())).await?;
+        let status = calls::call_peer(services, operation, Release(operation.id.clone())).await?;
         refuse_ended(operation, &status)?;
     }
     let indices = match &operation.scope {
@@ -166,27 +164,13 @@ pub(super) async fn promote(services: &CcrServices, context: &Context, operation
     if let Some(failure) = promoted.iter().find_map(|index| index.failure.clone()) {
         return Err(failure);
     }
-    let changes = write_flags(&services.cluster.state(), &operation.report.write_indices);
-    if !changes.is_empty() {
-        services.cluster.submit(context, Command::UpdateAliases(UpdateAliases { changes })).await?;
-    }
+    write_aliases::hand_over(&services.cluster, context, &operation.report.write_indices).await?;
     Ok(Attempt::Done(Some(Report { promotion: serde_json::to_value(&promoted).ok(), ..operation.report.clone() })))
-}
-
-/// Returns the changes that give aliases their write indices. An alias that has one keeps it. Pure.
-fn write_flags(state: &ClusterState, write_indices: &BTreeMap<String, String>) -> Vec<AliasChange> {
-    let change = |(alias, index): (&String, &String)| {
-        let is_free = state.alias(alias).iter().all(|index| index.aliases[alias].is_write_index != Some(true));
-        let index = state.indices.get(index).filter(|_| is_free)?;
-        let metadata = AliasMetadata { is_write_index: Some(true), ..index.aliases.get(alias)?.clone() };
-        Some(AliasChange::Add { uuid: index.uuid.clone(), alias: alias.clone(), metadata })
-    };
-    write_indices.iter().filter_map(change).collect()
 }
 
 /// Waits until the old leader follows.
 pub(super) async fn reverse(services: &CcrServices, operation: &Operation) -> Result<Attempt> {
-    let status: Status = calls::call_peer(services, operation, &Call::Status(operation.id.clone())).await?;
+    let status = calls::call_peer(services, operation, GetStatus(operation.id.clone())).await?;
     refuse_ended(operation, &status).map_err(|error| handover::given_up(format!("{error}. This cluster leads; send _rejoin there")))?;
     Ok(if status.outcome.is_some() { Attempt::Done(None) } else { Attempt::Waiting(status.detail) })
 }

@@ -14,7 +14,7 @@ pub use last_seen::{remotes_as_last_seen, start};
 pub(crate) use members::{Members, Source, list_leader, refuse_halted, refuse_halted_index, unfollowed};
 
 use super::definitions::Lacks;
-use super::operations::{Call, call};
+use super::operations::{GetDigests, GetStandbyDigests, call};
 use super::status::Lag;
 use super::{CcrServices, groups, lead, roles, standby, stats, synchronous};
 use std::collections::{BTreeMap, BTreeSet};
@@ -158,10 +158,10 @@ async fn survey(services: &CcrServices, context: &Context, alias: &str, use_role
     let (state, role) = (services.cluster.state(), roles::leader_role(use_roles));
     let compared = async {
         let Some(group) = state.followed_standby_group().filter(|group| group.peer.uuid == peer.uuid) else {
-            let there: Digests = call(services, (alias, &peer), &Call::Digests(role), ASK_LIMIT).await?;
+            let there = call(services, (alias, &peer), GetDigests(role), ASK_LIMIT).await?;
             return Ok(there.compare(&Digests::of(&state)));
         };
-        let there = call(services, (alias, &peer), &Call::StandbyDigests(role), ASK_LIMIT).await?;
+        let there = call(services, (alias, &peer), GetStandbyDigests(role), ASK_LIMIT).await?;
         Ok(digests::of_standby(standby::differences(&state, &there, &standby::definitions(&state, group).await?.without_contents())))
     };
     let mut differences: Result<_> = compared.await;

@@ -4,6 +4,7 @@ use super::poller;
 use super::round::Rounds;
 use crate::CcrServices;
 use crate::bridge::Connection;
+use crate::drain::{Drain, LOOK_INTERVAL};
 use crate::promote::{Promoted, PromotedShard};
 use crate::requests::GetRestProgress;
 use crate::status::{BootstrapDetails, Lag, LeaderContact, ShardStatus, SyncingDetails};
@@ -20,8 +21,6 @@ use tokio::sync::watch;
 
 /// The timeout for the leader's present sequence numbers. After it, the last known ones are shown.
 const ASK_LIMIT: Duration = Duration::from_secs(1);
-/// The pause before a drain that has not reached the leader's end is repeated.
-const DRAIN_PAUSE: Duration = Duration::from_millis(100);
 /// How many polls are remembered to measure the lag. Beyond that the lag is overstated.
 const POLLS_MAX: usize = 256;
 
@@ -222,14 +221,15 @@ pub async fn progress(services: &CcrServices, context: &Context, index: &str) ->
 /// # Errors
 /// The index is no follower.
 pub async fn drain(services: &CcrServices, context: &Context, index: &str, limit: Duration) -> Result<Vec<ShardProgress>> {
-    let deadline = clock::now() + limit;
+    let drain = Drain::within(limit);
     loop {
-        let shards = collect(services, context, index, deadline.saturating_duration_since(clock::now())).await?;
+        let shards = collect(services, context, index, drain.left()).await?;
         let runs = crate::api::entry_of(&services.cluster.state(), index)?.state == ReplicationState::Running;
-        if !runs || clock::now() + DRAIN_PAUSE >= deadline || shards.iter().all(|shard| shard.is_drained || shard.is_cut_off()) {
+        let is_behind = runs && shards.iter().any(|shard| !shard.is_drained && !shard.is_cut_off());
+        // A shard reads its leader only for the time that is left after the pause.
+        if !drain.goes_on(is_behind && drain.left() > LOOK_INTERVAL).await {
             return Ok(shards);
         }
-        clock::sleep(DRAIN_PAUSE).await;
     }
 }
 

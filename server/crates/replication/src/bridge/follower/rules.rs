@@ -3,7 +3,8 @@
 use super::progress::drain_for_promotion;
 use crate::bridge::translate::Product;
 use crate::bridge::{Connection, Method, backing, is_rest};
-use crate::promote::{LOOK_INTERVAL, Promoted};
+use crate::drain::{Drain, LOOK_INTERVAL};
+use crate::promote::Promoted;
 use crate::rule_progress::Attempt;
 use crate::{CcrServices, names, roles};
 use futures::StreamExt as _;
@@ -118,8 +119,7 @@ pub(crate) async fn drain_group(
     only: &[String],
     limit: Duration,
 ) -> (Vec<Promoted>, Vec<String>) {
-    let deadline = clock::now() + limit;
-    let left = || deadline.saturating_duration_since(clock::now());
+    let drain = Drain::within(limit);
     let listed = watch_indices(services, &group.rule.leader_alias, wire::WatchIndicesRequest::default(), LISTING_LIMIT).await;
     let there = listed.ok().filter(|_| only.is_empty()).unwrap_or_default();
     if !group.is_paused() {
@@ -135,7 +135,8 @@ pub(crate) async fn drain_group(
     let state = services.cluster.state();
     let mut members: Vec<String> = state.followers_of(group).into_iter().map(|(name, _)| name.clone()).collect();
     members.retain(|name| only.is_empty() || only.contains(name));
-    let drained = futures::stream::iter(members).map(|name| async move { drain_for_promotion(services, context, &name, left()).await });
+    let drained =
+        futures::stream::iter(members).map(|name| async move { drain_for_promotion(services, context, &name, drain.left()).await });
     (drained.buffered(AT_ONCE).collect().await, unfollowed(&state, group, &there))
 }
 

@@ -1,20 +1,20 @@
 //! Keeps a follower for every selected index of the old cluster, also for those that appear later.
 
-use super::driver::{Attempt, Step};
+use super::phases::{Attempt, Work};
 use super::{Selection, inventory};
 use crate::api::{self, StartRequest};
 use tandem_common::Result;
 use tandem_state::migration::MigratedIndex;
 
 #[tandem_common::boxed]
-pub(super) async fn keep_up(attempt: &mut Attempt<'_>) -> Result<Step> {
-    let left_behind = follow_all(attempt).await?;
-    Ok(Step::Stay((!left_behind.is_empty()).then(|| left_behind.join("; "))))
+pub(super) async fn keep_up(work: &mut Work<'_>) -> Result<Attempt> {
+    let left_behind = follow_all(work).await?;
+    Ok(if left_behind.is_empty() { Attempt::Settled } else { Attempt::Waiting(left_behind.join("; ")) })
 }
 
 /// Starts the followers that are missing. Returns why indices that are not to be skipped have none.
-pub(super) async fn follow_all(attempt: &mut Attempt<'_>) -> Result<Vec<String>> {
-    let Attempt { services, context, connection, migration } = attempt;
+pub(super) async fn follow_all(work: &mut Work<'_>) -> Result<Vec<String>> {
+    let Work { services, context, connection, migration } = work;
     let listed = inventory::list(services, connection, &migration.patterns).await?;
     // The follower of a deleted index stays, paused, for its owner to delete or to promote.
     migration.indices.retain(|name, _| listed.contains_key(name));

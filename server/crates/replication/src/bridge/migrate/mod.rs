@@ -1,7 +1,6 @@
 //! A migration: the move from OpenSearch or Elasticsearch to this cluster, and the way back.
 //!
-//! A request checks what it can and changes the phase in the cluster state. The cluster manager does the rest (`driver`), and every step
-//! can be repeated, so a migration outlives its client, a restart and an election.
+//! A request checks what it can and changes the phase in the cluster state. The rest runs as a workflow (`phases`).
 //!
 //! No acknowledged write is lost: one cluster is blocked before its last write is counted, and the other opens only after it has that
 //! write.
@@ -9,15 +8,14 @@
 pub mod compare;
 mod cutover;
 mod definitions;
-mod driver;
 mod following;
 mod inventory;
 mod kept;
+mod phases;
 mod plan;
 mod rollback;
 mod status;
 
-pub use driver::start_driver;
 pub(crate) use kept::keep_definitions;
 pub use plan::{Item, Plan, PolicyCheck, Selection};
 pub(crate) use rollback::HANDLERS;
@@ -25,10 +23,10 @@ pub use status::{IndexStatus, Status, status};
 
 use super::Connection;
 use crate::CcrServices;
+use crate::workflow::{self, retry_on_conflict};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::backoff::{Backoff, retry};
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result, Subject, feature_level};
 use tandem_security::access;
@@ -38,8 +36,6 @@ use tandem_state::{ClusterState, resolve};
 
 /// How long writes may be stopped by default.
 pub const DRAIN_TIMEOUT: Duration = Duration::from_secs(60);
-/// The shortest and the longest pause before a request decides again.
-const CONFLICT_PAUSES: (Duration, Duration) = (Duration::from_millis(5), Duration::from_millis(500));
 
 /// A request to cut over.
 #[derive(Clone, Copy, Debug)]
@@ -91,11 +87,9 @@ async fn store(services: &CcrServices, context: &Context, alias: &str, seen: Opt
     services.cluster.submit(context, Command::Migration(Box::new(change))).await.map(drop)
 }
 
-/// Runs the part of a request that reads the migration and stores it. The cluster manager notes new indices and what it waits for at any
-/// time, so a request that has lost against that decides again.
-async fn retry_on_conflict<F: Future<Output = Result<()>>>(context: &Context, change: impl FnMut() -> F) -> Result<()> {
-    let backoff = Backoff::new(CONFLICT_PAUSES.0, CONFLICT_PAUSES.1, CONFLICT_PAUSES.0);
-    retry(backoff, change, |error| error.is_version_conflict() && !context.remaining().is_zero()).await
+/// Starts the background task.
+pub fn start_driver(services: &CcrServices) {
+    workflow::start(phases::Migrations(services.clone()));
 }
 
 /// Says what would become of every index and definition of the old cluster. It changes nothing.

@@ -1,18 +1,18 @@
 //! The steps after a cut-over: keeping the way back open, taking it, or closing it.
 
 use super::cutover::{for_each, was_blocked};
-use super::driver::{Attempt, Step, failed};
+use super::phases::{Attempt, Work, failed, is_lasting};
 use super::{Plan, inventory};
 use crate::CcrServices;
 use crate::bridge::changes::{Start, ask_primaries, primary};
 use crate::bridge::push::{self, PushRequest, target};
 use crate::bridge::{Method, backing, encode};
+use crate::drain::{Drain, finish_writes};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_action::admin::{block, put_settings};
 use tandem_action::streams::data_streams;
-use tandem_common::backoff::poll_until;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::BLOCKS_WRITE;
 use tandem_common::{Context, Error, IndexUuid, Result, Subject};
@@ -25,7 +25,6 @@ use tandem_state::{ClusterState, IndexMetadata};
 const HOLD_LIMIT: Duration = Duration::from_secs(5);
 /// How long the pushes have to catch up meanwhile.
 const DRAIN_SLICE: Duration = Duration::from_secs(3);
-const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 /// Writes are held only when no index is further behind than this many operations.
 const PENDING_MAX: u64 = 5_000;
 
@@ -59,52 +58,51 @@ fn present(state: &ClusterState, migration: &Migration) -> Vec<String> {
 
 /// Pushes the selected indices that were created here after the cut-over.
 #[tandem_common::boxed]
-pub(super) async fn push_new_indices(attempt: &mut Attempt<'_>) -> Result<Step> {
-    let state = attempt.services.cluster.state();
-    let mut first = Ok(Step::Stay(None));
+pub(super) async fn push_new_indices(work: &mut Work<'_>) -> Result<()> {
+    let state = work.services.cluster.state();
+    let mut first = Ok(());
     for (name, index) in &state.indices {
-        let migration = &attempt.migration;
+        let migration = &work.migration;
         let is_new = index.creation_date >= migration.started_millis && !state.replications.contains_key(name);
         let is_known = migration.indices.get(name).is_some_and(|noted| noted.uuid.as_ref() == Some(&index.uuid));
         if migration.pushes && is_new && !is_known && inventory::selects_index(&migration.patterns, name) {
-            let pushed = push_new(attempt, index).await;
-            first = first.and_then(|step| pushed.map(|()| step));
+            let pushed = push_new(work, index).await;
+            first = first.and(pushed);
         }
     }
     first
 }
 
-async fn push_new(attempt: &mut Attempt<'_>, index: &IndexMetadata) -> Result<()> {
-    let (services, name) = (attempt.services, &index.name);
+async fn push_new(work: &mut Work<'_>, index: &IndexMetadata) -> Result<()> {
+    let (services, name) = (work.services, &index.name);
     if !services.cluster.state().pushes.contains_key(&index.uuid) {
-        let there = backing::name_there(&attempt.connection, name).await?;
+        let there = backing::name_there(&work.connection, name).await?;
         // An empty one may be from an attempt that was cut short.
-        match attempt.connection.json(Method::GET, &format!("/{}/_count", encode(&there)), None).await {
-            Err(Error::IndexNotFound { .. }) => create_backing_index(attempt, index).await?,
+        match work.connection.json(Method::GET, &format!("/{}/_count", encode(&there)), None).await {
+            Err(Error::IndexNotFound { .. }) => create_backing_index(work, index).await?,
             Ok(counted) if counted["count"] == 0 => {}
             Ok(_) => {
                 return Err(failed(format!("[{name}] is new here and cannot be pushed: the old cluster has another index of that name")));
             }
             Err(error) => return Err(error),
         }
-        let (alias, keeps_versions) = (attempt.connection.alias().to_owned(), attempt.migration.keeps_versions);
-        let target = backing::name_there(&attempt.connection, name).await?;
+        let (alias, keeps_versions) = (work.connection.alias().to_owned(), work.migration.keeps_versions);
+        let target = backing::name_there(&work.connection, name).await?;
         let request = PushRequest { alias, target, start: Start::Snapshot, keeps_versions, fences: true };
-        push::put(services, &attempt.context, name, &request).await?;
+        push::put(services, &work.context, name, &request).await?;
     }
     let former_settings = services.cluster.state().pushes.get(&index.uuid).map(|push| push.former_settings.clone()).unwrap_or_default();
-    attempt
-        .migration
+    work.migration
         .indices
         .insert(name.clone(), MigratedIndex { uuid: Some(index.uuid.clone()), former_settings, ..MigratedIndex::default() });
     Ok(())
 }
 
 /// Creates the counterpart of a backing index as it came about here: with its data stream, or by a rollover.
-async fn create_backing_index(attempt: &Attempt<'_>, index: &IndexMetadata) -> Result<()> {
-    let state = attempt.services.cluster.state();
+async fn create_backing_index(work: &Work<'_>, index: &IndexMetadata) -> Result<()> {
+    let state = work.services.cluster.state();
     let Some((stream, _)) = state.data_stream_of(&index.name) else { return Ok(()) };
-    let (connection, path) = (&attempt.connection, encode(stream));
+    let (connection, path) = (&work.connection, encode(stream));
     let version = connection.version().await?;
     let is_it = |next: &str| next == index.name || backing::undated(version, next).as_ref() == Some(&index.name);
     match connection.json(Method::POST, &format!("/{path}/_rollover?dry_run=true"), None).await {
@@ -117,8 +115,8 @@ async fn create_backing_index(attempt: &Attempt<'_>, index: &IndexMetadata) -> R
 }
 
 /// Returns what the pushes still wait for, if an index has more than `allowed` operations left.
-async fn behind(attempt: &Attempt<'_>, names: &[String], allowed: u64) -> Result<Option<String>> {
-    let (services, context) = (attempt.services, &attempt.context);
+async fn behind(work: &Work<'_>, names: &[String], allowed: u64) -> Result<Option<String>> {
+    let (services, context) = (work.services, &work.context);
     let waits = for_each(names.to_vec(), |name| async move {
         let (push, shards) = push::status(services, context, &name).await?;
         let pending: u64 = shards.iter().map(|shard| shard.pending).sum();
@@ -136,49 +134,54 @@ async fn behind(attempt: &Attempt<'_>, names: &[String], allowed: u64) -> Result
 /// A client that is refused here turns to the old cluster, which cannot be blocked while it is pushed to. So writes first wait, and are
 /// refused only when nothing is left that could overwrite what they then do there.
 #[tandem_common::boxed]
-pub(super) async fn drain(attempt: &mut Attempt<'_>) -> Result<Step> {
-    push_new_indices(attempt).await?;
-    let attempt = &*attempt;
-    let (services, context, state) = (attempt.services, &attempt.context, &*attempt.services.cluster.state());
-    let names = present(state, &attempt.migration);
+pub(super) async fn drain(work: &mut Work<'_>) -> Result<Attempt> {
+    push_new_indices(work).await?;
+    let work = &*work;
+    let (services, context, state) = (work.services, &work.context, &*work.services.cluster.state());
+    let names = present(state, &work.migration);
     let open: Vec<String> = names.iter().filter(|name| !is_blocked(&state.indices[*name])).cloned().collect();
     if !open.is_empty() {
-        if let Some(detail) = behind(attempt, &names, PENDING_MAX).await? {
-            return Ok(Step::Stay(Some(detail)));
+        if let Some(detail) = behind(work, &names, PENDING_MAX).await? {
+            return Ok(Attempt::Waiting(detail));
         }
         for_each(open.clone(), |name| async move { ask_primaries(services, context, &state.indices[&name], HoldWrites).await }).await?;
-        let drained = poll_until(LOOK_INTERVAL, DRAIN_SLICE, || behind(attempt, &names, 0), |seen| !matches!(seen, Ok(Some(_))));
+        let drained = Drain::of_held_writes(DRAIN_SLICE).run(|| behind(work, &names, 0), |seen| matches!(seen, Ok(Some(_))));
         if let Some(detail) = drained.await? {
-            return Ok(Step::Stay(Some(detail)));
+            return Ok(Attempt::Waiting(detail));
         }
         block::add(services, context, IndexNames { names: open, ..IndexNames::default() }, "write").await?;
     }
     let blocked = &*services.cluster.state();
-    for_each(present(blocked, &attempt.migration), |name| async move {
-        block::drain(services, context, blocked, &blocked.indices[&name]).await
-    })
-    .await?;
-    Ok(behind(attempt, &names, 0).await?.map_or(Step::Next(Phase::Restoring), |detail| Step::Stay(Some(detail))))
+    let indices: Vec<_> = present(blocked, &work.migration).iter().map(|name| &blocked.indices[name]).collect();
+    finish_writes(services, context, blocked, &indices).await?;
+    Ok(behind(work, &names, 0).await?.map_or(Attempt::Done(Phase::Restoring), Attempt::Waiting))
 }
 
 /// Lifts the blocks of a rollback that has failed.
 #[tandem_common::boxed]
-pub(super) async fn reopen(attempt: &Attempt<'_>) -> Result<Step> {
-    let state = attempt.services.cluster.state();
-    let mut names = present(&state, &attempt.migration);
-    names.retain(|name| is_blocked(&state.indices[name]) && !was_blocked(&attempt.migration.indices[name]));
+pub(super) async fn reopen(work: &Work<'_>) -> Result<Attempt> {
+    let state = work.services.cluster.state();
+    let mut names = present(&state, &work.migration);
+    names.retain(|name| is_blocked(&state.indices[name]) && !was_blocked(&work.migration.indices[name]));
     if !names.is_empty() {
         let indices = IndexNames { names, ..IndexNames::default() };
-        put_settings::execute(attempt.services, &attempt.context, indices, json!({BLOCKS_WRITE.key: null}), false).await?;
+        put_settings::execute(work.services, &work.context, indices, json!({BLOCKS_WRITE.key: null}), false).await?;
     }
-    Ok(Step::Next(Phase::Moved))
+    Ok(Attempt::Done(Phase::Moved))
 }
 
-/// Ends the pushes, and gives the old indices their settings back.
+/// Moves the aliases, ends the pushes, and gives the old indices their settings back.
+///
+/// The aliases go first, or a write could reach an index that was rolled over here. But if the old cluster refuses to move them, it is
+/// opened all the same: no cluster would take writes otherwise.
 #[tandem_common::boxed]
-pub(super) async fn restore(attempt: &Attempt<'_>) -> Result<Step> {
-    let (services, context, connection, indices) = (attempt.services, &attempt.context, &attempt.connection, &attempt.migration.indices);
-    for_each(attempt.names(), |name| async move {
+pub(super) async fn restore(work: &Work<'_>) -> Result<Attempt> {
+    let (services, context, connection, indices) = (work.services, &work.context, &work.connection, &work.migration.indices);
+    let moved = match move_aliases(work).await {
+        Err(error) if !is_lasting(&error) => return Err(error),
+        moved => moved,
+    };
+    for_each(work.names(), |name| async move {
         let (noted, state) = (&indices[&name], services.cluster.state());
         push::remove(services, context, &name).await?;
         let restored = async {
@@ -193,16 +196,15 @@ pub(super) async fn restore(attempt: &Attempt<'_>) -> Result<Step> {
         }
     })
     .await?;
-    move_aliases(attempt).await?;
-    Ok(Step::Next(Phase::RolledBack))
+    moved.map(|()| Attempt::Done(Phase::RolledBack))
 }
 
 /// Makes each alias that has got a new index here, as by a rollover, the same on the migration's indices there.
-async fn move_aliases(attempt: &Attempt<'_>) -> Result<()> {
-    let state = attempt.services.cluster.state();
+async fn move_aliases(work: &Work<'_>) -> Result<()> {
+    let state = work.services.cluster.state();
     let mut indices = Vec::new();
-    for name in present(&state, &attempt.migration) {
-        match attempt.connection.json(Method::GET, &format!("/{}/_alias", encode(&name)), None).await {
+    for name in present(&state, &work.migration) {
+        match work.connection.json(Method::GET, &format!("/{}/_alias", encode(&name)), None).await {
             Ok(there) => indices.push((&state.indices[&name], there[&name]["aliases"].clone())),
             Err(Error::IndexNotFound { .. }) => {}
             Err(error) => return Err(error),
@@ -225,22 +227,22 @@ async fn move_aliases(attempt: &Attempt<'_>) -> Result<()> {
         return Ok(());
     }
     let body = json!({"actions": actions});
-    attempt.connection.json(Method::POST, "/_aliases", Some(&body)).await.map(drop)
+    work.connection.json(Method::POST, "/_aliases", Some(&body)).await.map(drop)
 }
 
 /// Ends the pushes, and leaves the old indices blocked. The old cluster may be gone already, so its failure is only noted.
 #[tandem_common::boxed]
-pub(super) async fn finish(attempt: &mut Attempt<'_>) -> Result<Step> {
-    let (services, context, connection, indices) = (attempt.services, &attempt.context, &attempt.connection, &attempt.migration.indices);
-    for_each(attempt.names(), |name| async move { push::remove(services, context, &name).await }).await?;
-    let blocked = for_each(attempt.names(), |name| async move {
+pub(super) async fn finish(work: &mut Work<'_>) -> Result<Attempt> {
+    let (services, context, connection, indices) = (work.services, &work.context, &work.connection, &work.migration.indices);
+    for_each(work.names(), |name| async move { push::remove(services, context, &name).await }).await?;
+    let blocked = for_each(work.names(), |name| async move {
         let mut settings = indices[&name].former_settings.clone();
         settings.insert(BLOCKS_WRITE.key.to_owned(), "true".into());
         target::put_settings(connection, &backing::name_there(connection, &name).await?, &settings).await
     })
     .await;
-    attempt.migration.failure = blocked.err().map(|error| format!("not every old index is blocked for writes: {error}"));
-    Ok(Step::Next(Phase::Finished))
+    work.migration.failure = blocked.err().map(|error| format!("not every old index is blocked for writes: {error}"));
+    Ok(Attempt::Done(Phase::Finished))
 }
 
 /// Deletes what a rollback has left of the indices that are about to be copied again.

@@ -6,7 +6,8 @@
 use super::compare::Differences;
 use super::watch::{LeaderIndex, LeaderState};
 use crate::CcrServices;
-use crate::promote::{LOOK_INTERVAL, Promoted, observe};
+use crate::drain::LOOK_INTERVAL;
+use crate::promote::{Promoted, observe};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_common::env::clock;
