@@ -104,7 +104,7 @@ fn a_former_leader_keeps_its_zone_when_it_rejoins() {
 fn a_group_is_not_ready_while_no_node_satisfies_the_filter_of_a_member_or_a_template() {
     let [east, west] = zoned_pair();
     create_with(&east, "shop-zoned", "index.gc_deletes", "77s");
-    let settings = json!({NAME: east.name()});
+    let settings = json!({NAME: east.name(), ZONE: "a"});
     put(&east, "/_component_template/part", &json!({"template": {"settings": settings}}));
     put(&east, "/_index_template/daily", &json!({"index_patterns": ["shop-day-*"], "composed_of": ["part"]}));
     let mut group = definition(&east, &west);
@@ -113,14 +113,15 @@ fn a_group_is_not_ready_while_no_node_satisfies_the_filter_of_a_member_or_a_temp
     syncing(&west, 1);
     put(&east, "/shop-zoned/_settings", &json!({ZONE: "a"}));
     let readiness = || get(&west, &format!("{GROUP}/_readiness"));
-    for named in ["index [shop-zoned]: require [zone:", "index template [daily]: require [_name:", "component template [part]: require"] {
+    for named in ["index [shop-zoned]: require [zone:", "index template [daily]: require [zone:", "component template [part]: require"] {
         eventually(LIMIT, named, || readiness()["problems"].to_string().contains(named));
     }
     assert_eq!(readiness()["ready"], false);
 
     put(&east, "/shop-zoned/_settings", &json!({ZONE: null}));
-    put(&east, "/_component_template/part", &json!({"template": {"settings": {"number_of_replicas": 0}}}));
+    put(&east, "/_component_template/part", &json!({"template": {"settings": {NAME: east.name()}}}));
     becomes(true, || readiness()["ready"].take());
+    assert!(!get(&west, "/_component_template/part").to_string().contains("_name"), "a filter that names a node stays with its cluster");
 }
 
 #[test]

@@ -10,6 +10,7 @@ use tandem_common::json::Options;
 use tandem_common::script::StoredScripts;
 use tandem_common::{Error, Result, budget};
 use tandem_script::{Script, contexts};
+use tandem_state::definitions::all_processors;
 
 /// The maximum nesting depth of processors, both in a definition and at run time, where nested pipelines add to the depth.
 pub(crate) const NESTING_MAX: usize = 100;
@@ -161,33 +162,6 @@ fn step(kind: &str, config: &mut Config<'_>, depth: usize) -> Result<(&'static s
     })
 }
 
-/// The types and options of a list of processors, in the order in which they run.
-pub(crate) fn listed(list: &Value) -> impl Iterator<Item = (&str, &Value)> {
-    let items = list.as_array().map_or(std::slice::from_ref(list), Vec::as_slice);
-    items.iter().filter_map(Value::as_object).flatten().map(|(kind, options)| (kind.as_str(), options))
-}
-
-/// The pipelines and stored scripts that a pipeline depends on.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Needs {
-    /// The ids of other pipelines, except those that a template chooses.
-    pub pipelines: BTreeSet<String>,
-    /// The ids of stored scripts.
-    pub scripts: BTreeSet<String>,
-}
-
-/// Returns the pipelines and stored scripts that a definition names.
-pub fn needs(definition: &Value) -> Needs {
-    let mut needs = Needs::default();
-    for (kind, options) in all_processors(definition) {
-        let pipeline = options["name"].as_str().filter(|name| kind == "pipeline" && !name.contains("{{"));
-        needs.pipelines.extend(pipeline.map(str::to_owned));
-        let scripts = [options["id"].as_str().filter(|_| kind == "script"), options["if"]["id"].as_str()];
-        needs.scripts.extend(scripts.into_iter().flatten().map(str::to_owned));
-    }
-    needs
-}
-
 /// Names the first processor of a definition that nodes below feature level 8 lack.
 pub fn level_8_feature(definition: &Value) -> Option<String> {
     let (kind, _) = all_processors(definition).into_iter().find(|(kind, _)| ["attachment", "geoip"].contains(kind))?;
@@ -200,34 +174,10 @@ pub fn warnings(definition: &Value) -> BTreeSet<String> {
     lookups.filter_map(|(_, options)| Some(processors::missing_database(options)?.to_string())).collect()
 }
 
-/// The types and options of the processors at any depth.
-fn all_processors(definition: &Value) -> Vec<(&str, &Value)> {
-    let (mut all, mut lists) = (Vec::new(), vec![&definition["processors"], &definition["on_failure"]]);
-    while let Some(list) = lists.pop() {
-        for (kind, options) in listed(list) {
-            lists.extend([&options["on_failure"], &options["processor"]]);
-            all.push((kind, options));
-        }
-    }
-    all
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use serde_json::json;
-
-    #[test]
-    fn dependencies_are_collected_at_any_depth() {
-        let inner = json!({"pipeline": {"name": "a", "if": {"id": "condition"}, "on_failure": [{"script": {"id": "handler"}}]}});
-        let definition = json!({
-            "processors": [{"foreach": {"field": "f", "processor": inner}}, {"pipeline": {"name": "{{b}}"}}, {"script": "ctx.a = 1"}],
-            "on_failure": [{"pipeline": {"name": "c"}}],
-        });
-        let Needs { pipelines, scripts } = needs(&definition);
-        assert_eq!(Vec::from_iter(pipelines), ["a", "c"]);
-        assert_eq!(Vec::from_iter(scripts), ["condition", "handler"]);
-    }
 
     #[test]
     fn nesting_is_bounded() {

@@ -1,7 +1,7 @@
 //! The compiled pipelines of a node, with their statistics.
 
 use super::metric::Metric;
-use super::pipeline::{self, Pipeline};
+use super::pipeline::Pipeline;
 use super::search::SearchPipeline;
 use parking_lot::Mutex;
 use serde_json::{Map, Value, json};
@@ -12,6 +12,7 @@ use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock;
 use tandem_common::{Error, Result};
 use tandem_state::ClusterState;
+use tandem_state::definitions::listed_processors;
 use tokio::sync::Semaphore;
 
 /// The maximum number of blocking pool threads that pipelines may use.
@@ -97,7 +98,7 @@ impl IngestService {
         for id in state.ingest_pipelines.keys() {
             let Some(entry) = self.pipelines.get(&state.ingest_pipelines, id) else { continue };
             let compiled = entry.compiled.get().and_then(|compiled| compiled.as_ref().ok());
-            let processors = pipeline::listed(&entry.definition["processors"]).enumerate().map(|(position, (kind, options))| {
+            let processors = listed_processors(&entry.definition["processors"]).enumerate().map(|(position, (kind, options))| {
                 let metric = compiled.and_then(|pipeline| pipeline.processors.get(position)).map(|processor| processor.metric.to_json());
                 let parts = [Some(kind), options["name"].as_str().filter(|_| kind == "pipeline"), options["tag"].as_str()];
                 let name = parts.into_iter().flatten().collect::<Vec<_>>().join(":");

@@ -1,110 +1,79 @@
-//! The ingest pipelines, stored scripts and lifecycle policies that indices depend on: those that a leader sends, and those that a follower
-//! lacks.
+//! Stores the definitions that an auto-follow rule takes from its leader.
 
-use serde::{Deserialize, Serialize};
+use crate::lineage;
 use serde_json::Value;
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
-use tandem_common::script::StoredScripts;
-use tandem_common::settings::catalogue::{DEFAULT_PIPELINE, DEFAULT_SEARCH_PIPELINE, FINAL_PIPELINE};
-use tandem_state::{ClusterState, IndexMetadata};
+use std::time::Duration;
+use tandem_action::admin::scripts::{self, PutScriptRequest};
+use tandem_action::admin::search_pipelines;
+use tandem_action::{Services, ingest};
+use tandem_common::script::StoredScript;
+use tandem_common::security::User;
+use tandem_common::{Action, Context, Error, Result, Subject, log};
+use tandem_proto::history::WatchIndicesResponse;
+use tandem_state::command::lifecycle::{Expected, LifecycleCommand};
+use tandem_state::command::{Command, PutTemplate};
+use tandem_state::definitions::{Change, Definitions, Kind};
+use tandem_state::{ClusterState, FollowRule};
 
-/// The value of a pipeline setting that means no pipeline.
-const NONE: &str = "_none";
+const ACTION: Action = Action("cluster:admin/plugins/replication/definitions/put");
+/// The timeout for storing one definition.
+const PUT_LIMIT: Duration = Duration::from_secs(30);
 
-/// The definitions of a cluster, as sent to a follower.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct Definitions {
-    pub(crate) pipelines: BTreeMap<String, Arc<Value>>,
-    pub(crate) scripts: Arc<StoredScripts>,
-    pub(crate) policies: BTreeMap<String, Value>,
+/// Returns the context in which a rule stores one definition.
+pub(crate) fn context() -> Context {
+    Context::with_timeout(Subject::Node, ACTION, PUT_LIMIT)
 }
 
-impl Definitions {
-    pub(crate) fn of(state: &ClusterState) -> Self {
-        let policies = state.lifecycle.policies.iter().map(|(id, policy)| (id.clone(), policy.definition.clone())).collect();
-        Self { pipelines: state.ingest_pipelines.clone(), scripts: Arc::clone(&state.scripts), policies }
+/// Returns what [`sync_from_leader`] would store. Pure.
+pub(crate) fn changes(state: &ClusterState, rule: &FollowRule, there: &WatchIndicesResponse) -> Result<Vec<(Kind, Change)>> {
+    let mut sent = Definitions::sent_to_rule(&there.templates, &there.definitions)?;
+    if lineage::are_both_upgraded(state, &there.position) {
+        sent.keep_node_filters_of(state);
     }
+    Ok(sent.changes_for_rule(rule, state))
 }
 
-/// Returns (these pipelines and all that they call, the stored scripts that any of them runs). Pure.
-pub(crate) fn with_needs(stored: &BTreeMap<String, Arc<Value>>, mut waiting: Vec<String>) -> (BTreeSet<String>, BTreeSet<String>) {
-    let (mut pipelines, mut scripts) = (BTreeSet::new(), BTreeSet::new());
-    while let Some(id) = waiting.pop() {
-        let definition = stored.get(&id);
-        if pipelines.insert(id)
-            && let Some(definition) = definition
-        {
-            let needs = tandem_ingest::needs(definition);
-            waiting.extend(needs.pipelines);
-            scripts.extend(needs.scripts);
+/// Stores the rule's definitions that differ. All are tried, and the first failure is returned.
+///
+/// # Errors
+/// The definitions cannot be read, are not valid here, or conflict with the local ones.
+pub(crate) async fn sync_from_leader(services: &Services, rule: &FollowRule, there: &WatchIndicesResponse) -> Result<()> {
+    let mut first = Ok(());
+    for (kind, change) in changes(&services.cluster.state(), rule, there)? {
+        let (id, context) = (&change.name, context());
+        let stored = match change.template() {
+            Some(template) => {
+                let command = Command::PutTemplate(PutTemplate { name: id.clone(), create: false, template });
+                services.cluster.submit(&context, command).await.map(drop)
+            }
+            None => put(services, &context, (kind, id.clone()), change.read()?.unwrap_or_default(), rule.user.clone())
+                .await
+                .map_err(|error| Error::illegal_argument(format!("{} [{id}]: {error}", kind.name().trim_start_matches("ingest_")))),
+        };
+        match stored {
+            Ok(()) => log::info!(kind = kind.name(), id, "replicated a definition of the leader"),
+            Err(error) => first = first.and(Err(error)),
         }
     }
-    (pipelines, scripts)
+    first
 }
 
-/// The definitions that an index needs to behave as it did on its leader, and that this cluster lacks.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Lacks {
-    /// Its default and final pipeline, and those that they call. Writes fail without them.
-    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    pub pipelines: BTreeSet<String>,
-    /// The stored scripts that these pipelines run.
-    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    pub scripts: BTreeSet<String>,
-    /// Its default search pipeline.
-    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    pub search_pipelines: BTreeSet<String>,
-    /// The policy of the leader index, if no policy manages the index here.
-    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    pub policies: BTreeSet<String>,
-    /// Its data stream, if no index template lets it roll over.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub template_for: Option<String>,
-}
-
-impl Lacks {
-    /// Finds what an index lacks. `leader_policy` is empty if the leader index is not known to have one. Pure.
-    pub(crate) fn of(state: &ClusterState, index: &IndexMetadata, leader_policy: &str) -> Self {
-        let is_named = |id: &&str| !id.is_empty() && *id != NONE;
-        let own = [DEFAULT_PIPELINE.text(&index.settings), FINAL_PIPELINE.text(&index.settings)];
-        let (mut pipelines, mut scripts) =
-            with_needs(&state.ingest_pipelines, own.into_iter().filter(is_named).map(str::to_owned).collect());
-        pipelines.retain(|id| !state.ingest_pipelines.contains_key(id));
-        scripts.retain(|id| !state.scripts.contains_key(id));
-        let search =
-            Some(DEFAULT_SEARCH_PIPELINE.text(&index.settings)).filter(is_named).filter(|id| !state.search_pipelines.contains_key(*id));
-        let policy = Some(leader_policy).filter(|id| !id.is_empty() && !state.lifecycle.managed.contains_key(&index.uuid));
-        let stream = state.stream_writing_to(&index.name).filter(|stream| state.templates.for_stream(stream).is_err());
-        Self {
-            pipelines,
-            scripts,
-            search_pipelines: search.map(str::to_owned).into_iter().collect(),
-            policies: policy.map(str::to_owned).into_iter().collect(),
-            template_for: stream.cloned(),
+/// Stores a script or a pipeline as its request would, or a policy that runs as `user`. Does nothing for another kind.
+#[tandem_common::boxed]
+pub(crate) async fn put(services: &Services, context: &Context, name: (Kind, String), body: Value, user: Option<User>) -> Result<()> {
+    let (kind, id) = name;
+    match kind {
+        Kind::Script => scripts::put(services, context, PutScriptRequest { id, script: script_of(&body)?, context: None }).await.map(drop),
+        Kind::IngestPipeline => ingest::put(services, context, id, body).await.map(drop),
+        Kind::SearchPipeline => search_pipelines::put(services, context, id, body).await.map(drop),
+        Kind::Policy => {
+            let put = LifecycleCommand::PutPolicy { id, definition: body, user, expected: Expected::Anything };
+            services.cluster.submit(context, Command::Lifecycle(Box::new(put))).await.map(drop)
         }
+        _ => Ok(()),
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use serde_json::json;
-
-    #[test]
-    fn pipeline_dependencies_are_transitive_and_may_be_cyclic() {
-        let calls = |id: &str| json!({"pipeline": {"name": id}});
-        let stored = BTreeMap::from([
-            ("a".to_owned(), Arc::new(json!({"processors": [calls("b"), calls("missing")]}))),
-            ("b".to_owned(), Arc::new(json!({"processors": [calls("a"), {"script": {"id": "s"}}]}))),
-            ("other".to_owned(), Arc::new(json!({"processors": [{"script": {"id": "t"}}]}))),
-        ]);
-        let (pipelines, scripts) = with_needs(&stored, vec!["a".into()]);
-        assert_eq!(
-            (Vec::from_iter(pipelines), Vec::from_iter(scripts)),
-            (vec!["a".to_owned(), "b".into(), "missing".into()], vec!["s".to_owned()])
-        );
-    }
+pub(crate) fn script_of(body: &Value) -> Result<StoredScript> {
+    serde_json::from_value(body.clone()).map_err(|error| Error::illegal_argument(format!("the script cannot be read: {error}")))
 }

@@ -1,6 +1,5 @@
 //! Serves the metadata requests of follower clusters: the cluster's nodes, its indices, and the upstream leaders of an index.
 
-use super::definitions::Definitions;
 use super::lineage;
 use super::status::describe_request;
 use bytes::Bytes;
@@ -13,6 +12,7 @@ use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, Result};
 use tandem_indices::history::guard::{Follower, VALIDATE};
 use tandem_proto::history as wire;
+use tandem_state::definitions::KeptDefinitions;
 use tandem_state::{ClusterState, IndexMetadata, IndexState};
 
 /// The timeout for a request to an upstream leader.
@@ -79,7 +79,7 @@ pub async fn watch(services: &Services, context: &Context, request: wire::WatchI
         position: lineage::write(state.position().as_ref()),
         indices,
         templates: if request.with_templates { to_bytes(&state.templates.for_rule_at(request.feature_level))? } else { Bytes::new() },
-        definitions: if request.with_definitions { to_bytes(&Definitions::of(&state))? } else { Bytes::new() },
+        definitions: if request.with_definitions { to_bytes(&KeptDefinitions::of(&state))? } else { Bytes::new() },
     })
 }
 
@@ -97,7 +97,7 @@ fn watcher<'a>(services: &Services, context: &'a Context, request: &wire::WatchI
 fn watched(state: &ClusterState, follower: &Follower<'_>, request: &wire::WatchIndicesRequest) -> (String, Vec<wire::WatchedIndex>) {
     let mut hasher = std::hash::DefaultHasher::new();
     if request.with_definitions {
-        to_bytes(&Definitions::of(state)).unwrap_or_default().hash(&mut hasher);
+        to_bytes(&KeptDefinitions::of(state)).unwrap_or_default().hash(&mut hasher);
     }
     if request.with_templates {
         // Ignore serialization errors here: such templates could not be sent either.

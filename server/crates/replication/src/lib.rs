@@ -14,7 +14,7 @@ pub mod api;
 pub mod bridge;
 pub mod bulk;
 mod bulk_tasks;
-pub mod definitions;
+mod definitions;
 pub mod delay;
 pub mod deleted;
 mod drain;

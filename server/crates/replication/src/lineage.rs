@@ -23,6 +23,11 @@ pub(crate) fn read(state: &ClusterState, sent: &[u8]) -> Option<StatePosition> {
     serde_json::from_slice(sent).ok().filter(|_| state.feature_level >= feature_level::STATE_LINEAGE)
 }
 
+/// Whether this cluster and the leader that has sent this position are both at feature level 11. No earlier one has positions.
+pub(crate) fn are_both_upgraded(state: &ClusterState, sent: &[u8]) -> bool {
+    read(state, sent).is_some()
+}
+
 /// On the leader: refuses a follower that has taken metadata from a state that this cluster has lost.
 ///
 /// # Errors

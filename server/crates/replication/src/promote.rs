@@ -3,7 +3,6 @@
 //! Each follower first gets time to catch up, if its leader is reachable. Replication is then stopped, which makes the index writable with
 //! its own history. The response reports the missing operations per shard, and what the index needs and this cluster lacks.
 
-use super::definitions::Lacks;
 use super::drain::{Drain, LOOK_INTERVAL};
 use super::groups::refuse_member;
 use super::status::{ShardStatus, SharedHistory, StatusDetails, ask_leader, describe_request, progress};
@@ -14,6 +13,7 @@ use tandem_action::requests::{ForkStats, copy_stats};
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result, join_in_batches, planted, poll_until};
 use tandem_security::access;
+use tandem_state::definitions::Lacks;
 use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry, ReplicationState, resolve};
 
 /// How many indices are promoted at once.

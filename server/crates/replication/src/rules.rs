@@ -1,6 +1,5 @@
 //! Creates, pauses, deletes and lists auto-follow rules.
 
-use super::follower::definitions;
 use super::{CcrServices, bridge, names, overrides, roles, synchronous};
 use std::time::Duration;
 use tandem_action::Services;
@@ -88,15 +87,11 @@ pub(crate) async fn authorized(
     if rule.accepts_filtered_source {
         bridge::follower::check_filtered_source(services, &rule.leader_alias)?;
     }
-    let is_rest = bridge::is_rest(&services.settings, &rule.leader_alias);
-    if is_rest {
+    if bridge::is_rest(&services.settings, &rule.leader_alias) {
         bridge::follower::check_rule(services, context, &rule)?;
     }
     let request = wire::WatchIndicesRequest { user: roles::user_of(context)?, ..watch_request(&state, &rule) };
     let there = bridge::follower::watch_indices(services, &rule.leader_alias, request, ASK_LIMIT).await?;
-    if !rule.kept.is_empty() && !is_rest {
-        definitions::read(&there.definitions)?;
-    }
     resolve::refuse_read_only(&state)?;
     overrides::check(&rule.settings)?;
     context.warnings.extend(warnings(&rule.settings));

@@ -1,7 +1,7 @@
 //! What replication has deleted and can still bring back. A deleted index is stored as a [retired](crate::retired) one that expires.
 
+use super::definitions::Change;
 use super::retired::Retired;
-use super::standby::Change;
 use super::{ClusterState, DiskLevel, FilledFrom};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeSet, VecDeque};

@@ -10,6 +10,7 @@
 
 pub mod allocation;
 pub mod command;
+pub mod definitions;
 pub mod delay;
 pub mod deleted;
 mod disk;

@@ -24,6 +24,11 @@ pub struct Lifecycle {
 }
 
 impl Lifecycle {
+    /// Keeps the numbers that this cluster gives out after a promotion above one that it has taken from its leader.
+    pub(crate) fn count_on_from(&mut self, taken: Option<u64>) {
+        self.next_seq_no = self.next_seq_no.max(taken.map_or(0, |taken| taken.saturating_add(1)));
+    }
+
     /// Whether a policy deleted the follower of this leader index, so that no auto-follow rule may fetch it again.
     pub fn was_deleted(&self, leader_index: &IndexUuid) -> bool {
         self.deleted_leaders.contains(leader_index)

@@ -81,6 +81,17 @@ pub struct LegacyTemplate {
     pub aliases: BTreeMap<String, AliasMetadata>,
 }
 
+/// A template of one of the three kinds.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum NewTemplate {
+    /// A component template.
+    Component(ComponentTemplate),
+    /// A composable template.
+    Composable(IndexTemplate),
+    /// A legacy template.
+    Legacy(LegacyTemplate),
+}
+
 /// What templates contribute to one index.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Layers {

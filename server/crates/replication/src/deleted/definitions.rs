@@ -13,7 +13,8 @@ use tandem_security::{access, audit};
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
 use tandem_state::command::standby::RestoreDefinition;
-use tandem_state::standby::{Change, Definitions, Kind, OWN_ADMINISTRATOR};
+use tandem_state::definitions::{Change, Definitions, Guard, Kind};
+use tandem_state::standby::OWN_ADMINISTRATOR;
 
 /// The timeout for the leader's commit, and for this cluster to take it.
 const RESTORE_LIMIT: Duration = Duration::from_secs(30);
@@ -25,47 +26,17 @@ pub(super) enum Need {
     Delete,
 }
 
-/// What guards the requests that make a kind of definition.
-enum Guard {
-    Permission(String),
-    /// An endpoint of the security API.
-    Endpoint(&'static str),
-    FullAdmin,
-}
-
-fn guard(definition: &Change, need: Need) -> Guard {
-    let permission = |prefix: &str, create: &str, delete: &str| {
-        Guard::Permission(format!("{prefix}/{}", if matches!(need, Need::Create) { create } else { delete }))
-    };
-    match Kind::named(&definition.kind) {
-        Some(Kind::User) => Guard::Endpoint("INTERNALUSERS"),
-        Some(Kind::Role) => Guard::Endpoint("ROLES"),
-        Some(Kind::RoleMapping) => Guard::Endpoint("ROLESMAPPING"),
-        Some(Kind::ActionGroup) => Guard::Endpoint("ACTIONGROUPS"),
-        Some(Kind::Tenant) => Guard::Endpoint("TENANTS"),
-        Some(Kind::ComponentTemplate) => permission("cluster:admin/component_template", "put", "delete"),
-        Some(Kind::IndexTemplate) => permission("indices:admin/index_template", "put", "delete"),
-        Some(Kind::LegacyTemplate) => permission("indices:admin/template", "put", "delete"),
-        Some(Kind::IngestPipeline) => permission("cluster:admin/ingest/pipeline", "put", "delete"),
-        Some(Kind::SearchPipeline) => permission("cluster:admin/search/pipeline", "put", "delete"),
-        Some(Kind::Script) => permission("cluster:admin/script", "put", "delete"),
-        Some(Kind::Policy) => permission("cluster:admin/opendistro/ism/policy", "write", "delete"),
-        Some(Kind::WorkloadGroup) => permission("cluster:admin/opensearch/wlm/workload_group", "_create", "_delete"),
-        Some(Kind::Repository) => permission("cluster:admin/repository", "put", "delete"),
-        Some(Kind::SnapshotPolicy) => permission("cluster:admin/opensearch/snapshot_management/policy", "write", "delete"),
-        Some(Kind::NotificationChannel) => permission("cluster:admin/opensearch/notifications/configs", "create", "delete"),
-        Some(Kind::Setting) => permission("cluster:admin/settings", "update", "update"),
-        Some(Kind::ApiToken | Kind::SignIn | Kind::Salt | Kind::AwaitedPipeline | Kind::Member | Kind::AnalysisFile) | None => {
-            Guard::FullAdmin
-        }
-    }
+fn guard(definition: &Change) -> Guard {
+    Kind::named(&definition.kind).map_or(Guard::FullAdmin, Kind::guard)
 }
 
 /// Whether the user may see that a definition was deleted.
 pub(super) fn is_shown(services: &CcrServices, context: &Context, definition: &Change) -> bool {
-    match guard(definition, Need::Create) {
-        Guard::Permission(action) => access::Caller::of(&services.access, context).is_none_or(|user| user.grants.allows_cluster(&action)),
-        Guard::Endpoint(_) | Guard::FullAdmin => {
+    match guard(definition) {
+        Guard::Permission(prefix, create, _) => {
+            access::Caller::of(&services.access, context).is_none_or(|user| user.grants.allows_cluster(&format!("{prefix}/{create}")))
+        }
+        Guard::Endpoint(_) | Guard::FullAdmin | Guard::NoRequest => {
             Caller::of(services, context).ok().is_none_or(|user| user.has_api_access(&services.settings))
         }
     }
@@ -73,14 +44,17 @@ pub(super) fn is_shown(services: &CcrServices, context: &Context, definition: &C
 
 /// Requires the permission of the request that creates or deletes such a definition.
 pub(super) fn require(services: &CcrServices, context: &Context, definition: &Change, need: Need) -> Result<()> {
-    match guard(definition, need) {
-        Guard::Permission(action) => access::require_cluster(&services.access, context, &[&action]),
+    match guard(definition) {
+        Guard::Permission(prefix, create, delete) => {
+            let action = format!("{prefix}/{}", if matches!(need, Need::Create) { create } else { delete });
+            access::require_cluster(&services.access, context, &[&action])
+        }
         Guard::Endpoint(endpoint) => {
             let method = if matches!(need, Need::Create) { "PUT" } else { "DELETE" };
             let refusal = Caller::of(services, context).ok().and_then(|user| user.refusal(services, context, endpoint, method));
             refusal.map_or(Ok(()), |reason| Err(Error::named("security_exception", 403, reason)))
         }
-        Guard::FullAdmin => require_full_admin(services, context, &format!("a deleted {}", definition.kind)),
+        Guard::FullAdmin | Guard::NoRequest => require_full_admin(services, context, &format!("a deleted {}", definition.kind)),
     }
 }
 
@@ -106,7 +80,7 @@ pub(super) async fn restore(
     let request = RestoreOnLeader(roles::leader_role(group.rule.roles.as_ref()), command);
     call(services, (&group.rule.leader_alias, &group.peer), request, RESTORE_LIMIT).await?;
     let is_back =
-        |now: &ClusterState| (Definitions::of_cluster(now).change(&definition.kind, &definition.name) == *definition).then_some(());
+        |now: &ClusterState| Definitions::of_cluster(now).change(&definition.kind, &definition.name).is_like(definition).then_some(());
     if group.is_paused() || services.cluster.wait_for(&own(context), is_back).await.is_none() {
         context.warnings.extend([format!("it is restored on the leader [{}], and has not arrived here yet", group.peer.name)]);
     }
@@ -120,7 +94,7 @@ pub(super) async fn restore(
 fn has_admin_level(services: &CcrServices, state: &ClusterState, command: &RestoreDefinition) -> Result<bool> {
     let mut after = state.clone();
     command.apply(&mut after)?;
-    let is_of_admins = matches!(guard(&command.definition, Need::Create), Guard::FullAdmin)
+    let is_of_admins = matches!(guard(&command.definition), Guard::FullAdmin)
         || (command.definition.kind == Kind::User.name() && command.definition.name == OWN_ADMINISTRATOR);
     Ok(state.security.as_ref().zip(after.security.as_ref()).is_some_and(|(old, new)| is_of_admins || needs_admin_level(services, old, new)))
 }
@@ -135,14 +109,20 @@ fn author_of(definition: &Change) -> Option<String> {
 /// # Errors
 /// The definition has the admin level. This cluster has not deleted it, and the standby may not store definitions here.
 pub(crate) async fn restore_for_standby(services: &CcrServices, context: &Context, command: RestoreDefinition) -> Result<()> {
-    let (state, Change { kind, name, .. }) = (services.cluster.state(), &command.definition);
+    let (state, asked) = (services.cluster.state(), &command.definition);
+    let Change { kind, name, .. } = asked;
+    let present = Definitions::of_cluster(&state).change(kind, name);
+    let deleted = state.deleted_definitions.0.iter().rev().map(|one| &one.definition);
+    // A template gets this cluster's filters that name nodes, not the standby's.
+    let known = std::iter::once(&present).chain(deleted).find(|one| one.is_like(asked)).cloned();
+    let is_known = known.is_some();
+    let definition = known.unwrap_or_else(|| asked.with_node_filters(&present.node_filters()));
+    let command = RestoreDefinition { definition, overwrite: command.overwrite };
     if has_admin_level(services, &state, &command)? {
         let reason =
             format!("{kind} [{name}] has the admin level; restore it on the leader [{}], or after a promotion", state.cluster_name);
         return Err(Error::named("security_exception", 403, reason));
     }
-    let is_known = Definitions::of_cluster(&state).change(kind, name) == command.definition
-        || state.deleted_definitions.0.iter().any(|one| one.definition == command.definition);
     if !is_known && access::require_cluster(&services.access, context, &[roles::PUT_DEFINITIONS]).is_err() {
         let reason = format!(
             "cluster [{}] has no record of {kind} [{name}], and [{STANDBY_ALLOWED_CLUSTERS}] does not let its standby write there. Give the \

@@ -4,8 +4,7 @@
 //! derives the indices to start from the states of both clusters, so a task can restart on another node without a handover.
 
 use super::super::api::{self, StartRequest};
-use super::super::{lineage, names, resync, roles};
-use super::{definitions, templates};
+use super::super::{definitions, lineage, names, resync, roles};
 use crate::CcrServices;
 use crate::bridge::Connection;
 use crate::bridge::migrate::{self, PolicyCheck};
@@ -152,12 +151,8 @@ impl RuleTask {
         let is_noted = *noted == hash && state.position_of_rule(&self.rule).is_some();
         if let Some(position) = lineage::read(&state, &there.position).filter(|_| !is_noted) {
             // At first this cluster may have versions of its own, such as those that it acknowledged as the leader.
-            let mut replaced = Vec::new();
-            if noted.is_none() {
-                replaced = definitions::differing(&state, &self.rule, &there.definitions);
-                replaced.extend(templates::differing(&self.rule.templates, &there.templates, &state.templates));
-            }
-            let replaced = replaced.into_iter().map(|(kind, name)| (kind.name().to_owned(), name)).collect();
+            let replaced = if noted.is_none() { definitions::changes(&state, &self.rule, there).unwrap_or_default() } else { Vec::new() };
+            let replaced = replaced.into_iter().map(|(_, change)| (change.kind, change.name)).collect();
             let note = Command::NoteLeaderPosition(NoteLeaderPosition { rule: self.rule.position_key(), position, replaced });
             self.services.cluster.submit(&Context::with_timeout(Subject::Node, ACTION, START_LIMIT), note).await?;
             *noted = hash;
@@ -188,17 +183,7 @@ impl RuleTask {
                 *due = clock::now() + connection.poll_interval() * POLLS_PER_DEFINITIONS;
                 migrate::keep_definitions(services, &connection, rule, self.check).await
             }
-            (Ok(()), None) => {
-                // Sync pipelines first, so that no index is created from a template whose pipeline is missing.
-                let kept =
-                    if rule.kept.is_empty() { Ok(()) } else { definitions::sync_from_leader(services, rule, &there.definitions).await };
-                let templates = if rule.templates.is_empty() {
-                    Ok(())
-                } else {
-                    templates::sync_from_leader(&services.cluster, &rule.templates, &there.templates).await
-                };
-                kept.and(templates)
-            }
+            (Ok(()), None) => definitions::sync_from_leader(services, rule, there).await,
             (refused, _) => refused,
         };
         if let Err(error) = &taken {

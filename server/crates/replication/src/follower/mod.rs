@@ -5,13 +5,11 @@
 
 pub(crate) mod auto_pause;
 pub mod autofollow;
-pub(crate) mod definitions;
 mod delta;
 mod fork;
 mod index_task;
 pub(crate) mod metadata;
 mod shard_task;
-mod templates;
 
 use crate::CcrServices;
 use futures::FutureExt as _;

@@ -1,6 +1,5 @@
 //! The calls of `Region.Operate`. They are sent as JSON, so their names on the wire must not change between releases.
 
-use crate::readiness::Digests;
 use crate::{CcrServices, roles};
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
@@ -14,7 +13,7 @@ use tandem_proto::region as wire;
 use tandem_state::command::standby::RestoreDefinition;
 use tandem_state::groups::Peer;
 use tandem_state::operations::{Definition, Operation, Outcome, Scope};
-use tandem_state::standby::Definitions;
+use tandem_state::definitions::{Definitions, Digests};
 use tandem_state::{LeaderVersions, UseRoles};
 
 /// The timeout of a call that waits for nothing but a commit.
@@ -78,6 +77,8 @@ calls! {
     GetDigests(role: String) -> Digests, "Digests";
     /// The same for the standby of the called cluster, of all that it takes.
     GetStandbyDigests(role: String) -> Definitions, "StandbyDigests";
+    /// The same for the templates without their filters that name nodes. Needs feature level 11.
+    GetTemplateDigests(role: String) -> Digests, "TemplateDigests";
     /// Restores a deleted definition, for the standby with this `leader_cluster_role`.
     RestoreOnLeader(role: String, command: RestoreDefinition) -> (), "RestoreDefinition";
 }

@@ -20,7 +20,7 @@ mod steps;
 mod switch;
 
 pub use api::{allow, cancel, get, list, submit_request};
-pub(crate) use calls::{GetDigests, GetStandbyDigests, RestoreOnLeader, call};
+pub(crate) use calls::{GetDigests, GetStandbyDigests, GetTemplateDigests, RestoreOnLeader, call};
 pub use plan::{OperationRequest, Selection};
 pub(crate) use rebuilt::refuse_empty_leader;
 pub use serve::answer_operate;

@@ -2,7 +2,7 @@
 
 use super::calls::{self, Call, Replacement, Request as _, Status};
 use super::{change, full_disk, handover, rebuilt, require_level, switch};
-use crate::{CcrServices, deleted, readiness, standby};
+use crate::{CcrServices, deleted, standby};
 use bytes::Bytes;
 use std::sync::Arc;
 use tandem_common::{Context, Error, Result, Subject};
@@ -10,6 +10,7 @@ use tandem_indices::history::guard::Follower;
 use tandem_proto::region as wire;
 use tandem_state::ClusterState;
 use tandem_state::command::operations::Progress;
+use tandem_state::definitions::Digests;
 use tandem_state::groups::{Group, Peer};
 use tandem_state::operations::{Kind, Operation, Outcome, Step};
 
@@ -47,7 +48,11 @@ async fn answer(services: &CcrServices, context: &Context, state: &Arc<ClusterSt
     match call {
         Call::GetDigests(role) => {
             Follower::of(&services.access, context, &role, &[])?.require_definitions()?;
-            calls::GetDigests::reply(&readiness::Digests::of(state))
+            calls::GetDigests::reply(&Digests::of(state))
+        }
+        Call::GetTemplateDigests(role) => {
+            Follower::of(&services.access, context, &role, &[])?.require_definitions()?;
+            calls::GetTemplateDigests::reply(&Digests::without_node_filters(state))
         }
         Call::GetStandbyDigests(role) => {
             let group = standby_group(services, context, state, caller, &role)?;

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result};
-use tandem_proto::history::{WatchIndicesRequest, WatchedIndex};
+use tandem_proto::history::{WatchIndicesRequest, WatchIndicesResponse, WatchedIndex};
 use tandem_state::allocation::unplaced;
 use tandem_state::groups::{Group, Peer};
 use tandem_state::streams::split_backing_name;
@@ -202,7 +202,7 @@ pub(super) async fn list(
     alias: &str,
     use_roles: Option<&UseRoles>,
     limit: Duration,
-) -> Result<(Peer, Vec<WatchedIndex>)> {
+) -> Result<(Peer, WatchIndicesResponse)> {
     let (role, user) = (roles::leader_role(use_roles), roles::user_of(context)?);
     let request = WatchIndicesRequest { current: true, role, user, ..WatchIndicesRequest::default() };
     // Only a call reveals that an idle connection is broken.
@@ -214,7 +214,7 @@ pub(super) async fn list(
     };
     let response =
         clock::timeout(limit, attempts).await.unwrap_or_else(|| Err(Error::unreachable(format!("[{alias}] does not answer in time"))))?;
-    Ok((Peer { uuid: response.cluster_uuid, name: response.cluster_name }, response.indices))
+    Ok((Peer { uuid: response.cluster_uuid.clone(), name: response.cluster_name.clone() }, response))
 }
 
 /// Returns the current indices of the cluster `peer`.
@@ -228,8 +228,8 @@ pub(crate) async fn list_leader(
     to: (&str, &Peer),
     use_roles: Option<&UseRoles>,
 ) -> Result<Vec<WatchedIndex>> {
-    let (reached, indices) = list(services, context, to.0, use_roles, LIST_LIMIT).await?;
-    if reached.uuid == to.1.uuid { Ok(indices) } else { Err(other_cluster(to.0, &reached)) }
+    let (reached, listed) = list(services, context, to.0, use_roles, LIST_LIMIT).await?;
+    if reached.uuid == to.1.uuid { Ok(listed.indices) } else { Err(other_cluster(to.0, &reached)) }
 }
 
 pub(super) fn other_cluster(alias: &str, reached: &Peer) -> Error {

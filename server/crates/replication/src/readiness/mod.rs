@@ -8,21 +8,19 @@ mod members;
 mod placement;
 
 pub use digests::Differences;
-pub(crate) use digests::Digests;
 pub(crate) use last_seen::LastSeen;
 pub use last_seen::{remotes_as_last_seen, start};
 pub(crate) use members::{Members, Source, list_leader, refuse_halted, refuse_halted_index, unfollowed};
 
-use super::definitions::Lacks;
-use super::operations::{GetDigests, GetStandbyDigests, call};
 use super::status::Lag;
-use super::{CcrServices, groups, lead, roles, standby, stats, synchronous};
+use super::{CcrServices, groups, lead, roles, stats, synchronous};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::{Context, Error, Result};
 use tandem_proto::history::WatchedIndex;
 use tandem_security::access;
+use tandem_state::definitions::{Lacks, Needed};
 use tandem_state::groups::{Group, Peer};
 use tandem_state::{ClusterState, UseRoles};
 
@@ -154,17 +152,9 @@ fn leaders_of(state: &ClusterState) -> BTreeMap<&String, Option<&UseRoles>> {
 #[tandem_common::boxed]
 async fn survey(services: &CcrServices, context: &Context, alias: &str, use_roles: Option<&UseRoles>) -> Result<Survey> {
     // The connection's own permissions show more of what no follower covers than the role of one follower does.
-    let (peer, indices) = members::list(services, &Context::background(context.action), alias, None, ASK_LIMIT).await?;
+    let (peer, listed) = members::list(services, &Context::background(context.action), alias, None, ASK_LIMIT).await?;
     let (state, role) = (services.cluster.state(), roles::leader_role(use_roles));
-    let compared = async {
-        let Some(group) = state.followed_standby_group().filter(|group| group.peer.uuid == peer.uuid) else {
-            let there = call(services, (alias, &peer), GetDigests(role), ASK_LIMIT).await?;
-            return Ok(there.compare(&Digests::of(&state)));
-        };
-        let there = call(services, (alias, &peer), GetStandbyDigests(role), ASK_LIMIT).await?;
-        Ok(digests::of_standby(standby::differences(&state, &there, &standby::definitions(&state, group).await?.without_contents())))
-    };
-    let mut differences: Result<_> = compared.await;
+    let mut differences = digests::compare(services, (alias, &peer), &role, &listed.position).await;
     if !access::is_unlimited(&services.access, context) {
         differences.iter_mut().for_each(digests::withhold_security);
     }
@@ -175,7 +165,7 @@ async fn survey(services: &CcrServices, context: &Context, alias: &str, use_role
     }
     let outcomes = tandem_common::join_all(asked).await;
     let rejoin_obstacles = followed.into_iter().zip(outcomes).filter_map(|(name, outcome)| Some((name, outcome.err()?))).collect();
-    Ok(Survey { peer, indices, differences, rejoin_obstacles })
+    Ok(Survey { peer, indices: listed.indices, differences, rejoin_obstacles })
 }
 
 #[tandem_common::boxed]
@@ -259,7 +249,7 @@ async fn check_group(
     );
     let mut findings = Findings::of(alias, survey, members, lag_max, &|_| true);
     findings.cluster_name.clone_from(&group.peer.name);
-    let kept = digests::Needed::by(&state, group);
+    let kept = Needed::by(&state, group);
     if !kept.is_empty() {
         findings.add_definitions(survey, &|kind, name| kept.has(kind, name));
     }

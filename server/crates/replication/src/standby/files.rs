@@ -7,8 +7,9 @@ use tandem_analysis::{AnalyzerRegistry, FileCopy, has_word_file, read_word_file,
 use tandem_cluster::ClusterService;
 use tandem_common::{Error, Result, Settings, blocking, log};
 use tandem_state::ClusterState;
+use tandem_state::definitions::{Definitions, Kind};
 use tandem_state::groups::Group;
-use tandem_state::standby::{Definitions, Kind, analysis_files_of};
+use tandem_state::standby::analysis_files_of;
 
 /// The largest file that is carried.
 const FILE_BYTES_MAX: u64 = 8 << 20;

@@ -12,13 +12,14 @@ pub(crate) use checks::{check_cluster, check_options, check_request};
 pub(crate) use files::check_with_copies;
 pub use files::offer_file_copies;
 pub(crate) use serve::{Offer, check_caller};
-pub(crate) use take::{Taking, ask, log_replaced, plan, read};
+pub(crate) use take::{ask, log_replaced, plan, read};
 
 use std::sync::Arc;
 use tandem_common::{Result, blocking};
 use tandem_state::ClusterState;
+use tandem_state::definitions::{Definitions, Difference, Mismatch};
 use tandem_state::groups::Group;
-use tandem_state::standby::{Definitions, Difference, Mismatch, OwnEntries};
+use tandem_state::standby::OwnEntries;
 
 /// Returns the definitions of this cluster, with the analysis files as this node reads them.
 ///

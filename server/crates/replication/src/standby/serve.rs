@@ -7,12 +7,12 @@ use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use tandem_action::Services;
 use tandem_common::json::to_bytes;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, feature_level};
 use tandem_indices::history::guard::Follower;
 use tandem_proto::region as wire;
 use tandem_state::ClusterState;
+use tandem_state::definitions::Definitions;
 use tandem_state::groups::Group;
-use tandem_state::standby::Definitions;
 
 /// Checks that the peer of `group` may have this cluster's definitions. Returns whether this cluster is secured.
 pub(crate) fn check_caller(services: &Services, state: &ClusterState, group: &Group, follower: &Follower<'_>) -> Result<bool> {
@@ -56,6 +56,10 @@ impl Offer {
         self.source = Some((Arc::clone(state), of_indices));
         let mut hasher = std::hash::DefaultHasher::new();
         (of_indices, &self.digests).hash(&mut hasher);
+        // From that level on the standby takes templates in another way, so it is to look at them again.
+        if state.feature_level.min(request.feature_level) >= feature_level::FOLLOWER_PLACEMENT {
+            hasher.write_u32(feature_level::FOLLOWER_PLACEMENT);
+        }
         Ok(hasher.finish().max(1))
     }
 

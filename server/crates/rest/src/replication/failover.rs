@@ -9,9 +9,9 @@ use http::Method;
 use serde_json::{Map, Value, json};
 use std::time::Duration;
 use tandem_common::{Action, Result};
-use tandem_replication::definitions::Lacks;
 use tandem_replication::promote::{self, PromoteRequest, Promoted};
 use tandem_replication::verify::{self, Depth, VerifiedShard};
+use tandem_state::definitions::Lacks;
 
 const PARSER: &str = "PromoteReplicationRequestParser";
 /// The default for `drain_timeout`: how long a promotion waits for the leader's remaining operations.

@@ -51,6 +51,7 @@ mod voting;
 pub mod workload;
 
 pub use crate::facts::Facts;
+pub use crate::templates::NewTemplate;
 pub use aliases::{AliasChange, UpdateAliases};
 pub use changed::changed_by;
 pub use chunk::Chunk;
@@ -71,7 +72,7 @@ pub use retired::RestoreRetired;
 pub use scripts::{DeleteScript, PutScript};
 pub use search_pipelines::{DeleteSearchPipelines, PutSearchPipeline};
 pub use shards::{PrimaryClaim, ShardFailed, ShardStarted};
-pub use templates::{DeleteTemplates, NewTemplate, PutTemplate, TemplateKind};
+pub use templates::{DeleteTemplates, PutTemplate, TemplateKind};
 pub use update_settings::{Configure, UpdateClusterSettings, UpdateIndexSettings};
 pub use voting::ChangeVotingExclusions;
 

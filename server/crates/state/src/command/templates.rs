@@ -1,6 +1,7 @@
 //! Stores and deletes templates. The submitter has validated their content; only the checks that involve other templates are made here.
 
-use crate::{ClusterState, ComponentTemplate, IndexTemplate, LegacyTemplate, Templates};
+use crate::templates::NewTemplate;
+use crate::{ClusterState, IndexTemplate, Templates};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,17 +17,6 @@ pub struct PutTemplate {
     pub create: bool,
     /// The template.
     pub template: NewTemplate,
-}
-
-/// A template of one of the three kinds.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub enum NewTemplate {
-    /// A component template.
-    Component(ComponentTemplate),
-    /// A composable template.
-    Composable(IndexTemplate),
-    /// A legacy template.
-    Legacy(LegacyTemplate),
 }
 
 /// The kinds of template.
@@ -210,7 +200,7 @@ fn refuse_in_use(names: &[String], templates: &Templates) -> Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::TemplateParts;
+    use crate::{ComponentTemplate, TemplateParts};
 
     fn composable(name: &str, pattern: &str, priority: i64, component: &str) -> PutTemplate {
         let template = IndexTemplate {

@@ -1,7 +1,7 @@
 //! How far a follower has taken the metadata of a group: the follower's record of each member, and the leader's record of its follower.
 
 use super::Group;
-use crate::standby::Definitions;
+use crate::definitions::Definitions;
 use crate::{AliasMetadata, ClusterState, IndexMetadata, differing_keys};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,7 +1,7 @@
 //! Keeps templates from a follower whose release could make no working index from them.
 
-use super::{Definitions, Kind};
 use crate::Templates;
+use crate::definitions::{Definitions, Kind};
 use serde_json::Value;
 use tandem_common::{Error, Result, feature_level};
 use tandem_mapping::level_11_template_field;

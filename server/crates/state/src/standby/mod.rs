@@ -1,13 +1,14 @@
-//! A standby of the whole cluster: the follower of a group with the option `standby`, which also has its leader's [`Definitions`].
+//! A standby of the whole cluster: the follower of a group with the option `standby`, which also has its leader's
+//! [definitions](crate::definitions).
 
-mod definitions;
 mod follower_level;
-mod kind;
+mod member;
 mod own;
+mod taking;
 
-pub use definitions::{Change, Definitions, Difference, Member, Mismatch};
-pub use kind::Kind;
+pub use member::Member;
 pub use own::{OWN_ADMINISTRATOR, OwnEntries, is_carried_setting};
+pub use taking::Taking;
 
 use super::ClusterState;
 use super::groups::{Group, Peer};
@@ -93,6 +94,11 @@ impl ClusterState {
              [{group}]"
         );
         Err(Error::named("cluster_block_exception", 403, reason))
+    }
+
+    /// Whether a template or an index names an analysis file. Its copy then stays: a retired index could not be opened without it.
+    pub(crate) fn names_analysis_file(&self, path: &str) -> bool {
+        self.analysis_files_named(self.indices.values().map(|index| &*index.settings)).contains(path)
     }
 
     /// Returns the paths of the analysis files that the templates and these index settings name.

@@ -1,6 +1,7 @@
 //! What each of the two clusters keeps for itself.
 
 use crate::ClusterState;
+use crate::definitions::Kind;
 use crate::trust::trusted_clusters;
 use std::collections::BTreeSet;
 
@@ -73,5 +74,16 @@ impl OwnEntries {
             }
         }
         own
+    }
+
+    /// Whether the standby keeps its own definition of this kind and name.
+    pub fn keeps(&self, kind: &str, name: &str) -> bool {
+        match Kind::named(kind) {
+            Some(Kind::User) => name == OWN_ADMINISTRATOR,
+            Some(Kind::Role) => self.roles.contains(name),
+            Some(Kind::ActionGroup) => self.action_groups.contains(name),
+            Some(Kind::Setting) => !is_carried_setting(name),
+            _ => false,
+        }
     }
 }

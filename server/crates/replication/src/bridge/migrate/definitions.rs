@@ -6,23 +6,25 @@ use crate::CcrServices;
 use crate::bridge::push::target::FENCE;
 use crate::bridge::translate::{self, Note, Product, ServerVersion, Verdict};
 use crate::bridge::{Connection, Method};
-use serde_json::Value;
+use crate::definitions::{self, script_of};
+use serde_json::{Value, to_value};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_action::admin::scripts::{self, PutScriptRequest};
-use tandem_action::admin::{search_pipelines, template_body, templates};
-use tandem_action::ingest;
-use tandem_common::script::{StoredScript, StoredScripts};
+use tandem_action::admin::{template_body, templates};
+use tandem_common::script::StoredScripts;
+use tandem_common::security::User;
 use tandem_common::settings::catalogue::MAX_INGEST_PROCESSORS;
-use tandem_common::{Context, Error, Result, Settings, budget};
+use tandem_common::{Context, Result, Settings, budget};
 use tandem_ingest::search::SearchPipeline;
+use tandem_state::definitions::Kind;
 
-pub(super) const SCRIPT: &str = "script";
-pub(super) const INGEST_PIPELINE: &str = "ingest_pipeline";
-const SEARCH_PIPELINE: &str = "search_pipeline";
-pub(super) const COMPONENT_TEMPLATE: &str = "component_template";
-pub(super) const INDEX_TEMPLATE: &str = "index_template";
-pub(super) const LEGACY_TEMPLATE: &str = "legacy_template";
-pub(super) const POLICY: &str = "policy";
+pub(super) const SCRIPT: &str = Kind::Script.name();
+pub(super) const INGEST_PIPELINE: &str = Kind::IngestPipeline.name();
+const SEARCH_PIPELINE: &str = Kind::SearchPipeline.name();
+const COMPONENT_TEMPLATE: &str = Kind::ComponentTemplate.name();
+const INDEX_TEMPLATE: &str = Kind::IndexTemplate.name();
+const LEGACY_TEMPLATE: &str = Kind::LegacyTemplate.name();
+pub(super) const POLICY: &str = Kind::Policy.name();
 const ILM_POLICY: &str = "ilm_policy";
 
 /// Each kind with the request that lists it, in an order in which nothing needs what comes later.
@@ -177,8 +179,16 @@ fn translate_definition(version: ServerVersion, kind: &str, body: &mut Value, ea
     notes
 }
 
-pub(super) fn script_of(body: &Value) -> Result<StoredScript> {
-    serde_json::from_value(body.clone()).map_err(|error| Error::illegal_argument(format!("the script cannot be read: {error}")))
+/// Returns a definition as the cluster state would hold it. Pure.
+pub(super) fn stored_form(kind: &str, body: &Value) -> Result<Value> {
+    let stored = match kind {
+        SCRIPT => to_value(script_of(body)?),
+        COMPONENT_TEMPLATE => to_value(template_body::component(body.to_string().as_bytes())?),
+        INDEX_TEMPLATE => to_value(template_body::composable(body.to_string().as_bytes())?),
+        LEGACY_TEMPLATE => to_value(template_body::legacy(body, 0)?),
+        _ => Ok(body.clone()),
+    };
+    Ok(stored.unwrap_or_default())
 }
 
 /// Validates a definition as far as that is possible without storing it. A script is added to `known`, for the pipelines that run it.
@@ -192,10 +202,7 @@ fn validate(services: &CcrServices, kind: &str, name: &str, body: &Value, known:
         }
         INGEST_PIPELINE => tandem_ingest::validate(name, body, known, MAX_INGEST_PROCESSORS.get(&services.cluster_settings())),
         SEARCH_PIPELINE => SearchPipeline::compile(name, body, Some(known)).map(drop),
-        COMPONENT_TEMPLATE => template_body::component(body.to_string().as_bytes()).map(drop),
-        INDEX_TEMPLATE => template_body::composable(body.to_string().as_bytes()).map(drop),
-        LEGACY_TEMPLATE => template_body::legacy(body, 0).map(drop),
-        _ => Ok(()),
+        _ => stored_form(kind, body).map(drop),
     }
 }
 
@@ -203,7 +210,8 @@ fn validate(services: &CcrServices, kind: &str, name: &str, body: &Value, known:
 pub(super) async fn copy(services: &CcrServices, context: &Context, plan: &mut Plan) {
     for item in &mut plan.items {
         if item.verdict != Verdict::Refused
-            && let Err(error) = put(services, context, item).await
+            && item.kind != POLICY
+            && let Err(error) = put(services, context, item, None).await
         {
             item.notes.push(Note::refused("storing it", &error));
             item.verdict = Verdict::Refused;
@@ -211,19 +219,19 @@ pub(super) async fn copy(services: &CcrServices, context: &Context, plan: &mut P
     }
 }
 
+/// Stores an item, if it is a definition. A policy runs as `user`.
 #[tandem_common::boxed]
-pub(super) async fn put(services: &CcrServices, context: &Context, item: &Item) -> Result<()> {
-    let (name, body, text) = (item.name.clone(), item.body.clone(), item.body.to_string());
-    match item.kind {
-        SCRIPT => scripts::put(services, context, PutScriptRequest { id: name, script: script_of(&body)?, context: None }).await,
-        INGEST_PIPELINE => ingest::put(services, context, name, body).await,
-        SEARCH_PIPELINE => search_pipelines::put(services, context, name, body).await,
-        COMPONENT_TEMPLATE => templates::put_component(services, context, &name, text.as_bytes(), false).await,
-        INDEX_TEMPLATE => templates::put_composable(services, context, &name, text.as_bytes(), false).await,
-        LEGACY_TEMPLATE => templates::put_legacy(services, context, &name, template_body::legacy(&body, 0)?, false).await,
-        _ => return Ok(()),
+pub(super) async fn put(services: &CcrServices, context: &Context, item: &Item, user: Option<User>) -> Result<()> {
+    let (name, body, text) = (&item.name, &item.body, item.body.to_string());
+    match Kind::named(item.kind) {
+        Some(Kind::ComponentTemplate) => templates::put_component(services, context, name, text.as_bytes(), false).await.map(drop),
+        Some(Kind::IndexTemplate) => templates::put_composable(services, context, name, text.as_bytes(), false).await.map(drop),
+        Some(Kind::LegacyTemplate) => {
+            templates::put_legacy(services, context, name, template_body::legacy(body, 0)?, false).await.map(drop)
+        }
+        Some(kind) => definitions::put(services, context, (kind, name.clone()), body.clone(), user).await,
+        None => Ok(()),
     }
-    .map(drop)
 }
 
 /// Returns the policies that the plan accepts, as they are to be stored.

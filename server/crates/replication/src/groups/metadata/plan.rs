@@ -15,10 +15,11 @@ use tandem_common::settings::catalogue::BLOCK_START;
 use tandem_common::{Context, Error, IndexUuid, PrimaryTerm, Result, Settings};
 use tandem_proto::history as wire;
 use tandem_state::command::groups::{GroupCommand, Removal, TakeMetadata, TakeStep, TakenIndex};
+use tandem_state::definitions::Definitions;
 use tandem_state::groups::Group;
 use tandem_state::pause_cause::LACKS;
 use tandem_state::retired::RetiredReason;
-use tandem_state::standby::Definitions;
+use tandem_state::standby::Taking;
 use tandem_state::{ClusterState, IndexMetadata, ReplicationState};
 
 /// How many indices are planned at once.
@@ -39,7 +40,7 @@ pub(in crate::groups) struct Plan {
     /// Whether new indices are left for the next command.
     pub(super) is_partial: bool,
     /// What becomes of the definitions of a standby. The changes are in the command.
-    pub(in crate::groups) standby: standby::Taking,
+    pub(in crate::groups) standby: Taking,
 }
 
 struct Planner<'a> {

@@ -10,9 +10,9 @@ use tandem_cluster::transport::REGION_UNSUPPORTED;
 use tandem_common::env::clock;
 use tandem_common::{Action, Context, Error, IndexUuid, Result, Subject, feature_level, log, planted};
 use tandem_state::command::groups::{GroupCommand, PauseGroup, TakeMetadata, TakeStep};
+use tandem_state::definitions::Kind;
 use tandem_state::groups::Group;
 use tandem_state::pause_cause::AUTOMATIC;
-use tandem_state::standby::Kind;
 use tandem_state::{ClusterState, resolve};
 
 const ACTION: Action = Action("internal:replication/group/metadata");

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::{IndexUuid, Result};
 use tandem_proto::region as wire;
+use tandem_state::definitions::Definitions;
 use tandem_state::groups::Group;
 use tandem_state::lineage::StatePosition;
-use tandem_state::standby::Definitions;
 use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry, ReplicationState};
 
 /// The timeout of a call beyond its wait. The leader may need a quorum read and two commits.
@@ -104,7 +104,7 @@ pub(super) async fn watch(
         version: response.version,
         position: lineage::read(state, &response.position),
         fingerprint: response.fingerprint,
-        definitions: own.map(|own| standby::read(own, &response.definitions)).transpose()?,
+        definitions: own.map(|own| standby::read(state, own, &response)).transpose()?,
         indices: response.indices.into_iter().map(|index| read(index, state.feature_level)).collect::<Result<_>>()?,
         followed_from_here: response.followed_from_caller.into_iter().map(IndexUuid).collect(),
     }))

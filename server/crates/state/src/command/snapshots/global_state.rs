@@ -1,6 +1,7 @@
 //! The part of the cluster state that a snapshot holds besides its indices. Users, roles and certificates are never part of it.
 
 use crate::command::lifecycle::{Expected, LifecycleCommand};
+use crate::definitions::{Definitions, Difference, Kind, Mismatch};
 use crate::facts::Facts;
 use crate::{ClusterState, Templates};
 use serde::{Deserialize, Serialize};
@@ -80,22 +81,22 @@ impl GlobalState {
         let mut persistent = filtered(&state.persistent, &is_of_security);
         persistent.apply(&filtered(&self.persistent, &|key| !is_of_security(key)));
         state.persistent = persistent;
-        let templates = Arc::make_mut(&mut state.templates);
-        templates.legacy.extend(self.templates.legacy.clone());
-        // Composable templates name their components, so the two are replaced together.
-        if !self.templates.composable.is_empty() {
-            templates.composable.clone_from(&self.templates.composable);
-            templates.components.clear();
-        }
-        templates.components.extend(self.templates.components.clone());
-        if !self.scripts.is_empty() {
-            state.scripts = Arc::new(self.scripts.clone());
-        }
-        if !self.search_pipelines.is_empty() {
-            state.search_pipelines.clone_from(&self.search_pipelines);
-        }
-        if !self.ingest_pipelines.is_empty() {
-            state.ingest_pipelines.clone_from(&self.ingest_pipelines);
+        // A synchronous standby confirms every restore, since this counts as a change of the definitions.
+        Arc::make_mut(&mut state.templates);
+        let mut held = Definitions::of_templates(&self.templates);
+        held.add(Kind::Script, &self.scripts);
+        held.add(Kind::SearchPipeline, &self.search_pipelines);
+        held.add(Kind::IngestPipeline, &self.ingest_pipelines);
+        let is_replaced = |kind: Kind| match kind {
+            Kind::LegacyTemplate => false,
+            // Composable templates name their components, so the two are replaced together.
+            Kind::ComponentTemplate => !self.templates.composable.is_empty(),
+            _ => held.names().any(|(other, _)| other == kind),
+        };
+        for Difference { kind, name, mismatch } in held.differences(&Definitions::of_cluster(state)) {
+            if mismatch != Mismatch::Extra || Kind::named(&kind).is_some_and(is_replaced) {
+                held.change(&kind, &name).apply(state)?;
+            }
         }
         for (id, Policy { definition, user }) in self.policies.clone() {
             LifecycleCommand::PutPolicy { id, definition, user, expected: Expected::Anything }.apply(state, facts)?;

@@ -133,6 +133,16 @@ fn the_global_state_leaves_security_settings_alone() {
 }
 
 #[test]
+fn a_restore_replaces_the_kinds_that_the_global_state_has_and_leaves_the_others() {
+    let (mut source, mut target) = (cluster(), cluster());
+    source.ingest_pipelines.insert("theirs".into(), Default::default());
+    target.ingest_pipelines.insert("ours".into(), Default::default());
+    target.search_pipelines.insert("ours".into(), Default::default());
+    GlobalState::of(&source).restore(&mut target, &mut facts()).unwrap();
+    assert_eq!(Vec::from_iter(target.ingest_pipelines.keys().chain(target.search_pipelines.keys())), ["theirs", "ours"]);
+}
+
+#[test]
 fn a_folder_counts_as_used_from_its_first_snapshot_until_it_is_unregistered() {
     let put = |chunk_size: &str| {
         let mut settings = Settings::new();

@@ -2,12 +2,11 @@
 //!
 //! The leader keeps its own, because definitions change only there. So it need not take a standby's word for what it has deleted.
 
-use super::take::set_definition;
 use crate::ClusterState;
 use crate::command::lifecycle::LifecycleCommand;
-use crate::command::{Command, Facts, NewTemplate, PutTemplate};
+use crate::command::{Command, Facts, PutTemplate};
+use crate::definitions::{Change, Definitions, Kind, Mismatch};
 use crate::deleted::DeletedDefinition;
-use crate::standby::{Change, Definitions, Kind, Mismatch};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::{Error, Result, feature_level};
@@ -37,11 +36,11 @@ impl RestoreDefinition {
         let mut changed = state.clone();
         match kind {
             Kind::IndexTemplate => {
-                let template = NewTemplate::Composable(serde_json::from_slice(text.as_bytes()).map_err(|_| unknown())?);
+                let template = self.definition.template().ok_or_else(unknown)?;
                 PutTemplate { name: name.clone(), create: false, template }.apply(&mut changed)?;
             }
             Kind::Repository if state.snapshots.is_in_use(name) => return Err(unknown()),
-            _ => set_definition(&mut changed, kind, &self.definition)?,
+            _ => self.definition.apply(&mut changed)?,
         }
         if kind == Kind::IngestPipeline {
             changed.awaited_pipelines.remove(name);
