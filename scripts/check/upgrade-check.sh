@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Tests the current release against an earlier one: a rolling upgrade, a mixed cluster, replication in both directions, and a group with
-# automatic failover whose clusters are upgraded in every order.
+# Tests the current release against the previous one: a rolling upgrade, a mixed cluster, replication in both directions, and a group with
+# automatic failover whose clusters are upgraded in every order. An older release must be refused, and go on once it is upgraded.
 #
-#   scripts/check/upgrade-check.sh [COMMIT]         without a commit: the previous release, and then one of each earlier data format
+#   scripts/check/upgrade-check.sh [COMMIT]         without a commit: the previous release, and then those of formats 9 and 5
 #   scripts/check/upgrade-check.sh --if-kept        the previous release, and only if it needs no build
 #   scripts/check/upgrade-check.sh --if-not-kept    the previous release, and only if --if-kept would leave it out
 #
@@ -12,7 +12,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 source scripts/lib/lib.sh
 
 previous=ce29c2f4
-earlier=(667fec56 533172f 5ab6260 531199a 50101f2 9188c2b)
+earlier=(262c2d81 533172f)
 kept=${XDG_CACHE_HOME:-$HOME/.cache}/tandem/releases
 
 # build COMMIT FILE: builds the binary of a commit. The file appears whole or not at all.
@@ -28,14 +28,14 @@ build() {
 }
 
 check() {
-  local commit lacking with_groups=()
+  local commit lacking tests=(too_old::)
   commit=$(git rev-parse --verify --quiet "$1^{commit}") || die "the history of this checkout has no commit $1; a shallow clone needs: git fetch --unshallow"
   [[ -x $kept/$commit/tandem ]] || build "$commit" "$kept/$commit/tandem"
-  # The ignored tests need format 5, which is that of 533172f.
-  lacking=$(git rev-list --count "$commit..533172f")
-  if [[ $lacking == 0 ]]; then with_groups=(--include-ignored); fi
+  # Feature level 10 begins with 4b6f29f.
+  lacking=$(git rev-list --count "$commit..4b6f29f")
+  if [[ $lacking == 0 ]]; then tests=(--skip too_old::); fi
   echo "upgrade: from $1"
-  PREVIOUS_TANDEM=$kept/$commit/tandem cargo test --locked --test upgrade -- "${with_groups[@]}"
+  PREVIOUS_TANDEM=$kept/$commit/tandem cargo test --locked --test upgrade -- "${tests[@]}"
 }
 
 is_kept() {

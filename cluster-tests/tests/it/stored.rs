@@ -150,7 +150,7 @@ fn the_users_and_the_repository_of_the_fourth_format_are_read() {
 }
 
 #[test]
-fn the_groups_of_the_fifth_format_keep_their_delay_and_their_votes() {
+fn the_groups_of_the_fifth_format_are_converted_and_keep_their_delay_and_their_votes() {
     const GROUP: &str = "/_plugins/_replication/_group";
     let Sample { mut east, west, .. } = Sample::open(5);
     let mut witness = TestNode::new(NODE, "witness", "witness", Vec::new());
@@ -169,6 +169,15 @@ fn the_groups_of_the_fifth_format_keep_their_delay_and_their_votes() {
         answer.is_ok_and(|(status, _)| status < 300)
     };
     eventually(LIMIT, "one of the two has the lead", || is_written(&east, "later") || is_written(&west, "later"));
+    // In the fifth format each member copied its own settings, and no blocks.
+    let block = json!({"index.blocks.write": true});
+    let is_blocked = |node: &TestNode| {
+        let answer = node.client().json("GET", "/voted/_settings?flat_settings=true", None);
+        answer.is_ok_and(|(_, found)| found["voted"]["settings"]["index.blocks.write"] == "true")
+    };
+    let blocks = |node: &TestNode| node.client().json("PUT", "/voted/_settings", Some(&block)).is_ok_and(|(status, _)| status == 200);
+    eventually(LIMIT, "the leader takes a block", || blocks(&east) || blocks(&west));
+    eventually(LIMIT, "its follower takes it too", || is_blocked(&east) && is_blocked(&west));
     east.kill();
     west.must(404, "GET", "/delayed/_doc/held", None);
     west.must(200, "POST", &format!("{GROUP}/delayed/_promote?drain_timeout=0s"), None);

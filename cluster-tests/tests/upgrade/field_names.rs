@@ -1,9 +1,8 @@
 //! The field names of feature level 11 never reach a follower of an earlier release.
 
-use crate::{CURRENT, LIMIT, format_of, previous, switch};
+use crate::{CURRENT, LIMIT, previous, switch};
 use serde_json::json;
 use tandem_cluster_tests::process::{TestNode, eventually, follow, level, replication_status};
-use tandem_common::feature_level::{FIELD_NAMES, GROUP_METADATA};
 
 const REPLICATION: &str = "/_plugins/_replication";
 const REASON: &str = "the field name [-a] requires feature level [11]";
@@ -11,17 +10,12 @@ const REASON: &str = "the field name [-a] requires feature level [11]";
 #[test]
 fn an_earlier_follower_pauses_with_the_reason_and_goes_on_after_its_upgrade() {
     let (leader, mut follower) = (TestNode::start(CURRENT, "new"), TestNode::start(previous(), "old"));
-    let format: u32 = format_of(&follower).parse().unwrap();
-    if format >= FIELD_NAMES {
-        return;
-    }
-    let has_groups = format >= GROUP_METADATA;
-    let indices = if has_groups { &["alone", "member", "delayed"][..] } else { &["alone"] };
+    let indices = ["alone", "member", "delayed"];
     for index in indices {
         leader.must(201, "PUT", &format!("/{index}/_doc/before"), Some(&json!({"n": 1})));
     }
     follow(&leader, &follower, "alone", "alone");
-    for (group, delay) in [("member", "0s"), ("delayed", "1s")].into_iter().filter(|_| has_groups) {
+    for (group, delay) in [("member", "0s"), ("delayed", "1s")] {
         let definition = json!({"leader_alias": "leader", "pattern": format!("{group}*"), "apply_delay": delay});
         follower.must(200, "PUT", &format!("{REPLICATION}/_group/{group}"), Some(&definition));
     }
@@ -38,20 +32,18 @@ fn an_earlier_follower_pauses_with_the_reason_and_goes_on_after_its_upgrade() {
         assert!(status["reason"].as_str().unwrap().contains(REASON), "{status}");
         follower.must(200, "GET", &format!("/{index}/_doc/before"), None);
     }
-    if has_groups {
-        let status = || follower.must(200, "GET", &format!("{REPLICATION}/_group/member/_status"), None);
-        eventually(LIMIT, "the group says why it waits", || status()["tandem"]["group"]["last_failure"].to_string().contains(REASON));
-    }
+    let status = || follower.must(200, "GET", &format!("{REPLICATION}/_group/member/_status"), None);
+    eventually(LIMIT, "the group says why it waits", || status()["tandem"]["group"]["last_failure"].to_string().contains(REASON));
     let start = json!({"leader_alias": "leader", "leader_index": "alone"});
     assert!(follower.must(400, "PUT", &format!("{REPLICATION}/second/_start"), Some(&start)).to_string().contains(REASON));
     assert!(!follower.must(200, "GET", "/_mapping", None).to_string().contains("-a"));
 
     switch(&mut follower, CURRENT);
     for index in indices {
-        let group = if *index == "alone" { "" } else { "_group/" };
+        let group = if index == "alone" { "" } else { "_group/" };
         follower.must(200, "POST", &format!("{REPLICATION}/{group}{index}/_resume"), Some(&json!({})));
     }
-    for index in indices.iter().chain(has_groups.then_some(&"member-new")) {
+    for index in indices.into_iter().chain(["member-new"]) {
         let count = || follower.client().json("POST", &format!("/{index}/_count"), Some(&json!({"query": {"term": {"-a": 1}}})));
         eventually(LIMIT, &format!("[{index}] finds the document"), || count().is_ok_and(|(_, found)| found["count"] == 1));
     }

@@ -83,7 +83,6 @@ impl Regions {
     fn start(nodes: usize) -> Self {
         let regions = Self(NAMES.map(|name| TestCluster::start(&previous(), name, nodes)));
         let replicas = u32::from(nodes > 1);
-        // No custom analyzer, since the earlier release cannot fail back with one.
         let index = json!({"settings": {"number_of_shards": 2, "number_of_replicas": replicas}});
         regions.0[EAST].any().must(200, "PUT", "/shop-orders", Some(&index));
         for side in [EAST, WEST] {
@@ -171,7 +170,6 @@ fn stays_protected(nodes: usize, order: [usize; 3]) {
 }
 
 #[test]
-#[ignore = "needs an earlier release of format 5 or later: see scripts/check/upgrade-check.sh"]
 fn a_group_of_single_nodes_stays_protected_in_every_order_of_upgrades() {
     for (first, second, third) in [(EAST, WEST, WITNESS), (WEST, WITNESS, EAST), (WITNESS, EAST, WEST)] {
         stays_protected(1, [first, second, third]);
@@ -180,7 +178,6 @@ fn a_group_of_single_nodes_stays_protected_in_every_order_of_upgrades() {
 }
 
 #[test]
-#[ignore = "needs an earlier release of format 5 or later: see scripts/check/upgrade-check.sh"]
 fn a_group_of_three_node_clusters_stays_protected_while_they_are_upgraded_node_by_node() {
     stays_protected(3, [WEST, EAST, WITNESS]);
 }

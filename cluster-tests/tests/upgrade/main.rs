@@ -1,7 +1,8 @@
-//! Tests this release together with an earlier one, whose binary is named by `PREVIOUS_TANDEM`.
+//! Tests this release together with the one before, whose binary is named by `PREVIOUS_TANDEM`. For `too_old` it names an older one.
 
 mod field_names;
 mod groups;
+mod too_old;
 
 use serde_json::json;
 use std::time::Duration;
@@ -73,46 +74,25 @@ fn nodes_of_both_releases_serve_each_other_and_an_upgraded_one_can_go_back() {
 }
 
 #[test]
-fn the_features_of_newer_levels_are_refused_until_the_last_node_is_upgraded() {
+fn the_features_of_the_new_level_are_refused_until_the_last_node_is_upgraded() {
     let mut cluster = TestCluster::start(&previous(), "gated", 3);
     cluster.any().must(201, "PUT", "/i/_doc/1", Some(&json!({"n": 1})));
     cluster.wait_for_green();
-    let level: u32 = format_of(&cluster.nodes[0]).parse().unwrap();
     switch(&mut cluster.nodes[0], CURRENT);
     let field = |name: &str, definition| json!({"properties": {name: definition}});
-    let contexts = json!({"type": "completion", "contexts": [{"name": "kind", "type": "category"}]});
     let requests = [
-        (3, "PUT", "/_scripts/add", json!({"script": {"lang": "painless", "source": "ctx._source.n++"}})),
-        (3, "POST", "/i/_update/1", json!({"script": {"id": "add"}})),
-        (3, "PUT", "/_search/pipeline/p", json!({})),
-        (3, "PUT", "/i/_settings", json!({"index.search.default_pipeline": "p"})),
-        (3, "PUT", "/vectors", json!({"settings": {"index.knn": true}})),
-        (3, "PUT", "/i/_mapping", field("suggest", contexts)),
-        (3, "PUT", "/i/_mapping", json!({"dynamic_templates": [{"t": {"match": "area", "mapping": {"type": "geo_shape"}}}]})),
-        (3, "PUT", "/_component_template/t", json!({"template": {"mappings": field("query", json!({"type": "percolator"}))}})),
-        (4, "PUT", "/_ingest/pipeline/p", json!({"processors": []})),
-        (4, "PUT", "/_index_template/s", json!({"index_patterns": ["stream"], "data_stream": {}})),
-        (5, "PUT", "/waits", json!({"settings": {"index.plugins.replication.leader.synchronous_followers": ["west"]}})),
-        (11, "PUT", "/i/_mapping", field("-a", json!({"type": "long"}))),
-        (11, "PUT", "/_template/dotted", json!({"index_patterns": ["dotted"], "mappings": field("a.", json!({"type": "long"}))})),
-        (11, "PUT", "/dashed", json!({"mappings": field("-a", json!({"type": "long"}))})),
+        ("PUT", "/i/_mapping", field("-a", json!({"type": "long"}))),
+        ("PUT", "/_template/dotted", json!({"index_patterns": ["dotted"], "mappings": field("a.", json!({"type": "long"}))})),
+        ("PUT", "/dashed", json!({"mappings": field("-a", json!({"type": "long"}))})),
     ];
-    let newer = || requests.iter().filter(|(needed, ..)| *needed > level);
-    for (_, method, target, body) in newer() {
+    for (method, target, body) in &requests {
         let refusal = cluster.nodes[0].must(400, method, target, Some(body));
         assert!(refusal.to_string().contains("until all nodes are upgraded"), "{target}: {refusal}");
     }
-    if level < 3 {
-        // An old node puts this into the Raft log, and it must fail on the new one too.
-        cluster.nodes[1].must(400, "PUT", "/i/_mapping", Some(&field("refused", json!({"type": "rank_feature"}))));
-    }
     cluster.nodes[1..].iter_mut().for_each(|node| switch(node, CURRENT));
     cluster.wait_for_green();
-    for (_, method, target, body) in newer() {
+    for (method, target, body) in &requests {
         cluster.nodes[0].must(200, method, target, Some(body));
-    }
-    for node in &cluster.nodes {
-        assert!(node.must(200, "GET", "/i/_mapping", None)["i"]["mappings"]["properties"]["refused"].is_null(), "{}", node.name());
     }
 }
 
@@ -157,15 +137,9 @@ fn clusters_a_release_apart_follow_each_other() {
         assert_same(&leader.documents(index), &follower.documents(index));
         assert_eq!(follower.must(200, "GET", &format!("/{index}/_count?q=text"), None)["count"], 40);
     }
-    if format_of(&old).parse::<u32>().unwrap() < 7 {
-        let search = json!({"derived": {"d": {"type": "long", "script": "emit(1)"}}, "query": {"term": {"d": 1}}});
-        let (status, answer) = new.client().json("POST", "/*:from-old/_search", Some(&search)).unwrap();
-        assert_ne!(status, 200, "a remote cluster would ignore the derived field: {answer}");
-    }
 }
 
 #[test]
-#[ignore = "needs an earlier release of format 5 or later: see scripts/check/upgrade-check.sh"]
 fn the_command_line_fails_back_between_clusters_a_release_apart() {
     let (old, new) = (TestNode::start(previous(), "old"), TestNode::start(CURRENT, "new"));
     for (from, to) in [(&old, &new), (&new, &old)] {

@@ -11,6 +11,9 @@ pub struct DescribeClusterResponse {
     /// The addresses at which the cluster's nodes reach each other.
     #[prost(string, repeated, tag = "3")]
     pub addresses: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The feature level of the cluster. Releases before level 11 leave it 0.
+    #[prost(uint32, tag = "4")]
+    pub feature_level: u32,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DescribeIndexRequest {

@@ -46,7 +46,9 @@ async fn a_follower_cluster_gets_only_its_indices_and_touches_only_its_leases() 
     let own = format!("replication:asking:{uuid}:[copy/u][0]");
     let listed = ask!(watch_indices, WatchIndicesRequest::default()).unwrap().indices;
     assert_eq!(Vec::from_iter(listed.iter().map(|index| index.name.as_str())), ["open"]);
-    let begun = ask!(begin, BeginRequest { shard: open.clone(), lease_id: own.clone(), ..Default::default() }).unwrap();
+    let feature_level = tandem_state::FEATURE_LEVEL;
+    let first_copy = BeginRequest { shard: open.clone(), lease_id: own.clone(), feature_level, ..Default::default() };
+    let begun = ask!(begin, first_copy.clone()).unwrap();
     assert_eq!(&begun.leases[..], b"[]");
     let pin_id = ask!(pin_searcher, PinSearcherRequest { shard: open.clone() }).unwrap().pin_id;
 
@@ -55,7 +57,7 @@ async fn a_follower_cluster_gets_only_its_indices_and_touches_only_its_leases() 
     for index in ["closed", "missing"] {
         denied!(describe_index, DescribeIndexRequest { index: index.into(), ..Default::default() });
     }
-    denied!(begin, BeginRequest { shard: closed.clone(), lease_id: own.clone(), ..Default::default() });
+    denied!(begin, BeginRequest { shard: closed.clone(), ..first_copy.clone() });
     denied!(read_file, ReadFileRequest { shard: closed.clone(), commit_id: begun.commit_id, ..Default::default() });
     denied!(read_operations, ReadOperationsRequest { shard: closed.clone(), relayed: true, ..Default::default() });
     denied!(renew_lease, RenewLeaseRequest { shard: closed.clone(), lease_id: own.clone(), ..Default::default() });
@@ -74,7 +76,7 @@ async fn a_follower_cluster_gets_only_its_indices_and_touches_only_its_leases() 
         ChangeSynchronousRequest { index: closed.clone(), change, ..Default::default() }
     });
     for other in ["peer_recovery/x", "replication:third:its-uuid:[copy/u][0]"] {
-        denied!(begin, BeginRequest { shard: open.clone(), lease_id: other.into(), ..Default::default() });
+        denied!(begin, BeginRequest { lease_id: other.into(), ..first_copy.clone() });
         denied!(begin_delta, BeginDeltaRequest { shard: open.clone(), lease_id: other.into(), ..Default::default() });
         denied!(renew_lease, RenewLeaseRequest { shard: open.clone(), lease_id: other.into(), ..Default::default() });
         denied!(remove_lease, RemoveLeaseRequest { shard: open.clone(), lease_id: other.into() });

@@ -17,7 +17,7 @@ use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
 use tandem_common::security::UserKind;
-use tandem_common::{Backoff, Context, Error, Result, Subject, feature_level, retry};
+use tandem_common::{Backoff, Context, Error, Result, Subject, retry};
 use tandem_state::command::Command;
 use tandem_state::standby::SAVED_OBJECTS_INDEX;
 use tandem_state::{Layers, resolve};
@@ -194,8 +194,6 @@ async fn create_index(cluster: &ClusterService, context: &Context) -> Result<()>
     if state.indices.contains_key(SAVED_OBJECTS_INDEX) {
         return Ok(());
     }
-    // An older node would let every role with the pattern `*` read the index.
-    state.require_feature_level(feature_level::SAVED_OBJECTS, "saved objects")?;
     if state.data_nodes() == 0 {
         return Err(Error::illegal_argument("objects cannot be saved in a cluster without a data node"));
     }

@@ -5,7 +5,7 @@ use super::{Services, ShardsHeader};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use tandem_common::settings::catalogue::INDEX_KNN;
-use tandem_common::{Context, Error, Result, blocking, feature_level};
+use tandem_common::{Context, Error, Result, blocking};
 use tandem_index::vectors::usage::VectorCounts;
 use tandem_query::query::KnnLimit;
 use tandem_query::{Query, SearchSource};
@@ -40,7 +40,6 @@ impl VectorOrder {
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, names: IndexNames, order: VectorOrder) -> Result<ShardsHeader> {
     let state = services.cluster.state();
-    state.require_feature_level(feature_level::VECTOR_ENGINES, "warming and clearing vectors")?;
     let found = resolve::indices(&state, &access::cut(&services.access, context, &[access::ANY_ACTION], &names)?, Purpose::Open)?;
     let without: Vec<&str> = found.iter().filter(|index| !INDEX_KNN.get(&index.settings)).map(|index| index.name.as_str()).collect();
     if !without.is_empty() {

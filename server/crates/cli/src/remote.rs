@@ -162,7 +162,7 @@ pub(crate) fn add_table(page: &mut Page, remotes: &Value) {
 }
 
 /// Returns the error for an alias that is not in the response of `_remote/info`.
-pub(crate) fn unknown(alias: &str, remotes: &Value) -> Error {
+fn unknown(alias: &str, remotes: &Value) -> Error {
     let known: Vec<&str> = entries(remotes).map(|(alias, _)| alias).collect();
     let others = if known.is_empty() { "it has none".to_owned() } else { format!("it has {}", listed(&known)) };
     Error::named("no_such_remote_cluster_exception", 404, format!("the cluster has no connection [{alias}]; {others}"))

@@ -23,7 +23,7 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
 use tandem_common::settings::catalogue::NO_CLUSTER_MANAGER_BLOCK;
-use tandem_common::{Action, Backoff, Context, Error, NodeId, Result, Settings, Tasks, planted, retry};
+use tandem_common::{Action, Backoff, Context, Error, NodeId, Result, Settings, Tasks, feature_level, planted, retry};
 use tandem_proto::cluster as wire;
 use tandem_state::command::{Command, NodeJoined};
 use tandem_state::settings::{check_cluster, decided_by_manager};
@@ -439,7 +439,7 @@ impl ClusterService {
     /// Handles another node's join request.
     ///
     /// # Errors
-    /// This node is not the cluster manager; the caller belongs to another cluster.
+    /// This node is not the cluster manager; the caller belongs to another cluster, or is too old.
     #[tandem_common::boxed]
     pub async fn answer_join(&self, _context: &Context, request: wire::JoinRequest) -> Result<()> {
         self.admit_node(request, false).await
@@ -460,6 +460,7 @@ impl ClusterService {
         if discovery::is_another_cluster(&request.cluster_uuid, &state.cluster_uuid) {
             return Err(discovery::another_cluster(&request.cluster_uuid, &state.cluster_uuid));
         }
+        discovery::refuse_too_old(&node)?;
         state.check_feature_level(&node)?;
         let _turn = self.membership_turn.lock().await;
         self.peers.note_address(node.id.raft_id(), &node.transport_address);
@@ -475,12 +476,16 @@ impl ClusterService {
     /// Handles a Raft message.
     ///
     /// # Errors
-    /// The message is for another node, or comes from another cluster.
+    /// The message is for another node, or comes from another cluster or from one that is too old.
     #[tandem_common::boxed]
     pub async fn answer_raft(&self, _context: &Context, request: wire::RaftRequest) -> Result<wire::RaftResponse> {
         let mine = self.peers.cluster_uuid();
         if request.target != self.node.id.raft_id() || discovery::is_another_cluster(&request.cluster_uuid, &mine) {
             return Err(Error::IllegalState { reason: "the message is for another node, or from another cluster".into() });
+        }
+        // A cluster that is still forming has neither a UUID nor a level.
+        if !request.cluster_uuid.is_empty() && request.feature_level < feature_level::OLDEST_PEER {
+            return Err(Error::IllegalState { reason: feature_level::too_old("the sender") });
         }
         if request.feature_level > self.node.feature_level {
             return Err(Error::IllegalState { reason: format!("this node does not support feature level [{}]", request.feature_level) });
@@ -524,6 +529,7 @@ mod tests {
     use std::path::Path;
     use std::time::Duration;
     use tandem_common::SessionId;
+    use tandem_common::env::net;
     use tandem_state::FEATURE_LEVEL;
     use tandem_state::command::UpdateClusterSettings;
 
@@ -565,6 +571,48 @@ mod tests {
         let service = ClusterService::start(config(folder.path()), &tasks).await.unwrap();
         assert_eq!(service.state().persistent.text("a.b"), Some("49"));
         assert_eq!(service.state().cluster_uuid, uuid);
+        service.stop().await;
+        tasks.stop(Duration::from_secs(5)).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_node_that_is_too_old_is_refused_with_the_way_out() {
+        let (folder, tasks) = (tempfile::tempdir().unwrap(), Tasks::new());
+        let service = ClusterService::start(config(folder.path()), &tasks).await.unwrap();
+        let (context, cluster_uuid) = (Context::background(Action("t")), service.state().cluster_uuid.clone());
+        let old = DiscoveryNode { id: NodeId("n2".into()), feature_level: 9, ..service.local_node().clone() };
+        let join = wire::JoinRequest { node: to_bytes(&old).unwrap(), ..service.join_request().unwrap() };
+        let append = wire::RaftRequest { target: service.node.id.raft_id(), cluster_uuid, feature_level: 9, ..Default::default() };
+        for refusal in [service.answer_join(&context, join).await.unwrap_err(), service.answer_raft(&context, append).await.unwrap_err()] {
+            assert!(refusal.to_string().contains("to 0.10.5 first"), "{refusal}");
+        }
+        service.stop().await;
+        tasks.stop(Duration::from_secs(5)).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn an_old_stored_level_is_raised_before_a_node_is_a_member_even_if_another_stays_away() {
+        let (folder, tasks) = (tempfile::tempdir().unwrap(), Tasks::new());
+        let mut old = config(folder.path());
+        old.node.feature_level = 9;
+        let service = ClusterService::open(old.clone(), &tasks).await.unwrap();
+        // Fault detection waits long for a node that accepts connections, so this one stays in the stored state.
+        let silent = net::listen(([127, 0, 0, 1], 0).into()).await.unwrap();
+        let transport_address = silent.local_addr().unwrap().to_string();
+        let absent = DiscoveryNode { id: NodeId("n2".into()), transport_address, ..old.node.clone() };
+        for node in [old.node, absent] {
+            let (cluster_name, cluster_uuid_if_new) = ("c".to_owned(), "u".to_owned());
+            let joined = NodeJoined { node, cluster_name, cluster_uuid_if_new, full_restart: false, incarnation: None, new_identity: None };
+            service.submit(&Context::background(Action("t")), Command::NodeJoined(joined)).await.unwrap();
+        }
+        assert_eq!((service.state().feature_level, service.is_member()), (9, false));
+        service.stop().await;
+        tasks.stop(Duration::from_secs(5)).await;
+        drop(silent);
+
+        let tasks = Tasks::new();
+        let service = ClusterService::start(config(folder.path()), &tasks).await.unwrap();
+        assert_eq!((service.state().feature_level, service.state().nodes.len()), (FEATURE_LEVEL, 1));
         service.stop().await;
         tasks.stop(Duration::from_secs(5)).await;
     }

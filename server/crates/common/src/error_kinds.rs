@@ -69,11 +69,6 @@ impl Error {
         self.type_name() == "version_conflict_engine_exception"
     }
 
-    /// Whether the operation is not supported, as by a cluster of an earlier release.
-    pub fn is_unsupported(&self) -> bool {
-        self.type_name() == "unsupported_operation_exception"
-    }
-
     /// Whether the error is little more than a status, such as one that another server has answered with.
     pub fn is_status(&self) -> bool {
         self.type_name() == "status_exception"

@@ -47,14 +47,6 @@ fn malformed(part: &str) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, format!("{part} of a doc store is malformed"))
 }
 
-/// Whether the doc store in `file` is compressed with Zstandard.
-///
-/// # Errors
-/// The file is unreadable or malformed.
-pub fn is_zstd(file: &FileSlice) -> io::Result<bool> {
-    Ok(read_footer(file)?.1 == ZSTD)
-}
-
 /// Returns the bytes of the skip index, and the id of the compression.
 fn read_footer(file: &FileSlice) -> io::Result<(Range<usize>, u8)> {
     let end = file.len().checked_sub(FOOTER_BYTES).ok_or_else(|| malformed("the footer"))?;
@@ -209,7 +201,6 @@ mod tests {
     fn the_length_of_a_block_is_checked_before_it_is_allocated() {
         for compressor in [Compressor::Lz4, Compressor::Zstd(ZstdCompressor::default())] {
             let file = written(compressor, 20, 1 << 20);
-            assert_eq!(is_zstd(&file).unwrap(), compressor != Compressor::Lz4);
             let mut bytes = file.read_bytes().unwrap().to_vec();
             bytes[3] = 0xff;
             let refused = DocStore::open(bytes.into()).unwrap().get(0).unwrap_err();

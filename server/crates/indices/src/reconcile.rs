@@ -246,7 +246,6 @@ fn reconcile(indices: &Arc<IndicesService>, cluster: &ClusterState, scope: &Scop
         let wanted = desired.get(&key);
         if let Some(slot) = slots.get_mut(&key) {
             slot.index_was_closed |= wanted.is_some_and(|wanted| wanted.index.state == IndexState::Close);
-            slot.shard.iter().for_each(|shard| shard.set_feature_level(cluster.feature_level));
             apply_metadata(slot, wanted);
             if slot.busy {
                 if wanted.is_none_or(|wanted| wanted.allocation_id != slot.allocation_id) {

@@ -23,6 +23,6 @@ mod template;
 
 pub use document::{Document, Metadata};
 pub use execution::{Execution, Verdict};
-pub use pipeline::{level_8_feature, validate, warnings};
+pub use pipeline::{validate, warnings};
 pub use processors::{grok_patterns, processor_info};
 pub use service::IngestService;

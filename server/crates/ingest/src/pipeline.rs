@@ -162,10 +162,10 @@ fn step(kind: &str, config: &mut Config<'_>, depth: usize) -> Result<(&'static s
     })
 }
 
-/// Names the first processor of a definition that nodes below feature level 8 lack.
-pub fn level_8_feature(definition: &Value) -> Option<String> {
-    let (kind, _) = all_processors(definition).into_iter().find(|(kind, _)| ["attachment", "geoip"].contains(kind))?;
-    Some(format!("processor [{kind}]"))
+/// The types and options of a list of processors, in the order in which they run.
+pub(crate) fn listed(list: &Value) -> impl Iterator<Item = (&str, &Value)> {
+    let items = list.as_array().map_or(std::slice::from_ref(list), Vec::as_slice);
+    items.iter().filter_map(Value::as_object).flatten().map(|(kind, options)| (kind.as_str(), options))
 }
 
 /// Returns what this node lacks to run a valid definition. It blocks.

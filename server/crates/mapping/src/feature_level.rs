@@ -1,6 +1,5 @@
 //! Finds the parts of a mapping that nodes of an earlier release cannot read.
 
-use super::field_types::COLLATION_TYPE;
 use super::{FieldType, LeafField, Mapping};
 use serde_json::Value;
 use tandem_common::settings::analysis::PLUGIN_ANALYZERS;
@@ -52,33 +51,7 @@ fn find_in_fields(body: &Value, feature: impl Fn(&Value) -> Option<String>) -> O
     None
 }
 
-/// Earlier nodes refuse an optional section that is left open.
-fn level_7_date_format(definition: &Value) -> Option<String> {
-    let format = definition["format"].as_str()?;
-    let unquoted: String = format.split('\'').step_by(2).collect();
-    (unquoted.matches('[').count() > unquoted.matches(']').count()).then(|| format!("date format [{format}]"))
-}
-
-/// Names the first section in the JSON of a mapping that needs feature level 7.
-pub fn level_7_feature(body: &Value) -> Option<String> {
-    let root = body.get("_doc").unwrap_or(body);
-    let sections = [("derived", "derived fields"), ("composite", "star trees")];
-    let section = sections.into_iter().find(|(key, _)| root.get(key).is_some()).map(|(_, feature)| feature.to_owned());
-    section.or_else(|| find_in_fields(body, level_7_date_format))
-}
-
-/// Names the engine `nmslib` if the JSON of a mapping has it. It needs feature level 8.
-pub fn level_8_vector_engine(body: &Value) -> Option<String> {
-    let is_nmslib = |engine: &&str| engine.eq_ignore_ascii_case("nmslib");
-    find_in_fields(body, |definition| definition["method"]["engine"].as_str().filter(is_nmslib).map(|_| "engine [nmslib]".to_owned()))
-}
-
-/// Names `icu_collation_keyword` if the JSON of a mapping has it. It needs feature level 8.
-pub fn level_8_field_type(body: &Value) -> Option<String> {
-    find_in_fields(body, |definition| (definition["type"] == COLLATION_TYPE).then(|| format!("field type [{COLLATION_TYPE}]")))
-}
-
-/// Returns the analyzers of plugins that the JSON of a mapping names. They need feature level 8, unless the index defines its own.
+/// Returns the analyzers of plugins that the JSON of a mapping names. They may need dictionaries.
 pub fn plugin_analyzers(body: &Value) -> Vec<&'static str> {
     let names =
         |definition: &Value, name: &str| ["analyzer", "search_analyzer", "search_quote_analyzer"].iter().any(|key| definition[key] == name);
@@ -135,14 +108,6 @@ mod tests {
     use super::*;
     use crate::MappingRules;
     use serde_json::json;
-
-    #[test]
-    fn a_date_format_is_new_only_if_earlier_releases_refused_it() {
-        for (format, locale, is_new) in [("d MMMM yyyy", "de", false), ("yyyy[-MM]", "", false), ("yyyy[-MM", "", true)] {
-            let body = json!({"properties": {"a": {"properties": {"d": {"type": "date", "format": format, "locale": locale}}}}});
-            assert_eq!(level_7_feature(&body).is_some(), is_new, "{body}");
-        }
-    }
 
     #[test]
     fn a_field_name_is_new_only_if_earlier_releases_mishandle_it() {

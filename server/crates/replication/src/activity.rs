@@ -15,7 +15,7 @@ const ASK_LIMIT: Duration = Duration::from_millis(200);
 /// Returns a fingerprint of `state` and of the activity of its data nodes. Between two calls with the same result, the cluster state was
 /// the same, no global checkpoint of a primary has advanced, and no write has waited for a follower.
 ///
-/// Returns `None` if a node does not answer, or runs an older release.
+/// Returns `None` if a node does not answer.
 #[tandem_common::boxed]
 pub(crate) async fn of_cluster(services: &CcrServices, state: &ClusterState) -> Option<u64> {
     let context = Context::with_timeout(Subject::Node, ACTION, ASK_LIMIT);

@@ -7,7 +7,7 @@ use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_analysis::{AnalyzerRegistry, has_word_file};
 use tandem_common::settings::Settings;
 use tandem_common::settings::analysis::files;
-use tandem_common::{Context, Error, Result, blocking, feature_level};
+use tandem_common::{Context, Error, Result, blocking};
 use tandem_state::IndexMetadata;
 
 /// Checks the settings that a follower of `leader` would have. Word lists are files of each node, so all data nodes are asked for them.
@@ -20,7 +20,7 @@ pub(crate) async fn check_follower(services: &CcrServices, context: &Context, le
     settings.apply(overrides);
     dictionaries::check(services, context, &settings, &leader.mapping.to_json()).await?;
     let state = services.cluster.state();
-    if files(&settings).next().is_none() || state.feature_level < feature_level::ANALYSIS_FILES {
+    if files(&settings).next().is_none() {
         return check_here(settings).await;
     }
     for node in state.nodes.values().filter(|node| node.is_data()) {

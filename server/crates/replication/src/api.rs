@@ -144,7 +144,7 @@ pub(crate) fn new_follower(
     index.aliases.retain(|alias, _| !state.indices.contains_key(alias));
     StartReplication {
         roles: request.roles.clone(),
-        leader_policy: leader_policy(state, &response),
+        leader_policy: leader_policy(&response),
         leader_position: crate::lineage::read(state, &response.position),
         filled_from: tandem_state::FilledFrom::of(described).filter(|_| state.feature_level >= feature_level::KEPT_DELETIONS),
         rest: None,
@@ -161,9 +161,9 @@ pub(crate) fn new_follower(
     }
 }
 
-/// Returns the policy of the leader index, if every node can store it.
-pub(crate) fn leader_policy(state: &ClusterState, response: &wire::DescribeIndexResponse) -> Option<String> {
-    (state.feature_level >= feature_level::LIFECYCLE && !response.policy.is_empty()).then(|| response.policy.clone())
+/// Returns the policy of the leader index, if it has one.
+pub(crate) fn leader_policy(response: &wire::DescribeIndexResponse) -> Option<String> {
+    (!response.policy.is_empty()).then(|| response.policy.clone())
 }
 
 fn checked_names(request: &StartRequest) -> Result<(String, String)> {

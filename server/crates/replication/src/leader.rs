@@ -27,6 +27,7 @@ pub fn describe_cluster(cluster: &ClusterService, _context: &Context) -> wire::D
         cluster_uuid: state.cluster_uuid.clone(),
         cluster_name: state.cluster_name.clone(),
         addresses: state.nodes.values().map(|node| node.transport_address.clone()).collect(),
+        feature_level: state.feature_level,
     }
 }
 

@@ -12,7 +12,7 @@ use tandem_action::ask::ask;
 use tandem_cluster::ClusterService;
 use tandem_common::env::rng;
 use tandem_common::json::to_bytes;
-use tandem_common::{Context, Error, IndexUuid, Result, feature_level};
+use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_mapping::{Mapping, MappingRules};
 use tandem_proto::history as wire;
 use tandem_shard::HistoryState;
@@ -50,7 +50,7 @@ pub struct Compared {
     pub by_operations: bool,
     /// Whether replay is impossible because the leader's history has forked from the local one.
     pub forked: bool,
-    /// Whether the leader has described the fork, which an earlier release does not.
+    /// Whether the leader has described the fork.
     #[serde(default)]
     pub is_fork_described: bool,
 }
@@ -165,9 +165,7 @@ pub(crate) async fn is_restored(
             && leader.index.name == entry.leader_index
     };
     match state.index_by_uuid(&entry.follower_uuid).filter(is_comparable) {
-        Some(here) if state.feature_level >= feature_level::DELTA_RESYNC && leader.answer.cluster_uuid == entry.leader_cluster => {
-            shares_history(services, context, state, here, leader).await
-        }
+        Some(here) if leader.answer.cluster_uuid == entry.leader_cluster => shares_history(services, context, state, here, leader).await,
         _ => Ok(false),
     }
 }
@@ -244,7 +242,7 @@ pub(crate) fn command(state: &ClusterState, here: &IndexMetadata, request: &Star
         metadata: metadata::sync(name, 1, leader.index, &request.settings, &here.settings),
         delta_id: rng::next_u64(),
         roles: request.roles.clone(),
-        leader_policy: leader_policy(state, leader.answer),
+        leader_policy: leader_policy(leader.answer),
         leader_position: crate::lineage::read(state, &leader.answer.position),
     })
 }
@@ -299,12 +297,7 @@ pub(crate) async fn plan(
             return Err(restored(&follower.name));
         }
         // The task of a delayed shard follows a fork by itself, and keeps the delay if it can.
-        if compared.forked
-            && compared.is_fork_described
-            && !leader.is_restored()
-            && state.feature_level >= feature_level::DELAY_ACROSS_FORKS
-            && state.holds_back(follower)
-        {
+        if compared.forked && compared.is_fork_described && !leader.is_restored() && state.holds_back(follower) {
             continue;
         }
         match (compared.forked || force, compared.shares) {

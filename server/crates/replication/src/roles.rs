@@ -4,7 +4,7 @@ use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_action::Services;
 use tandem_common::json::to_bytes;
-use tandem_common::{Context, Error, Result, Subject, feature_level};
+use tandem_common::{Context, Error, Result, Subject};
 use tandem_indices::history::guard::VALIDATE;
 use tandem_security::access::{ANY_ACTION, Caller, REPLICATION_USER};
 use tandem_state::standby::holds_saved_objects;
@@ -33,7 +33,6 @@ pub(crate) fn to_store(services: &Services, context: &Context, given: Option<Use
     if roles.leader.is_empty() {
         return Err(mandatory("Leader"));
     }
-    services.cluster.state().require_feature_level(feature_level::SECURITY, "use_roles")?;
     Caller::of(&services.access, context).map_or(Ok(()), |caller| caller.require_role(&roles.follower))?;
     Ok(Some(roles))
 }

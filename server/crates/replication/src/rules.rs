@@ -5,7 +5,7 @@ use std::time::Duration;
 use tandem_action::Services;
 use tandem_cluster::ClusterService;
 use tandem_common::settings::catalogue::warnings;
-use tandem_common::{Context, Error, Result, Settings, Subject, feature_level};
+use tandem_common::{Context, Error, Result, Settings, Subject};
 use tandem_proto::history as wire;
 use tandem_security::access;
 use tandem_state::command::{Command, DeleteFollowRule, PauseFollowRule, PutFollowRule};
@@ -72,9 +72,6 @@ pub(crate) async fn authorized(
     let state = services.cluster.state();
     rule.roles = roles::to_store(services, context, rule.roles.take())?;
     roles::require_start(services, context, rule.roles.as_ref(), &rule.renamed(&rule.pattern))?;
-    if !rule.kept.is_empty() {
-        state.require_feature_level(feature_level::REPLICATED_DEFINITIONS, "rules that keep pipelines, scripts or policies")?;
-    }
     if !rule.templates.is_empty() || !rule.kept.is_empty() {
         roles::require_definitions(services, context, rule.roles.as_ref())?;
     }

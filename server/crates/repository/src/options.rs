@@ -19,11 +19,11 @@ pub(crate) struct Options {
 impl Options {
     pub(crate) fn parse(metadata: &RepositoryMetadata) -> Result<Self> {
         let settings = &metadata.settings;
-        let is_new_type = metadata.level_7_feature().is_some();
+        let is_gcs_or_azure = ["gcs", "azure"].contains(&metadata.kind.as_str());
         let is_secret =
-            |key: &str| SECRETS.iter().any(|secret| key.ends_with(secret)) || (is_new_type && ["key", "sas_token"].contains(&key));
+            |key: &str| SECRETS.iter().any(|secret| key.ends_with(secret)) || (is_gcs_or_azure && ["key", "sas_token"].contains(&key));
         if let Some((key, _)) = settings.iter().find(|(key, _)| is_secret(key)) {
-            let kind = if is_new_type { metadata.kind.as_str() } else { "s3" };
+            let kind = if is_gcs_or_azure { metadata.kind.as_str() } else { "s3" };
             return Err(Error::illegal_argument(format!(
                 "setting [{key}] is a credential and cannot be stored in the cluster state; give it to each node through its environment or \
                  [{kind}.client.<name>.credentials_file]"

@@ -58,7 +58,7 @@ use settings::{RefreshInterval, ShardSettings};
 use stats::{Counters, Progress, SegmentNumbers};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
 use std::time::Duration;
 use store::codec::Codec;
 use store::directory::NrtDirectory;
@@ -66,7 +66,7 @@ use tandem_analysis::AnalyzerRegistry;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::env::fs;
 use tandem_common::sync_queue::SyncQueue;
-use tandem_common::{Error, PrimaryTerm, Result, SeqNo, Settings, ShardId, Tasks, feature_level, log};
+use tandem_common::{Error, PrimaryTerm, Result, SeqNo, Settings, ShardId, Tasks, log};
 use tandem_mapping::Mapping;
 use tokio::sync::{Notify, watch};
 use translog::Translog;
@@ -148,8 +148,6 @@ struct Inner {
     analysis: Arc<AnalyzerRegistry>,
     mapping: ArcSwap<Mapping>,
     settings: ArcSwap<ShardSettings>,
-    /// The feature level of the cluster; 0 until it is known.
-    feature_level: AtomicU32,
     buffer: IndexBuffer,
     /// The files of the index, for work that does not hold the engine.
     directory: NrtDirectory,
@@ -262,11 +260,6 @@ impl IndexShard {
         self.inner.settings.store(Arc::new(ShardSettings::new(&settings)));
         self.inner.wake_index();
         self.inner.wake_log();
-    }
-
-    /// Sets the feature level of the cluster, which decides whether `index.codec` applies.
-    pub fn set_feature_level(&self, level: u32) {
-        self.inner.feature_level.store(level, Ordering::Relaxed);
     }
 
     /// The current searcher. Cheap.
@@ -440,9 +433,9 @@ impl Inner {
         self.work.stopped.load(Ordering::Acquire)
     }
 
-    /// Returns the codec of new segments, or `None` while a node of the cluster may be unable to read it.
-    fn codec(&self) -> Option<Codec> {
-        (self.feature_level.load(Ordering::Relaxed) >= feature_level::CODECS).then(|| self.settings.load().codec)
+    /// Returns the codec of new segments.
+    fn codec(&self) -> Codec {
+        self.settings.load().codec
     }
 
     /// Ends the background loops.

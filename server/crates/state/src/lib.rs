@@ -193,7 +193,7 @@ pub struct VotingExclusion {
     pub node_name: String,
 }
 
-/// The feature level of this build. `docs/operate/upgrades.md` lists what each level added.
+/// The feature level of this build. `docs/operate/upgrades.md` lists what waits for it.
 pub const FEATURE_LEVEL: u32 = 11;
 
 /// How long a node may serve writes after the cluster manager last confirmed it.
@@ -386,11 +386,6 @@ impl ClusterState {
     /// Whether an index can send operations to another cluster or receive them: it is open, or its stores are.
     pub fn is_replicable(&self, index: &IndexMetadata) -> bool {
         index.state == IndexState::Open || self.kept_open.contains(&index.uuid)
-    }
-
-    /// Whether every node can reassemble a chunked command.
-    pub fn takes_chunks(&self) -> bool {
-        self.feature_level >= feature_level::CHUNKED_COMMANDS
     }
 
     /// Returns the number of data nodes.

@@ -313,11 +313,6 @@ impl RepositoryMetadata {
     pub fn folder(&self) -> Option<&str> {
         self.settings.text("location").filter(|_| self.kind == "fs")
     }
-
-    /// Names the type of the repository if it needs feature level 7.
-    pub fn level_7_feature(&self) -> Option<String> {
-        ["gcs", "azure"].contains(&self.kind.as_str()).then(|| format!("repository type [{}]", self.kind))
-    }
 }
 
 impl RunningSnapshot {

@@ -10,7 +10,7 @@ use crate::copies::DrainWrites;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{BLOCKS_METADATA, BLOCKS_READ, BLOCKS_READ_ONLY, BLOCKS_WRITE};
-use tandem_common::{Context, Error, Result, Settings, feature_level};
+use tandem_common::{Context, Error, Result, Settings};
 use tandem_indices::ShardKey;
 use tandem_shard::IndexShard;
 use tandem_state::command::{Command, UpdateIndexSettings};
@@ -35,7 +35,6 @@ pub async fn add(services: &Services, context: &Context, indices: IndexNames, bl
     };
     delete_index::refuse_wildcards(services, &indices.names)?;
     let state = services.cluster.state();
-    state.require_feature_level(feature_level::BLOCK_API, "the block API")?;
     resolve::refuse_read_only(&state)?;
     let mut found = resolve::indices(&state, &indices, Purpose::WithoutStreams)?;
     // As with settings updates, a block on metadata changes does not prevent adding another such block.

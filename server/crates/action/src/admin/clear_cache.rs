@@ -3,7 +3,7 @@
 use crate::copies::{ClearCache, tell_copies};
 use crate::{Services, ShardsHeader};
 use serde::{Deserialize, Serialize};
-use tandem_common::{Context, Result, feature_level};
+use tandem_common::{Context, Result};
 use tandem_shard::IndexShard;
 use tandem_state::resolve::{self, IndexNames, Purpose};
 
@@ -34,7 +34,6 @@ impl Caches {
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, indices: IndexNames, caches: Caches) -> Result<ShardsHeader> {
     let state = services.cluster.state();
-    state.require_feature_level(feature_level::CLEAR_CACHE, "clearing caches")?;
     let found = resolve::indices(&state, &indices, Purpose::Open)?;
     Ok(tell_copies(services, context, &state, &found, &|uuid, shard| ClearCache { uuid, shard, caches: caches.clone() }).await)
 }

@@ -11,7 +11,7 @@ use tandem_common::settings::catalogue::{
 };
 use tandem_common::settings::{SettingScope, SettingValue};
 use tandem_common::units::format_time;
-use tandem_common::{Context, Error, Result, Settings, feature_level};
+use tandem_common::{Context, Error, Result, Settings};
 use tandem_state::command::{Command, UpdateClusterSettings};
 use tandem_state::resolve;
 use tandem_state::settings::{check_backpressure, check_cluster};
@@ -86,7 +86,6 @@ pub async fn update(services: &Services, context: &Context, body: Value) -> Resu
     if STANDBY_ALLOWED_CLUSTERS.get(&effective) != STANDBY_ALLOWED_CLUSTERS.get(&*state)
         || [&persistent, &transient].iter().any(|changes| changes.get(STANDBY_ALLOWED_CLUSTERS.key).is_some())
     {
-        state.require_feature_level(feature_level::STANDBY, &format!("setting [{STANDBY_ALLOWED_CLUSTERS}]"))?;
         require_full_admin(services, context, &format!("changing [{STANDBY_ALLOWED_CLUSTERS}]"))?;
     }
     services.remotes.test_changed(&state, &proposed).await?;

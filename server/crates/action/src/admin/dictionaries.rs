@@ -5,7 +5,7 @@ use crate::ask::ask;
 use crate::requests::BuildAnalyzers;
 use serde_json::Value;
 use tandem_common::settings::analysis::dictionary_probes;
-use tandem_common::{Context, Error, Result, Settings, feature_level};
+use tandem_common::{Context, Error, Result, Settings};
 use tandem_mapping::plugin_analyzers;
 
 /// Makes the data nodes load the dictionaries that these settings and the JSON of this mapping need.
@@ -15,8 +15,7 @@ use tandem_mapping::plugin_analyzers;
 #[tandem_common::boxed]
 pub async fn check(services: &Services, context: &Context, settings: &Settings, mapping: &Value) -> Result<()> {
     let (state, probes) = (services.cluster.state(), dictionary_probes(settings, &plugin_analyzers(mapping)));
-    // Below that level the command itself is refused.
-    if probes.is_empty() || state.feature_level < feature_level::ANALYSIS_PLUGINS {
+    if probes.is_empty() {
         return Ok(());
     }
     let asked = state.nodes.values().filter(|node| node.is_data()).map(async |node| {

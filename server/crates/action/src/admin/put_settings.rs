@@ -9,7 +9,7 @@ use tandem_common::settings::catalogue::{
     AUTO_EXPAND_REPLICAS, BLOCKS_METADATA, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, INDEX_ANALYSIS, INDEX_SIMILARITY,
     NUMBER_OF_REPLICAS, READ_CONSISTENCY, SYNCHRONOUS_FOLLOWERS, warnings,
 };
-use tandem_common::{Context, Error, Result, Settings, feature_level};
+use tandem_common::{Context, Error, Result, Settings};
 use tandem_mapping::{Mapping, MappingRules};
 use tandem_state::command::{Command, UpdateIndexSettings};
 use tandem_state::resolve::{self, IndexNames, Purpose};
@@ -86,7 +86,7 @@ pub async fn commit(services: &Services, context: &Context, update: UpdateIndexS
     // Some changes must reach every node before the next request. Primaries check the write blocks too, so they must know that one was
     // lifted. Likewise, every node must know that it now has to wait for followers.
     super::dictionaries::check(services, context, &update.changes, &Value::Null).await?;
-    let is_for_all_nodes = (update.changes.has_below("index.blocks") && services.cluster.state().feature_level >= feature_level::BLOCK_API)
+    let is_for_all_nodes = update.changes.has_below("index.blocks")
         || update.changes.iter().any(|(key, _)| [SYNCHRONOUS_FOLLOWERS.key, READ_CONSISTENCY.key].contains(&key));
     if is_for_all_nodes {
         return publish(services, context, Command::UpdateIndexSettings(update)).await;

@@ -4,7 +4,7 @@ use crate::ask::ask;
 use crate::requests::{ReloadAnalyzers, nodes_of};
 use crate::{Services, ShardsHeader};
 use std::collections::BTreeSet;
-use tandem_common::{Context, Result, feature_level};
+use tandem_common::{Context, Result};
 use tandem_state::resolve::{self, IndexNames, Purpose};
 
 /// What was refreshed.
@@ -23,7 +23,6 @@ pub struct Refreshed {
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, indices: IndexNames) -> Result<Refreshed> {
     let state = services.cluster.state();
-    state.require_feature_level(feature_level::ANALYZER_REFRESH, "refreshing search analyzers")?;
     let mut refreshed = Refreshed::default();
     for index in resolve::indices(&state, &indices, Purpose::Open)? {
         let nodes = nodes_of(&services.cluster, std::slice::from_ref(&index.uuid));

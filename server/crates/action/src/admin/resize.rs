@@ -12,7 +12,7 @@ use tandem_common::settings::catalogue::{
     BLOCKS_METADATA, BLOCKS_READ_ONLY, INDEX_KNN, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS, NUMBER_OF_SHARDS, RESIZE_SOURCE_NAME,
     RESIZE_SOURCE_UUID, ROUTING_PARTITION_SIZE, scope_of, warnings,
 };
-use tandem_common::{Context, Error, IndexUuid, NodeId, Result, SettingScope, Settings, feature_level, json, units};
+use tandem_common::{Context, Error, IndexUuid, NodeId, Result, SettingScope, Settings, json, units};
 use tandem_mapping::{Mapping, MappingRules};
 use tandem_security::access;
 use tandem_state::command::Command;
@@ -154,7 +154,6 @@ pub async fn execute(services: &Services, context: &Context, request: ResizeRequ
         return Err(Error::named("security_exception", 403, reason));
     }
     resolve::refuse_read_only(&state)?;
-    state.require_feature_level(feature_level::DATA_STREAMS, "resizing")?;
     index_names::validate(&request.target)?;
     let sources = source.number_of_shards();
     let shards = match (NUMBER_OF_SHARDS.explicit(&own), max_shard_bytes) {

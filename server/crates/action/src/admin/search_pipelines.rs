@@ -7,7 +7,7 @@ use crate::read::search::{SearchRequest, SearchResponse};
 use serde_json::{Map, Value};
 use std::sync::Arc;
 use tandem_common::settings::catalogue::DEFAULT_SEARCH_PIPELINE;
-use tandem_common::{Context, Error, Result, feature_level, pattern};
+use tandem_common::{Context, Error, Result, pattern};
 use tandem_ingest::search::{SearchPipeline, SearchRun};
 use tandem_state::command::{Command, DeleteSearchPipelines, PutSearchPipeline};
 use tandem_state::resolve::{self, Purpose};
@@ -23,9 +23,7 @@ const NONE: &str = "_none";
 #[tandem_common::boxed]
 pub async fn put(services: &Services, context: &Context, id: String, definition: Value) -> Result<Acknowledged> {
     let state = services.cluster.state();
-    if SearchPipeline::compile(&id, &definition, Some(&*state.scripts))?.has_processors() {
-        state.require_feature_level(feature_level::SEARCH_PROCESSORS, "request and response processors")?;
-    }
+    SearchPipeline::compile(&id, &definition, Some(&*state.scripts))?;
     publish(services, context, Command::PutSearchPipeline(PutSearchPipeline { id, definition })).await
 }
 

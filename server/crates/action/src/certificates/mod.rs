@@ -14,7 +14,7 @@ use crate::requests::GetCertificates;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_cluster::ClusterService;
-use tandem_common::{Context, Error, NodeId, Result, blocking, feature_level, log, outside};
+use tandem_common::{Context, Error, NodeId, Result, blocking, log, outside};
 use tandem_proto::cluster as wire;
 use tandem_tls::{Description, Port, Tls};
 
@@ -42,10 +42,9 @@ pub fn local(cluster: &ClusterService) -> NodeCertificates {
 /// Asks `nodes` for their certificates. The outcomes are in the order of the nodes.
 ///
 /// # Errors
-/// The cluster has nodes of an older release.
+/// Never fails: a node that does not respond has an error in its own entry.
 #[tandem_common::boxed]
 pub async fn list(services: &Services, context: &Context, nodes: &[NodeId]) -> Result<Vec<Result<NodeCertificates>>> {
-    services.cluster.state().require_feature_level(feature_level::SECURITY, "asking other nodes for their certificates")?;
     let asked: Vec<_> = nodes.iter().map(|node| ask(services, context, node, GetCertificates, STATS_TIMEOUT)).collect();
     Ok(tandem_common::join_all(asked).await)
 }

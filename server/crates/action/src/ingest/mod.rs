@@ -6,9 +6,9 @@ use super::admin::publish::publish;
 use serde_json::{Map, Value};
 use std::sync::Arc;
 use tandem_common::settings::catalogue::MAX_INGEST_PROCESSORS;
-use tandem_common::{Context, Error, Result, feature_level, pattern};
+use tandem_common::{Context, Error, Result, pattern};
 use tandem_ingest::simulate::{self, SimulateRequest, Simulated};
-use tandem_ingest::{level_8_feature, validate, warnings};
+use tandem_ingest::{validate, warnings};
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
 use tandem_state::command::ingest::IngestCommand;
@@ -29,7 +29,6 @@ pub async fn put(services: &Services, context: &Context, id: String, definition:
     let (state, processors_max) = (services.cluster.state(), MAX_INGEST_PROCESSORS.get(&services.cluster_settings()));
     let shown = context.warnings.clone();
     let checked = move || {
-        level_8_feature(&definition).map_or(Ok(()), |feature| state.require_feature_level(feature_level::INGEST_PLUGINS, &feature))?;
         validate(&id, &definition, &state.scripts, processors_max)?;
         shown.extend(warnings(&definition));
         Ok(IngestCommand::Put { id, definition })

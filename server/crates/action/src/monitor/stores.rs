@@ -20,7 +20,7 @@ pub struct Store {
     pub commit: Option<CommitStats>,
 }
 
-/// Fills in the store of every copy whose node reports it. Nodes of older releases do not.
+/// Fills in the store of every copy whose node reports it.
 #[tandem_common::boxed]
 pub async fn describe(services: &Services, context: &Context, indices: &mut [IndexStats]) {
     let uuids: Vec<IndexUuid> = indices.iter().map(|index| index.uuid.clone()).collect();

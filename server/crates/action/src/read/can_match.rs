@@ -35,7 +35,7 @@ pub(super) async fn pre_filter(asking: &ShardRequestParams<'_>, source: &Arc<Sea
     let mut skipped = vec![None; targets.len()];
     let asked = by_node(asking, source, targets).into_iter().map(|(node, positions)| async move {
         let keys = positions.iter().map(|position| (targets[*position].index.uuid.clone(), targets[*position].shard)).collect();
-        // A node of an earlier release does not know the request. Its shards are queried, like those of any node that fails.
+        // The shards of a node that fails are queried.
         let response = ask(services, context, &node, CanMatch(Arc::clone(source), now_millis, keys), STATS_TIMEOUT).await;
         let response = response.inspect_err(|error| log::debug!(%node, %error, "a node did not pre-filter its shards"));
         (node, positions, response.unwrap_or_default())

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use std::sync::Arc;
 use tandem_common::json::to_bytes;
 use tandem_common::security::Restrictions;
-use tandem_common::{Context, Error, Result, Subject, feature_level};
+use tandem_common::{Context, Error, Result, Subject};
 use tandem_query::Restriction;
 use tandem_security::access;
 use tandem_state::IndexMetadata;
@@ -32,8 +32,6 @@ pub(super) async fn admit(services: &Services, context: &Context, action: &str, 
 /// Resolves the lookups in the queries of a role. This runs as the node, because the user may not be allowed to read those documents.
 #[tandem_common::boxed]
 async fn resolved(services: &Services, context: &Context, index: &IndexMetadata, rules: Arc<Restrictions>) -> Result<Arc<Restriction>> {
-    // An older node would ignore the restriction, and show everything.
-    services.cluster.state().require_feature_level(feature_level::SECURITY, "document- and field-level security")?;
     let mut search = Restriction::references_of(&rules).map_err(Restriction::failed)?;
     if !rules.dls.is_empty() {
         let as_node = Context { subject: Subject::Node, ..context.clone() };

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::READ_CONSISTENCY;
-use tandem_common::{Context, Error, PrimaryTerm, Result, SeqNo, feature_level};
+use tandem_common::{Context, Error, PrimaryTerm, Result, SeqNo};
 use tandem_indices::ShardKey;
 use tandem_state::{ClusterState, IndexMetadata};
 
@@ -41,7 +41,6 @@ impl Unconfirmed {
 
     #[tandem_common::boxed]
     async fn ask_primaries(&self, services: &Services, context: &Context, shown: Option<SeqNo>) -> Result<()> {
-        services.cluster.state().require_feature_level(feature_level::SYNCHRONOUS_FOLLOWERS, "[consistency=replicated]")?;
         // The deadline of a search is later than its `timeout`.
         let limit = context.remaining().min(context.timeout).max(WAIT_MIN);
         let context = &Context { deadline: clock::now() + limit, ..context.clone() };

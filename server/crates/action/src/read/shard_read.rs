@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::{RawValue, to_raw_value};
 use std::sync::Arc;
 use tandem_common::blocking::{self, Lane};
-use tandem_common::{Context, Error, IndexUuid, Result, Settings, budget, feature_level};
+use tandem_common::{Context, Error, IndexUuid, Result, Settings, budget};
 use tandem_index::searcher::ShardSearcher;
 use tandem_query::Restriction;
 use tandem_state::IndexMetadata;
@@ -75,7 +75,6 @@ async fn ask_any(
     preference: Option<&str>,
     request: ReadRequest,
 ) -> Result<Box<RawValue>> {
-    services.cluster.state().require_feature_level(feature_level::SEARCH_OPTIONS, &request.name)?;
     let preference = Preference::parse(preference)?;
     let mut copies = copies::CopyIterator::new(services, context, (index, request.shard), &preference, copies::NO_COPY_WAIT);
     loop {

@@ -35,7 +35,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
-use tandem_common::{Action, Context, Error, Result, feature_level};
+use tandem_common::{Action, Context, Error, Result};
 use tandem_state::resolve::{IndexNames, IndicesOptions};
 use worker::{Ended, Worker};
 
@@ -159,9 +159,7 @@ pub async fn rethrottle(services: &Services, context: &Context, task: &TaskId, r
     let Some(node) = nodes::all(&services.cluster).into_iter().find(|node| node.id == task.node) else {
         return NodeTasks { node: Err(task.node.clone()), tasks: Err(Error::NoSuchNode { node: task.node.to_string() }) };
     };
-    // A node of an earlier release has no such tasks.
-    let has_them = services.cluster.state().nodes.get(&task.node).is_some_and(|node| node.feature_level >= feature_level::REINDEX);
-    let found = if has_them { ask(services, context, &task.node, Rethrottle(task.id, rate), STATS_TIMEOUT).await } else { Ok(None) };
+    let found = ask(services, context, &task.node, Rethrottle(task.id, rate), STATS_TIMEOUT).await;
     let missing = || Error::ResourceNotFound { reason: format!("task [{}:{}] is missing", task.node, task.id) };
     let tasks = found.and_then(|found| Ok(vec![tasks::as_seen(services, context, found.ok_or_else(missing)?)]));
     NodeTasks { node: Ok(node), tasks }

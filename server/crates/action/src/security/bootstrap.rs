@@ -12,7 +12,7 @@ use std::time::Duration;
 use tandem_common::env::user::{self, write_secret};
 use tandem_common::env::{clock, fs};
 use tandem_common::settings::catalogue::{DATA_PATH, INITIAL_ADMIN_PASSWORD_FILE, SECURITY_DISABLED};
-use tandem_common::{Action, Context, Error, Result, Settings, Subject, blocking, feature_level, log};
+use tandem_common::{Action, Context, Error, Result, Settings, Subject, blocking, log};
 use tandem_config::Config;
 use tandem_security::authentication::config::default_config;
 use tandem_security::authentication::{Authenticator, Seed, passwords};
@@ -66,13 +66,6 @@ pub async fn open(config: &Config) -> Result<Authenticator> {
 
 /// Returns once the cluster has a security document.
 pub(super) async fn run(services: &Services) {
-    let mut states = services.cluster.watch();
-    if services.cluster.state().feature_level < feature_level::SECURITY {
-        log::info!("security waits until all nodes are upgraded; until then this node answers 503");
-    }
-    if states.wait_for(|state| state.feature_level >= feature_level::SECURITY).await.is_err() {
-        return;
-    }
     let mut seed = services.authenticator.seed.lock().take();
     let is_alone = services.cluster.state().nodes.len() == 1;
     if !is_alone && !seed.as_ref().is_some_and(|seed| seed.is_given) {
@@ -114,8 +107,8 @@ async fn propose(services: &Services, slot: &mut Option<Seed>) -> Result<Option<
         blocking::run(move || Ok(write_secret(&file, format!("{password}\n").as_bytes())?)).await?;
     }
     let mut first = seed.document.clone();
-    // As in OpenSearch, a new cluster has tenants unless its files say otherwise. An older node would not keep them apart.
-    if services.cluster.state().feature_level >= feature_level::TENANTS && Tenancy::of(&first.config).written() != Some(false) {
+    // As in OpenSearch, a new cluster has tenants unless its files say otherwise.
+    if Tenancy::of(&first.config).written() != Some(false) {
         tenancy::switch_on(&mut first.config);
     } else {
         tenancy::switch_off(&mut first.config);

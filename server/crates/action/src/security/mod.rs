@@ -28,7 +28,7 @@ use crate::requests::FlushCredentials;
 use serde_json::Value;
 use std::fmt;
 use std::sync::Arc;
-use tandem_common::{Context, Error, Result, feature_level};
+use tandem_common::{Context, Error, Result};
 use tandem_state::security::SecurityDocument;
 
 /// The outcome of a change, in OpenSearch's words.
@@ -99,7 +99,6 @@ impl fmt::Display for Refusal {
 #[tandem_common::boxed]
 pub async fn flush_cache(services: &Services, context: &Context, user: Option<String>) -> Result<()> {
     let state = services.cluster.state();
-    state.require_feature_level(feature_level::SECURITY, "security")?;
     let request = FlushCredentials(user);
     let asked: Vec<_> = state.nodes.keys().map(|node| ask(services, context, node, request.clone(), STATS_TIMEOUT)).collect();
     tandem_common::join_all(asked).await.into_iter().collect()

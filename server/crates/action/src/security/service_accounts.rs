@@ -5,7 +5,7 @@ use super::{Kind, Refusal, resources};
 use crate::Services;
 use serde_json::{Map, Value};
 use std::sync::Arc;
-use tandem_common::{Context, feature_level};
+use tandem_common::Context;
 use tandem_security::authentication::passwords;
 use tandem_state::security::SecurityDocument;
 
@@ -40,8 +40,6 @@ pub fn filter(users: &mut Map<String, Value>, wanted: &str) {
 /// The user is missing or reserved, or is no enabled service account.
 #[tandem_common::boxed]
 pub async fn issue_password(services: &Services, context: &Context, name: &str) -> Result<String, Refusal> {
-    // An older node would let a disabled account sign in.
-    services.cluster.state().require_feature_level(feature_level::SERVICE_ACCOUNTS, "service accounts")?;
     resources::require_changeable(services, context, Kind::Users, name)?;
     let password = passwords::generate();
     let (own_name, own_password) = (name.to_owned(), password.clone());

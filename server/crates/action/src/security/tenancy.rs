@@ -35,7 +35,7 @@ pub fn get(services: &Services) -> Result<Value, Refusal> {
 /// Changes the keys that the body has, and returns the configuration.
 ///
 /// # Errors
-/// The body is invalid, the default tenant does not exist, or an older node would not keep tenants apart.
+/// The body is invalid, or the default tenant does not exist.
 #[tandem_common::boxed]
 pub async fn put(services: &Services, context: &Context, body: Value) -> Result<Value, Refusal> {
     shape::check(&body, CONFIG, &[])?;

@@ -7,7 +7,7 @@ use crate::admin::publish::publish;
 use crate::ask::ask;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::{Context, Error, Result, feature_level, pattern};
+use tandem_common::{Context, Error, Result, pattern};
 use tandem_repository::failure;
 use tandem_state::command::Command;
 use tandem_state::command::snapshots::SnapshotCommand;
@@ -41,8 +41,6 @@ pub async fn put(
     verification: Verification,
 ) -> Result<Acknowledged> {
     let state = services.cluster.state();
-    state.require_feature_level(feature_level::SNAPSHOTS, "snapshots")?;
-    metadata.level_7_feature().map_or(Ok(()), |feature| state.require_feature_level(feature_level::CLOUD_REPOSITORIES, &feature))?;
     resolve::refuse_read_only(&state)?;
     state.refuse_on_standby("repositories")?;
     if let Some(detail) = name_fault(name) {

@@ -89,7 +89,7 @@ pub(super) struct Batch {
 #[tandem_common::boxed]
 pub(super) async fn run(services: &Services, context: &Context, request: BulkRequest, origin: Origin) -> Result<BulkResponse> {
     let began = clock::now();
-    let conditions = validate(&services.cluster.state(), &request.items)?;
+    let conditions = validate(&request.items)?;
     resolve::refuse_read_only(&services.cluster.state())?;
     // From here on each item has an outcome of its own, and a lack of memory fails only those that are not sequenced yet.
     budget::commit();

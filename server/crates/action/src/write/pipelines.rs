@@ -19,7 +19,7 @@ use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::json::{self, Node, NodeValue};
 use tandem_common::settings::catalogue::{DEFAULT_PIPELINE, FINAL_PIPELINE};
-use tandem_common::{Action, Context, Error, Result, Settings, feature_level};
+use tandem_common::{Action, Context, Error, Result, Settings};
 use tandem_ingest::{Document, Execution, IngestService, Metadata, Verdict};
 use tandem_mapping::field_types::date_math_names;
 use tandem_state::{ClusterState, IndexMetadata, index_names};
@@ -47,10 +47,6 @@ struct Plan {
 
 impl Plan {
     fn of_settings(state: &ClusterState, settings: &Settings) -> Plan {
-        // Until all nodes are upgraded no pipeline can exist, and the older nodes ignore the settings.
-        if state.feature_level < feature_level::INGEST_PIPELINES {
-            return Plan::default();
-        }
         let obeyed = |id: &str| named(id).filter(|_| !state.awaited_pipelines.contains(id));
         Plan { first: obeyed(DEFAULT_PIPELINE.text(settings)), last: obeyed(FINAL_PIPELINE.text(settings)) }
     }
@@ -122,7 +118,7 @@ pub(super) async fn run(
         match outcome {
             Ok((done, part)) => {
                 memory.join(part);
-                done.into_iter().for_each(|(job, verdict)| settle(&state, batch, failures, job, verdict));
+                done.into_iter().for_each(|(job, verdict)| settle(batch, failures, job, verdict));
             }
             Err(error) => batch.settled.extend(positions.into_iter().map(|position| (position, Err(error.clone())))),
         }
@@ -195,10 +191,10 @@ async fn run_chunk(
     (positions, service.in_turn(work).await)
 }
 
-fn settle(state: &ClusterState, batch: &mut Batch, failures: &FailureLimit, job: Job, verdict: Result<Verdict>) {
+fn settle(batch: &mut Batch, failures: &FailureLimit, job: Job, verdict: Result<Verdict>) {
     let Job { position, mut write, .. } = job;
     let outcome = match verdict {
-        Ok(Verdict::Keep) => match validate_again(state, &write) {
+        Ok(Verdict::Keep) => match validate_again(&write) {
             Ok(condition) => {
                 batch.conditions[position] = condition;
                 None

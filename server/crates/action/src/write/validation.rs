@@ -1,9 +1,8 @@
 //! Validation of write requests, for bulk items and single documents alike.
 
 use super::{DocumentAction, DocumentWrite, update_body};
-use tandem_common::{Error, Result, feature_level};
+use tandem_common::{Error, Result};
 use tandem_shard::Condition;
-use tandem_state::ClusterState;
 
 /// OpenSearch's limit on the length of an id.
 const ID_BYTES_MAX: usize = 512;
@@ -12,23 +11,23 @@ const ID_BYTES_MAX: usize = 512;
 ///
 /// # Errors
 /// `action_request_validation_exception` with the reasons of all items; an update whose body cannot be parsed.
-pub(super) fn validate(state: &ClusterState, items: &[DocumentWrite]) -> Result<Vec<Condition>> {
+pub(super) fn validate(items: &[DocumentWrite]) -> Result<Vec<Condition>> {
     if items.is_empty() {
         return Err(Error::invalid_request("no requests added"));
     }
     let mut reasons = Vec::new();
-    let conditions = items.iter().map(|item| validate_item(state, item, &mut reasons)).collect::<Result<_>>()?;
+    let conditions = items.iter().map(|item| validate_item(item, &mut reasons)).collect::<Result<_>>()?;
     if reasons.is_empty() { Ok(conditions) } else { Err(Error::ActionRequestValidation { reasons }) }
 }
 
 /// Returns the condition of an item that a pipeline has changed.
-pub(super) fn validate_again(state: &ClusterState, item: &DocumentWrite) -> Result<Condition> {
+pub(super) fn validate_again(item: &DocumentWrite) -> Result<Condition> {
     let mut reasons = Vec::new();
-    let condition = validate_item(state, item, &mut reasons)?;
+    let condition = validate_item(item, &mut reasons)?;
     if reasons.is_empty() { Ok(condition) } else { Err(Error::ActionRequestValidation { reasons }) }
 }
 
-fn validate_item(state: &ClusterState, item: &DocumentWrite, reasons: &mut Vec<String>) -> Result<Condition> {
+fn validate_item(item: &DocumentWrite, reasons: &mut Vec<String>) -> Result<Condition> {
     let id = item.id.as_deref().unwrap_or_default();
     if item.index.is_empty() {
         reasons.push("index is missing".to_owned());
@@ -59,7 +58,6 @@ fn validate_item(state: &ClusterState, item: &DocumentWrite, reasons: &mut Vec<S
             match update_body::parse(&body.body, condition != Condition::None) {
                 Err(Error::ActionRequestValidation { reasons: of_body }) => reasons.extend(of_body),
                 Err(other) => return Err(other),
-                Ok(update) if update.script.is_some() => state.require_feature_level(feature_level::SCRIPTS, "scripted updates")?,
                 Ok(_) => {}
             }
         }

@@ -5,7 +5,7 @@ use super::copy_to::{self, Unfilled};
 use super::set_aside::{self, SetAside};
 use crate::answer::{entries, items, number, text};
 use crate::api::{Api, segment};
-use crate::replication::{Group, Overview, call_new};
+use crate::replication::{Group, Overview};
 use serde_json::{Map, Value, json};
 use std::time::Duration;
 use tandem_common::env::clock;
@@ -102,12 +102,12 @@ impl Facts {
         slots.into_iter().zip(found).for_each(|(slot, response)| *slot = response);
         self.replication = replication.map_err(|error| self.note("replication", &error)).unwrap_or_default();
         if !self.replication.followers.is_empty() || self.replication.groups.iter().any(Group::is_followed) {
-            self.readiness = self.answer("readiness", call_new(api, "GET", "/_plugins/_replication/_readiness", None).await);
+            self.readiness = self.answer("readiness", api.get("/_plugins/_replication/_readiness").await);
         }
         if entries(&self.remotes).next().is_some() {
-            self.operations = self.answer("operations", call_new(api, "GET", "/_plugins/_replication/_operations", None).await);
+            self.operations = self.answer("operations", api.get("/_plugins/_replication/_operations").await);
         }
-        // An earlier release has no votes, and the status of a group shows a user without the permission the same.
+        // The status of a group shows the same to a user without the permission for this.
         self.votes = api.get("/_plugins/_replication/_votes").await.unwrap_or_default();
         if !self.health["tls"].is_null() {
             self.certificates = self.answer("certificates of other nodes", api.get("/_plugins/_security/api/certificates").await);

@@ -8,7 +8,6 @@ use crate::api::{Api, segment};
 use crate::output::{Output, failure_if, trouble_if};
 use crate::plan::{Consent, Plan};
 use crate::progress::{POLL_INTERVAL, Progress, Unit, during};
-use crate::replication::call_new;
 use crate::target::Target;
 use crate::words::{parse_name, quoted};
 use serde_json::{Value, json};
@@ -128,7 +127,7 @@ struct Migration {
 /// Runs a step.
 pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
     let api = arguments.target.api()?;
-    let all = call_new(&api, "GET", API, None).await?;
+    let all = api.get(API).await?;
     let alias = match (&arguments.from, items(&all["connections"])) {
         (Some(alias), _) => alias.clone(),
         (None, [only]) => text(only).to_owned(),

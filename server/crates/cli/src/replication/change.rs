@@ -1,7 +1,7 @@
 //! `tandem replication pause`, `resume` and `stop`: one call for each follower, and the outcome of each.
 
 use super::follower::{self, Follower};
-use super::wait::{self, Goal, WaitOptions};
+use super::wait::{self, WaitOptions};
 use super::{Group, Selection, one_selection, path_of};
 use crate::answer::texts;
 use crate::api::Api;
@@ -111,7 +111,7 @@ impl Resume {
         let mut resumed = outcomes.call(api, "POST", "_resume", &with_same_body(&paused, &body), "is resumed").await;
         resumed.extend(super::names(&members));
         if !self.patience.no_wait {
-            let followers = wait::until(api, &resumed, Goal::Syncing, self.patience.timeout).await?;
+            let followers = wait::until(api, &resumed, self.patience.timeout).await?;
             outcomes.settle(&followers);
             if self.force {
                 followers.iter().for_each(|follower| follower.add_dropped(&mut outcomes.notes));
@@ -232,7 +232,7 @@ impl Outcomes {
     }
 
     /// Each failure as `index: reason`.
-    pub(super) fn failures(&self) -> Vec<String> {
+    fn failures(&self) -> Vec<String> {
         self.indices.iter().filter_map(|(index, outcome)| Some(format!("{index}: {}", outcome["error"].as_str()?))).collect()
     }
 

@@ -26,7 +26,7 @@ impl Group {
         Ok(Group { name: name.to_owned(), status: api.get(&Self::path(name, "_status")).await? })
     }
 
-    /// The groups that the user may see. An older release has none.
+    /// The groups that the user may see.
     pub(super) async fn all(api: &Api) -> Result<Vec<Group>> {
         let listed = match api.get(&format!("{API}/_group")).await {
             Err(error) if matches!(error.status(), 400 | 403..=405) => return Ok(Vec::new()),

@@ -13,14 +13,12 @@ mod readiness;
 mod retired;
 mod side;
 mod start;
-mod stepwise_failback;
 mod switch;
 mod wait;
 mod watch;
 
 pub(crate) use follower::Follower;
 pub(crate) use group::Group;
-pub(crate) use operations::call_new;
 pub(crate) use overview::Overview;
 pub(crate) use readiness::subjects;
 

@@ -30,7 +30,7 @@ impl Operations {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         let mut page = Page::default();
         let Some(id) = &self.id else {
-            let all = call_new(api, "GET", &format!("{API}/_operations"), None).await?;
+            let all = api.get(&format!("{API}/_operations")).await?;
             page.table(&["ID", "TYPE", "OF", "PEER", "STATE", "STARTED"], &items(&all["operations"]).iter().map(row).collect::<Vec<_>>());
             if items(&all["operations"]).is_empty() {
                 page.line("There are no operations.");
@@ -39,7 +39,7 @@ impl Operations {
             return Ok(ExitCode::SUCCESS);
         };
         let (method, query) = if self.cancel { ("DELETE", format!("?force={}", self.force)) } else { ("GET", String::new()) };
-        let mut operation = call_new(api, method, &format!("{API}/_operations/{}{query}", segment(id)), None).await?;
+        let mut operation = api.call(method, &format!("{API}/_operations/{}{query}", segment(id)), None).await?;
         if self.wait {
             operation = Box::pin(watch(api, text(&api.get("/").await?["cluster_name"]), operation, output)).await?;
         }
@@ -68,8 +68,8 @@ fn row(operation: &Value) -> (Tone, Vec<String>) {
     )
 }
 
-/// Calls a route that earlier releases lack.
-pub(crate) async fn call_new(api: &Api, method: &str, path: &str, body: Option<&Value>) -> Result<Value> {
+/// Calls a route that the release before lacks.
+pub(super) async fn call_new(api: &Api, method: &str, path: &str, body: Option<&Value>) -> Result<Value> {
     api.call(method, path, body).await.map_err(|error| {
         if error.status() != 405 && !error.is(ErrorKind::UnknownRoute) {
             return error;

@@ -172,7 +172,7 @@ fn merge(response: &mut Value, group: &str, mut of_group: Value) {
 }
 
 /// Calls `_promote` with explicit index names, so that only the indices in the plan are promoted.
-pub(super) async fn call(api: &Api, indices: &[&str], drain_timeout: Duration) -> Result<Value> {
+async fn call(api: &Api, indices: &[&str], drain_timeout: Duration) -> Result<Value> {
     let (path, body) = (format!("{API}/_promote?drain_timeout={}ms", drain_timeout.as_millis()), json!({"indices": indices}));
     progress::during("promoting", api.within(ANSWER_WAIT_MAX).call("POST", &path, Some(&body))).await
 }
@@ -227,7 +227,7 @@ fn plan(followers: &[Follower], voting: &[&str], doubted: &[&str], drain_timeout
 }
 
 /// Adds a report of the `_promote` response.
-pub(super) fn add_report(page: &mut Page, response: &Value) {
+fn add_report(page: &mut Page, response: &Value) {
     let (mut rows, mut notes) = (Vec::new(), Vec::new());
     for (index, one) in entries(&response["indices"]) {
         let missing = items(&one["shards"]).iter().map(|shard| number(&shard["missing_operations"])).fold(0, u64::saturating_add);

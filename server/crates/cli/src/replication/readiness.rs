@@ -1,6 +1,5 @@
 //! `tandem replication readiness`: what would be missing if the leader were lost now.
 
-use super::operations::call_new;
 use super::{API, Group};
 use crate::answer::{items, number, text};
 use crate::api::Api;
@@ -24,7 +23,7 @@ pub(super) struct Readiness {
 impl Readiness {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         let path = self.group.as_ref().map_or_else(|| format!("{API}/_readiness"), |name| Group::path(name, "_readiness"));
-        let response = call_new(api, "GET", &format!("{path}?max_lag={}ms", self.max_lag.as_millis()), None).await?;
+        let response = api.get(&format!("{path}?max_lag={}ms", self.max_lag.as_millis())).await?;
         let (all, mut page) = (if self.group.is_some() { vec![&response] } else { subjects(&response) }, Page::default());
         page.table(&["LEADER", "GROUP", "READY", ">LAG", ">OPERATIONS", "TAKEOVER"], &all.iter().map(|one| row(one)).collect::<Vec<_>>());
         page.gap();

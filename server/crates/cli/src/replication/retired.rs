@@ -1,7 +1,6 @@
 //! `tandem replication retired`: the indices that a group has put aside because its leader does not have them.
 
 use super::API;
-use super::operations::call_new;
 use crate::answer::{items, number, text};
 use crate::api::{Api, segment};
 use crate::output::{Output, Page, Tone};
@@ -37,7 +36,7 @@ pub(super) enum Retired {
 
 impl Retired {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
-        let response = call_new(api, "GET", &format!("{API}/_retired"), None).await?;
+        let response = api.get(&format!("{API}/_retired")).await?;
         let (all, path) = (items(&response["retired"]), |one: &Value| format!("{API}/_retired/{}", segment(text(&one["id"]))));
         match self {
             Retired::List if all.is_empty() => output.print_line(&response, "No index is retired."),

@@ -1,7 +1,7 @@
 //! `tandem replication start`: by name with `_start`, by pattern with `_bulk_start`.
 
 use super::change::Outcomes;
-use super::wait::{self, Goal, WaitOptions};
+use super::wait::{self, WaitOptions};
 use super::{API, Follower, Roles, Selection, matches, one_selection, open_indices};
 use crate::answer::{items, number, text};
 use crate::api::{Api, segment};
@@ -82,7 +82,7 @@ impl Start {
         }
         if !self.patience.no_wait {
             let wanted: Vec<&str> = wanted.iter().map(String::as_str).collect();
-            let followers = wait::until(api, &wanted, Goal::Syncing, self.patience.timeout).await?;
+            let followers = wait::until(api, &wanted, self.patience.timeout).await?;
             outcomes.settle(&followers);
             followers.iter().filter(|follower| existing.contains(&follower.index)).for_each(|one| one.add_dropped(&mut outcomes.notes));
         }

@@ -1,9 +1,9 @@
 //! `tandem replication switchover`, `failback` and `rejoin`. Each is one operation of the server: the command shows its plan, starts it
 //! and watches it.
 
-use super::operations::{self, call_new};
+use super::operations;
 use super::side::Side;
-use super::{API, Follower, Group, Roles, Selection, follower, one_selection, stepwise_failback};
+use super::{API, Follower, Group, Roles, Selection, follower, one_selection};
 use crate::answer::{entries, items, text, texts};
 use crate::api::Api;
 use crate::interruption::Interruption;
@@ -20,29 +20,29 @@ use tandem_common::{Error, ErrorKind, Result};
 #[command(group = one_selection(&["group"]))]
 pub(super) struct Switch {
     #[command(flatten)]
-    pub(super) selection: Selection,
+    selection: Selection,
     /// A replication group, instead of indices
     #[arg(long, value_name = "NAME", value_parser = words::parse_name, conflicts_with_all = ["indices", "all"])]
     group: Option<String>,
     /// What this cluster calls the present leader; default: the one that it follows or has led for, or the one at --leader-url
     #[arg(long, value_name = "ALIAS")]
-    pub(super) from: Option<String>,
+    from: Option<String>,
     /// What the present leader calls this cluster; default: found by the leader
     #[arg(long = "as", value_name = "ALIAS")]
-    pub(super) known_as: Option<String>,
+    known_as: Option<String>,
     /// How long each copy may take
     #[arg(long, default_value = "24h", value_name = "TIME", value_parser = words::parse_time)]
-    pub(super) timeout: Duration,
+    timeout: Duration,
     /// How long writes may be stopped before the switch is given up
     #[arg(long, default_value = "60s", value_name = "TIME", value_parser = words::parse_time)]
-    pub(super) drain_timeout: Duration,
+    drain_timeout: Duration,
     /// Return once the operation has begun
     #[arg(long)]
     no_wait: bool,
     #[command(flatten)]
-    pub(super) roles: Roles,
+    roles: Roles,
     #[command(flatten)]
-    pub(super) consent: Consent,
+    consent: Consent,
     #[command(flatten)]
     leader: LeaderTarget,
 }
@@ -57,13 +57,8 @@ impl Switch {
         };
         let path = self.group.as_ref().map_or_else(|| format!("{API}/{verb}"), |name| Group::path(name, verb));
         let body = self.body(&here, there.as_ref()).await?;
-        let is_stepwise = verb == "_failback" && self.group.is_none() && !self.no_wait;
-        let (planned, there) = match (call_new(api, "POST", &format!("{path}?dry_run=true"), Some(&body)).await, there) {
-            (Err(error), Some(there)) if is_stepwise && error.is_unsupported() => {
-                return Box::pin(stepwise_failback::run(self, here, there, output)).await;
-            }
-            (planned, there) => (planned.map_err(|error| with_way_out(error, &here, there.as_ref()))?, there),
-        };
+        let planned = api.call("POST", &format!("{path}?dry_run=true"), Some(&body)).await;
+        let planned = planned.map_err(|error| with_way_out(error, &here, there.as_ref()))?;
         let leader = text(&planned["peer"]["cluster_name"]);
         if planned["state"] == "done" {
             let line =
@@ -77,13 +72,8 @@ impl Switch {
         if let Some(there) = there.as_ref().filter(|_| verb != "_rejoin" && planned["id"].is_null()) {
             let indices: Vec<&Value> =
                 items(&planned["indices"]).iter().map(|pair| &pair["leader_index"]).chain(planned.get("pattern")).collect();
-            call_new(
-                &there.api,
-                "POST",
-                &format!("{API}/_allow_switchover"),
-                Some(&json!({"cluster_uuid": here.uuid, "indices": indices})),
-            )
-            .await?;
+            let consent = json!({"cluster_uuid": here.uuid, "indices": indices});
+            there.api.call("POST", &format!("{API}/_allow_switchover"), Some(&consent)).await?;
         }
         let mut interruption = Interruption::listen()?;
         let mut operation = api.call("POST", &path, Some(&body)).await?;

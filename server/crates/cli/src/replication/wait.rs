@@ -5,7 +5,6 @@ use crate::answer::{items, number};
 use crate::api::Api;
 use crate::progress::{POLL_INTERVAL, Progress, Unit};
 use crate::words::{self, counted, listed};
-use serde_json::Value;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result};
@@ -23,41 +22,23 @@ pub(super) struct WaitOptions {
     pub(super) timeout: Duration,
 }
 
-/// What to wait for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Goal {
-    /// The bootstrap or delta resync is complete.
-    Syncing,
-    /// The leader is reachable, and each follower is at most this many operations behind.
-    Behind(u64),
+/// Whether the bootstrap or delta resync is complete. The status omits a shard that has no primary or does not respond, so this needs
+/// `shards`, the shard count of the index.
+fn is_copied(follower: &Follower, shards: u64) -> bool {
+    follower.is_syncing() && items(&follower.status["shard_replication_details"]).len() as u64 >= shards
 }
 
-impl Goal {
-    /// The status omits a shard that has no primary or does not respond, so this needs `shards`, the shard count of the index.
-    fn is_reached(self, follower: &Follower, shards: u64) -> bool {
-        follower.is_syncing()
-            && items(&follower.status["shard_replication_details"]).len() as u64 >= shards
-            && match self {
-                Goal::Syncing => true,
-                Goal::Behind(most) => !follower.is_cut_off() && follower.lag().is_some_and(|(operations, _)| operations <= most),
-            }
-    }
-}
-
-/// Waits until each of `indices` has reached the goal, is paused, or has failed. Returns their last status.
+/// Waits until each of `indices` is syncing, is paused, or has failed. Returns their last status.
 ///
 /// # Errors
 /// The timeout expires; an index is no longer a follower.
-pub(super) async fn until(api: &Api, indices: &[&str], goal: Goal, timeout: Duration) -> Result<Vec<Follower>> {
+pub(super) async fn until(api: &Api, indices: &[&str], timeout: Duration) -> Result<Vec<Follower>> {
     let subject = if let [index] = indices { (*index).to_owned() } else { counted(indices.len() as u64, "index") };
-    let mut progress = Progress::new(&format!("{} {subject}", if goal == Goal::Syncing { "copying" } else { "catching up on" }));
-    let (deadline, mut backlog) = (clock::now() + timeout, 0);
-    let settings = match api.poll(&format!("/*/_settings/{SHARDS}?flat_settings=true&expand_wildcards=all")).await {
-        // No later step depends on the end of a bootstrap, so this wait can do without the shard counts.
-        Err(_) if goal == Goal::Syncing => Value::Null,
-        other => other?,
-    };
-    let is_done = |follower: &Follower| goal.is_reached(follower, number(&settings[&follower.index]["settings"][SHARDS]));
+    let mut progress = Progress::new(&format!("copying {subject}"));
+    let deadline = clock::now() + timeout;
+    // No later step depends on the end of a bootstrap, so this wait can do without the shard counts.
+    let settings = api.poll(&format!("/*/_settings/{SHARDS}?flat_settings=true&expand_wildcards=all")).await.unwrap_or_default();
+    let is_done = |follower: &Follower| is_copied(follower, number(&settings[&follower.index]["settings"][SHARDS]));
     loop {
         let mut followers = Follower::list(&api.poll(&format!("{API}/_status?verbose=true")).await?);
         followers.retain(|follower| indices.contains(&follower.index.as_str()));
@@ -75,13 +56,7 @@ pub(super) async fn until(api: &Api, indices: &[&str], goal: Goal, timeout: Dura
             return Err(Error::Timeout { reason });
         }
         let sum = |count: fn(&Follower) -> u64| followers.iter().map(count).fold(0, u64::saturating_add);
-        if open.iter().all(|follower| follower.is_syncing()) {
-            let behind = sum(|follower| follower.lag().map_or(0, |lag| lag.0));
-            backlog = behind.max(backlog);
-            progress.update(Unit::Things("operations"), backlog - behind, backlog);
-        } else {
-            progress.update(Unit::Bytes, sum(|follower| follower.copied().0), sum(|follower| follower.copied().1));
-        }
+        progress.update(Unit::Bytes, sum(|follower| follower.copied().0), sum(|follower| follower.copied().1));
         clock::sleep(POLL_INTERVAL).await;
     }
 }
@@ -92,11 +67,11 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_follower_has_not_caught_up_while_a_shard_does_not_respond() {
+    fn a_follower_is_not_copied_while_a_shard_does_not_respond() {
         let tandem = json!({"leader": "reachable", "lag": {"operations": 0, "seconds": 0.0}});
         let status = json!({"status": "SYNCING", "tandem": tandem, "shard_replication_details": [{"syncing_task_details": {}}]});
         let follower = Follower { index: "a".to_owned(), status };
-        assert!(Goal::Behind(0).is_reached(&follower, 1));
-        assert!(!Goal::Behind(0).is_reached(&follower, 2));
+        assert!(is_copied(&follower, 1));
+        assert!(!is_copied(&follower, 2));
     }
 }

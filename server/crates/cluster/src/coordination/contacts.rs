@@ -21,7 +21,7 @@ pub(crate) struct Contacts {
     outcomes: watch::Sender<Option<Outcomes>>,
     /// When the last warning was logged, and what was awaited then.
     warned: Mutex<Option<(Instant, Option<String>)>>,
-    /// What is missing for a new cluster to form.
+    /// What is missing for a new cluster to form, or for an old one to be joined.
     awaited: Mutex<Option<String>>,
     /// The Raft ids of this node and its seed hosts, while it is ready to bootstrap a cluster of just these.
     seed_nodes: Mutex<Vec<u64>>,

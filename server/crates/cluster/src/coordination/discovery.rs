@@ -13,7 +13,7 @@ use std::time::Duration;
 use tandem_common::env::{clock, net};
 use tandem_common::json::to_bytes;
 use tandem_common::settings::catalogue::INITIAL_CLUSTER_MANAGER_NODES;
-use tandem_common::{Backoff, Error, Result, Tasks, log};
+use tandem_common::{Backoff, Error, Result, Tasks, feature_level, log};
 use tandem_proto::cluster as wire;
 use tandem_state::{ClusterState, DiscoveryNode};
 
@@ -125,8 +125,29 @@ pub(crate) fn another_cluster(mine: &str, theirs: &str) -> Error {
     }
 }
 
+/// Whether a process is in the cluster state, at a level that this release works with.
+///
+/// A stored level is lower for as long as the state lists a node of an old release. Fault detection removes those that do not return, and
+/// the next join raises the level. Until then this node goes on joining, serves nothing, and starts none of its other tasks.
 pub(crate) fn is_member(state: &ClusterState, node: &DiscoveryNode) -> bool {
-    state.nodes.get(&node.id).is_some_and(|known| known.session == node.session)
+    state.feature_level >= feature_level::OLDEST_PEER && state.nodes.get(&node.id).is_some_and(|known| known.session == node.session)
+}
+
+/// Refuses a node from before the previous release.
+pub(crate) fn refuse_too_old(node: &DiscoveryNode) -> Result<()> {
+    if node.feature_level >= feature_level::OLDEST_PEER {
+        return Ok(());
+    }
+    Err(Error::IllegalState { reason: feature_level::too_old(&format!("node [{}]", node.name)) })
+}
+
+/// Keeps this node out of a cluster in which a node that is too old still runs, unless the cluster has raised its level without it.
+pub(super) fn refuse_old_cluster(service: &ClusterService, response: &wire::DiscoverResponse) -> Result<()> {
+    let state = service.state();
+    if state.feature_level >= feature_level::OLDEST_PEER || is_another_cluster(&state.cluster_uuid, &response.cluster_uuid) {
+        return Ok(());
+    }
+    refuse_too_old(&read_node(&response.node)?).inspect_err(|error| service.contacts.note_awaited(Some(error.to_string())))
 }
 
 /// Runs one discovery round: probes the peers, bootstraps if this node should, finds the cluster manager and asks to join.
@@ -146,6 +167,7 @@ async fn run_round(service: &ClusterService, config: &DiscoveryConfig, was_membe
         service.raft.begin_cluster(BTreeMap::from([(me.raft_id, me.address.clone())])).await?;
     }
     let responses: Vec<_> = probe_all(service, config).collect().await;
+    responses.iter().try_for_each(|(_, response)| refuse_old_cluster(service, response))?;
     let found: Vec<Found> = responses.iter().map(|(found, _)| found.clone()).collect();
     let is_new = !config.alone && !me.initialized && !found.iter().any(|node| node.initialized);
     let mut awaited = None;

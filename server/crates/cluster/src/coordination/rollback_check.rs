@@ -2,7 +2,7 @@
 //!
 //! Every log entry records how far each node had acknowledged the log, so a restarting node asks its peers for its own position.
 
-use super::discovery::{DiscoveryConfig, is_another_cluster, probe_all};
+use super::discovery::{DiscoveryConfig, is_another_cluster, probe_all, refuse_old_cluster};
 use super::quorum::is_majority;
 use crate::raft::{LogPosition, Owed, not_discovered};
 use crate::service::ClusterService;
@@ -19,7 +19,7 @@ const LAST_WAIT: Duration = Duration::from_millis(300);
 /// Lets this node take part in Raft, unless a peer reports that it acknowledged more than its log holds.
 ///
 /// # Errors
-/// No quorum answers yet; `illegal_state_exception` for a rollback, unless `discovery.accept_old_metadata` is set.
+/// No quorum answers yet; a peer is too old; `illegal_state_exception` for a rollback, unless `discovery.accept_old_metadata` is set.
 pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig) -> Result<()> {
     let (voters, _) = service.raft.members();
     // Entries that the node knows it has lost are no rollback.
@@ -43,6 +43,7 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
         if is_another_cluster(&cluster_uuid, &response.cluster_uuid) {
             continue;
         }
+        refuse_old_cluster(service, &response)?;
         if !response.original.is_empty() {
             return Err(copy_error(&response.original));
         }

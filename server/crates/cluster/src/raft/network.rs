@@ -20,6 +20,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
+use tandem_common::feature_level::OLDEST_PEER;
 use tandem_common::json::to_bytes;
 use tandem_proto::cluster::{RaftKind, RaftRequest};
 use tandem_state::ClusterState;
@@ -81,17 +82,9 @@ impl Link {
         if part.is_muted(vote.leader_id.term) {
             return Err(not_discovered());
         }
-        let limit = if kind == RaftKind::Snapshot { SNAPSHOT_CHUNK_LIMIT } else { CALL_LIMIT };
-        let feature_level = state.borrow().feature_level;
-        let kind = match (kind, feature_level) {
-            (RaftKind::Append, 2) => RaftKind::Append2,
-            (RaftKind::Snapshot, 2) => RaftKind::Snapshot2,
-            (RaftKind::Append, 3 | 4) => RaftKind::Append3,
-            (RaftKind::Snapshot, 3 | 4) => RaftKind::Snapshot3,
-            (RaftKind::Append, 5..) => RaftKind::Append5,
-            (RaftKind::Snapshot, 5..) => RaftKind::Snapshot5,
-            _ => kind,
-        };
+        let limit = if kind == RaftKind::Snapshot5 { SNAPSHOT_CHUNK_LIMIT } else { CALL_LIMIT };
+        // A stored level may be lower until it is raised. Nodes that are too old for this release must refuse the message even then.
+        let feature_level = state.borrow().feature_level.max(OLDEST_PEER);
         let message = to_bytes(message)?;
         let request =
             RaftRequest { target: self.target, kind: kind.into(), message, data, cluster_uuid: peers.cluster_uuid(), feature_level };
@@ -100,7 +93,7 @@ impl Link {
     }
 
     async fn append(&self, rpc: &Append) -> tandem_common::Result<Bytes> {
-        self.send(RaftKind::Append, rpc.vote, rpc, Bytes::new()).await
+        self.send(RaftKind::Append5, rpc.vote, rpc, Bytes::new()).await
     }
 
     /// Waits for a response and parses it.
@@ -185,7 +178,7 @@ impl RaftNetwork<TypeConfig> for Connection {
         let data = Bytes::from(std::mem::take(&mut rpc.data));
         tokio::select! {
             biased;
-            response = self.link.receive(self.link.send(RaftKind::Snapshot, rpc.vote, &rpc, data)) => response,
+            response = self.link.receive(self.link.send(RaftKind::Snapshot5, rpc.vote, &rpc, data)) => response,
             never = self.link.keep_alive(rpc.vote) => match never {},
         }
     }

@@ -118,10 +118,10 @@ impl ClusterService {
     fn commit(&self, id: u64, command: Command, json: &[u8]) -> Result<BoxFuture<'_, Result<u64>>> {
         let (state, json) = (self.state(), str::from_utf8(json).map_err(|error| Error::internal(error.to_string()))?);
         // Fail only this command, not the whole batch that it was forwarded in.
-        if let Err(refusal) = limits::check(json, &state).and_then(|()| command.check_feature_level(&state)) {
+        if let Err(refusal) = limits::check(json).and_then(|()| command.check_feature_level(&state)) {
             return Ok(future::err(refusal).boxed());
         }
-        if json.len() <= CHUNK_BYTES || !state.takes_chunks() || matches!(command, Command::Chunk(_)) {
+        if json.len() <= CHUNK_BYTES || matches!(command, Command::Chunk(_)) {
             return Ok(self.enqueue(Submission { id, command }, json.len())?.boxed());
         }
         let mut chunks = Chunk::split(id, json);

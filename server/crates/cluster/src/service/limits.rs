@@ -3,22 +3,19 @@
 
 use tandem_common::units::format_bytes;
 use tandem_common::{Error, Result};
-use tandem_state::{ClusterState, nesting};
+use tandem_state::nesting;
 
 /// The maximum size of a command, as JSON.
 const BYTES_MAX: usize = 64 << 20;
-/// The maximum size of a command that cannot be chunked. Its single log entry blocks all other Raft work on every node.
-const UNCHUNKED_BYTES_MAX: usize = 8 << 20;
 /// A Raft message adds seven levels of nesting around a command.
 const DEPTH_MAX: usize = nesting::DEPTH_MAX - 7;
 
 /// Checks a command's JSON.
-pub(super) fn check(json: &str, state: &ClusterState) -> Result<()> {
-    let (limit, when) = if state.takes_chunks() { (BYTES_MAX, "") } else { (UNCHUNKED_BYTES_MAX, " until all nodes are upgraded") };
-    if json.len() > limit {
-        let [size, limit] = [json.len(), limit].map(|bytes| format!("{bytes}/{}", format_bytes(bytes as u64)));
+pub(super) fn check(json: &str) -> Result<()> {
+    if json.len() > BYTES_MAX {
+        let [size, limit] = [json.len(), BYTES_MAX].map(|bytes| format!("{bytes}/{}", format_bytes(bytes as u64)));
         return Err(Error::ContentTooLong {
-            reason: format!("the change of the cluster state has [{size}], which is larger than the limit of [{limit}]{when}"),
+            reason: format!("the change of the cluster state has [{size}], which is larger than the limit of [{limit}]"),
         });
     }
     match nesting::depth(json) {

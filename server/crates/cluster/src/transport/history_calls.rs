@@ -46,15 +46,6 @@ impl futures::Stream for Requests {
     }
 }
 
-/// Maps the status for an unknown method to a distinct error. It would otherwise look like a broken connection.
-fn typed(error: tonic::Status) -> tonic::Status {
-    if error.code() != tonic::Code::Unimplemented {
-        return error;
-    }
-    let reason = "the leader runs a release without synchronous followers; upgrade it";
-    status::from_error(&Error::named("unsupported_operation_exception", 400, reason))
-}
-
 impl HistoryCalls {
     pub(super) fn new(address: String, channel: Channel, identity: Identity) -> Self {
         Self { address, channel, identity, encoding: None, connection: 0, lanes: None }
@@ -127,7 +118,7 @@ impl HistoryCalls {
     /// Opens a stream of operations. It lasts until either side ends it; `limit` applies only to the opening.
     ///
     /// # Errors
-    /// One that [`Error::is_unsupported`], if the node runs a release without streams.
+    /// The node does not answer, or refuses.
     #[tandem_common::boxed]
     pub async fn follow_operations(
         &self,
@@ -149,22 +140,19 @@ impl HistoryCalls {
                 };
                 Ok(response.into_inner().map(convert).boxed())
             }
-            Some(Err(error)) => Err(status::to_error(&typed(error), &address)),
+            Some(Err(error)) => Err(status::to_error(&error, &address)),
             None => Err(Error::Timeout { reason: format!("[{address}] did not answer in time") }),
         }
     }
 
     /// Changes or queries whether the writes of the other cluster wait for this one.
-    ///
-    /// # Errors
-    /// One that [`Error::is_unsupported`], if the node runs a release without synchronous followers.
     #[tandem_common::boxed]
     pub async fn change_synchronous(
         &self,
         request: wire::ChangeSynchronousRequest,
         limit: Duration,
     ) -> Result<wire::ChangeSynchronousResponse> {
-        self.call(limit, request, async |mut client: Client, request| client.change_synchronous(request).await.map_err(typed)).await
+        self.call(limit, request, async |mut client: Client, request| client.change_synchronous(request).await).await
     }
 
     /// Advances a retention lease.
@@ -228,15 +216,14 @@ impl HistoryCalls {
     }
 
     /// Calls the `RemoteSearch` service of the same node, over the same connection.
-    pub(super) async fn search(&self, alias: &str, request: AskRequest, limit: Duration) -> Result<AskResponse> {
+    pub(super) async fn search(&self, request: AskRequest, limit: Duration) -> Result<AskResponse> {
         let rpc = async |mut client: RemoteSearchClient, request| {
             if let Some(encoding) = self.encoding {
                 client = client.accept_compressed(encoding);
             }
+            // Not a broken connection, but a release from before this service.
             client.ask(request).await.map_err(|status| match status.code() {
-                tonic::Code::Unimplemented => status::from_error(&Error::illegal_argument(format!(
-                    "remote cluster [{alias}] runs a release without cross-cluster search; upgrade it"
-                ))),
+                tonic::Code::Unimplemented => status::from_error(&Error::illegal_argument("the node has no cross-cluster search")),
                 _ => status,
             })
         };

@@ -21,7 +21,6 @@ pub mod status;
 pub use channels::{Identity, REMOTE_SILENCE_MAX, with_port};
 pub use history_calls::HistoryCalls;
 pub use peers::{Peers, ShardCalls};
-pub use region_calls::REGION_UNSUPPORTED;
 pub use remote_cluster::{Contact, RemoteCluster, RemoteClusters};
 pub use remote_settings::{RemoteMode, RemoteSettings, check_remotes, check_rest_remotes};
 

@@ -5,15 +5,11 @@
 
 use super::channels::unary;
 use super::remote_cluster::RemoteCluster;
-use super::status;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result};
 use tandem_proto::region as wire;
 use tandem_proto::region::RegionClient;
-
-/// The error type of a call to a cluster whose release has no `Region` service. Its status is 400.
-pub const REGION_UNSUPPORTED: &str = "unsupported_operation_exception";
 
 type Client = RegionClient;
 
@@ -65,15 +61,6 @@ impl RemoteCluster {
         let deadline = clock::now() + limit;
         let connected = clock::timeout(limit, self.calls()).await;
         let calls = connected.unwrap_or_else(|| Err(Error::unreachable(format!("[{alias}] cannot be reached in time"))))?;
-        let rpc = async |client: Client, request| {
-            rpc(client, request).await.map_err(|failure| match failure.code() {
-                tonic::Code::Unimplemented => {
-                    let reason = format!("remote cluster [{alias}] runs a release without replication groups; upgrade it");
-                    status::from_error(&Error::named(REGION_UNSUPPORTED, 400, reason))
-                }
-                _ => failure,
-            })
-        };
         let left = deadline.saturating_duration_since(clock::now());
         let outcome = unary(calls.channel.clone(), calls.address(), &calls.identity, left, message, rpc).await;
         self.noted(&calls, outcome).await

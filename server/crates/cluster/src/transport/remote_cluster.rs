@@ -6,12 +6,13 @@ use super::history_calls::HistoryCalls;
 use super::lanes::Lanes;
 use super::remote_probe::{self, OtherService};
 use super::remote_settings::{PREFIX, RemoteMode, RemoteSettings};
+use bytes::Bytes;
 use parking_lot::{Mutex, MutexGuard};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Backoff, Error, Result, Settings, log, retry};
+use tandem_common::{Backoff, Error, Result, Settings, feature_level, log, retry};
 use tandem_proto::history as wire;
 use tandem_proto::shard::{AskRequest, AskResponse};
 use tandem_state::ClusterState;
@@ -261,16 +262,26 @@ impl RemoteCluster {
     pub async fn greet(&self) -> Result<()> {
         let calls = self.calls().await?;
         let greeted = self.greeted(&calls).await;
-        self.noted(&calls, greeted).await
+        self.noted(&calls, greeted).await.map(drop)
     }
 
-    async fn greeted(&self, calls: &HistoryCalls) -> Result<()> {
+    /// Returns the feature level that the cluster tells; 0 before level 11.
+    async fn greeted(&self, calls: &HistoryCalls) -> Result<u32> {
         let began = clock::now();
         self.nodes.lock().asked = Some(began);
         let response = calls.describe_cluster(GREETING_LIMIT).await?;
         self.contact.lock().round_trip = Some(clock::now().saturating_duration_since(began));
         if self.settings.mode == RemoteMode::Sniff && !response.addresses.is_empty() {
             self.nodes.lock().addresses = response.addresses;
+        }
+        Ok(response.feature_level)
+    }
+
+    /// Refuses a cluster that is too old. It counts as unreachable, so whatever needs it keeps trying until it is upgraded.
+    async fn refuse_too_old(&self, calls: &HistoryCalls, told_level: u32) -> Result<()> {
+        let level = if told_level == 0 { ask_feature_level(calls).await? } else { told_level };
+        if level < feature_level::OLDEST_PEER {
+            return Err(Error::unreachable(feature_level::too_old(&format!("remote cluster [{}]", self.alias))));
         }
         Ok(())
     }
@@ -348,7 +359,7 @@ impl RemoteCluster {
     /// Sends one step of a cross-cluster search.
     #[tandem_common::boxed]
     pub async fn search(&self, request: AskRequest, limit: Duration) -> Result<AskResponse> {
-        self.ask(request, move |calls, request| async move { calls.search(&self.alias, request, limit).await }).await
+        self.ask(request, move |calls, request| async move { calls.search(request, limit).await }).await
     }
 
     /// Sends an idempotent request, with one retry after a connection error: only a request reveals that a node is gone, and another node
@@ -426,11 +437,12 @@ impl RemoteCluster {
         Err(last)
     }
 
-    /// Connects to `address` and checks that the node responds to the handshake.
+    /// Connects to `address` and checks that the node responds to the handshake, and that its cluster is not too old.
     async fn open(&self, address: &str) -> Result<Channel, OpenFailure> {
         let channel = connect(address, self.settings.ping_schedule, self.dialer.clone()).await.map_err(OpenFailure::Unavailable)?;
-        match self.greeted(&self.calls_over(address.to_owned(), channel.clone())).await {
-            Ok(()) => Ok(channel),
+        let calls = self.calls_over(address.to_owned(), channel.clone());
+        match self.greeted(&calls).await {
+            Ok(level) => self.refuse_too_old(&calls, level).await.map(|()| channel).map_err(OpenFailure::Unavailable),
             Err(error @ Error::ConnectTransport { .. }) => {
                 Err(Box::pin(remote_probe::identify(address)).await.map_or(OpenFailure::Unavailable(error), OpenFailure::WrongService))
             }
@@ -447,6 +459,17 @@ impl RemoteCluster {
             contact.is_connected = false;
             contact.failure = Some((error.clone(), clock::wall_millis()));
         }
+    }
+}
+
+/// Asks for the feature level of a cluster whose handshake does not tell it. Returns 0 for one that is too old to know the question.
+#[tandem_common::boxed]
+async fn ask_feature_level(calls: &HistoryCalls) -> Result<u32> {
+    let request = AskRequest { question: Bytes::from_static(br#""FeatureLevel""#), user: String::new() };
+    match calls.search(request, GREETING_LIMIT).await {
+        Ok(response) => Ok(serde_json::from_slice(&response.answer).unwrap_or(0)),
+        Err(error) if error.is_retryable() => Err(error),
+        Err(_) => Ok(0),
     }
 }
 

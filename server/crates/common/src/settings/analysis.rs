@@ -1,4 +1,4 @@
-//! What the analysis settings of an index need beyond themselves: files, dictionaries, and a release that has the plugins.
+//! What the analysis settings of an index need beyond themselves: files and dictionaries.
 
 use super::Settings;
 use super::catalogue::INDEX_ANALYSIS;
@@ -73,7 +73,7 @@ pub fn files(settings: &Settings) -> impl Iterator<Item = AnalysisFile<'_>> {
 }
 
 /// Whether index settings define a component of this kind and name, which then hides the built-in one.
-pub fn defines(settings: &Settings, kind: &str, name: &str) -> bool {
+fn defines(settings: &Settings, kind: &str, name: &str) -> bool {
     settings.keys_under(&INDEX_ANALYSIS.key_for(&format!("{kind}.{name}."))).next().is_some()
 }
 

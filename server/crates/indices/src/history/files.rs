@@ -8,10 +8,10 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::blocking::{self, Lane};
+use tandem_common::blocking;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::json::to_bytes;
-use tandem_common::{Context, Result, Subject};
+use tandem_common::{Context, Error, Result, Subject, feature_level};
 use tandem_proto::history as wire;
 use tandem_shard::CommitLease;
 
@@ -75,6 +75,10 @@ pub async fn begin(services: &HistoryServices, context: &Context, request: wire:
 
 async fn pin(services: &HistoryServices, context: &Context, request: wire::BeginRequest) -> Result<wire::BeginResponse> {
     let primary = elsewhere(services, context, request.shard.as_ref(), Need::Permission(FILE_CHUNK))?;
+    if request.feature_level < feature_level::OLDEST_PEER {
+        // Followers of every release try again after this error.
+        return Err(Error::ShardNotReady { reason: feature_level::too_old("the follower") });
+    }
     // Checked before a relay, which hides who asks.
     if context.subject != Subject::Node
         && let Some(index) = services.cluster.state().index_by_uuid(&shard_key(request.shard.as_ref()).0)
@@ -91,7 +95,6 @@ async fn pin(services: &HistoryServices, context: &Context, request: wire::Begin
     }
     shard.add_lease(id, shard.history().lowest_retained, &request.lease_source).await?;
     let commit = shard.acquire_commit().await?;
-    let commit = blocking::run_in(Lane::Stores, move || commit.for_feature_level(request.feature_level)).await?;
     if !request.whole_log {
         shard.renew_lease(id, commit.checkpoint.next(), &request.lease_source).await?;
     }

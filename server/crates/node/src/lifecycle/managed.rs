@@ -7,7 +7,7 @@ use super::{MANAGE, submit, user_of};
 use std::sync::Arc;
 use tandem_action::Services;
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, IndexUuid, Result, feature_level};
+use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_security::access;
 use tandem_state::command::lifecycle::LifecycleCommand;
 use tandem_state::lifecycle::{ActionProgress, ManagedIndex, PolicyChange, Progress, StepStatus, StoredPolicy};
@@ -77,7 +77,7 @@ pub async fn add(services: &Services, context: &Context, names: &IndexNames, pol
     let state = services.cluster.state();
     let policy = policy_of(&state, policy)?.id.clone();
     // Hidden backing indices match only through their data stream, or by a name that begins with a dot.
-    let is_inherited = state.feature_level >= feature_level::INHERITED_POLICIES && !names.names.iter().any(|name| name.starts_with('.'));
+    let is_inherited = !names.names.iter().any(|name| name.starts_with('.'));
     sorted.commit(services, context, |indices| LifecycleCommand::Attach { indices, policy, user: user_of(context), is_inherited }).await
 }
 

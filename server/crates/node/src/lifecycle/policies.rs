@@ -9,7 +9,7 @@ use std::sync::Arc;
 use tandem_action::Services;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{ISM_ALLOW_LIST, OLD_ISM_ALLOW_LIST};
-use tandem_common::{Context, Error, Result, feature_level};
+use tandem_common::{Context, Error, Result};
 use tandem_state::command::lifecycle::{Expected, LifecycleCommand};
 use tandem_state::lifecycle::StoredPolicy;
 use tandem_state::resolve;
@@ -42,7 +42,6 @@ pub fn check(services: &Services, id: &str, sent: &Value) -> Result<Value> {
     let policy = Policy::parse(sent)?;
     check_allowed(services, &policy)?;
     Templates::of(&state.lifecycle).check_overlap(id, &policy)?;
-    policy.level_8_feature().map_or(Ok(()), |feature| state.require_feature_level(feature_level::LIFECYCLE_ACTIONS, feature))?;
     // It is no part of `Policy`, because earlier releases have stored it unchecked.
     if !sent["error_notification"].is_null() {
         Notification::parse(&sent["error_notification"], "ErrorNotification")?;

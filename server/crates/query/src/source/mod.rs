@@ -255,13 +255,4 @@ impl SearchSource {
     pub fn has_light_fetch(&self) -> bool {
         !self.explain && self.script_fields.is_empty() && self.derived.is_empty() && self.highlight.is_none() && !self.has_inner_hits()
     }
-
-    /// Whether the search has options that a node below feature level 3 would ignore.
-    pub fn uses_level_3(&self) -> bool {
-        let pages = self.pit.is_some() || self.scroll.is_some() || self.slice.is_some();
-        let ranks = self.collapse.is_some() || !self.rescore.is_empty() || !self.indices_boost.is_empty();
-        let suggests = !self.suggest.iter().all(SuggestRequest::is_plain_completion);
-        let sorts = self.sort.iter().any(|spec| spec.computed.is_some() || spec.numeric_type.is_some());
-        pages || ranks || sorts || suggests || self.profile || !self.fields.is_empty() || !self.has_light_fetch()
-    }
 }

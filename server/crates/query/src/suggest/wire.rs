@@ -1,4 +1,4 @@
-//! The wire format of a [`SuggestRequest`]. Older nodes support only plain completions, and ignore the `entry` field.
+//! The wire format of a [`SuggestRequest`]. `entry` has all of it, but the release before requires the other fields too.
 
 use super::request::{SuggestRequest, Suggester};
 use serde::{Deserialize, Serialize};
@@ -17,13 +17,6 @@ pub(super) struct WireRequest {
     /// The whole entry of `suggest`.
     #[serde(default)]
     entry: Option<Value>,
-}
-
-impl SuggestRequest {
-    /// Whether it asks for completions of an exact prefix without contexts, which nodes of every version can answer.
-    pub fn is_plain_completion(&self) -> bool {
-        !self.is_regex && matches!(&self.suggester, Suggester::Completion(options) if options.fuzzy.is_none() && options.contexts.is_none())
-    }
 }
 
 impl From<SuggestRequest> for WireRequest {

@@ -5,7 +5,7 @@
 
 use super::translate::{Product, ServerVersion};
 use super::{Connection, Method, encode};
-use tandem_common::{Result, feature_level};
+use tandem_common::Result;
 use tandem_state::ClusterState;
 use tandem_state::streams::{backing_index_name, split_backing_name};
 
@@ -25,7 +25,7 @@ pub(super) fn undated(version: ServerVersion, name: &str) -> Option<String> {
 /// Pure.
 pub(super) fn name_here(state: &ClusterState, alias: &str, version: ServerVersion, name: &str) -> String {
     let is_followed_dated = || state.replications.values().any(|entry| entry.leader_alias == alias && entry.leader_name() == name);
-    let undated = undated(version, name).filter(|_| state.feature_level >= feature_level::BRIDGE_OPTIONS && !is_followed_dated());
+    let undated = undated(version, name).filter(|_| !is_followed_dated());
     undated.unwrap_or_else(|| name.to_owned())
 }
 

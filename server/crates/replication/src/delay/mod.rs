@@ -8,7 +8,6 @@ mod coverage;
 mod release;
 mod rollback_plan;
 mod status;
-mod successors;
 
 pub use contact_clock::{DelayMemory, contact_millis_since};
 pub(crate) use coverage::gap_before;

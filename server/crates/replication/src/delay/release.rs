@@ -1,7 +1,6 @@
 //! The loop on the cluster manager that releases the moments of delayed groups when they are due.
 
 use super::status::primaries;
-use super::successors;
 use crate::{CcrServices, lineage, roles};
 use std::sync::Arc;
 use std::time::Duration;
@@ -92,11 +91,10 @@ async fn level_commands(services: &CcrServices, context: &Context, state: &Clust
 
 async fn reconcile_group(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group) -> Result<()> {
     if group.is_delayed() {
-        let released = match group.moments.due(group.options.apply_delay).filter(|_| !group.is_paused()) {
+        return match group.moments.due(group.options.apply_delay).filter(|_| !group.is_paused()) {
             Some(due) => release(services, context, state, group, Some(due)).await,
             None => Ok(()),
         };
-        return successors::follow(services, context, group).await.and(released);
     }
     let has_journal = |(_, entry): &(&String, &Arc<ReplicationEntry>)| state.delays.journals.contains_key(&entry.follower_uuid);
     if group.moments.released.is_some() || (!state.delays.journals.is_empty() && state.followers_of(group).iter().any(has_journal)) {

@@ -7,7 +7,7 @@ use super::super::resync::{self, ShardPair};
 use super::super::status::{lease_of, shard_ref};
 use super::shard_task::{ACTION, CALL_LIMIT, ShardTask};
 use std::sync::Arc;
-use tandem_common::{Context, Error, Result, SeqNo, Subject, feature_level, log};
+use tandem_common::{Context, Error, Result, SeqNo, Subject, log};
 use tandem_indices::history::deltas::read_lineage;
 use tandem_proto::history as wire;
 use tandem_shard::{HistoryState, Lineage};
@@ -16,8 +16,8 @@ use tandem_state::command::{Command, FollowFork};
 use tandem_state::delay::LeaderFork;
 use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry};
 
-/// Takes the shard into its leader's history, or schedules the delta resync that will. Returns `false` if the leader has not forked, a
-/// resync is pending, or the follower is delayed and one of the clusters runs an earlier release.
+/// Takes the shard into its leader's history, or schedules the delta resync that will. Returns `false` if the leader has not forked, or a
+/// resync is pending.
 ///
 /// # Errors
 /// The leader does not answer, or was restored from a snapshot; the replication was changed meanwhile.
@@ -36,7 +36,7 @@ pub(super) async fn follow(task: &ShardTask, entry: &ReplicationEntry) -> Result
         }
         return Ok(response.forked);
     };
-    if state.feature_level < feature_level::DELAY_ACROSS_FORKS || response.lineage.is_empty() {
+    if response.lineage.is_empty() {
         return Ok(false);
     }
     let Some(fork) = fork_of(task.number, &here, read_lineage(&response.lineage)?) else { return Ok(false) };

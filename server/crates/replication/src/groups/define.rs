@@ -1,13 +1,13 @@
 //! Creates, changes and deletes groups. Putting a group on a former leader is the failback: its indices follow by delta resync.
 
 use super::leader_calls::{Purpose, tell};
-use super::{alone_after, metadata, publish, rejoin, require_whole, submit};
+use super::{alone_after, metadata, publish, require_whole, submit};
 use crate::rules::{self, RuleRequest};
 use crate::{CcrServices, bridge, lead, overrides, roles, standby};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, Result, feature_level, log};
+use tandem_common::{Context, Error, Result, log};
 use tandem_proto::region::TakeMomentResponse;
 use tandem_state::command::groups::{DeleteGroup, GroupCommand, PutGroup};
 use tandem_state::groups::{Group, GroupOptions, Peer};
@@ -55,7 +55,6 @@ pub async fn put(services: &CcrServices, context: &Context, request: GroupReques
     let (keeps_failover, keeps_alone_after) = (request.keeps_failover, request.keeps_alone_after);
     let mut group = checked(request)?;
     let state = services.cluster.state();
-    state.require_feature_level(feature_level::REPLICATION_GROUPS, "replication groups")?;
     let before = state.groups.get(&group.name).map(Arc::as_ref);
     if let Some(before) = before {
         require_whole(services, context, &state, before, roles::START)?;
@@ -95,14 +94,9 @@ pub async fn put(services: &CcrServices, context: &Context, request: GroupReques
     let mut replaced = Vec::new();
     let mut put = PutGroup { group: group.clone(), replaces: before.map(|before| before.epoch), resyncs: Vec::new(), metadata: None };
     if followed.is_none_or(|followed| !followed.has_members_of(&group) && !followed.is_paused()) {
-        match metadata::first_plan(services, context, &state, &group).await? {
-            Some(plan) => {
-                replaced = plan.standby.checked(&group)?;
-                put.metadata = Some(plan.refusals.into_iter().next().map_or(Ok(Box::new(plan.command)), Err)?);
-            }
-            None if followed.is_some() => {}
-            None => put.resyncs = rejoin::resyncs(services, context, &state, &group, &there).await?.into_iter().collect::<Result<_>>()?,
-        }
+        let plan = metadata::first_plan(services, context, &state, &group).await?;
+        replaced = plan.standby.checked(&group)?;
+        put.metadata = Some(plan.refusals.into_iter().next().map_or(Ok(Box::new(plan.command)), Err)?);
     }
     let resynced = put.resynced().cloned().collect();
     publish(services, context, GroupCommand::Put(put)).await?;

@@ -46,10 +46,10 @@ pub(super) async fn drain(
             matches!(&response, Some(Err(error)) if error.is_unreachable_or_timeout()) && !seen.iter().any(|seen| seen.leader_answered);
         moment = moment.or_else(|| response?.ok());
         let is_behind = seen.iter().any(|seen| is_draining(&state, seen));
-        let lacks_metadata = moment.as_ref().map_or(wants_moment && !is_silent, |moment| !has_metadata(services, &state, group, moment));
+        let lacks_metadata = moment.as_ref().map_or(wants_moment && !is_silent, |moment| !has_metadata(&state, group, moment));
         // The members are observed again afterwards, because there may be new ones.
         let answers = moment.is_some() || seen.iter().any(|seen| seen.leader_answered);
-        if answers && !is_taken && only.is_empty() && group.takes_metadata() && !group.is_paused() && !drain.left().is_zero() {
+        if answers && !is_taken && only.is_empty() && !group.is_paused() && !drain.left().is_zero() {
             let taken = clock::timeout(drain.left(), super::metadata::take_now(services, name)).await;
             is_taken = matches!(taken, Some(Ok(true))) || matches!(taken, Some(Err(error)) if !matches!(error, Error::IllegalState { .. }));
             continue;
@@ -105,24 +105,12 @@ async fn observe_members(services: &CcrServices, context: &Context, state: &Clus
 }
 
 /// Whether the group has all indices, settings and aliases of a moment, ignoring indices that cannot be followed.
-fn has_metadata(services: &CcrServices, state: &ClusterState, group: &Group, moment: &LeaderMoment) -> bool {
-    let (members, attempts) = (state.followers_of(group), services.rules.of(&group.rule.key()).attempts);
+fn has_metadata(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> bool {
+    let members = state.followers_of(group);
     let has = |(leader, position): (&IndexUuid, &IndexPosition)| {
-        let Some((name, entry)) = members.iter().find(|(_, entry)| entry.leader_uuid == *leader) else {
-            let has_failed = attempts.get(&position.name).is_some_and(|attempt| attempt.failure.is_some());
-            let is_taken = group.rule.follower_of(&position.name).is_some_and(|name| state.indices.contains_key(&name));
-            return group.takes_metadata()
-                || has_failed
-                || is_taken
-                || position.checkpoints.is_empty()
-                || state.lifecycle.was_deleted(leader);
-        };
-        // Below feature level 6 the write aliases come from the newest recorded moment, as does the metadata of a delayed group.
-        let noted = group.moments.newest().and_then(|newest| newest.indices.get(leader));
-        let is_noted = group.takes_metadata() || noted.is_some_and(|noted| has_versions(noted.versions, position.versions));
+        let Some((name, entry)) = members.iter().find(|(_, entry)| entry.leader_uuid == *leader) else { return true };
         let is_whole = state.indices.get(*name).is_some_and(|index| is_copied(entry, index));
-        entry.state != ReplicationState::Running
-            || (is_whole && is_noted && (group.may_hold_back() || has_versions(entry.taken_over, position.versions)))
+        entry.state != ReplicationState::Running || (is_whole && (group.may_hold_back() || has_versions(entry.taken_over, position.versions)))
     };
     moment.indices.iter().all(has)
 }
@@ -133,6 +121,7 @@ fn unfollowed(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> Vec
     if group.takes_metadata() {
         return group.unfollowed.keys().filter(|name| !members.iter().any(|(member, _)| member == name)).cloned().collect();
     }
+    // Nothing has been taken from this leader yet.
     without_member(state, group, moment)
 }
 

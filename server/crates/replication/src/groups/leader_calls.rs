@@ -49,7 +49,7 @@ pub(super) async fn take_moment(services: &CcrServices, state: &ClusterState, gr
     read(response, state.feature_level)
 }
 
-/// Asks the leader for a fingerprint of its activity, and its wall clock. Returns `None` if it gives none, as with an older release.
+/// Asks the leader for a fingerprint of its activity, and its wall clock. Returns `None` if it gives none.
 ///
 /// # Errors
 /// The leader does not answer.

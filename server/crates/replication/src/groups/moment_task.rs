@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Action, Context, Error, IndexUuid, Reconciler, Result, Subject, feature_level, log};
+use tandem_common::{Action, Context, Error, IndexUuid, Reconciler, Result, Subject, log};
 use tandem_state::ClusterState;
 use tandem_state::command::groups::{GroupCommand, NewMoment, NoteMoment};
 use tandem_state::groups::{Group, Moment};
@@ -151,10 +151,8 @@ async fn round(services: &CcrServices, context: &Context, state: &ClusterState, 
     }
     let new = note.moment.as_mut().map(|new| {
         new.elapsed_millis = delay::contact_millis_since(services, group);
-        if state.feature_level >= feature_level::DELAY_ACROSS_FORKS {
-            let heard = services.groups.watched.lock().get(&group.name).and_then(|watched| watched.heard);
-            new.gap_from_millis = delay::gap_before(group, new, heard.map(|(until_millis, ..)| until_millis));
-        }
+        let heard = services.groups.watched.lock().get(&group.name).and_then(|watched| watched.heard);
+        new.gap_from_millis = delay::gap_before(group, new, heard.map(|(until_millis, ..)| until_millis));
         new.after(group.moments.newest(), note.after + 1)
     });
     let above = group.moments.kept.iter().map(|moment| &**moment).filter(|moment| Some(moment.id) > group.moments.common);
@@ -220,10 +218,10 @@ fn awaits_first_release(state: &ClusterState, group: &Group) -> bool {
 /// Pure.
 fn departed(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> Vec<IndexUuid> {
     // Such a member leaves with the change of metadata that deletes it. Until then a promotion must open it.
-    if group.takes_metadata() && !group.may_hold_back() {
+    if !group.may_hold_back() {
         return Vec::new();
     }
-    let is_held = |leader: &IndexUuid| group.may_hold_back() && group.moments.kept.iter().any(|kept| kept.indices.contains_key(leader));
+    let is_held = |leader: &IndexUuid| group.moments.kept.iter().any(|kept| kept.indices.contains_key(leader));
     let leaders = state.followers_of(group).into_iter().map(|(_, entry)| &entry.leader_uuid);
     leaders.filter(|leader| moment.deleted.contains(leader) && !is_held(leader)).cloned().collect()
 }

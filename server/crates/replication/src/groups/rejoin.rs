@@ -2,25 +2,14 @@
 
 use super::leader_calls::{Purpose, tell};
 use super::{metadata, submit};
-use crate::api::{self, StartRequest};
-use crate::resync::{self, Leader, Obstacle};
-use crate::{CcrServices, names, overrides, roles, rules, standby};
+use crate::{CcrServices, roles, standby};
 use std::sync::Arc;
-use std::time::Duration;
 use tandem_common::security::{User, UserKind};
-use tandem_common::settings::catalogue::BLOCK_START;
-use tandem_common::{Context, Error, Result, log};
-use tandem_proto::history as wire;
+use tandem_common::{Context, Error, Result};
 use tandem_security::access::REPLICATION_USER;
-use tandem_state::command::FollowAgain;
 use tandem_state::command::groups::{GroupCommand, PutGroup};
 use tandem_state::groups::{Group, Peer, Side};
-use tandem_state::{ClusterState, FollowRule, IndexMetadata, UseRoles};
-
-/// The timeout for listing the leader's indices.
-const ASK_LIMIT: Duration = Duration::from_secs(10);
-/// How many indices are compared with the leader's at once.
-const AT_ONCE: usize = 16;
+use tandem_state::{FollowRule, UseRoles};
 
 /// After an automatic failover, makes a group that this cluster used to lead follow the cluster behind `leader_alias`. Does nothing if the group is already following.
 ///
@@ -59,20 +48,9 @@ pub(crate) async fn follow_again(
     }
     group.promotions = group.promotions.max(leader.promotions);
     group.peer = Peer { uuid: leader.cluster_uuid, name: leader.cluster_name };
-    let mut put = PutGroup { group: group.clone(), replaces: Some(before.epoch), resyncs: Vec::new(), metadata: None };
-    if let Some(plan) = metadata::first_plan(services, context, &state, &group).await? {
-        put.metadata = Some(Box::new(plan.command));
-        return submit(services, context, GroupCommand::Put(put)).await.map(|_| standby::log_replaced(&group, &plan.standby.replaced));
-    }
-    let listing = wire::WatchIndicesRequest { current: true, ..rules::watch_request(&state, &group.rule) };
-    let there = services.remotes.get(&state, leader_alias)?.watch_indices(listing, ASK_LIMIT).await?;
-    for resync in resyncs(services, context, &state, &group, &there).await? {
-        match resync {
-            Ok(resync) => put.resyncs.push(resync),
-            Err(error) => log::warn!(group = name, %error, "an index does not follow with its group"),
-        }
-    }
-    submit(services, context, GroupCommand::Put(put)).await.map(drop)
+    let plan = metadata::first_plan(services, context, &state, &group).await?;
+    let put = PutGroup { group: group.clone(), replaces: Some(before.epoch), resyncs: Vec::new(), metadata: Some(Box::new(plan.command)) };
+    submit(services, context, GroupCommand::Put(put)).await.map(|_| standby::log_replaced(&group, &plan.standby.replaced))
 }
 
 /// Checks that the connection and the roles would let [`follow_again`] pass in both clusters. Changes nothing.
@@ -102,67 +80,4 @@ fn turned_around(led: &Group, leader_alias: &str, roles: Option<UseRoles>) -> Gr
     let roles = led.rule.roles.clone().or(roles);
     let rule = FollowRule { leader_alias: leader_alias.to_owned(), roles, ..FollowRule::clone(&led.rule) };
     Group { side: Side::Follower, rule: Arc::new(rule), ..Group::clone(led) }
-}
-
-/// For clusters below feature level 6: plans delta resyncs for the local indices that have a follower name of the group but are not members yet. An entry is an error if that
-/// index cannot follow in its current state.
-///
-/// # Errors
-/// It cannot be determined whether an index can follow, or a permission is missing.
-#[tandem_common::boxed]
-pub(super) async fn resyncs(
-    services: &CcrServices,
-    context: &Context,
-    state: &ClusterState,
-    group: &Group,
-    there: &wire::WatchIndicesResponse,
-) -> Result<Vec<Result<FollowAgain>>> {
-    let mut taken = Vec::new();
-    for leader in there.indices.iter().filter(|index| names::is_visible(index) && index.leader_cluster != state.cluster_uuid) {
-        let Some(here) = group.rule.follower_of(&leader.name).and_then(|name| state.indices.get(&name)) else { continue };
-        if !state.replications.get(&here.name).is_some_and(|entry| group.has_follower(&here.name, entry)) {
-            taken.push((leader.name.as_str(), &**here));
-        }
-    }
-    if !taken.is_empty() && BLOCK_START.get(state) {
-        return Err(Error::Forbidden { reason: "[FORBIDDEN] Replication START block is set".into() });
-    }
-    let mut planned = Vec::new();
-    for some in taken.chunks(AT_ONCE) {
-        let each = some.iter().map(|(leader, here)| plan(services, context, state, &group.rule, leader, here));
-        planned.extend(futures::future::try_join_all(each).await?);
-    }
-    Ok(planned)
-}
-
-async fn plan(
-    services: &CcrServices,
-    context: &Context,
-    state: &ClusterState,
-    rule: &FollowRule,
-    leader_index: &str,
-    here: &IndexMetadata,
-) -> Result<Result<FollowAgain>> {
-    let (name, alias) = (&here.name, &rule.leader_alias);
-    roles::require_start(services, context, rule.roles.as_ref(), name)?;
-    let request = StartRequest {
-        follower_index: name.clone(),
-        roles: rule.roles.clone(),
-        settings: rule.settings.clone(),
-        ..StartRequest::default()
-    };
-    let (response, index) = api::ask_leader(services, context, &request, alias, leader_index).await?;
-    let leader = Leader { alias, answer: &response, index: &index, roles: rule.roles.as_ref() };
-    let why = match resync::obstacle(services, context, state, here, &leader).await? {
-        None => {
-            return Ok(
-                overrides::refuse_other_shards(&rule.settings, &index).and_then(|()| resync::command(state, here, &request, &leader))
-            );
-        }
-        Some(Obstacle::NameTaken) => "follows another index, or shares no history with it",
-        Some(Obstacle::Closed) => "is closed",
-    };
-    Ok(Err(Error::illegal_argument(format!(
-        "index [{name}] cannot follow [{alias}:{leader_index}]: it {why}. Exclude it from the group, or make way for it"
-    ))))
 }

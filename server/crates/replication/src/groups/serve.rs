@@ -9,7 +9,7 @@ use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
-use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, Subject, feature_level};
+use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, Subject};
 use tandem_indices::history::guard::{Follower, VALIDATE};
 use tandem_proto::region as wire;
 use tandem_proto::region::take_moment_request::Purpose;
@@ -37,7 +37,6 @@ pub async fn answer_take_moment(
     follower.require_listing()?;
     lineage::require_known(&services.cluster, context, &request.position).await?;
     let state = services.cluster.state();
-    state.require_feature_level(feature_level::REPLICATION_GROUPS, "replication groups")?;
     let group = read_group(context, &request.group)?;
     let own = state.groups.get(&group.name);
     let mut response = wire::TakeMomentResponse {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::settings::catalogue::MAY_HOLD_WRITES;
 use tandem_common::units::format_time;
-use tandem_common::{Context, Error, Result, feature_level, ids, log, pattern};
+use tandem_common::{Context, Error, Result, ids, log, pattern};
 use tandem_state::ClusterState;
 use tandem_state::command::lead::LeadCommand;
 use tandem_state::groups::{Failover, FailoverMode, Group, Peer};
@@ -196,7 +196,6 @@ pub(super) fn check_consent(state: &ClusterState, other: &Peer) -> Result<()> {
 
 /// Validates a requested configuration, and identifies its witness.
 async fn terms_of(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group, wish: &Failover) -> Result<Terms> {
-    state.require_feature_level(feature_level::AUTOMATIC_FAILOVER, "automatic failover")?;
     let alias = check_wish(group, wish)?;
     check_consent(state, &group.peer)?;
     let remote = services.remotes.get(state, alias)?;

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use std::sync::Arc;
 use tandem_common::json::to_bytes;
 use tandem_common::settings::catalogue::WITNESS_ALLOWED_CLUSTERS;
-use tandem_common::{Context, Error, Result, Subject, feature_level, log};
+use tandem_common::{Context, Error, Result, Subject, log};
 use tandem_indices::history::guard::{Follower, VALIDATE};
 use tandem_proto::region as wire;
 use tandem_state::ClusterState;
@@ -39,7 +39,6 @@ async fn answer(services: &CcrServices, context: &Context, call: &Bytes) -> Resu
         return Err(Error::illegal_argument("the leader, the follower and the witness of a group must be three different clusters"));
     };
     let (caller, state) = (Peer { uuid: uuid.clone(), name: name.clone() }, services.cluster.state());
-    state.require_feature_level(feature_level::AUTOMATIC_FAILOVER, "automatic failover")?;
     let record = match calls::read::<Call>(call)? {
         Call::Voter(request) => {
             request.record.check()?;

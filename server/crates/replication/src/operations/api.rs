@@ -1,7 +1,7 @@
 //! What clients do with operations: start, read and cancel them, and consent to one of another cluster.
 
 use super::plan::{self, OperationRequest};
-use super::{change, require_level, submit};
+use super::{change, submit};
 use crate::promote::PROMOTE;
 use crate::{CcrServices, names, roles, standby, workflow};
 use std::sync::Arc;
@@ -23,7 +23,6 @@ const CONSENT_MILLIS: i64 = 24 * 3_600_000;
 #[tandem_common::boxed]
 pub async fn submit_request(services: &CcrServices, context: &Context, request: OperationRequest) -> Result<Arc<Operation>> {
     let state = services.cluster.read_index(context).await?;
-    require_level(&state, "switchover, failback and rejoin")?;
     resolve::refuse_read_only(&state)?;
     if let Some(running) = attached(services, context, &state, &request)? {
         return Ok(running);

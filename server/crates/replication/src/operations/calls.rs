@@ -6,7 +6,6 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_cluster::transport::REGION_UNSUPPORTED;
 use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_proto::region as wire;
@@ -167,13 +166,7 @@ pub(crate) async fn call<R: Request>(
     let response = match remote.operate(request.clone(), limit).await {
         Err(Error::ConnectTransport { .. }) => remote.operate(request, limit).await,
         outcome => outcome,
-    };
-    let response = response.map_err(|error| match error.is_unsupported() {
-        true => {
-            Error::named(REGION_UNSUPPORTED, 400, format!("cluster [{}] runs a release that is too old for this; upgrade it", peer.name))
-        }
-        false => error,
-    })?;
+    }?;
     serde_json::from_slice(&response.reply)
         .map_err(|_| Error::illegal_argument(format!("the reply of cluster [{}] cannot be read", peer.name)))
 }

@@ -28,8 +28,7 @@ pub use serve::answer_operate;
 use crate::{CcrServices, workflow};
 use std::sync::Arc;
 use tandem_cluster::ClusterService;
-use tandem_cluster::transport::REGION_UNSUPPORTED;
-use tandem_common::{Action, Context, Error, Result, feature_level};
+use tandem_common::{Action, Context, Result};
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
 use tandem_state::command::operations::{OperationCommand, Progress};
@@ -47,13 +46,6 @@ type Attempt = workflow::Attempt<Option<Report>>;
 pub fn start(services: &CcrServices) {
     workflow::start(steps::Operations(services.clone()));
     rebuilt::start(services);
-}
-
-/// Fails until all nodes are upgraded, with the error type of a cluster whose release has no operations.
-fn require_level(state: &ClusterState, feature: &str) -> Result<()> {
-    state
-        .require_feature_level(feature_level::SWITCHOVER, feature)
-        .map_err(|error| Error::named(REGION_UNSUPPORTED, 400, error.to_string()))
 }
 
 async fn submit(cluster: &ClusterService, command: OperationCommand) -> Result<Arc<ClusterState>> {

@@ -1,7 +1,7 @@
 //! Serves `Region.Operate`.
 
 use super::calls::{self, Call, Replacement, Request as _, Status};
-use super::{change, full_disk, handover, rebuilt, require_level, switch};
+use super::{change, full_disk, handover, rebuilt, switch};
 use crate::{CcrServices, deleted, standby};
 use bytes::Bytes;
 use std::sync::Arc;
@@ -42,9 +42,6 @@ pub async fn answer_operate(services: &CcrServices, context: &Context, request: 
 }
 
 async fn answer(services: &CcrServices, context: &Context, state: &Arc<ClusterState>, caller: &Peer, call: Call) -> Result<Bytes> {
-    if !matches!(call, Call::GetDigests(_)) {
-        require_level(state, &format!("switchover, failback and rejoin with cluster [{}]", state.cluster_name))?;
-    }
     match call {
         Call::GetDigests(role) => {
             Follower::of(&services.access, context, &role, &[])?.require_definitions()?;

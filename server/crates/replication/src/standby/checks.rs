@@ -4,7 +4,7 @@ use crate::roles;
 use tandem_action::Services;
 use tandem_action::security::caller::require_full_admin;
 use tandem_common::settings::catalogue::DUAL_MODE;
-use tandem_common::{Context, Error, Result, feature_level};
+use tandem_common::{Context, Error, Result};
 use tandem_state::groups::{Group, GroupOptions, Peer};
 use tandem_state::standby::OWN_ADMINISTRATOR;
 use tandem_state::{ClusterState, FollowRule};
@@ -30,7 +30,6 @@ pub(crate) fn check_request(services: &Services, context: &Context, group: &Grou
     if !group.options.standby {
         return Ok(());
     }
-    services.cluster.state().require_feature_level(feature_level::STANDBY, "the option [standby]")?;
     require_full_admin(services, context, "the option [standby]")?;
     roles::require_definitions(services, context, group.rule.roles.as_ref())
 }
@@ -38,9 +37,8 @@ pub(crate) fn check_request(services: &Services, context: &Context, group: &Grou
 /// Checks that this cluster may exchange definitions with `peer`, in either direction. Returns whether it is secured.
 ///
 /// # Errors
-/// Not all nodes are upgraded; `peer` is not allowed; security is half on, so that secrets might travel without TLS; `admin` is missing.
+/// `peer` is not allowed; security is half on, so that secrets might travel without TLS; `admin` is missing.
 pub(crate) fn check_cluster(services: &Services, state: &ClusterState, peer: &Peer) -> Result<bool> {
-    state.require_feature_level(feature_level::STANDBY, "the option [standby]")?;
     state.check_standby_consent(peer)?;
     let unfit = |why: String| Error::illegal_argument(format!("cluster [{}] cannot have a standby group: {why}", state.cluster_name));
     if peer.uuid == state.cluster_uuid {

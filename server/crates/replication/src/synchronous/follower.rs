@@ -8,7 +8,7 @@ use std::time::Duration;
 use tandem_action::Services;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, Result, feature_level, log};
+use tandem_common::{Context, Error, Result, log};
 use tandem_indices::history::stream::part_from_wire;
 use tandem_proto::history as wire;
 use tandem_proto::history::change_synchronous_request::Change;
@@ -138,10 +138,9 @@ fn about_rule(rule: &FollowRule, change: Change) -> wire::ChangeSynchronousReque
 /// Asks the leader to make the indices of a rule synchronous.
 ///
 /// # Errors
-/// One of the clusters is not upgraded; the leader does not allow this cluster to be a synchronous follower.
+/// The leader does not allow this cluster to be a synchronous follower.
 #[tandem_common::boxed]
 pub(crate) async fn put_rule(services: &Services, _context: &Context, rule: &FollowRule) -> Result<()> {
-    services.cluster.state().require_feature_level(feature_level::SYNCHRONOUS_FOLLOWERS, "synchronous followers")?;
     let asked = wire::FollowerRule {
         name: rule.key(),
         pattern: rule.pattern.clone(),

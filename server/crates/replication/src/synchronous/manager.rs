@@ -8,7 +8,7 @@ use crate::{CcrServices, activity};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Context, IndexUuid, Result, feature_level, log};
+use tandem_common::{Context, IndexUuid, Result, log};
 use tandem_state::command::synchronous::{SetFollowerPart, SynchronousCommand};
 use tandem_state::groups::Waited;
 use tandem_state::synchronous::{FollowerIndex, FollowerPart, PartState};
@@ -41,7 +41,7 @@ pub fn start(services: &CcrServices) {
         loop {
             let state = states.borrow_and_update().clone();
             let before = last.take().filter(|(version, _)| *version == state.version).map_or(Found::Work, |(_, found)| found);
-            if owned.cluster.is_manager() && state.feature_level >= feature_level::SYNCHRONOUS_FOLLOWERS {
+            if owned.cluster.is_manager() {
                 last = Some((state.version, round_if_needed(&owned, &state, before).await));
             }
             let pause = if matches!(last, None | Some((_, Found::Nothing))) { IDLE_PAUSE } else { clock::until_tick() };

@@ -17,7 +17,7 @@ use tandem_action::{RefreshPolicy, tenants};
 use tandem_common::context::{ACKNOWLEDGE_TIMEOUT, DEFAULT_TIMEOUT, FollowerWaits};
 use tandem_common::env::clock;
 use tandem_common::settings::split_list;
-use tandem_common::{Context, Error, Result, Subject, feature_level, json};
+use tandem_common::{Context, Error, Result, Subject, json};
 use tandem_mapping::field_types::date_math_names;
 use tandem_query::SourceFilter;
 use tandem_state::resolve::{IndexNames, IndicesOptions};
@@ -282,7 +282,6 @@ fn follower_waits(at: &RouteState, params: &Params) -> Result<FollowerWaits> {
             return Err(Error::illegal_argument("[wait_for_followers] must name a cluster"));
         }
         tandem_state::settings::check_follower_names("wait_for_followers", &writes)?;
-        at.app.services.cluster.state().require_feature_level(feature_level::SYNCHRONOUS_FOLLOWERS, "[wait_for_followers]")?;
     }
     Ok(FollowerWaits { writes, reads })
 }

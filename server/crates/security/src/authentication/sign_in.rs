@@ -11,7 +11,7 @@ use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
 use tandem_common::security::{User, UserKind};
 use tandem_common::settings::catalogue::AUTHCZ_IMPERSONATION;
-use tandem_common::{Action, Context, Subject, Tasks, feature_level, pattern};
+use tandem_common::{Action, Context, Subject, Tasks, pattern};
 use tandem_state::ClusterState;
 
 /// How long a request waits for a starting node to join and to get the security document.
@@ -83,8 +83,6 @@ impl Authenticator {
                 }
             }
         }
-        // Older nodes would store the user of a policy without its account.
-        user.account.take_if(|_| state.feature_level < feature_level::POLICY_ACCOUNTS);
         if let Some(account) = &mut user.account {
             account.cluster.clone_from(&state.cluster_uuid);
         }

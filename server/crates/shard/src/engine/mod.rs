@@ -223,7 +223,9 @@ impl Engine {
     fn reopen_index(&mut self) -> Result<()> {
         (self.index, self.reader) = open_index(&self.directory, &self.schema, &self.analysis, &self.graph_threshold)?;
         self.merge_limits = MergeLimits::new(&self.shard, &self.index);
-        self.set_codec(self.codec);
+        if let Some(codec) = self.codec {
+            self.set_codec(codec);
+        }
         Ok(())
     }
 
@@ -500,11 +502,9 @@ impl Engine {
     }
 
     /// Sets the codec of new segments. Merges take it with the next writer.
-    pub(crate) fn set_codec(&mut self, codec: Option<Codec>) {
-        self.codec = codec;
-        if let Some(codec) = codec {
-            *self.index.settings_mut() = codec.index_settings();
-        }
+    pub(crate) fn set_codec(&mut self, codec: Codec) {
+        self.codec = Some(codec);
+        *self.index.settings_mut() = codec.index_settings();
     }
 
     /// Returns the counter of started merges.

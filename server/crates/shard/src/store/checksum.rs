@@ -59,6 +59,7 @@ pub(super) fn crc32(file: &File, length: u64) -> io::Result<u32> {
 }
 
 /// Returns the footer for data with this checksum.
+#[cfg(test)]
 pub(super) fn footer(crc: u32) -> Vec<u8> {
     let text = serde_json::json!({"version": tantivy::version(), "crc": crc}).to_string();
     [text.as_bytes(), &(text.len() as u32).to_le_bytes(), &FOOTER_MAGIC.to_le_bytes()].concat()

@@ -1,21 +1,19 @@
 //! File-based recovery: pins a durable commit on the source, and creates a store from the copied files on the target.
 
 use super::checksum::{self, Verification};
-use super::codec;
-use super::directory::{FilesLease, NrtDirectory, segments_of};
+use super::directory::{FilesLease, NrtDirectory};
 use super::open::{OpenedStore, index_folder};
 use crate::engine::CommitPayload;
 use crate::seqno::Lineage;
 use crate::{IndexShard, OpenShard};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-use std::collections::HashMap;
 use std::path::Path;
 use std::sync::Arc;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock::Instant;
 use tandem_common::env::fs::{self, File};
-use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, feature_level};
+use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo};
 
 /// The commit point, which references the other files of a commit.
 pub(crate) const META: &str = "meta.json";
@@ -46,9 +44,7 @@ pub struct CommitLease {
     directory: NrtDirectory,
     /// `meta.json` is served from memory, because a later flush replaces the file on disk.
     meta: Bytes,
-    /// The files that are served in place of those of the commit, by name.
-    recompressed: HashMap<String, File>,
-    files_lease: FilesLease,
+    _files_lease: FilesLease,
 }
 
 /// A commit whose files were copied from another store.
@@ -82,34 +78,8 @@ impl CommitLease {
             return Ok(self.meta.slice(offset as usize..end as usize));
         }
         let mut bytes = vec![0; length];
-        match self.recompressed.get(name) {
-            Some(file) => file.read_exact_at(&mut bytes, offset)?,
-            None => File::open_read(&self.directory.root().join(name))?.read_exact_at(&mut bytes, offset)?,
-        }
+        File::open_read(&self.directory.root().join(name))?.read_exact_at(&mut bytes, offset)?;
         Ok(bytes.into())
-    }
-
-    /// Returns the commit as a cluster of this feature level can open it. Below [`feature_level::CODECS`], its stored fields are
-    /// recompressed with LZ4 into temporary files. Blocking.
-    ///
-    /// # Errors
-    /// A file cannot be read or written.
-    pub fn for_feature_level(mut self, level: u32) -> Result<Self> {
-        if level >= feature_level::CODECS {
-            return Ok(self);
-        }
-        self.meta = codec::meta_with_lz4(self.meta.to_vec())?.into();
-        let mut replaced = vec![describe_meta(&self.meta)];
-        for segment in segments_of(self.files_lease.commit.meta())? {
-            let name = format!("{}.store", segment.stem());
-            if let Some(file) = codec::store_with_lz4(&self.directory, &name, segment.max_doc)? {
-                replaced.push(describe_file(&file, &name)?);
-                self.recompressed.insert(name, file);
-            }
-        }
-        self.files.retain(|file| replaced.iter().all(|other| other.name != file.name));
-        self.files.splice(..0, replaced);
-        Ok(self)
     }
 
     /// Returns the commit metadata that is sent with the files.
@@ -144,8 +114,7 @@ impl CommitLease {
             lineage: payload.lineage,
             directory,
             meta,
-            recompressed: HashMap::new(),
-            files_lease,
+            _files_lease: files_lease,
         })
     }
 }

@@ -20,7 +20,7 @@ use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, AtomicU32};
+use std::sync::atomic::AtomicI64;
 use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock;
@@ -235,7 +235,6 @@ impl OpenedStore {
             analysis: open.analysis,
             mapping: ArcSwap::new(open.mapping),
             settings: ArcSwap::from_pointee(ShardSettings::new(&open.settings)),
-            feature_level: AtomicU32::new(0),
             buffer: open.buffer,
             directory: engine.directory(),
             log,

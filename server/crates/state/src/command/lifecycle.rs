@@ -37,7 +37,7 @@ pub enum LifecycleCommand {
         policy: String,
         /// The user whose permissions the actions run with.
         user: Option<User>,
-        /// See [`ManagedIndex::is_inherited`]. Needs feature level 6.
+        /// See [`ManagedIndex::is_inherited`].
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         is_inherited: bool,
     },

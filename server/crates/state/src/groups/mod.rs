@@ -54,8 +54,8 @@ pub struct Group {
     pub deleted: BTreeSet<IndexUuid>,
     /// The leader indices whose followers were promoted without the rest of the group. The common checkpoint does not wait for them.
     pub promoted: BTreeSet<IndexUuid>,
-    /// How often the follower has taken the leader's metadata as a whole. While it is zero, one of the clusters is below feature level 6:
-    /// the group's rule starts the members, and each copies its own metadata.
+    /// How often the follower has taken the leader's metadata as a whole. It stays zero behind a REST leader, whose members the
+    /// group's rule starts. A group that was stored at feature level 5 has zero until its leader first answers.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub metadata_serial: u64,
     /// On the follower: the leader's indices that it lacks, or whose metadata it could not take, by follower name, each with the reason.

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::error::ShardFailure;
-use tandem_common::{Action, Context, IndexUuid, Result, Subject, feature_level, join_all};
+use tandem_common::{Action, Context, IndexUuid, Result, Subject, join_all};
 use tandem_query::{Awaited, SearchSource, Slice};
 use tandem_state::resolve::IndexNames;
 
@@ -120,12 +120,6 @@ pub(crate) async fn open(services: &Services, context: &Context, request: OpenRe
 /// cluster.
 #[tandem_common::boxed]
 pub(super) async fn open_in_cluster(services: &Services, context: &Context, request: OpenRequest, remote_user: &str) -> Result<Outcomes> {
-    let feature = match request.kind {
-        Kind::Search => "cross-cluster search",
-        Kind::Scroll => "scroll",
-        Kind::PointInTime => "point in time",
-    };
-    services.cluster.state().require_feature_level(feature_level::SEARCH_CONTEXTS, feature)?;
     let mut aliases = SearchSource::default();
     lookups::resolve(services, context, &request.indices, &mut aliases).await?;
     let mut targets = shards::targets(services, &request.indices, &aliases, request.routing.as_deref())?;

@@ -39,7 +39,7 @@ enum RemoteRequest {
     Open(OpenRequest),
     FieldCaps(FieldCapsRequest),
     Forward(NodeId, ContextRequest),
-    /// Since feature level 7. Earlier nodes refuse it.
+    /// The release before asks this ahead of a search with derived fields.
     FeatureLevel,
 }
 
@@ -111,24 +111,6 @@ pub(super) async fn forward(
     }
     let (cluster, user) = (services.remotes.get(&services.cluster.state(), alias)?, user_of(context, host.named.as_deref()));
     decode(&send(&cluster, &RemoteRequest::Forward(host.node.clone(), request), user, context.remaining()).await?)
-}
-
-/// Refuses a feature of level 7 or later that a remote cluster would ignore.
-pub(in crate::read) async fn require_feature_level(
-    services: &Services,
-    context: &Context,
-    alias: &str,
-    (level, feature): (u32, &str),
-) -> Result<()> {
-    let cluster = services.remotes.get(&services.cluster.state(), alias)?;
-    match send(&cluster, &RemoteRequest::FeatureLevel, String::new(), context.remaining())
-        .await
-        .and_then(|response| decode::<u32>(&response))
-    {
-        Ok(theirs) if theirs >= level => Ok(()),
-        Err(error) if error.is_retryable() => Err(error),
-        _ => Err(Error::illegal_argument(format!("{feature} cannot be used until all nodes of the remote cluster [{alias}] are upgraded"))),
-    }
 }
 
 /// Returns the user identifier that a remote cluster binds contexts to. It includes `named`, so that a client cannot alter that part of an

@@ -8,7 +8,7 @@ use crate::Services;
 use crate::ask::{Request, Rpc, STATS_TIMEOUT, ask};
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
-use tandem_common::{Context, Error, Result, feature_level};
+use tandem_common::{Context, Error, Result};
 use tandem_query::{Hit, Statistics};
 use tandem_shard::SegmentStats;
 
@@ -92,11 +92,10 @@ impl Request for ContextRequest {
     }
 }
 
-/// Asks every node of this cluster whose release has scrolls and points in time.
+/// Asks every node of this cluster.
 #[tandem_common::boxed]
 pub(crate) async fn ask_all(services: &Services, context: &Context, request: ContextRequest) -> Vec<Result<ContextResponse>> {
     let state = services.cluster.state();
     let request = request.of_caller(services, context, "");
-    let nodes = state.nodes.values().filter(|node| node.feature_level >= feature_level::SEARCH_CONTEXTS);
-    tandem_common::join_all(nodes.map(|node| ask(services, context, &node.id, request.clone(), STATS_TIMEOUT))).await
+    tandem_common::join_all(state.nodes.keys().map(|node| ask(services, context, node, request.clone(), STATS_TIMEOUT))).await
 }

@@ -6,7 +6,7 @@ use crate::read::phases::{self, Found, Snapshot};
 use crate::{Services, ShardsHeader};
 use std::sync::Arc;
 use tandem_common::error::ShardFailure;
-use tandem_common::{Context, Error, NodeId, Result, budget, feature_level};
+use tandem_common::{Context, Error, NodeId, Result, budget};
 use tandem_query::{Hit, HitOrigin, QueryResult, SearchSource, TopDoc, check_sort_types, compare_shards, reduce, reduce_suggestions};
 
 /// A shard with its query phase result.
@@ -127,14 +127,7 @@ impl Merge<'_> {
             return Err(reduce_failure(Error::clone(&failure.reason)));
         }
         let state = self.services.cluster.state();
-        // An older node may fail to parse a new query, or reject one that other shards of the index accept. Fail the search, because the
-        // hits of the upgraded nodes alone would be misleading.
-        let is_unknown = |failure: &ShardFailure| {
-            matches!(*failure.reason, Error::IllegalArgument { .. })
-                || (failure.reason.status() == 400 && answered.iter().any(|shard| shard.index == failure.index))
-        };
-        let is_too_new = state.feature_level < feature_level::SEARCH_OPTIONS && failures.iter().any(is_unknown);
-        if !failures.is_empty() && (answered.is_empty() || self.needs_all_shards() || is_too_new) {
+        if !failures.is_empty() && (answered.is_empty() || self.needs_all_shards()) {
             return Err(Error::SearchPhaseExecution { phase: "query".into(), failures });
         }
         let awaited = self.source.awaited.as_ref().map_or(0, |awaited| awaited.checkpoints.len());

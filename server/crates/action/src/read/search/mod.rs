@@ -14,7 +14,6 @@ mod suggestions;
 pub use request::{SearchRequest, SearchType};
 pub use response::{PhaseTook, SearchResponse, ShardProfile, TotalHits};
 pub use suggestions::{SuggestedOption, SuggestedOptions, SuggestionEntry};
-use tandem_common::feature_level;
 use tandem_query::SearchSource;
 
 pub(super) use merge::Merge;
@@ -83,16 +82,6 @@ pub(super) fn cut(services: &Services, context: &Context, request: &mut SearchRe
 pub(super) async fn run(services: &Services, context: &Context, request: SearchRequest) -> Result<SearchResponse> {
     let mut request = request;
     let mut source = std::mem::take(&mut request.source);
-    // An older node would ignore the options that it does not know, and it runs every search type as `query_then_fetch`.
-    if let Err(error) = services.cluster.state().require_feature_level(feature_level::SEARCH_OPTIONS, "an option of this search") {
-        if source.uses_level_3() {
-            return Err(error);
-        }
-        request.search_type = SearchType::QueryThenFetch;
-    }
-    if !source.derived.is_empty() {
-        services.cluster.state().require_feature_level(feature_level::DERIVED_FIELDS, "derived fields")?;
-    }
     if let Some(id) = source.pit.as_ref().map(|pit| pit.id.clone()) {
         // The cache holds results of the current searcher only.
         source.request_cache = Some(false);
@@ -160,11 +149,6 @@ async fn on_readers(
     failures: &[ShardFailure],
 ) -> Result<SearchResponse> {
     let mut source = source;
-    if !source.derived.is_empty() {
-        for alias in readers.iter().filter_map(|reader| reader.host.cluster.as_deref()).collect::<BTreeSet<_>>() {
-            contexts::remote::require_feature_level(services, context, alias, (feature_level::DERIVED_FIELDS, "derived fields")).await?;
-        }
-    }
     let local: BTreeSet<&str> = readers.iter().filter(|reader| reader.host.cluster.is_none()).map(|reader| reader.index.as_str()).collect();
     lookups::resolve_in(services, context, &Vec::from_iter(local), &[], &mut source).await?;
     let search = Search { services, context, request, shards: Shards::Readers { readers, failures }, now_millis: clock::wall_millis() };

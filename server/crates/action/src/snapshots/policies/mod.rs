@@ -20,7 +20,7 @@ use serde_json::Value;
 use std::sync::Arc;
 use tandem_common::env::clock;
 use tandem_common::security::User;
-use tandem_common::{Context, Error, Result, Subject, feature_level};
+use tandem_common::{Context, Error, Result, Subject};
 use tandem_security::access;
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
@@ -41,7 +41,6 @@ const DELETE: &str = "cluster:admin/snapshot/delete";
 #[tandem_common::boxed]
 pub async fn put(services: &Services, context: &Context, name: &str, body: &Value, expected: Expected) -> Result<Arc<SnapshotPolicy>> {
     let state = services.cluster.state();
-    state.require_feature_level(feature_level::SNAPSHOT_MANAGEMENT, "snapshot management")?;
     if let Some(fault) = snapshot_name_fault(name) {
         return Err(Error::illegal_argument(format!("Policy name [{name}] {fault}")));
     }

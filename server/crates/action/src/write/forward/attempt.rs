@@ -59,10 +59,6 @@ pub(super) async fn make(
             refresh_local_copies(services, context, target, &bulk, &outcomes).await;
             Attempt { outcomes, was_sent: true }
         }
-        Err(error) if error.is_unsupported() => {
-            let blocks = services.cluster.state().write_blocks(&bulk.index);
-            Attempt::failed(&bulk, &Error::ClusterBlock { index: Some(bulk.index.name.clone()), blocks, status: 403 }, false)
-        }
         Err(error) => Attempt::failed(&bulk, &error, true),
     }
 }

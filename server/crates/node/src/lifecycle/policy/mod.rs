@@ -96,17 +96,6 @@ impl Policy {
         if names.contains(self.default_state.as_str()) { Ok(()) } else { Err("Policy must have a valid default state".into()) }
     }
 
-    /// Names the first part that nodes below feature level 8 cannot parse.
-    pub(super) fn level_8_feature(&self) -> Option<&'static str> {
-        let mut conditions = self.states.iter().flat_map(|state| &state.transitions).filter_map(|transition| transition.condition.as_ref());
-        let action = self.states.iter().flat_map(|state| &state.actions).find_map(|action| match action.kind {
-            ActionKind::Shrink(_) => Some("the action [shrink]"),
-            ActionKind::Notification(_) => Some("the action [notification]"),
-            _ => None,
-        });
-        action.or_else(|| conditions.any(|condition| condition.measure == Measure::Cron).then_some("the condition [cron]"))
-    }
-
     pub(super) fn state(&self, name: &str) -> Option<&State> {
         self.states.iter().find(|state| state.name == name)
     }

@@ -15,7 +15,7 @@ use std::time::Duration;
 use tandem_action::ask::{Request, ask};
 use tandem_common::backoff::{Backoff, retry};
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, budget, feature_level, join_all};
+use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, budget, join_all};
 use tandem_security::access::{self, Caller};
 use tandem_shard::IndexShard;
 use tandem_state::push::FeedPosition;
@@ -192,7 +192,6 @@ pub(super) fn readable(services: &CcrServices, context: &Context, name: &str, ac
 /// As [`readable`], for a reader that applies the mapping's filter of `_source` itself. Changes have the source as it was written.
 pub(super) fn readable_unfiltered(services: &CcrServices, context: &Context, name: &str, action: &str) -> Result<Arc<IndexMetadata>> {
     let state = services.cluster.state();
-    state.require_feature_level(feature_level::CHANGES, "the changes of an index")?;
     let found = resolve::indices(&state, &IndexNames { names: vec![name.to_owned()], ..IndexNames::default() }, Purpose::Open)?;
     let [index] = found.as_slice() else {
         return Err(Error::illegal_argument(format!("changes are read from one index, and [{name}] stands for [{}]", found.len())));

@@ -10,7 +10,7 @@ use crate::{CcrServices, names, roles};
 use futures::StreamExt as _;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, IndexUuid, Result, feature_level, wait_until};
+use tandem_common::{Context, Error, IndexUuid, Result, wait_until};
 use tandem_proto::history as wire;
 use tandem_state::groups::{Group, GroupOptions};
 use tandem_state::{ClusterState, FollowRule};
@@ -77,15 +77,8 @@ async fn list(services: &CcrServices, connection: &Connection, request: &wire::W
 
 /// Refuses a rule that needs the cooperation of a REST leader.
 pub(crate) fn check_rule(services: &CcrServices, context: &Context, rule: &FollowRule) -> Result<()> {
-    services.cluster.state().require_feature_level(feature_level::REST_LEADERS, "leaders in rest mode")?;
     // As for a single index, and the rule's starts have no caller.
     roles::require_each(services, context, roles::START, std::slice::from_ref(&rule.pattern))?;
-    if !rule.templates.is_empty() || !rule.kept.is_empty() {
-        services
-            .cluster
-            .state()
-            .require_feature_level(feature_level::BRIDGE_OPTIONS, "rules that keep the definitions of a REST leader")?;
-    }
     refuse(&[("synchronous", rule.synchronous)])
 }
 

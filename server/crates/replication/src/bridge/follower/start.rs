@@ -9,7 +9,7 @@ use crate::{CcrServices, analysis, mapping_trial, overrides, roles};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::settings::catalogue::{BLOCK_START, warnings};
-use tandem_common::{Context, Error, PrimaryTerm, Result, feature_level, poll_until};
+use tandem_common::{Context, Error, PrimaryTerm, Result, poll_until};
 use tandem_proto::history as wire;
 use tandem_state::command::{Command, ResumeReplication, StartReplication, WantedDeltas};
 use tandem_state::pause_cause::PauseCause;
@@ -51,8 +51,7 @@ pub(crate) async fn start_command(
     // The leader sees only the node's credentials, so the caller's right to read the index there is checked here.
     roles::require_each(services, context, roles::START, &[leader.to_owned()])?;
     let connection = Connection::get(services, alias)?;
-    let knows_dates = services.cluster.state().feature_level >= feature_level::BRIDGE_OPTIONS;
-    let there = if knows_dates { backing::name_there(&connection, leader).await? } else { leader.to_owned() };
+    let there = backing::name_there(&connection, leader).await?;
     let undated_name = (there != leader).then(|| leader.to_owned());
     let Described { mut index, cluster_uuid, .. } = describe::describe(&connection, &there, request.accepts_filtered_source).await?;
     roles::require_each(services, context, roles::START, std::slice::from_ref(undated_name.as_ref().unwrap_or(&index.name)))?;
@@ -85,7 +84,7 @@ pub(crate) fn check_filtered_source(services: &CcrServices, alias: &str) -> Resu
     if !is_rest(&services.settings, alias) {
         return Err(Error::illegal_argument("[accept_filtered_source] needs a connection in [rest] mode"));
     }
-    services.cluster.state().require_feature_level(feature_level::BRIDGE_OPTIONS, "[accept_filtered_source]")
+    Ok(())
 }
 
 async fn histories(connection: &Connection, index: &IndexMetadata) -> Result<Vec<String>> {

@@ -28,7 +28,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, Result, Subject, feature_level};
+use tandem_common::{Context, Error, Result, Subject};
 use tandem_security::access;
 use tandem_state::command::{ChangeMigration, Command};
 use tandem_state::migration::{MigratedIndex, Migration, Phase};
@@ -53,7 +53,7 @@ fn require_administrator(services: &CcrServices, context: &Context) -> Result<()
     if !access::is_unlimited(&services.access, context) {
         return Err(Error::named("security_exception", 403, "a migration needs a user with all permissions"));
     }
-    services.cluster.state().require_feature_level(feature_level::MIGRATIONS, "a migration")
+    Ok(())
 }
 
 fn migration_of(state: &ClusterState, alias: &str) -> Result<Arc<Migration>> {

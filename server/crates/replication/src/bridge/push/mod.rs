@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::env::{clock, rng};
-use tandem_common::{Context, Error, IndexUuid, Result, feature_level, log, planted};
+use tandem_common::{Context, Error, IndexUuid, Result, log, planted};
 use tandem_indices::ShardKey;
 use tandem_security::access;
 use tandem_state::command::{ChangePush, Command};
@@ -174,7 +174,6 @@ pub(crate) async fn begin_or_warn(services: &CcrServices, context: &Context, ind
 async fn prepare(services: &CcrServices, context: &Context, name: &str, request: &PushRequest, leader: Option<&IndexUuid>) -> Result<()> {
     access::require_cluster(&services.access, context, &[WRITE_THERE])?;
     let state = services.cluster.state();
-    state.require_feature_level(feature_level::PUSH, "a push")?;
     state.index(name)?;
     // The index that the writes have moved from filters their sources as this one does.
     let readable = if request.fences { changes::readable_unfiltered } else { changes::readable };
@@ -194,8 +193,7 @@ async fn prepare(services: &CcrServices, context: &Context, name: &str, request:
     let versions = if request.keeps_versions { PushVersions::Keep } else { PushVersions::Above(base(services, context, &index).await?) };
     let is_alike = target.stream.is_none() && (leader.is_some() || target::routes_alike(&connection, &request.target, &index).await);
     let (mut settings, mut former_settings) = target.settings_while_pushed(request.fences && target::put_fence(&connection).await);
-    // The bulks of an older node would stall too.
-    if request.fences && state.feature_level >= feature_level::BRIDGE_OPTIONS {
+    if request.fences {
         let (needed, present) = target.settings_that_stall();
         settings.extend(needed);
         former_settings.extend(present);

@@ -1,7 +1,6 @@
 //! Receives the operations of a leader shard, and confirms to the leader which of them are on disk here.
 //!
-//! The feed reads a stream, or polls if the leader runs a release without streams. Either way, about one batch is queued while the previous
-//! one is applied.
+//! The feed reads a stream. About one batch is queued while the previous one is applied.
 
 use super::{CALL_LIMIT, ShardTask};
 use crate::follow_progress::FollowProgress;
@@ -37,8 +36,6 @@ const BATCH_TIME: Duration = Duration::from_secs(5);
 const SILENCE_MAX: Duration = IDLE_MAX.saturating_add(Duration::from_secs(30));
 /// The same for a stream whose heartbeat other streams carry.
 const QUIET_SILENCE_MAX: Duration = QUIET_MAX.saturating_add(Duration::from_secs(30));
-/// How long to pull from a leader without streams before trying one again.
-const PULL_TIME: Duration = Duration::from_secs(30);
 /// The minimum interval between opening two streams.
 const REOPEN_PAUSE: Duration = Duration::from_millis(20);
 
@@ -98,15 +95,11 @@ impl<'a> Feed<'a> {
     /// Fills the queue. Never returns: [`Self::take`] reports the error that ends it.
     #[tandem_common::boxed]
     pub(super) async fn receive(&self) {
-        let mut pulls_until = None;
         let error = loop {
             self.wait_for_queue(|queue| queue.batch.is_none()).await;
             let began = clock::now();
-            let outcome = if pulls_until.is_some_and(|until| began < until) { self.pull().await } else { self.stream().await };
-            match outcome {
-                Ok(()) if pulls_until.is_some_and(|until| began < until) => {}
+            match self.stream().await {
                 Ok(()) => clock::sleep((began + REOPEN_PAUSE).saturating_duration_since(clock::now())).await,
-                Err(error) if error.is_unsupported() => pulls_until = Some(began + PULL_TIME),
                 Err(error) => break error,
             }
         };
@@ -150,11 +143,6 @@ impl<'a> Feed<'a> {
 
     fn remote(&self) -> Result<Arc<RemoteCluster>> {
         self.task.services.remotes.get(&self.task.services.cluster.state(), &self.entry.leader_alias)
-    }
-
-    async fn pull(&self) -> Result<()> {
-        let (remote, asked) = (self.remote()?, clock::now());
-        self.accept(remote.read_operations(self.position(), SILENCE_MAX).await?, asked)
     }
 
     /// Reads one stream to its end. Like any other call, it is retried once if the node is unreachable before the first response.

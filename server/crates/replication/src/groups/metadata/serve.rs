@@ -7,7 +7,6 @@ use bytes::Bytes;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_cluster::transport::REGION_UNSUPPORTED;
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, IndexUuid, Result, Subject, feature_level};
@@ -26,7 +25,7 @@ const CLUSTER_LIMIT: Duration = Duration::from_secs(3);
 /// Records what the caller confirms, and responds once the metadata of its group differs from what it has seen.
 ///
 /// # Errors
-/// The caller may not follow; this cluster follows the caller, is below feature level 6, or has no cluster manager.
+/// The caller may not follow; this cluster follows the caller, or has no cluster manager.
 #[tandem_common::boxed]
 pub async fn answer_watch_group(
     services: &CcrServices,
@@ -43,9 +42,6 @@ pub async fn answer_watch_group(
     let own = || Context::with_timeout(Subject::Node, context.action, CLUSTER_LIMIT);
     // A node that lags could report a state before one that the caller has taken from another node.
     let state = services.cluster.read_index(&own()).await?;
-    state
-        .require_feature_level(feature_level::GROUP_METADATA, "the metadata of replication groups")
-        .map_err(|error| Error::named(REGION_UNSUPPORTED, 400, error.to_string()))?;
     lineage::require_known(&services.cluster, &own(), &request.position).await?;
     let confirmation = ConfirmMetadata {
         group: group.name.clone(),

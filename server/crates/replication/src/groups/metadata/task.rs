@@ -6,7 +6,6 @@ use super::watch::{Cursor, LeaderState, known, watch};
 use crate::{CcrServices, lineage, standby, synchronous};
 use std::time::Duration;
 use tandem_cluster::ClusterService;
-use tandem_cluster::transport::REGION_UNSUPPORTED;
 use tandem_common::env::clock;
 use tandem_common::{Action, Context, Error, IndexUuid, Result, Subject, feature_level, log, planted};
 use tandem_state::command::groups::{GroupCommand, PauseGroup, TakeMetadata, TakeStep};
@@ -22,8 +21,6 @@ const POLL_WAIT: Duration = Duration::from_secs(5);
 const RETRY_WAIT: Duration = Duration::from_secs(2);
 /// The pause after a failure.
 const FAILURE_PAUSE: Duration = Duration::from_millis(250);
-/// How often the task checks whether both clusters have been upgraded.
-const UPGRADE_PAUSE: Duration = Duration::from_secs(2);
 /// The minimum pause between two looks at the members, however often the cluster state changes.
 const LOOK_PAUSE: Duration = Duration::from_millis(200);
 /// The timeout for planning and committing one response.
@@ -38,12 +35,8 @@ pub(in crate::groups) async fn run(services: &CcrServices, name: &str) {
     loop {
         let state = services.cluster.state();
         let Ok(group) = state.followed_group(name) else { return };
-        let outcome = if state.feature_level >= feature_level::GROUP_METADATA {
-            round(services, &state, group, &mut cursor).await
-        } else {
-            Err(unsupported())
-        };
-        let failure = outcome.as_ref().err().filter(|error| !error.is_unsupported());
+        let outcome = round(services, &state, group, &mut cursor).await;
+        let failure = outcome.as_ref().err();
         moment_task::note_metadata_failure(services, name, failure.cloned());
         // The task of the moments reports a leader that cannot be reached.
         let message = failure.filter(|error| !error.is_retryable()).map(Error::to_string);
@@ -57,7 +50,7 @@ pub(in crate::groups) async fn run(services: &CcrServices, name: &str) {
             }
             // The leader may have been put back to an older state meanwhile, in which the version would mean something else.
             cursor = Cursor::default();
-            clock::sleep(if error.is_unsupported() { UPGRADE_PAUSE } else { FAILURE_PAUSE }).await;
+            clock::sleep(FAILURE_PAUSE).await;
         }
     }
 }
@@ -72,10 +65,6 @@ async fn pause(services: &CcrServices, name: &str, error: &Error) {
 /// Whether the plan for a group depends on something that the leader does not report as a change.
 fn is_unsettled(group: &Group) -> bool {
     !(group.unfollowed.is_empty() && group.replacements.is_empty() && group.promoted.is_empty())
-}
-
-fn unsupported() -> Error {
-    Error::named(REGION_UNSUPPORTED, 400, "this cluster is below feature level [6]")
 }
 
 /// Confirms the previous response, waits for the next, and takes it.
@@ -216,25 +205,14 @@ pub(in crate::groups) async fn take_now(services: &CcrServices, name: &str) -> R
     Ok(take(services, &state, name, &there).await?.taken_version > 0)
 }
 
-/// Plans how this cluster starts to follow `group`, which is not stored yet. Returns `None` if one of the clusters is below feature level 6.
+/// Plans how this cluster starts to follow `group`, which is not stored yet.
 ///
 /// # Errors
 /// The leader does not answer or refuses.
 #[tandem_common::boxed]
-pub(in crate::groups) async fn first_plan(
-    services: &CcrServices,
-    context: &Context,
-    state: &ClusterState,
-    group: &Group,
-) -> Result<Option<Plan>> {
+pub(in crate::groups) async fn first_plan(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group) -> Result<Plan> {
     standby::check_request(services, context, group)?;
-    if state.feature_level < feature_level::GROUP_METADATA {
-        return Ok(None);
-    }
-    let there = match list(services, state, group).await {
-        Err(error) if error.is_unsupported() && !group.options.standby => return Ok(None),
-        there => there?,
-    };
+    let there = list(services, state, group).await?;
     let plan = plan(services, context, (state, group), &there, true).await?;
     // Whatever cannot be compared now may well follow by delta resync later, and until then it would take writes.
     if let Some(error) = plan.refusals.iter().find(|error| error.is_retryable()) {
@@ -242,7 +220,7 @@ pub(in crate::groups) async fn first_plan(
     }
     prepare(services, state, group, &plan).await?;
     log(state, &plan.command);
-    Ok(Some(plan))
+    Ok(plan)
 }
 
 async fn list(services: &CcrServices, state: &ClusterState, group: &Group) -> Result<LeaderState> {

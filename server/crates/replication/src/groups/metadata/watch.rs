@@ -69,7 +69,7 @@ pub(super) fn known(state: &ClusterState, group: &Group) -> BTreeMap<String, u64
 /// Asks for the leader's metadata. Returns `None` if it is as the cursor has seen it for all of `wait`.
 ///
 /// # Errors
-/// The leader cannot be reached, refuses, runs an earlier release, or is another cluster than the group's.
+/// The leader cannot be reached, refuses, or is another cluster than the group's.
 #[tandem_common::boxed]
 pub(super) async fn watch(
     services: &CcrServices,

@@ -15,7 +15,7 @@ pub struct PutGroup {
     pub group: Group,
     /// The epoch of the group of this name that the submitter saw; `None` if there was none.
     pub replaces: Option<u64>,
-    /// The regular indices that become members by a delta resync, if one of the clusters is below feature level 6.
+    /// The regular indices that become members by a delta resync. Only the logs of feature level 5 have any.
     pub resyncs: Vec<FollowAgain>,
     /// The leader's metadata, if the group gets new members. Its epoch and serial are not used.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -48,11 +48,10 @@ pub struct WithdrawGroup {
 impl PutGroup {
     /// Returns the names of the existing indices that follow by a delta resync.
     pub fn resynced(&self) -> impl Iterator<Item = &String> {
-        let taken = self.metadata.iter().flat_map(|metadata| &metadata.taken).filter_map(|taken| match &taken.step {
-            TakeStep::Resync(resync) => Some(&**resync),
+        self.metadata.iter().flat_map(|metadata| &metadata.taken).filter_map(|taken| match &taken.step {
+            TakeStep::Resync(resync) => Some(&resync.follower_index),
             TakeStep::Update(_) | TakeStep::Create { .. } => None,
-        });
-        self.resyncs.iter().chain(taken).map(|resync| &resync.follower_index)
+        })
     }
 
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
@@ -150,7 +149,7 @@ fn change(state: &mut ClusterState, before: &Group, wanted: Group) -> Result<()>
     if group.peer.uuid != before.peer.uuid || (group.is_delayed() && !before.may_hold_back()) {
         group.moments.clear();
     }
-    // Another leader may be of an earlier release.
+    // Nothing has been taken from the other leader yet.
     if group.peer.uuid != before.peer.uuid {
         group.metadata_serial = 0;
         state.leader_positions.remove(&group.rule.position_key());

@@ -59,18 +59,6 @@ pub enum GroupCommand {
 }
 
 impl GroupCommand {
-    /// Whether the command needs feature level 6.
-    pub(super) fn is_about_metadata(&self) -> bool {
-        match self {
-            GroupCommand::Put(command) => command.metadata.is_some(),
-            GroupCommand::TakeMetadata(_)
-            | GroupCommand::ConfirmMetadata(_)
-            | GroupCommand::MetadataAlone(_)
-            | GroupCommand::KeepOpen(_) => true,
-            _ => false,
-        }
-    }
-
     /// Applies the command. On error, the state is unchanged.
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         let mut changed = state.clone();

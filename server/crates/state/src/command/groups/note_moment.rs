@@ -41,8 +41,7 @@ pub struct NewMoment {
     /// The metadata of the leader indices whose versions have changed. Only a delayed group asks for them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub metadata: Vec<Arc<IndexMetadata>>,
-    /// Set if the leader changed while it was not heard: from when on the previous moment may not have been its state. Needs feature
-    /// level 6.
+    /// Set if the leader changed while it was not heard: from when on the previous moment may not have been its state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub gap_from_millis: Option<i64>,
 }

@@ -82,15 +82,6 @@ impl SnapshotCommand {
         }
     }
 
-    /// Names the feature of level 7 that the command uses.
-    pub(super) fn level_7_feature(&self) -> Option<String> {
-        match self {
-            Self::PutRepository(_, metadata) => metadata.level_7_feature(),
-            Self::Policy(..) => Some("snapshot management".to_owned()),
-            _ => None,
-        }
-    }
-
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         let mut snapshots = Snapshots::clone(&state.snapshots);
         match self {

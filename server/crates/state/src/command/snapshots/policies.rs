@@ -45,26 +45,3 @@ impl PolicyCommand {
         Ok(())
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::super::SnapshotCommand;
-    use super::*;
-    use crate::ClusterState;
-    use crate::command::Command;
-    use crate::snapshots::RepositoryMetadata;
-    use tandem_common::Settings;
-
-    #[test]
-    fn policies_and_new_types_of_repositories_wait_for_the_last_node() {
-        let repository =
-            |kind: &str| SnapshotCommand::PutRepository("r".into(), RepositoryMetadata { kind: kind.into(), settings: Settings::new() });
-        let policy = SnapshotCommand::Policy("p".into(), PolicyCommand::Delete);
-        for (command, is_new) in [(policy, true), (repository("gcs"), true), (repository("azure"), true), (repository("s3"), false)] {
-            let command = Command::Snapshot(Box::new(command));
-            let is_refused =
-                |feature_level| command.check_feature_level(&ClusterState { feature_level, ..ClusterState::default() }).is_err();
-            assert_eq!((is_refused(6), is_refused(7)), (is_new, false), "{command:?}");
-        }
-    }
-}
