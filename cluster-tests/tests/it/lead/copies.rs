@@ -292,6 +292,8 @@ fn a_follower_that_no_other_voter_has_answered_since_its_start_is_promoted_with_
         let (_, status) = west.client().json("GET", &format!("{GROUP}/_failover"), None).unwrap_or_default();
         status["voters"].as_array().is_some_and(|voters| voters.iter().all(|voter| voter["reachable"].is_boolean()))
     });
+    await_refusal(west, "the witness [witness] does not answer");
+    assert_eq!(failover(west)["heirs"], json!(["east"]));
     let warning = warning_of_forced_promotion(west);
     assert!(warning.contains("the voters cannot tell"), "{warning}");
 }
@@ -317,7 +319,7 @@ fn a_follower_whose_leader_went_on_alone_is_promoted_with_a_warning() {
     write_all(east, 5..7);
     east.kill();
     west.resume();
-    eventually(LIMIT, "it is no heir", || failover(west)["heirs"] == json!(["east"]));
+    eventually(LIMIT, "it is no heir", || vote_of(west)["heirs"] == json!(["east"]));
     let warning = warning_of_forced_promotion(west);
     assert!(warning.contains("may lack acknowledged writes"), "{warning}");
 }

@@ -132,7 +132,7 @@ fn secured_clusters_with_failover_switch_over_and_back() {
     for (old, new, first_id) in [(east, west, 1), (west, east, 1_000_000)] {
         regions.leader_with_heir();
         switch_under_writes(old, new, first_id);
-        assert_eq!(failover(old)["heirs"], json!(["east", "west"]));
+        assert_eq!(old.must(200, "GET", "/_plugins/_replication/_votes", None)["votes"][0]["heirs"], json!(["east", "west"]));
     }
     let consent = json!({"persistent": {"plugins.replication.leader.may_hold_writes": null}});
     east.must(200, "PUT", "/_cluster/settings", Some(&consent));

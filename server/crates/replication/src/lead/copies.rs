@@ -61,7 +61,7 @@ pub fn accepted_heirs(vote: &Vote) -> Vec<&str> {
 }
 
 /// Whether this cluster follows, and another with its identity may have confirmed writes that it lacks.
-pub(super) fn is_suspect(seat: Seat<'_>, report: &Report) -> bool {
+fn is_suspect(seat: Seat<'_>, report: &Report) -> bool {
     let is_unproven = seat.record().incarnations.get(seat.me).is_some_and(|named| named.is_unproven);
     let is_refused = report.objections.values().any(|objection| *objection >= Objection::Behind);
     !seat.is_holder() && (report.is_copy || is_unproven || is_refused)

@@ -39,10 +39,13 @@ pub struct Report {
     pub is_copy: bool,
     /// Whether the record names it as the holder, although it has missed the election.
     pub is_stranger: bool,
+    /// Why the witness would not vote now. [`status`] adds it.
+    #[serde(skip)]
+    pub witness_failure: Option<String>,
 }
 
 impl Report {
-    /// Returns whether this cluster would stand for election if the leader were lost, and why. `None` on the leader, or if unknown.
+    /// Returns whether this cluster could be elected if the leader were lost, and why. `None` on the leader, or if unknown.
     pub fn eligibility(&self) -> Option<(bool, String)> {
         if self.is_stranger {
             return Some((false, "the lead was won in its name by another copy, or after its data were copied".to_owned()));
@@ -51,6 +54,9 @@ impl Report {
         let behind = (self.is_copy && standing == Standing::NoHeir).then_some(Objection::Behind);
         if let Some(objection) = self.objections.values().copied().chain(behind).max() {
             return Some((false, describe_objection(objection)));
+        }
+        if let Some(failure) = self.witness_failure.as_ref().filter(|_| standing.may_stand()) {
+            return Some((false, failure.clone()));
         }
         let reason = match standing {
             Standing::Holder => return None,
@@ -82,7 +88,7 @@ pub struct LeadStatus {
     pub state: &'static str,
     /// The newest record that this cluster knows.
     pub record: Arc<Record>,
-    /// The heirs that a quorum is known to have stored, by UUID; without this cluster if it is refused because of a copy.
+    /// The heirs that a quorum is known to have stored, by UUID; without this cluster if it could not take over.
     pub heirs: Vec<String>,
     /// Why this cluster may lack acknowledged writes because of a copy, whatever its indices have noted.
     pub doubt: Option<&'static str>,
@@ -120,6 +126,11 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Op
     if let Some((index, why)) = unfollowed.filter(|_| matches!(report.standing, Some(Standing::Heir | Standing::WithinMaxLoss))) {
         (report.standing, report.unfit) = (Some(Standing::Unfit), Some(format!("index [{index}] {why}")));
     }
+    let witness = &seat.record().terms.witness;
+    report.witness_failure = match report.voters.get(&witness.uuid) {
+        Some(failure) => failure.as_ref().map(|error| format!("the witness [{}] does not answer: {error}", witness.name)),
+        None => Some(format!("the witness [{}] has not answered yet", witness.name)),
+    };
     let left = services.cluster.lead_left(seat);
     let state = match left {
         Ok(_) => "leading",
@@ -130,9 +141,10 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Op
         Err(Blocked::Opening) if seat.open_epoch().is_err() => "taking_over",
         Err(Blocked::Opening | Blocked::Expired | Blocked::Heirs) => "no_quorum",
     };
-    let (is_suspect, doubt) = (copies::is_suspect(seat, &report), copies::doubt(seat, &report));
+    let doubt = copies::doubt(seat, &report);
+    let is_refused = doubt.is_some() || (!seat.is_holder() && report.eligibility().is_some_and(|(is_eligible, _)| !is_eligible));
     let stored = &seat.lead.settled.as_ref().unwrap_or(&seat.vote.record).heirs;
-    let heirs = stored.iter().filter(|heir| !is_suspect || heir.as_str() != seat.me).cloned().collect();
+    let heirs = stored.iter().filter(|heir| !is_refused || heir.as_str() != seat.me).cloned().collect();
     let record = Arc::clone(&seat.vote.record);
     let is_stray = |index: &&String| {
         state == "following"
@@ -152,19 +164,16 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Op
     })
 }
 
-/// Returns whether this cluster would take a followed group over. Besides its own standing, that needs the witness's vote.
+/// Returns whether this cluster would take a followed group over.
 #[tandem_common::boxed]
 pub async fn takeover(services: &CcrServices, context: &Context, name: &str) -> Takeover {
     let Some(LeadStatus { record, report, .. }) = status(services, context, name).await else {
         return Takeover { is_automatic: false, would_happen: false, reason: "the group has no failover".into() };
     };
-    let witness = &record.terms.witness;
-    let (would_happen, reason) = match (report.eligibility(), report.voters.get(&witness.uuid)) {
+    let (would_happen, reason) = match report.eligibility() {
         _ if !record.is_automatic() => (false, "its failover only observes".to_owned()),
-        (None, _) => (false, "its cluster manager has not reported".to_owned()),
-        (Some((true, _)), Some(Some(error))) => (false, format!("the witness [{}] does not answer: {error}", witness.name)),
-        (Some((true, _)), None) => (false, format!("the witness [{}] has not answered yet", witness.name)),
-        (Some((is_eligible, reason)), _) => (is_eligible, reason),
+        None => (false, "its cluster manager has not reported".to_owned()),
+        Some(eligibility) => eligibility,
     };
     Takeover { is_automatic: record.is_automatic(), would_happen, reason }
 }
