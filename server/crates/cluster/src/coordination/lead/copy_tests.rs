@@ -95,9 +95,13 @@ fn a_restart_is_no_clone_even_if_a_request_of_its_predecessor_arrives_late() {
 fn a_follower_from_before_what_the_voter_has_heard_is_no_heir() {
     let (mut witness, mut real) = (Witness::new(), Running::first("west"));
     witness.hear_long([&mut real]);
+    real.caller.presence.version += 1;
+    witness.hear(&mut real);
     let mut copy = real.started_as(2);
     real.caller.presence.version += 1;
     witness.hear(&mut real);
+    // The witness is killed, and starts again.
+    witness.voter = Voter::new(99);
     assert_eq!(witness.hear_long([&mut copy]), [Some(Objection::Behind)]);
     assert_eq!(witness.hear_long([&mut copy.started_as(3)]), [Some(Objection::Behind)], "a restart does not help");
 }

@@ -13,7 +13,8 @@ use tandem_state::lead::{Change, Known, Vote};
 
 /// How many incarnations of one contender are remembered.
 const SIGHTINGS_MAX: usize = 8;
-/// How often at most a voter stores how far a follower has come. In between, only its memory has that.
+/// How often at most the leader stores how far its follower has come. In between, only its memory has that. A witness stores every step:
+/// its vote decides when the leader is lost, and its commits hold up nothing else.
 const STORE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// What a voter has heard since its cluster manager was elected.
@@ -67,8 +68,8 @@ impl Screen {
         self.sighting(uuid, id).is_some()
     }
 
-    /// Judges a request of the contender `uuid`.
-    pub(super) fn judge(&mut self, vote: &Vote, uuid: &str, caller: &Caller, now: Instant) -> Verdict {
+    /// Judges a request of the contender `uuid` to the voter `me`.
+    pub(super) fn judge(&mut self, vote: &Vote, me: &str, uuid: &str, caller: &Caller, now: Instant) -> Verdict {
         let (began, this, presence) = (*self.began.get_or_insert(now), self.note(uuid, caller, now), &caller.presence);
         let store = |known: Known| Verdict::Store(Change::Know(uuid.to_owned(), Box::new(known)));
         let Some(known) = vote.acquaintance.contenders.get(uuid) else {
@@ -84,7 +85,8 @@ impl Screen {
         }
         if this.mark.id == known.id() {
             // Only a follower's progress is stored, and not what it has gained by storing that of others: that would never end.
-            let is_due = uuid != vote.record.holder && self.stored.is_none_or(|stored| now >= stored + STORE_INTERVAL);
+            let has_waited = self.stored.is_none_or(|stored| now >= stored + STORE_INTERVAL);
+            let is_due = uuid != vote.record.holder && (has_waited || !vote.record.is_contender(me));
             if is_due && presence.has_advanced(&known.presence) && presence.incarnations == known.presence.incarnations {
                 self.stored = Some(now);
                 return store(known.followed_by(presence, heard));

@@ -110,7 +110,7 @@ impl Voter {
             self.informed_by.clear();
             return Verdict::Store(Change::Doubt);
         }
-        self.screen.judge(vote, uuid, caller, now)
+        self.screen.judge(vote, &request.to, uuid, caller, now)
     }
 
     /// Finds what speaks against a request, once its record is stored.
