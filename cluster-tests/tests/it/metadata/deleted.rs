@@ -134,4 +134,16 @@ fn restored_backing_indices_stay_out_of_the_stream_of_the_leader() {
     let refusal = west.must(400, "POST", &restore(first), Some(&json!({"index": second})));
     assert!(refusal.to_string().contains("would join data stream [shop-logs]"), "{refusal}");
     west.must(200, "POST", &restore(first), Some(&json!({"index": "saved"})));
+
+    // A rule retires nothing, so it keeps the stream free even while the leader has none.
+    put(&east, "/_index_template/ruled", &json!({"index_patterns": ["ruled"], "data_stream": {}}));
+    east.must(201, "PUT", "/ruled/_create/1", Some(&json!({"@timestamp": 1})));
+    let mut rule = json!({"leader_alias": "leader", "name": "ruled", "pattern": "ruled"});
+    west.must(200, "POST", &format!("{CCR}/_autofollow"), Some(&rule));
+    becomes(true, || has(&west, ".ds-ruled-000001", "1"));
+    east.must(200, "DELETE", "/_data_stream/ruled", None);
+    west.must(400, "POST", &restore(".ds-ruled-000001"), None);
+    rule.as_object_mut().unwrap().remove("pattern");
+    west.must(200, "DELETE", &format!("{CCR}/_autofollow"), Some(&rule));
+    west.must(200, "POST", &restore(".ds-ruled-000001"), None);
 }

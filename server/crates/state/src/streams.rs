@@ -99,14 +99,24 @@ impl ClusterState {
         stream.indices.iter().filter_map(|name| self.indices.get(name))
     }
 
-    /// Refuses to restore an index under a name by which it would join a stream that a group follows.
-    pub(crate) fn refuse_followed_stream(&self, index: &str) -> Result<()> {
-        let stream = split_backing_name(index).and_then(|(name, _)| self.data_streams.get_key_value(name));
-        let Some((name, stream)) = stream.filter(|_| self.feature_level >= feature_level::FOLLOWED_STREAMS) else { return Ok(()) };
-        let Some(group) = stream.indices.iter().find_map(|backing| self.group_of_follower(backing)) else { return Ok(()) };
+    /// Refuses to restore an index under a name by which it would join a followed stream. `leader` is the connection and the index that it
+    /// has followed. While a rule covers that index, its stream counts as followed even without followers: the leader may make it anew.
+    pub(crate) fn refuse_followed_stream(&self, index: &str, leader: Option<&(String, String)>) -> Result<()> {
+        let Some((name, _)) = split_backing_name(index).filter(|_| self.feature_level >= feature_level::FOLLOWED_STREAMS) else {
+            return Ok(());
+        };
+        let has_follower = |stream: &Arc<DataStream>| self.backing_indices(stream).any(|backing| !self.is_leader_index(backing));
+        let has_rule = |(connection, followed): &(String, String)| {
+            let rules = self.follow_rules.values().filter(|rule| rule.leader_alias == *connection);
+            rules
+                .filter_map(|rule| rule.follower_of(followed))
+                .any(|follower| split_backing_name(&follower).is_some_and(|(stream, _)| stream == name))
+        };
+        if !(self.data_streams.get(name).is_some_and(has_follower) || leader.is_some_and(has_rule)) {
+            return Ok(());
+        }
         Err(Error::illegal_argument(format!(
-            "index [{index}] would join data stream [{name}], which replication group [{}] follows; restore it under another name",
-            group.name
+            "index [{index}] would join data stream [{name}], which follows another cluster; restore it under another name"
         )))
     }
 

@@ -22,7 +22,7 @@ pub struct RestoreRetired {
 
 impl RestoreRetired {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
-        state.refuse_followed_stream(&self.name)?;
+        state.refuse_followed_stream(&self.name, state.retired.get(&self.uuid).and_then(|retired| retired.leader.as_ref()))?;
         let aliases = state.retired.get(&self.uuid).filter(|_| self.with_aliases).map(|retired| retired.aliases.clone());
         reinstate(state, facts, &self.uuid, &self.name, false)?;
         for (name, mut alias) in aliases.into_iter().flatten() {

@@ -127,7 +127,7 @@ impl StartRestore {
         if !state.alias(name).is_empty() {
             return Err(invalid("already exists as alias"));
         }
-        state.refuse_followed_stream(name)?;
+        state.refuse_followed_stream(name, None)?;
         if state.data_streams.contains_key(name) {
             return Err(invalid("already exists as data stream"));
         }
