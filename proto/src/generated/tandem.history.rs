@@ -203,6 +203,9 @@ pub struct ReadOperationsResponse {
     /// Only in a stream: the follower's retention lease is up to date, so this response calls for no renewal.
     #[prost(bool, tag = "10")]
     pub lease_is_fresh: bool,
+    /// The incarnation of the leader's cluster; 0 below feature level 11.
+    #[prost(uint64, tag = "11")]
+    pub incarnation: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct FollowRequest {
@@ -406,6 +409,14 @@ pub struct WatchedIndex {
     /// The identity of the cluster whose index it follows; empty when it follows none.
     #[prost(string, tag = "6")]
     pub leader_cluster: ::prost::alloc::string::String,
+    /// Only if the current state was asked for: its aliases, those that it is the write index of, and the UUID of the index that it was
+    /// resized from. Releases before feature level 11 leave them empty.
+    #[prost(string, repeated, tag = "7")]
+    pub aliases: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    #[prost(string, repeated, tag = "8")]
+    pub write_aliases: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    #[prost(string, tag = "9")]
+    pub resized_from: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct PinSearcherRequest {

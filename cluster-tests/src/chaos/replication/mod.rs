@@ -417,9 +417,9 @@ fn reported(answer: &Value, index: &str, shard: u32) -> Option<Reported> {
     let name = format!("[{index}][{shard}]");
     let row = answer["shards"].as_array()?.iter().find(|row| row["shard_id"] == name.as_str())?;
     Some(Reported {
-        leader_answered: answer["leader"] == "reachable",
+        leader_answered: answer["leader"] == "reachable" && answer["warning"].is_null(),
         leader_checkpoint: row["leader_checkpoint"].as_i64()?,
         follower_checkpoint: row["follower_checkpoint"].as_i64()?,
-        missing: row["missing_operations"].as_i64()?,
+        missing: row.get("missing_operations")?.as_i64().unwrap_or(0),
     })
 }

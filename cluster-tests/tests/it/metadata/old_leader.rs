@@ -1,4 +1,4 @@
-//! A leader that is started from an old copy of its disks.
+//! A leader or a follower that is started from an old copy of its disks.
 
 use super::deleted::deleted_path;
 use super::*;
@@ -131,21 +131,53 @@ fn a_single_follower_and_a_rule_keep_their_index_and_their_pipelines() {
 }
 
 #[test]
-fn newer_documents_can_be_restored_if_the_old_copy_deletes_their_index_unseen() {
+fn an_index_that_the_old_copy_deletes_unseen_is_retired_with_its_newer_documents() {
     let [mut east, mut west] = clusters(["east", "west"]);
     set(&west, &json!({"plugins.replication.replicate.delete_index": true}));
     create(&east, "shop-orders");
     write(&east, "shop-orders", "1");
     put(&west, GROUP, &definition(&east, &west));
     syncing(&west, 1);
+    create(&east, "single");
+    write(&east, "single", "1");
+    follow(&east, &west, "single", "single");
+    becomes(true, || has(&west, "single", "1"));
     let copy = copy_disks(&mut east);
     write(&east, "shop-orders", "2");
     becomes(true, || has(&west, "shop-orders", "2"));
     west.kill();
     put_back(&mut east, &copy);
-    east.must(200, "DELETE", "/shop-orders", None);
+    east.must(200, "DELETE", "/shop-orders,single", None);
     west.restart();
 
-    west.must(200, "POST", &format!("{}/_restore", deleted_path(&west, "shop-orders")), None);
+    becomes(["shop-orders", "single"], || retired_names(&west));
+    west.must(200, "POST", &format!("{CCR}/shop-orders/_stop"), Some(&json!({})));
     becomes(true, || has(&west, "shop-orders", "2"));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_synchronous_follower_is_complete_only_if_it_has_caught_up_since_it_started() {
+    let [mut east, mut west] = clusters(["east", "west"]);
+    set(&east, &json!({"plugins.replication.leader.may_hold_writes": ["west"]}));
+    create(&east, "shop-orders");
+    let mut group = definition(&east, &west);
+    group["synchronous"] = json!(true);
+    put(&west, GROUP, &group);
+    let await_state =
+        |west: &TestNode, state: &str| becomes(state, || get(west, &format!("{GROUP}/_status"))["tandem"]["synchronous"]["state"].take());
+    await_state(&west, "complete");
+    west.kill();
+    west.restart();
+    write_eventually(&east, 1);
+    await_state(&west, "complete");
+
+    let copy = copy_disks(&mut west);
+    write_eventually(&east, 2);
+    east.kill();
+    put_back(&mut west, &copy);
+    await_state(&west, "joining");
+    let report = west.must(200, "POST", &format!("{GROUP}/_promote"), None)["indices"]["shop-orders"].take();
+    assert_eq!(report["synchronous"]["state"], "joining");
+    assert!(report["warning"].as_str().is_some_and(|warning| warning.contains("an old copy")), "{report}");
 }

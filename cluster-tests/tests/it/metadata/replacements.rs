@@ -171,9 +171,47 @@ fn a_promotion_does_not_give_up_the_writes_of_a_leader_that_answers_unless_it_is
 fn the_promotion_of_a_paused_group_names_the_index_that_it_has_not_heard_of() {
     let [east, west] = following();
     west.must(200, "POST", &format!("{GROUP}/_pause"), Some(&json!({})));
+    let dry_run = west.must(200, "POST", &format!("{GROUP}/_promote?dry_run=true"), None);
+    assert_eq!(dry_run["indices"]["shop-big"]["leader"], "reachable");
     shrink(&east);
     let report = west.must(200, "POST", &format!("{GROUP}/_promote"), None);
     assert!(report["not_promoted"]["shop-small"].is_string(), "{report}");
+    let source = &report["indices"]["shop-big"];
+    assert!(source["leader"] == "reachable" && source["warning"].is_string(), "{report}");
+}
+
+/// West follows by a rule, and has taken the deletion of `shop-big` while it copies `shop-small`.
+fn shrunk_under_a_rule() -> [TestNode; 2] {
+    let [east, west] = clusters(["east", "west"]);
+    create_source(&east);
+    let mut rule = definition(&east, &west);
+    rule["name"] = json!("shop");
+    west.must(200, "POST", &format!("{CCR}/_autofollow"), Some(&rule));
+    becomes(Some(DOCUMENTS), || count(&west, "big"));
+    throttle(&west);
+    shrink(&east);
+    becomes("PAUSED", || replication_status(&west, "shop-big")["status"].clone());
+    becomes(["shop-big", "shop-small"], || indices(&west));
+    assert_eq!((holders(&west, "big"), count(&west, "big")), (vec!["shop-big".to_owned()], Some(DOCUMENTS)));
+    [east, west]
+}
+
+#[test]
+fn under_a_rule_the_source_goes_with_its_alias_when_the_copy_is_complete() {
+    let [_east, west] = shrunk_under_a_rule();
+    set(&west, "indices.recovery.max_bytes_per_sec", Value::Null);
+    becomes(["shop-small"], || indices(&west));
+    assert_eq!((holders(&west, "big"), count(&west, "big")), (vec!["shop-small".to_owned()], Some(DOCUMENTS)));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs a share"]
+fn under_a_rule_a_promotion_opens_the_source_with_its_alias() {
+    let [mut east, west] = shrunk_under_a_rule();
+    east.kill();
+    west.must(200, "POST", &format!("{CCR}/_promote"), Some(&json!({"pattern": "shop-*"})));
+    assert_eq!(written_to(&west, "big"), "shop-big");
+    assert_eq!(count(&west, "big"), Some(DOCUMENTS + 1));
 }
 
 fn following_without_a_group() -> [TestNode; 2] {
@@ -212,7 +250,7 @@ fn outside_a_group_an_index_does_not_expire_before_the_copy_that_was_under_way_a
     fill(&east, "shop-new");
     let connection = replication_status(&west, "shop-big")["leader_alias"].clone();
     put(&west, "/_plugins/_replication/shop-new/_start", &json!({"leader_alias": connection, "leader_index": "shop-new"}));
-    replace(&east, "shop-new");
+    east.must(200, "DELETE", "/shop-big", None);
     becomes(["shop-big"], || texts(&get(&west, "/_plugins/_replication/_deleted")["deleted"], "name"));
     west.must(200, "POST", "/_plugins/_replication/shop-new/_stop", Some(&json!({})));
     assert_eq!(retired_names(&west), ["shop-big"]);

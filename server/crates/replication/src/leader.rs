@@ -9,6 +9,7 @@ use std::time::Duration;
 use tandem_action::Services;
 use tandem_cluster::ClusterService;
 use tandem_common::json::to_bytes;
+use tandem_common::settings::catalogue::RESIZE_SOURCE_UUID;
 use tandem_common::{Context, Error, Result};
 use tandem_indices::history::guard::{Follower, VALIDATE};
 use tandem_proto::history as wire;
@@ -110,7 +111,7 @@ fn watched(state: &ClusterState, follower: &Follower<'_>, request: &wire::WatchI
         .filter(|index| !state.is_retired(index) && follower.lists(state, &index.name))
         .map(|index| {
             let is_open = index.state == IndexState::Open;
-            let seen = wire::WatchedIndex {
+            let mut seen = wire::WatchedIndex {
                 name: index.name.clone(),
                 uuid: index.uuid.to_string(),
                 is_open,
@@ -121,7 +122,14 @@ fn watched(state: &ClusterState, follower: &Follower<'_>, request: &wire::WatchI
                     .get(&index.name)
                     .filter(|entry| entry.follows(index))
                     .map_or_else(String::new, |entry| entry.leader_cluster.clone()),
+                ..Default::default()
             };
+            if request.current {
+                let written = index.aliases.iter().filter(|(_, alias)| alias.is_write_index == Some(true));
+                seen.write_aliases = written.map(|(name, _)| name.clone()).collect();
+                seen.aliases = index.aliases.keys().cloned().collect();
+                RESIZE_SOURCE_UUID.text(&index.settings).clone_into(&mut seen.resized_from);
+            }
             (&seen.name, &seen.uuid, seen.is_open, seen.is_hidden, seen.primaries_active, &seen.leader_cluster).hash(&mut hasher);
             seen
         })

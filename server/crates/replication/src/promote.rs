@@ -5,13 +5,14 @@
 
 use super::drain::{Drain, LOOK_INTERVAL};
 use super::groups::refuse_member;
-use super::status::{ShardStatus, SharedHistory, StatusDetails, ask_leader, describe_request, progress};
+use super::status::{ShardStatus, SharedHistory, ask_leader, describe_request, of_shards};
 use super::{CcrServices, api, names, roles, synchronous};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use tandem_action::requests::{ForkStats, copy_stats};
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result, join_in_batches, planted, poll_until};
+use tandem_proto::history::DescribeIndexResponse;
 use tandem_security::access;
 use tandem_state::definitions::Lacks;
 use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry, ReplicationState, resolve};
@@ -23,8 +24,8 @@ const FORK_LIMIT: Duration = Duration::from_secs(10);
 /// How long an index may take to become writable.
 pub(crate) const OPEN_LIMIT: Duration = Duration::from_secs(30);
 
-/// The timeout for fetching the lifecycle policy of an index from a reachable leader.
-const POLICY_LIMIT: Duration = Duration::from_secs(1);
+/// The timeout for asking the leader about an index.
+const DESCRIBE_LIMIT: Duration = Duration::from_secs(1);
 /// The permission to promote an index.
 pub(crate) const PROMOTE: &str = "indices:admin/plugins/replication/index/promote";
 
@@ -53,6 +54,8 @@ pub struct Promoted {
     pub failure: Option<Error>,
     /// Whether the leader reported its checkpoint for every shard.
     pub leader_answered: bool,
+    /// Whether the leader cluster answered at all. It may not have the index any more.
+    pub is_leader_reachable: bool,
     /// The shards whose checkpoints are known.
     pub shards: Vec<PromotedShard>,
     /// What the index needs and this cluster does not have.
@@ -65,9 +68,22 @@ pub struct Promoted {
 }
 
 impl Promoted {
-    /// Notes that the last contact with the leader proves nothing, because another cluster may have confirmed writes in this one's name.
+    /// Notes that neither the checkpoints nor the last contact with the leader show that it has every acknowledged write.
     pub(crate) fn put_in_doubt(&mut self, why: &str) {
         self.warning = Some(why.to_owned());
+        self.revoke_complete();
+    }
+
+    /// Notes that the last contact with the leader proves nothing. If the leader has answered now, its checkpoints decide.
+    pub(crate) fn doubt_last_contact(&mut self, why: &str) {
+        if !self.leader_answered {
+            self.put_in_doubt(why);
+        } else if self.shards.iter().any(|shard| shard.missing() > 0) {
+            self.revoke_complete();
+        }
+    }
+
+    fn revoke_complete(&mut self) {
         if let Some(synchronous) = self.synchronous.as_mut().filter(|synchronous| synchronous["state"] == "complete") {
             *synchronous = serde_json::json!({"state": "joining"});
         }
@@ -158,7 +174,11 @@ async fn promote_one(services: &CcrServices, context: &Context, index: &str, req
 
 /// Returns the current checkpoints of a follower and its leader.
 pub(crate) async fn observe(services: &CcrServices, context: &Context, index: &str) -> Promoted {
-    let (leader_answered, shards) = seen(&progress(services, context, index).await.details.unwrap_or_default());
+    let state = services.cluster.state();
+    let (leader_answered, shards) = match state.indices.get(index).filter(|follower| !state.is_leader_index(follower)) {
+        Some(follower) => seen(&of_shards(services, context, &state, follower).await),
+        None => (false, Vec::new()),
+    };
     Promoted { index: index.to_owned(), leader_answered, shards, ..Promoted::default() }
 }
 
@@ -181,16 +201,25 @@ pub(crate) async fn complete(services: &CcrServices, context: &Context, before: 
 /// Adds what an index lacks in this cluster, and whether its leader waited for it.
 pub(crate) async fn describe(services: &CcrServices, before: &ClusterState, promoted: &mut Promoted) {
     let Some(entry) = before.replications.get(&promoted.index) else { return };
-    let now = if promoted.leader_answered { leader_policy(services, before, entry).await } else { None };
+    let described = describe_leader(services, before, entry).await;
+    promoted.is_leader_reachable = promoted.leader_answered || matches!(described, Some(Ok(_) | Err(Error::IndexNotFound { .. })));
+    let now = described.and_then(Result::ok).filter(|_| promoted.leader_answered).map(|response| response.policy);
     let (policy, state) = (now.or_else(|| entry.leader_policy.clone()).unwrap_or_default(), services.cluster.state());
     promoted.lacks = state.index_by_uuid(&entry.follower_uuid).map(|index| Lacks::of(&state, index, &policy)).unwrap_or_default();
     promoted.synchronous = synchronous::noted_json(before, &promoted.index);
+    if promoted.is_leader_reachable && !promoted.leader_answered {
+        promoted.put_in_doubt("the leader answers, but has not told what is missing: its index is deleted, replaced or unavailable");
+    }
+    // `before` may be the stored state of a cluster that was still starting.
+    if let Some(why) = synchronous::doubt(before, &promoted.index, state.incarnations.current().id) {
+        promoted.doubt_last_contact(why);
+    }
 }
 
-/// Asks the leader for the policy of its index, which is empty if there is none.
-async fn leader_policy(services: &CcrServices, state: &ClusterState, entry: &ReplicationEntry) -> Option<String> {
+/// Asks the leader about its index. Returns `None` if there is no connection, or no answer in time.
+async fn describe_leader(services: &CcrServices, state: &ClusterState, entry: &ReplicationEntry) -> Option<Result<DescribeIndexResponse>> {
     let remote = services.remotes.get(state, &entry.leader_alias).ok()?;
-    Some(clock::timeout(POLICY_LIMIT, remote.describe_index(describe_request(state, entry), POLICY_LIMIT)).await?.ok()?.policy)
+    clock::timeout(DESCRIBE_LIMIT, remote.describe_index(describe_request(state, entry), DESCRIBE_LIMIT)).await
 }
 
 /// Updates the reported checkpoints after the stop. Both sides may have advanced since the last poll, so only the fork shows exactly what
@@ -238,10 +267,10 @@ async fn forks(services: &CcrServices, context: &Context, state: &ClusterState, 
 }
 
 /// Returns whether all leader shards responded, and the known checkpoints of each shard. Pure.
-fn seen(details: &StatusDetails) -> (bool, Vec<PromotedShard>) {
-    let mut answered = !details.shards.is_empty();
+fn seen(statuses: &[ShardStatus]) -> (bool, Vec<PromotedShard>) {
+    let mut answered = !statuses.is_empty();
     let mut shards = Vec::new();
-    for shard in &details.shards {
+    for shard in statuses {
         match shard {
             ShardStatus::Syncing { shard_id, details, leader, .. } => {
                 answered &= leader.is_reachable;
@@ -270,11 +299,22 @@ mod tests {
             lag: Lag::default(),
             leader: LeaderContact { is_reachable, ..LeaderContact::default() },
         };
-        let with = |shards| StatusDetails { shards, ..StatusDetails::default() };
-        let (answered, shards) = seen(&with(vec![syncing(true)]));
+        let (answered, shards) = seen(&[syncing(true)]);
         assert!(answered && shards[0].missing() == 2);
-        assert!(!seen(&with(vec![syncing(true), syncing(false)])).0);
-        assert!(!seen(&with(Vec::new())).0);
+        assert!(!seen(&[syncing(true), syncing(false)]).0);
+        assert!(!seen(&[]).0);
+    }
+
+    #[test]
+    fn a_doubt_about_the_last_contact_is_settled_by_a_leader_that_answers() {
+        for (leader_answered, leader_checkpoint, state) in [(true, 7, "complete"), (true, 9, "joining"), (false, 7, "joining")] {
+            let shards = vec![PromotedShard { leader_checkpoint, follower_checkpoint: 7, ..PromotedShard::default() }];
+            let synchronous = Some(serde_json::json!({"state": "complete"}));
+            let mut promoted = Promoted { leader_answered, shards, synchronous, ..Promoted::default() };
+            promoted.doubt_last_contact("why");
+            assert_eq!(promoted.synchronous.unwrap()["state"], state);
+            assert_eq!(promoted.warning.is_none(), leader_answered);
+        }
     }
 
     #[test]

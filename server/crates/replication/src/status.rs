@@ -235,8 +235,7 @@ pub(crate) async fn progress(services: &CcrServices, context: &Context, index: &
         details.shards = shards.iter().map(|shard| shard.status(index)).collect();
         details.rest_leader = Some(crate::bridge::follower::summary_json(&shards));
     } else {
-        let asked = (0..follower.number_of_shards()).map(|shard| ask_status(services, context, &state, follower, shard));
-        details.shards = tandem_common::join_all(asked).await.into_iter().flatten().collect();
+        details.shards = of_shards(services, context, &state, follower).await;
     }
     let status = if is_copying { FollowerState::Bootstrapping } else { state_of(&state, follower, &details) };
     if let Some(primary) = details.unplaced.iter().find(|copy| copy.primary) {
@@ -329,6 +328,18 @@ fn summarize(details: &mut StatusDetails) {
     if details.shards.is_empty() {
         details.bootstrap = None;
     }
+}
+
+/// Returns the status of each shard whose primary answers, whether or not the follower is paused.
+#[tandem_common::boxed]
+pub(crate) async fn of_shards(
+    services: &CcrServices,
+    context: &Context,
+    state: &ClusterState,
+    follower: &IndexMetadata,
+) -> Vec<ShardStatus> {
+    let asked = (0..follower.number_of_shards()).map(|shard| ask_status(services, context, state, follower, shard));
+    tandem_common::join_all(asked).await.into_iter().flatten().collect()
 }
 
 /// Requests a shard's status from the node of its primary.

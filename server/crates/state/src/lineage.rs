@@ -33,6 +33,30 @@ pub struct StatePosition {
     pub version: u64,
     /// The random id of the process that proposed it.
     pub proposer: u64,
+    /// The id of the cluster's [incarnation](crate::incarnation).
+    #[serde(default)]
+    pub incarnation: u64,
+}
+
+/// The [incarnations](crate::incarnation) of both clusters when a follower index last caught up with its leader; zero if unknown. Documents
+/// leave no trace in the cluster state, so a later incarnation of either may run on an old copy that lacks some.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Contact {
+    /// That of the leader's cluster.
+    pub leader: u64,
+    /// That of this cluster.
+    pub own: u64,
+}
+
+impl Contact {
+    /// Returns the contact of a replication that begins in `state`, with the leader at `position`.
+    pub(crate) fn at(state: &ClusterState, position: Option<&StatePosition>) -> Self {
+        Self { leader: position.map_or(0, |position| position.incarnation), own: state.incarnations.current().id }
+    }
+
+    pub(crate) fn is_unknown(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 impl StateLineage {
@@ -65,7 +89,12 @@ impl ClusterState {
     /// Returns the position of this state; `None` below feature level 11.
     pub fn position(&self) -> Option<StatePosition> {
         let proposer = self.lineage.0.back()?.proposer;
-        Some(StatePosition { cluster: self.cluster_uuid.clone(), version: self.version, proposer })
+        Some(StatePosition {
+            cluster: self.cluster_uuid.clone(),
+            version: self.version,
+            proposer,
+            incarnation: self.incarnations.current().id,
+        })
     }
 
     /// Whether this is the state at `position`, or was made from it.
@@ -84,6 +113,12 @@ impl ClusterState {
     pub fn position_of_follower<'a>(&'a self, entry: &'a ReplicationEntry) -> Option<&'a StatePosition> {
         let group = self.index_by_uuid(&entry.follower_uuid).and_then(|index| self.group_of_follower(&index.name));
         group.and_then(|group| self.position_of_rule(&group.rule)).or(entry.leader_position.as_ref())
+    }
+
+    /// Whether the leader of a follower has started anew since their histories were last compared. It may lack what the follower has.
+    pub(crate) fn is_uncompared(&self, entry: &ReplicationEntry) -> bool {
+        let now = self.position_of_follower(entry).map_or(0, |position| position.incarnation);
+        now != 0 && entry.contact.leader != 0 && now != entry.contact.leader
     }
 
     /// Records that a rule or a group has taken something from a state of its leader.

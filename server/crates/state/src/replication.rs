@@ -1,7 +1,9 @@
 //! The persistent state of cross-cluster replication.
 
-use super::IndexMetadata;
+use super::groups::Replacements;
+use super::lineage::Contact;
 use super::streams::{backing_index_name, split_backing_name};
+use super::{AliasMetadata, IndexMetadata};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use tandem_common::security::User;
@@ -47,6 +49,15 @@ pub struct ReplicationEntry {
     /// A state of the leader cluster that had the leader index. The members of a group have the group's position instead.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader_position: Option<super::lineage::StatePosition>,
+    /// When it last caught up with its leader.
+    #[serde(default, skip_serializing_if = "Contact::is_unknown")]
+    pub contact: Contact,
+    /// Outside a group: the leader indices that take its place and are not complete here. It stays, with its aliases, until they are.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub replaced_by: Replacements,
+    /// Outside a group: the aliases of the leader index, while a replacement gives the follower others.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub aliases_due: Option<BTreeMap<String, AliasMetadata>>,
     /// Present if the leader index was made with its documents.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub filled_from: Option<FilledFrom>,

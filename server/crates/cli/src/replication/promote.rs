@@ -231,7 +231,7 @@ fn add_report(page: &mut Page, response: &Value) {
     let (mut rows, mut notes) = (Vec::new(), Vec::new());
     for (index, one) in entries(&response["indices"]) {
         let missing = items(&one["shards"]).iter().map(|shard| number(&shard["missing_operations"])).fold(0, u64::saturating_add);
-        let is_exact = one["leader"] == "reachable";
+        let is_exact = one["leader"] == "reachable" && one["warning"].is_null();
         let (tone, result) = match one["promoted"] == true {
             true if is_exact && missing == 0 => (Tone::Good, "promoted"),
             true => (Tone::Warning, "promoted"),

@@ -121,6 +121,7 @@ pub(super) async fn batch(
         aliases_version: index.map_or(0, |index| index.aliases_version),
         history_id: request.history_id.clone(),
         bytes_behind: behind,
+        incarnation: state.incarnations.current().id,
         ..wire::ReadOperationsResponse::default()
     })
 }

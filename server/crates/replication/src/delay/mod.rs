@@ -11,7 +11,6 @@ mod status;
 
 pub use contact_clock::{DelayMemory, contact_millis_since};
 pub(crate) use coverage::gap_before;
-pub(crate) use release::is_leader_deleted;
 pub use release::start;
 pub use rollback_plan::{Plan, Target, plan};
 pub use status::{index_status, status};

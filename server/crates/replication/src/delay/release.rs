@@ -1,12 +1,12 @@
 //! The loop on the cluster manager that releases the moments of delayed groups when they are due.
 
 use super::status::primaries;
-use crate::{CcrServices, lineage, roles};
+use crate::CcrServices;
+use crate::follower::listing;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Action, Context, Result, SeqNo, Subject, log};
-use tandem_proto::history as wire;
 use tandem_state::command::Command;
 use tandem_state::command::delay::{DelayCommand, LevelCeilings, ReleaseMoment};
 use tandem_state::groups::{Group, Moment};
@@ -15,7 +15,7 @@ use tandem_state::{ClusterState, ReplicationEntry, ReplicationState};
 const ACTION: Action = Action("cluster:admin/plugins/replication/group/release");
 /// How often to check whether this node is the cluster manager, and the pause after a failure.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
-/// The timeout for a command, and for a request to the leader.
+/// The timeout for a command.
 const CALL_LIMIT: Duration = Duration::from_secs(10);
 
 /// Starts the loop.
@@ -110,7 +110,7 @@ async fn release(services: &CcrServices, context: &Context, state: &ClusterState
     let mut deleted = Vec::new();
     if let Some(moment) = due.or(group.moments.newest()) {
         for (name, entry) in missing_at(state, group, moment) {
-            match is_leader_deleted(services, entry).await {
+            match listing::of_leader(services, entry).await.map(|there| listing::is_deleted(&there, entry)) {
                 Ok(true) => deleted.push((name, entry.follower_uuid.clone())),
                 Ok(false) => {}
                 // Ending the delay does not need the leader.
@@ -144,15 +144,4 @@ pub(super) fn missing_at<'a>(state: &'a ClusterState, group: &Group, moment: &Mo
         last.is_some_and(|last| last.id < moment.id)
     });
     members
-}
-
-/// Returns whether the original leader cluster of a replication confirms that the leader index is gone.
-pub(crate) async fn is_leader_deleted(services: &CcrServices, entry: &ReplicationEntry) -> Result<bool> {
-    // Request the current state: the responding node may lag behind the one that reported the deletion.
-    let (role, known) = (roles::leader_role(entry.roles.as_ref()), services.cluster.state().position_of_follower(entry).cloned());
-    let request = wire::WatchIndicesRequest { current: true, role, position: lineage::write(known.as_ref()), ..Default::default() };
-    let there = crate::bridge::follower::watch_indices(services, &entry.leader_alias, request, CALL_LIMIT).await?;
-    lineage::require_answered(known.as_ref(), (&there.cluster_uuid, &there.cluster_name), &there.position)?;
-    let same_cluster = there.cluster_uuid == entry.leader_cluster;
-    Ok(same_cluster && !there.indices.iter().any(|index| index.uuid == entry.leader_uuid.as_str()))
 }

@@ -1,11 +1,12 @@
 //! Pauses a follower that cannot continue, with a reason. If so configured, deletes a follower whose leader index was deleted.
 
 use super::shard_task::{ACTION, CALL_LIMIT, backoff};
-use crate::{CcrServices, delay, deleted, lineage};
+use super::{listing, sources};
+use crate::{CcrServices, deleted, lineage};
 use tandem_cluster::ClusterService;
 use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
 use tandem_common::{Context, Error, Result, Subject, log, retry};
-use tandem_state::command::{AbandonReplication, AliasChange, Command, PauseReplication, UpdateAliases};
+use tandem_state::command::{AbandonReplication, AliasChange, Command, NoteReplacements, PauseReplication, UpdateAliases};
 use tandem_state::pause_cause::{AUTOMATIC, PauseCause};
 use tandem_state::{ReplicationEntry, ReplicationState};
 
@@ -30,17 +31,10 @@ pub(crate) async fn commit(services: &CcrServices, index: &str, epoch: u64, caus
 }
 
 async fn command(services: &CcrServices, index: &str, entry: &ReplicationEntry, cause: Cause<'_>) -> Command {
-    let follower_index = index.to_owned();
     if matches!(cause, Cause::Failed(_, Error::IndexNotFound { .. })) {
-        match fate_of_follower(services, entry).await {
-            Ok(Fate::Deleted) => {
-                log::warn!(index, "the leader index was deleted; deleting its follower");
-                let terms = deleted::op_terms(services, &Context::background(ACTION), vec![entry.follower_uuid.clone()]).await;
-                let highest_op_term = terms.into_values().next();
-                return Command::AbandonReplication(AbandonReplication { follower_index, epoch: entry.epoch, highest_op_term });
-            }
-            Ok(Fate::WithoutAliases) => drop_aliases(&services.cluster, entry).await,
-            Ok(Fate::Unchanged) => {}
+        match take_deletion(services, index, entry).await {
+            Ok(Some(abandon)) => return abandon,
+            Ok(None) => {}
             Err(error) if lineage::is_mismatch(&error) => return pause(index, entry, Cause::Failed(0, &error)),
             Err(error) => log::warn!(index, %error, "cannot tell whether the leader index is deleted; keeping its follower"),
         }
@@ -66,12 +60,9 @@ pub(crate) fn has_lost_history(entry: &ReplicationEntry) -> bool {
     entry.state == ReplicationState::Paused && PauseCause::of(&entry.reason) == PauseCause::HistoryLost
 }
 
-/// What becomes of a follower whose leader index is not found.
-enum Fate {
-    Unchanged,
-    /// It stays under its name. The leader's aliases do not have it any more, and may have its successor.
-    WithoutAliases,
-    Deleted,
+/// Whether a follower has paused itself because its leader index was not found.
+pub(super) fn has_lost_leader(entry: &ReplicationEntry) -> bool {
+    entry.state == ReplicationState::Paused && PauseCause::of(&entry.reason) == PauseCause::LeaderMissing
 }
 
 async fn drop_aliases(cluster: &ClusterService, entry: &ReplicationEntry) {
@@ -82,17 +73,34 @@ async fn drop_aliases(cluster: &ClusterService, entry: &ReplicationEntry) {
     }
 }
 
-/// Nothing changes unless the original leader cluster confirms that the index is gone.
-async fn fate_of_follower(services: &CcrServices, entry: &ReplicationEntry) -> Result<Fate> {
+/// Returns the command that deletes a follower whose leader index is not found, if it is to go now. Otherwise the follower stays under its
+/// name, and loses its aliases once what replaces it is complete. Nothing changes unless the original leader confirms the deletion.
+#[tandem_common::boxed]
+pub(super) async fn take_deletion(services: &CcrServices, index: &str, entry: &ReplicationEntry) -> Result<Option<Command>> {
     // Use a linearizable read, to see a setting that was changed before the leader index was deleted.
     let context = Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT);
     let state = services.cluster.read_index(&context).await.unwrap_or_else(|_| services.cluster.state());
     // A delayed follower stays until the deletion is released.
-    let is_delayed = state.index_by_uuid(&entry.follower_uuid).is_some_and(|index| state.holds_back(index));
-    if is_delayed || !delay::is_leader_deleted(services, entry).await? {
-        return Ok(Fate::Unchanged);
+    if state.index_by_uuid(&entry.follower_uuid).is_some_and(|index| state.holds_back(index)) {
+        return Ok(None);
     }
-    Ok(if DELETE_WITH_LEADER.get(&state) { Fate::Deleted } else { Fate::WithoutAliases })
+    let there = listing::of_leader(services, entry).await?;
+    if !listing::is_deleted(&there, entry) {
+        return Ok(None);
+    }
+    let (follower_index, epoch, replacements) = (index.to_owned(), entry.epoch, sources::unfinished(services, entry, &there).await);
+    if replacements.is_empty() && DELETE_WITH_LEADER.get(&state) {
+        log::warn!(index, "the leader index was deleted; deleting its follower");
+        let terms = deleted::op_terms(services, &Context::background(ACTION), vec![entry.follower_uuid.clone()]).await;
+        let (highest_op_term, position) = (terms.into_values().next(), lineage::read(&state, &there.position));
+        return Ok(Some(Command::AbandonReplication(AbandonReplication { follower_index, epoch, highest_op_term, position })));
+    }
+    if replacements.is_empty() && entry.replaced_by.is_empty() {
+        drop_aliases(&services.cluster, entry).await;
+    } else {
+        sources::note(services, entry, NoteReplacements { follower_index, epoch, replacements, is_deleted: true }).await?;
+    }
+    Ok(None)
 }
 
 /// Returns OpenSearch's fully qualified Java class name for an error. Errors without an OpenSearch class get no package.

@@ -54,6 +54,9 @@ pub(super) async fn sync_from_leader(
     let (Some(entry), Some(index)) = (state.replications.get(follower), state.indices.get(follower)) else {
         return Err(Error::IndexNotFound { index: follower.to_owned() });
     };
+    if !super::replacements::lost_aliases(index, leader).is_empty() {
+        super::sources::keep_aliases(services, follower, entry).await?;
+    }
     let command = sync(follower, entry.epoch, leader, &entry.overrides, &index.settings);
     if command.reopen {
         crate::analysis::check_follower(services, context, leader, &entry.overrides).await?;

@@ -5,11 +5,15 @@
 
 pub(crate) mod auto_pause;
 pub mod autofollow;
+mod contact;
 mod delta;
 mod fork;
 mod index_task;
+pub(crate) mod listing;
 pub(crate) mod metadata;
+pub(crate) mod replacements;
 mod shard_task;
+mod sources;
 
 use crate::CcrServices;
 use futures::FutureExt as _;
@@ -36,6 +40,7 @@ struct TaskKey {
 
 /// Starts the reconcile loop.
 pub fn start(services: &CcrServices, tasks: &Tasks) {
+    sources::start(services);
     let services = services.clone();
     tasks.spawn("follow", async move {
         let mut running = Reconciler::new(&services.tasks, "follower-task");

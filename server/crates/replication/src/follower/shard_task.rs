@@ -11,7 +11,7 @@ mod planted_bug;
 use super::super::status::{describe_request, lease_of, shard_ref};
 use super::super::{leader, resync, roles, synchronous};
 use super::auto_pause::{self, Cause};
-use super::{delta, fork, metadata};
+use super::{contact, delta, fork, metadata};
 use crate::CcrServices;
 use crate::follow_progress::FollowProgress;
 use feed::{BATCH_BYTES, Batch, Feed};
@@ -188,6 +188,7 @@ impl ShardTask {
             () = feed.receive() => Ok(()),
             outcome = self.keep_lease(&entry, &shard, renewed, &applied) => outcome,
             () = synchronous::keep_note(&self.services.cluster, &self.index, self.epoch, feed.part.subscribe()), if self.keeps_metadata() => Ok(()),
+            () = contact::keep(&self.services, &self.index, self.epoch, feed.incarnation.subscribe()), if self.keeps_metadata() => Ok(()),
         }
     }
 

@@ -110,7 +110,8 @@ fn has_metadata(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> b
     let has = |(leader, position): (&IndexUuid, &IndexPosition)| {
         let Some((name, entry)) = members.iter().find(|(_, entry)| entry.leader_uuid == *leader) else { return true };
         let is_whole = state.indices.get(*name).is_some_and(|index| is_copied(entry, index));
-        entry.state != ReplicationState::Running || (is_whole && (group.may_hold_back() || has_versions(entry.taken_over, position.versions)))
+        entry.state != ReplicationState::Running
+            || (is_whole && (group.may_hold_back() || has_versions(entry.taken_over, position.versions)))
     };
     moment.indices.iter().all(has)
 }

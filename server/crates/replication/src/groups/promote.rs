@@ -83,8 +83,9 @@ pub async fn promote(services: &CcrServices, context: &Context, name: &str, requ
     let doubt = doubt.or_else(|| doubt_of_synchronous(&state, group));
     let with_doubt = |mut promoted: PromotedGroup| {
         if let Some(why) = doubt {
-            // A promotion has asked a leader that answers for its checkpoints. A dry run only has those of the last contact.
-            promoted.indices.iter_mut().filter(|one| request.dry_run || !one.leader_answered).for_each(|one| one.put_in_doubt(why));
+            // The leader may be gone by the time that a dry run is carried out.
+            let doubt = if request.dry_run { Promoted::put_in_doubt } else { Promoted::doubt_last_contact };
+            promoted.indices.iter_mut().for_each(|one| doubt(one, why));
         }
         promoted
     };
@@ -113,7 +114,7 @@ fn doubt_of_synchronous(state: &ClusterState, group: &Group) -> Option<&'static 
         return Some("this cluster may lack acknowledged writes: the voters do not count it as an heir");
     }
     let is_paused = group.is_paused() || state.followers_of(group).iter().any(|(_, entry)| entry.state == ReplicationState::Paused);
-    is_paused.then_some("this cluster may lack acknowledged writes: replication is paused, and the leader may have gone on alone")
+    is_paused.then_some(synchronous::PAUSED_DOUBT)
 }
 
 /// Promotes a group for an automatic failover: without a drain, a report or a call to its leader. Returns once that is committed.

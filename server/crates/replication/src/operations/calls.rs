@@ -10,9 +10,9 @@ use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_proto::region as wire;
 use tandem_state::command::standby::RestoreDefinition;
+use tandem_state::definitions::{Definitions, Digests};
 use tandem_state::groups::Peer;
 use tandem_state::operations::{Definition, Operation, Outcome, Scope};
-use tandem_state::definitions::{Definitions, Digests};
 use tandem_state::{LeaderVersions, UseRoles};
 
 /// The timeout of a call that waits for nothing but a commit.

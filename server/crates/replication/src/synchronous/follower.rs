@@ -14,7 +14,7 @@ use tandem_proto::history as wire;
 use tandem_proto::history::change_synchronous_request::Change;
 use tandem_state::command::synchronous::{NotePart, SynchronousCommand};
 use tandem_state::synchronous::NotedPart;
-use tandem_state::{ClusterState, FollowRule, ReplicationEntry};
+use tandem_state::{ClusterState, FollowRule, ReplicationEntry, ReplicationState};
 use tokio::sync::watch;
 
 /// How long a change on the leader may take.
@@ -23,11 +23,33 @@ const CHANGE_LIMIT: Duration = Duration::from_secs(20);
 const ASK_LIMIT: Duration = Duration::from_secs(5);
 /// The pause before a note that could not be committed is tried again.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
+/// Why a follower that is paused cannot trust its note.
+pub(crate) const PAUSED_DOUBT: &str =
+    "this cluster may lack acknowledged writes: replication is paused, and the leader may have gone on alone";
 
 /// Returns the replication entry of an index and its note, if it has one.
 pub(super) fn noted<'a>(state: &'a ClusterState, index: &str) -> Option<(&'a ReplicationEntry, NotedPart)> {
     let entry = state.replications.get(index)?;
     Some((&**entry, *state.synchronous.noted.get(&entry.follower_uuid)?))
+}
+
+/// Whether a follower has not caught up with its leader in this `incarnation` of its cluster, and no voters vouch for it. Its note may then
+/// be from an old copy of its disks. Pure.
+pub(super) fn is_unproven(state: &ClusterState, index: &str, incarnation: u64) -> bool {
+    let has_voters =
+        || state.group_of_follower(index).and_then(|group| state.seat(&group.name)).is_some_and(|seat| seat.record().is_automatic());
+    state.replications.get(index).is_some_and(|entry| entry.contact.own != incarnation) && !has_voters()
+}
+
+/// Returns why the note of a synchronous follower does not show that it has every acknowledged write. Pure.
+pub(crate) fn doubt(state: &ClusterState, index: &str, incarnation: u64) -> Option<&'static str> {
+    let (entry, _) = noted(state, index)?;
+    if is_unproven(state, index, incarnation) {
+        return Some(
+            "this cluster may lack acknowledged writes if it runs on an old copy of its data: it has not caught up since it started",
+        );
+    }
+    (entry.state == ReplicationState::Paused).then_some(PAUSED_DOUBT)
 }
 
 /// Commits each state that the leader reports through `told`, for as long as the future is polled.

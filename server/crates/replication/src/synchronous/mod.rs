@@ -14,7 +14,9 @@ mod serve;
 pub mod settings;
 mod status;
 
-pub(crate) use follower::{check_promote, check_stop, delete_rule, drop_note, give_up, give_up_copy, keep_note, put_rule};
+pub(crate) use follower::{
+    PAUSED_DOUBT, check_promote, check_stop, delete_rule, doubt, drop_note, give_up, give_up_copy, keep_note, put_rule,
+};
 pub(crate) use full_disk::{block_set_by_hand, is_on_full_disk, refuse_to_join_when_full};
 pub use manager::start;
 pub(crate) use proof::has_caught_up;

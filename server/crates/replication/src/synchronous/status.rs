@@ -1,6 +1,6 @@
 //! Reports the state (the "part") of synchronous followers, on the leader and on the follower.
 
-use super::follower::noted;
+use super::follower::{is_unproven, noted};
 use super::requests::{Goal, reports};
 use crate::{CcrServices, lead, readiness};
 use serde_json::{Value, json};
@@ -11,7 +11,7 @@ use tandem_action::requests::copy_stats;
 use tandem_common::{Context, IndexUuid, feature_level, units};
 use tandem_indices::history::confirmations::WaitStats;
 use tandem_state::groups::Group;
-use tandem_state::synchronous::{FollowerIndex, FollowerPart, PartState};
+use tandem_state::synchronous::{FollowerIndex, FollowerPart, NotedPart, PartState};
 use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry, ReplicationState};
 
 /// The synchronous state of a follower cluster for one index, as the leader sees it.
@@ -99,7 +99,13 @@ pub(crate) async fn parts(
 
 /// Returns the part of a follower index as of its last contact with the leader, if it has one.
 pub(crate) fn noted_json(state: &ClusterState, index: &str) -> Option<Value> {
-    noted(state, index).map(|(_, noted)| state_json(if noted.is_given_up { PartState::Joining } else { noted.state }, noted.since_millis))
+    noted(state, index).map(|(_, noted)| state_json(known_state(state, index, noted), noted.since_millis))
+}
+
+/// Returns what a follower can claim on the strength of its note. Pure.
+fn known_state(state: &ClusterState, index: &str, noted: NotedPart) -> PartState {
+    let is_stale = noted.state == PartState::Complete && is_unproven(state, index, state.incarnations.current().id);
+    if noted.is_given_up || is_stale { PartState::Joining } else { noted.state }
 }
 
 /// Returns `tandem.synchronous` of a follower index.
@@ -122,7 +128,7 @@ pub(crate) fn incomplete_followers(state: &ClusterState, group: &Group) -> BTree
     let is_complete = |name: &str, entry: &ReplicationEntry| {
         entry.state == ReplicationState::Running
             && entry.deltas.values().all(|delta| delta.wanted().is_none())
-            && noted(state, name).is_some_and(|(_, noted)| noted.state == PartState::Complete && !noted.is_given_up)
+            && noted(state, name).is_some_and(|(_, noted)| known_state(state, name, noted) == PartState::Complete)
     };
     let is_deleted = |entry: &ReplicationEntry| entry.taken.as_ref().is_some_and(|taken| taken.is_deleted);
     let members = state.followers_of(group).into_iter().filter(|(name, entry)| !is_complete(name, entry) && !is_deleted(entry));

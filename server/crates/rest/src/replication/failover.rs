@@ -92,7 +92,7 @@ fn one_json(one: &Promoted) -> Value {
         .collect();
     let mut body = json!({
         "promoted": one.failure.is_none(),
-        "leader": if one.leader_answered { "reachable" } else { "unreachable" },
+        "leader": if one.is_leader_reachable { "reachable" } else { "unreachable" },
         "shards": shards,
     });
     if one.lacks != Lacks::default() {

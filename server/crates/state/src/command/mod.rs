@@ -41,6 +41,7 @@ mod search_pipelines;
 pub mod security;
 mod shards;
 pub mod snapshots;
+mod sources;
 pub mod standby;
 pub mod streams;
 pub mod synchronous;
@@ -63,7 +64,7 @@ pub use index_state::SetIndexState;
 pub use migration::{ChangeMigration, ChangePush};
 pub use nodes::{NewIncarnation, NodeJoined, NodeLeft};
 pub use put_mapping::{PutMapping, ReplaceMapping};
-pub use replication::{PauseReplication, ResumeReplication, StartReplication, StopReplication};
+pub use replication::{NoteContact, PauseReplication, ResumeReplication, StartReplication, StopReplication};
 pub use replication_delta::{FinishDelta, FollowAgain, FollowFork, WantedDeltas};
 pub use replication_metadata::{AbandonReplication, ChangeOverrides, SyncFollower};
 pub use replication_rules::{DeleteFollowRule, NoteLeaderPosition, PauseFollowRule, PutFollowRule};
@@ -72,6 +73,7 @@ pub use retired::RestoreRetired;
 pub use scripts::{DeleteScript, PutScript};
 pub use search_pipelines::{DeleteSearchPipelines, PutSearchPipeline};
 pub use shards::{PrimaryClaim, ShardFailed, ShardStarted};
+pub use sources::NoteReplacements;
 pub use templates::{DeleteTemplates, PutTemplate, TemplateKind};
 pub use update_settings::{Configure, UpdateClusterSettings, UpdateIndexSettings};
 pub use voting::ChangeVotingExclusions;
@@ -187,6 +189,10 @@ pub enum Command {
     Migration(Box<ChangeMigration>),
     /// Records how far a rule has taken the definitions of its leader.
     NoteLeaderPosition(NoteLeaderPosition),
+    /// Records that a follower has caught up with its leader.
+    NoteContact(NoteContact),
+    /// Records what replaces a follower outside a group.
+    NoteReplacements(NoteReplacements),
     /// Brings back a deleted definition.
     RestoreDefinition(Box<standby::RestoreDefinition>),
     /// Drops the deleted definitions with these ids.
@@ -244,6 +250,8 @@ impl Command {
             | Command::Lead(_)
             | Command::RestoreRetired(_)
             | Command::NoteLeaderPosition(_)
+            | Command::NoteContact(_)
+            | Command::NoteReplacements(_)
             | Command::RestoreDefinition(_)
             | Command::PurgeDefinitions(_)
             | Command::Operation(_)
@@ -291,16 +299,16 @@ impl Command {
             Command::PutTemplate(command) => command.apply(state),
             Command::DeleteTemplates(command) => command.apply(state),
             Command::SetIndexState(command) => command.apply(state, facts),
-            Command::StartReplication(command) => command.apply(state, facts),
+            Command::StartReplication(command) => command.apply(state, facts).map(|()| sources::place_aliases(state)),
             Command::PauseReplication(command) => command.apply(state, facts),
             Command::ResumeReplication(command) => command.apply(state),
             Command::StopReplication(command) => command.give_up(state),
             Command::FollowAgain(command) => command.apply(state, facts),
             Command::FinishDelta(command) => command.apply(state, facts),
             Command::FollowFork(command) => command.apply(state),
-            Command::SyncFollower(command) => command.apply(state, facts),
+            Command::SyncFollower(command) => command.apply(state, facts).map(|()| sources::place_aliases(state)),
             Command::ChangeOverrides(command) => command.apply(state, facts),
-            Command::AbandonReplication(command) => command.apply(state, facts),
+            Command::AbandonReplication(command) => command.apply(state, facts).map(|()| sources::place_aliases(state)),
             Command::PutFollowRule(command) => command.apply(state),
             Command::PauseFollowRule(command) => command.apply(state),
             Command::DeleteFollowRule(command) => command.apply(state),
@@ -325,6 +333,8 @@ impl Command {
             Command::Push(command) => command.apply(state),
             Command::Migration(command) => command.apply(state),
             Command::NoteLeaderPosition(command) => command.apply(state, facts),
+            Command::NoteContact(command) => command.apply(state),
+            Command::NoteReplacements(command) => command.apply(state),
             Command::RestoreDefinition(command) => command.apply(state),
             Command::PurgeDefinitions(ids) => standby::purge(state, ids),
             Command::Chunk(_) => Err(Error::internal("a chunk cannot be applied by itself")),

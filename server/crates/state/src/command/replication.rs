@@ -4,6 +4,7 @@ use super::delete_index::DeleteIndex;
 use super::shards::random_term_in_next_block;
 use super::{CreateIndex, Facts, WantedDeltas};
 use crate::groups::Group;
+use crate::lineage::Contact;
 use crate::{ClusterState, IndexOrigin, LeaderVersions, ReplicationEntry, ReplicationState, RestLeader, UseRoles};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -93,6 +94,30 @@ pub struct StopReplication {
     pub term_offset: u64,
 }
 
+/// Records that a follower has caught up with its leader.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct NoteContact {
+    /// The follower index's name.
+    pub follower_index: String,
+    /// The entry's epoch as the submitter saw it.
+    pub epoch: u64,
+    /// The incarnations under which it has.
+    pub contact: Contact,
+}
+
+impl NoteContact {
+    pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
+        entry_at(state, &self.follower_index, self.epoch)?.contact = self.contact;
+        Ok(())
+    }
+}
+
+/// Returns an entry for modification, unless its epoch has changed.
+pub(super) fn entry_at<'a>(state: &'a mut ClusterState, index: &str, epoch: u64) -> Result<&'a mut ReplicationEntry> {
+    let entry = entry_of(state, index)?;
+    if entry.epoch == epoch { Ok(Arc::make_mut(entry)) } else { Err(stale(index)) }
+}
+
 pub(super) fn entry_of<'a>(state: &'a mut ClusterState, index: &str) -> Result<&'a mut Arc<ReplicationEntry>> {
     state.replications.get_mut(index).ok_or_else(|| Error::illegal_argument(format!("No replication in progress for index:{index}")))
 }
@@ -105,7 +130,8 @@ impl StartReplication {
         if let Some(old) = &self.replaces {
             return self.replace(old, state, facts);
         }
-        let is_paused = |group: &&Arc<Group>| group.is_paused() && group.has_follower(&self.follower_index, &self.entry(0));
+        let contact = Contact::at(state, self.leader_position.as_ref());
+        let is_paused = |group: &&Arc<Group>| group.is_paused() && group.has_follower(&self.follower_index, &self.entry(0, contact));
         if let Some(group) = state.groups.values().find(is_paused) {
             return Err(Error::illegal_argument(format!("replication group [{}] is paused; resume it first", group.name)));
         }
@@ -119,7 +145,7 @@ impl StartReplication {
             return Err(in_use(&self.follower_index));
         }
         self.create_index(state, facts)?;
-        state.replications.insert(self.follower_index.clone(), Arc::new(self.entry(epoch)));
+        state.replications.insert(self.follower_index.clone(), Arc::new(self.entry(epoch, contact)));
         super::delay::begin_holding(state, &self.follower_index);
         Ok(())
     }
@@ -134,7 +160,8 @@ impl StartReplication {
         let mut changed = state.clone();
         DeleteIndex { uuids: vec![old.clone()] }.apply(&mut changed)?;
         self.create_index(&mut changed, facts)?;
-        changed.replications.insert(self.follower_index.clone(), Arc::new(self.entry(epoch)));
+        let contact = Contact::at(state, self.leader_position.as_ref());
+        changed.replications.insert(self.follower_index.clone(), Arc::new(self.entry(epoch, contact)));
         super::delay::begin_holding(&mut changed, &self.follower_index);
         *state = changed;
         Ok(())
@@ -151,7 +178,7 @@ impl StartReplication {
         Ok(())
     }
 
-    fn entry(&self, epoch: u64) -> ReplicationEntry {
+    fn entry(&self, epoch: u64, contact: Contact) -> ReplicationEntry {
         ReplicationEntry {
             epoch,
             state: ReplicationState::Running,
@@ -168,6 +195,9 @@ impl StartReplication {
             roles: self.roles.clone(),
             leader_policy: self.leader_policy.clone(),
             leader_position: self.leader_position.clone(),
+            contact,
+            replaced_by: Default::default(),
+            aliases_due: None,
             filled_from: self.filled_from.clone(),
             taken: None,
             rest: self.rest.clone(),

@@ -1,8 +1,9 @@
 //! The commands that sync a follower index with its leader: its settings, its aliases, and its deletion.
 
 use super::delete_index::DeleteIndex;
-use super::replication::{entry_of, stale};
+use super::replication::{entry_at, entry_of, stale};
 use super::{Facts, UpdateIndexSettings, overrides};
+use crate::lineage::StatePosition;
 use crate::node_filters::{names_nodes, stays_with};
 use crate::{AliasMetadata, ClusterState, IndexMetadata, IndexState, LeaderVersions, ReplicationState};
 use serde::{Deserialize, Serialize};
@@ -149,6 +150,9 @@ pub struct AbandonReplication {
     /// The highest op term in its translogs. With it, the index is kept as deleted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub highest_op_term: Option<PrimaryTerm>,
+    /// The state of the leader that lacks the index.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub position: Option<StatePosition>,
 }
 
 impl SyncFollower {
@@ -187,7 +191,8 @@ impl SyncFollower {
         if self.reopen {
             index.state = IndexState::Close;
         }
-        Arc::make_mut(entry_of(state, &self.follower_index)?).taken_over = newer;
+        let entry = entry_at(state, &self.follower_index, self.epoch)?;
+        (entry.taken_over, entry.aliases_due) = (newer, None);
         if self.changes.is_empty() {
             return Ok(());
         }
@@ -224,6 +229,8 @@ impl AbandonReplication {
         };
         let group = state.group_of_follower(&self.follower_index).map(|group| group.name.clone()).unwrap_or_default();
         let mut changed = state.clone();
+        entry_at(&mut changed, &self.follower_index, self.epoch)?.leader_position.clone_from(&self.position);
+        super::sources::free_name(&mut changed, &self.follower_index);
         super::retired::delete_with_leader(&mut changed, facts, (&uuid, term), &group)?;
         changed.replications.remove(&self.follower_index);
         *state = changed;

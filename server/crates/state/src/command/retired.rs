@@ -65,14 +65,16 @@ pub(super) fn reinstate(state: &mut ClusterState, facts: &mut Facts, uuid: &Inde
     Ok(())
 }
 
-/// Deletes a follower because its leader index is deleted. It can be restored, with its aliases, until it expires.
+/// Deletes a follower because its leader index is deleted. It can be restored, with its aliases, until it expires. If the leader may
+/// be an old copy that lacked some of its documents, it is retired instead.
 pub(super) fn delete_with_leader(state: &mut ClusterState, facts: &mut Facts, index: (&IndexUuid, PrimaryTerm), group: &str) -> Result<()> {
     let Some(aliases) = state.live_index(index.0).map(|index| index.aliases.clone()) else { return Ok(()) };
     let awaits = if group.is_empty() { copies_beside(state, index.0) } else { Vec::new() };
+    let expires = !state.replications.values().any(|entry| entry.follower_uuid == *index.0 && state.is_uncompared(entry));
     retire(state, facts, index, group, RetiredReason::Deleted)?;
     state.pushes.remove(index.0);
     if let Some(retired) = state.retired.get_mut(index.0).map(Arc::make_mut) {
-        (retired.expires, retired.aliases, retired.awaits) = (true, aliases, awaits);
+        (retired.expires, retired.aliases, retired.awaits) = (expires, aliases, awaits);
     }
     Ok(())
 }

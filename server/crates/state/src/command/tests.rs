@@ -216,7 +216,9 @@ fn new_overrides_begin_an_epoch_that_compares_all_settings_again() {
 #[test]
 fn a_follower_is_deleted_with_its_leader_unless_the_epoch_is_stale() {
     let mut state = cluster_with(&[joined(1), start_replication("f")]);
-    let abandon = |epoch| Command::AbandonReplication(AbandonReplication { follower_index: "f".into(), epoch, highest_op_term: None });
+    let abandon = |epoch| {
+        Command::AbandonReplication(AbandonReplication { follower_index: "f".into(), epoch, highest_op_term: None, position: None })
+    };
     assert!(abandon(7).apply(&mut state, &mut facts()).is_err());
     abandon(1).apply(&mut state, &mut facts()).unwrap();
     assert!(state.indices.is_empty() && state.replications.is_empty() && state.routing.is_empty());

@@ -1,4 +1,4 @@
-//! Indices that the follower of a group has yet to copy, and that take the place of others.
+//! Indices that a follower cluster has yet to copy, and that take the place of others.
 
 use super::Group;
 use crate::{AliasMetadata, ClusterState, IndexMetadata};
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::IndexUuid;
 
-/// The replacements of a group, by the UUID of the new index on the leader.
+/// The replacements of a group or of a single follower, by the UUID of the new index on the leader.
 pub type Replacements = BTreeMap<IndexUuid, Replacement>;
 
 /// A leader index that is not complete here, and whose sources stay until it is.

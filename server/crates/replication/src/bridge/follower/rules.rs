@@ -64,7 +64,7 @@ async fn list(services: &CcrServices, connection: &Connection, request: &wire::W
         is_hidden: index["settings"]["index.hidden"] == "true",
         // A start finds out, and is repeated.
         primaries_active: true,
-        leader_cluster: String::new(),
+        ..Default::default()
     });
     let mut response = wire::WatchIndicesResponse { known: "listed".into(), indices: indices.collect(), ..Default::default() };
     if request.current || request.known.is_empty() {

@@ -65,6 +65,8 @@ pub(super) struct Feed<'a> {
     omits_heartbeats: AtomicBool,
     /// The leader's last report on whether its writes wait for this index; `None` before the first report.
     pub(super) part: watch::Sender<Option<Option<NotedPart>>>,
+    /// The incarnation of the leader's cluster. Each response sets it.
+    pub(super) incarnation: watch::Sender<u64>,
 }
 
 #[derive(Clone, Copy)]
@@ -88,8 +90,19 @@ impl<'a> Feed<'a> {
         let history = shard.history();
         let at = history.max_seq_no;
         let cursors = Mutex::new(Cursors { received: at, op_term: history.lineage.op_term_at(at), taken: at, confirmed: SeqNo::NONE });
-        let (queue, part) = Default::default();
-        Self { task, entry, shard, progress, cursors, queue, news: Notify::new(), omits_heartbeats: AtomicBool::new(false), part }
+        let (queue, part, incarnation) = Default::default();
+        Self {
+            task,
+            entry,
+            shard,
+            progress,
+            cursors,
+            queue,
+            news: Notify::new(),
+            omits_heartbeats: AtomicBool::new(false),
+            part,
+            incarnation,
+        }
     }
 
     /// Fills the queue. Never returns: [`Self::take`] reports the error that ends it.
@@ -279,6 +292,7 @@ impl<'a> Feed<'a> {
         }
         let leader_checkpoint = SeqNo(response.global_checkpoint);
         self.progress.note(leader_checkpoint, self.shard.confirmed_checkpoint());
+        self.incarnation.send_replace(response.incarnation);
         self.progress.note_answer(response.bytes_behind);
         self.progress.count_read(response.operations.len());
         let mut batch = Batch {

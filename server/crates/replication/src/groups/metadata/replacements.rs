@@ -6,26 +6,19 @@
 use super::compare::Differences;
 use super::watch::{LeaderIndex, LeaderState};
 use crate::CcrServices;
-use crate::drain::LOOK_INTERVAL;
-use crate::promote::{Promoted, observe};
+use crate::follower::replacements::{lagging, lost_aliases, source};
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::RESIZE_SOURCE_UUID;
-use tandem_common::{Context, IndexUuid, feature_level, poll_until};
+use tandem_common::{Context, IndexUuid, feature_level};
 use tandem_state::groups::{Group, Replacement, Replacements, Source};
 use tandem_state::retired::{Retired, RetiredReason};
-use tandem_state::{ClusterState, IndexMetadata, IndexState, ReplicationEntry};
+use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry};
 
-/// How long a plan waits for a copy to catch up. An ordinary swap of aliases then arrives in one step.
-const CATCH_UP_WAIT: Duration = Duration::from_millis(500);
 /// How long after its deletion a member counts as the source of an index that is restored in its place.
 const DELETED_SOURCE_MILLIS: i64 = 24 * 60 * 60 * 1_000;
-/// How many copies are compared with their leader indices at once.
-const AT_ONCE: usize = 64;
 
 type Sources = BTreeMap<IndexUuid, Source>;
-type Checkpoints = BTreeMap<String, i64>;
 
 /// Returns the replacements of a group, and takes their sources out of the removals.
 #[tandem_common::boxed]
@@ -51,37 +44,9 @@ pub(super) async fn plan(
             None => drop(unfinished.insert(listed.uuid.clone(), Replacement { awaited: None, ..replacement })),
         }
     }
-    for some in copied.chunks(AT_ONCE) {
-        let lags = tandem_common::join_all(some.iter().map(|(_, replacement)| lag(services, context, replacement))).await;
-        for ((leader, replacement), awaited) in some.iter().zip(lags).filter(|(_, awaited)| awaited.is_some()) {
-            unfinished.insert(leader.clone(), Replacement { awaited, ..replacement.clone() });
-        }
-    }
+    unfinished.extend(lagging(services, context, &copied).await);
     keep_sources(state, group, there, &unfinished, found);
     unfinished
-}
-
-/// Returns the checkpoints that a copy has yet to reach, or `None` if it has reached them.
-async fn lag(services: &CcrServices, context: &Context, replacement: &Replacement) -> Option<Checkpoints> {
-    let look = || observe(services, context, &replacement.index);
-    let awaited = match replacement.awaited.clone().filter(|awaited| !awaited.is_empty()) {
-        Some(awaited) => awaited,
-        None => {
-            let seen = poll_until(LOOK_INTERVAL, CATCH_UP_WAIT, look, |seen: &Promoted| seen.leader_answered).await;
-            let shards = services.cluster.state().indices.get(&replacement.index).map(|index| index.shards.len());
-            if !seen.leader_answered || shards != Some(seen.shards.len()) {
-                return Some(Checkpoints::new());
-            }
-            seen.shards.into_iter().map(|shard| (shard.shard_id, shard.leader_checkpoint)).collect()
-        }
-    };
-    let has_reached = |seen: &Promoted| {
-        awaited
-            .iter()
-            .all(|(id, checkpoint)| seen.shards.iter().any(|shard| shard.shard_id == *id && shard.follower_checkpoint >= *checkpoint))
-    };
-    let seen = poll_until(LOOK_INTERVAL, CATCH_UP_WAIT, look, has_reached).await;
-    (!has_reached(&seen)).then_some(awaited)
 }
 
 /// Marks the sources whose leader index is gone instead of removing them. One whose name is needed still goes; a promotion brings it back.
@@ -142,11 +107,7 @@ impl<'a> View<'a> {
             view.whole.insert(&entry.leader_uuid, index);
             let lost: Vec<&String> = match listed.get(&entry.leader_uuid).map(|listed| listed.metadata.as_ref()) {
                 _ if is_marked(entry) => continue,
-                Some(Some(leader)) if !removed.contains(&index.uuid) => {
-                    // A rollover begins an empty index beside the old one.
-                    let is_rolled_over = |alias: &String| leader.rollover_info.get(alias) != index.rollover_info.get(alias);
-                    index.aliases.keys().filter(|alias| !leader.aliases.contains_key(*alias) && !is_rolled_over(alias)).collect()
-                }
+                Some(Some(leader)) if !removed.contains(&index.uuid) => lost_aliases(index, leader),
                 Some(None) => continue,
                 _ => {
                     view.leaving.insert(&index.name, index);
@@ -242,9 +203,4 @@ impl<'a> View<'a> {
         });
         (!replacement.sources.is_empty()).then_some(replacement)
     }
-}
-
-fn source(index: &IndexMetadata) -> (IndexUuid, Source) {
-    let is_closed = index.state == IndexState::Close;
-    (index.uuid.clone(), Source { index: index.name.clone(), aliases: index.aliases.clone(), is_closed, removed: BTreeSet::new() })
 }

@@ -16,6 +16,7 @@ pub use definition::{AdoptGroup, DeleteGroup, PutGroup, WithdrawGroup};
 pub use note_moment::{NewMoment, NoteMoment};
 pub use pause::{PauseGroup, ResumeGroup};
 pub use promote::{OpenedIndex, PromoteGroup};
+pub(super) use replacements::{keep_aliases, set_free_aliases};
 pub use set_alone_after::SetAloneAfter;
 pub use take_metadata::{Removal, TakeMetadata, TakeStep, TakenIndex};
 pub(super) use write_aliases::resume as resume_write_aliases;

@@ -20,9 +20,8 @@ pub(super) fn lift(state: &mut ClusterState, group: &Group, deleted: &[IndexUuid
         if deleted.contains(&uuid) {
             set_due(state, &name, Some(Aliases::new()));
         }
-        if let Some(mut due) = taken_of(state, &name).and_then(|taken| taken.aliases_due.clone()) {
-            due.retain(|alias, _| is_free(state, alias));
-            set_aliases(state, &uuid, due);
+        if let Some(due) = taken_of(state, &name).and_then(|taken| taken.aliases_due.clone()) {
+            set_free_aliases(state, &uuid, due);
         }
     }
 }
@@ -43,7 +42,7 @@ pub(super) fn impose(state: &mut ClusterState, group: &Group, taken: &[TakenInde
 }
 
 /// Gives each source the aliases that it had, except those that were removed or have gone to a third index, and takes them from the copies.
-pub(super) fn keep_aliases(state: &mut ClusterState, replacements: &Replacements) {
+pub(in crate::command) fn keep_aliases(state: &mut ClusterState, replacements: &Replacements) {
     let sources: BTreeSet<&IndexUuid> = replacements.values().flat_map(|replacement| replacement.sources.keys()).collect();
     for replacement in replacements.values() {
         let mut kept = BTreeSet::new();
@@ -114,6 +113,12 @@ fn set_due(state: &mut ClusterState, name: &str, due: Option<Aliases>) {
 
 fn is_free(state: &ClusterState, alias: &str) -> bool {
     !state.indices.contains_key(alias) && !state.data_streams.contains_key(alias)
+}
+
+/// Replaces the aliases of an index with those of `aliases` whose names are not taken.
+pub(in crate::command) fn set_free_aliases(state: &mut ClusterState, uuid: &IndexUuid, mut aliases: Aliases) {
+    aliases.retain(|alias, _| is_free(state, alias));
+    set_aliases(state, uuid, aliases);
 }
 
 fn set_aliases(state: &mut ClusterState, uuid: &IndexUuid, aliases: Aliases) {

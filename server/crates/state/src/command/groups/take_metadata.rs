@@ -6,7 +6,7 @@ use super::pause::pause_entry;
 use super::{replacements, stale};
 use crate::definitions::Change;
 use crate::groups::{Group, Replacements, TakenMetadata};
-use crate::lineage::StatePosition;
+use crate::lineage::{Contact, StatePosition};
 use crate::retired::RetiredReason;
 use crate::{ClusterState, IndexMetadata, ReplicationState};
 use serde::{Deserialize, Serialize};
@@ -112,6 +112,11 @@ impl TakeMetadata {
     pub(super) fn take(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         let before = Arc::clone(state.group(&self.group)?);
         let has_replacements = !(before.replacements.is_empty() && self.replacements.is_empty());
+        let (is_first, contact) = (self.is_first(state, &before), Contact::at(state, self.position.as_ref()));
+        // The removals tell by the position which incarnation of the leader has deleted an index.
+        if let Some(position) = &self.position {
+            state.advance_position(before.rule.position_key(), position);
+        }
         self.removed.iter().try_for_each(|removal| removal.apply(state, facts, &self.group))?;
         if has_replacements {
             replacements::lift(state, &before, &self.deleted);
@@ -138,7 +143,7 @@ impl TakeMetadata {
             }
         }
         for (taken, name) in members {
-            taken.apply(state, facts, &name);
+            taken.apply(state, facts, &name, contact);
         }
         for name in self.deleted.iter().filter_map(|uuid| name_of_follower(state, uuid)).collect::<Vec<_>>() {
             mark_deleted(state, &name);
@@ -147,11 +152,7 @@ impl TakeMetadata {
             let name = name_of_follower(state, uuid).ok_or_else(|| stale(&self.group))?;
             pause_entry(state, facts, &name, reason);
         }
-        let is_first = self.is_first(state, &before);
         standby::take(state, facts, &self.group, &self.definitions, is_first)?;
-        if let Some(position) = &self.position {
-            state.advance_position(before.rule.position_key(), position);
-        }
         let group = state.group_mut(&self.group)?;
         group.metadata_serial += 1;
         group.unfollowed = unfollowed;
@@ -198,7 +199,7 @@ impl TakenIndex {
         matches!(self.step, TakeStep::Update(_)) && state.indices.get(name).is_some_and(|index| state.holds_back(index))
     }
 
-    fn apply(&self, state: &mut ClusterState, facts: &mut Facts, name: &str) {
+    fn apply(&self, state: &mut ClusterState, facts: &mut Facts, name: &str, contact: Contact) {
         let (leader, version) = (&self.leader, state.version);
         let Some(entry) = state.replications.get_mut(name).map(Arc::make_mut) else { return };
         let opens_empty = match &self.step {
@@ -210,7 +211,7 @@ impl TakenIndex {
         entry.leader_policy.clone_from(&self.policy);
         if !matches!(self.step, TakeStep::Update(_)) {
             // A task of the index that had this name before must not take the entry for its own.
-            entry.epoch = version;
+            (entry.epoch, entry.contact) = (version, contact);
         } else if entry.state == ReplicationState::Paused {
             (entry.state, entry.still_since_millis, entry.epoch) = (ReplicationState::Running, None, entry.epoch + 1);
             "User initiated".clone_into(&mut entry.reason);

@@ -1,0 +1,39 @@
+//! Records that a follower index has caught up with its leader, each time that one of the two clusters has started anew.
+//!
+//! Either may have started from an old copy of its disks. Until the record is renewed, a deletion on the leader only retires the follower,
+//! and a synchronous follower does not count as complete.
+
+use super::replacements::lag;
+use super::running_entry;
+use super::shard_task::ACTION;
+use crate::CcrServices;
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::{Context, log};
+use tandem_state::command::{Command, NoteContact};
+use tandem_state::lineage::Contact;
+use tokio::sync::watch;
+
+/// The pause while the follower lags, or after a commit that has failed.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+
+/// Keeps the record for as long as the future is polled. `leader` has the incarnation that each response of the leader names.
+#[tandem_common::boxed]
+pub(super) async fn keep(services: &CcrServices, index: &str, epoch: u64, leader: watch::Receiver<u64>) {
+    let mut leader = leader;
+    while leader.changed().await.is_ok() {
+        let contact = Contact { leader: *leader.borrow_and_update(), own: services.cluster.state().incarnations.current().id };
+        let mut awaited = None;
+        // Below feature level 11 this cluster has no incarnation.
+        while contact.own != 0 && running_entry(services, index, epoch).is_some_and(|entry| entry.contact != contact) {
+            let context = Context::background(ACTION);
+            awaited = lag(services, &context, index, awaited).await;
+            if awaited.is_none() {
+                let note = Command::NoteContact(NoteContact { follower_index: index.to_owned(), epoch, contact });
+                let Err(error) = services.cluster.submit(&context, note).await else { break };
+                log::debug!(index, %error, "the contact of a follower was not noted");
+            }
+            clock::sleep(RETRY_PAUSE).await;
+        }
+    }
+}
