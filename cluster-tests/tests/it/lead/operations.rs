@@ -1,6 +1,6 @@
 //! Switchover, failback and rejoin as operations of the server.
 
-use super::regions::{GROUP, LIMIT, Regions, failover, leads, write, write_eventually};
+use super::regions::{GROUP, LIMIT, Regions, leads, write, write_eventually};
 use serde_json::{Value, json};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;

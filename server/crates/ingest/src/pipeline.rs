@@ -162,12 +162,6 @@ fn step(kind: &str, config: &mut Config<'_>, depth: usize) -> Result<(&'static s
     })
 }
 
-/// The types and options of a list of processors, in the order in which they run.
-pub(crate) fn listed(list: &Value) -> impl Iterator<Item = (&str, &Value)> {
-    let items = list.as_array().map_or(std::slice::from_ref(list), Vec::as_slice);
-    items.iter().filter_map(Value::as_object).flatten().map(|(kind, options)| (kind.as_str(), options))
-}
-
 /// Returns what this node lacks to run a valid definition. It blocks.
 pub fn warnings(definition: &Value) -> BTreeSet<String> {
     let lookups = all_processors(definition).into_iter().filter(|(kind, _)| *kind == "geoip");

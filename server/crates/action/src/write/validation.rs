@@ -85,7 +85,6 @@ mod tests {
 
     #[test]
     fn the_reasons_of_all_items_are_reported_together() {
-        let validate = |items: &[DocumentWrite]| validate(&ClusterState::default(), items);
         assert_eq!(validate(&[delete("i", Some("1"), None)]), Ok(vec![Condition::None]));
         assert_eq!(validate(&[]).unwrap_err().to_string(), "Validation Failed: 1: no requests added;");
         assert_eq!(

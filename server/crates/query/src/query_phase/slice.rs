@@ -138,7 +138,7 @@ impl Weight for SliceQuery {
     }
 
     fn explain(&self, _reader: &SegmentReader, _doc: DocId) -> tantivy::Result<Explanation> {
-        Ok(Explanation::new_with_string(self.key.clone(), 1.0))
+        Ok(Explanation::new("slice", 1.0))
     }
 }
 
