@@ -4,11 +4,12 @@ use super::bulk_tasks::BulkTasks;
 use super::follow_progress::FollowProgress;
 use super::rule_progress::RuleProgress;
 use parking_lot::Mutex;
+use std::any::Any;
 use std::borrow::Borrow;
 use std::collections::BTreeMap;
 use std::ops::Deref;
-use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
+use std::sync::{Arc, OnceLock};
 use tandem_action::Services;
 use tandem_common::{Error, Result, SessionId};
 use tandem_indices::ShardKey;
@@ -25,28 +26,24 @@ pub struct CcrServices {
     pub(crate) bulk: Arc<BulkTasks>,
     /// The number of shard tasks on this node.
     pub(crate) following: Arc<AtomicUsize>,
-    /// The in-memory state of synchronous followers.
-    pub(crate) synchronous: Arc<super::synchronous::SynchronousMemory>,
-    /// The in-memory state of replication groups.
-    pub(crate) groups: Arc<super::groups::GroupMemory>,
-    /// The in-memory state of delayed followers.
-    pub(crate) delay: Arc<super::delay::DelayMemory>,
-    /// The in-memory state of automatic failover.
-    pub(crate) lead: Arc<super::lead::LeadMemory>,
-    /// The open connections in `rest` mode.
-    pub(crate) connections: Arc<super::bridge::Connections>,
-    /// The in-memory state of followers of REST leaders.
-    pub(crate) rest_followers: Arc<super::bridge::follower::Memory>,
-    /// The in-memory state of pushes.
-    pub(crate) pushes: Arc<super::bridge::push::PushMemory>,
-    /// What this node last saw of other clusters, for the metrics.
-    pub(crate) last_seen: Arc<super::readiness::LastSeen>,
+    memory: Arc<Slot>,
     progress: Arc<Mutex<ProgressByCopy>>,
     /// The turns of delta resyncs, by the alias of the leader.
     delta_turns: Arc<Mutex<BTreeMap<String, Arc<Semaphore>>>>,
 }
 
 type ProgressByCopy = BTreeMap<(ShardKey, SessionId), Arc<FollowProgress>>;
+
+/// A list with one value of each type. It only grows, so reading it takes no lock.
+#[derive(Default)]
+struct Slot(OnceLock<(Box<dyn Any + Send + Sync>, Box<Slot>)>);
+
+impl Slot {
+    fn get<T: Any + Default + Send + Sync>(&self) -> &T {
+        let (value, next) = self.0.get_or_init(|| (Box::new(T::default()), Box::default()));
+        value.downcast_ref().unwrap_or_else(|| next.get())
+    }
+}
 
 impl CcrServices {
     /// Extends the services of a node.
@@ -56,17 +53,15 @@ impl CcrServices {
             rules: Arc::default(),
             bulk: Arc::default(),
             following: Arc::default(),
-            synchronous: Arc::default(),
-            groups: Arc::default(),
-            delay: Arc::default(),
-            lead: Arc::default(),
-            connections: Arc::default(),
-            rest_followers: Arc::default(),
-            pushes: Arc::default(),
-            last_seen: Arc::default(),
+            memory: Arc::default(),
             progress: Arc::default(),
             delta_turns: Arc::default(),
         }
+    }
+
+    /// What this node keeps in memory under the type `T`. So a module owns its state, and no lower one has to name it.
+    pub fn memory<T: Any + Default + Send + Sync>(&self) -> &T {
+        self.memory.get()
     }
 
     /// The progress of the local copy of a follower shard, since that copy was opened.

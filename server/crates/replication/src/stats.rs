@@ -2,6 +2,7 @@
 
 use super::rule_progress::{Attempt, RuleStats};
 use super::{CcrServices, roles};
+use crate::bridge::follower::Memory;
 use crate::requests::GetStats;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -184,7 +185,7 @@ fn followers(services: &CcrServices, state: &ClusterState) -> Vec<(String, Follo
             let progress = services.follow_progress(&key).unwrap_or_default();
             let known = progress.get();
             // The follower of a REST leader has sequence numbers of its own, and reports the leader's.
-            let rest = entry.rest.as_ref().map(|_| services.rest_followers.last_progress(&key));
+            let rest = entry.rest.as_ref().map(|_| services.memory::<Memory>().last_progress(&key));
             let here = rest.as_ref().map_or(shard.confirmed_checkpoint().0, |rest| rest.swept);
             let leader = rest.as_ref().map(|rest| rest.leader_max_seq_no).or(known.leader_checkpoint.map(|checkpoint| checkpoint.0));
             let leader = leader.unwrap_or(here).max(here);

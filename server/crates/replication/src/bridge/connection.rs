@@ -178,7 +178,7 @@ impl Connection {
                 open: Mutex::new(None),
             }))
         };
-        Ok(services.connections.0.lock().entry(alias.to_owned()).or_insert_with(new).clone())
+        Ok(services.memory::<Connections>().0.lock().entry(alias.to_owned()).or_insert_with(new).clone())
     }
 
     /// The alias.

@@ -38,8 +38,8 @@ pub fn contact_millis_since(services: &CcrServices, group: &Group) -> u64 {
         return group.moments.newest().map_or(0, |newest| u64::try_from(clock::wall_millis() - newest.at_millis).unwrap_or(0));
     });
     let state = services.cluster.state();
-    services.delay.taken.lock().retain(|name, _| state.groups.contains_key(name));
-    u64::try_from(services.delay.step(&group.name, group.moments.last_id, clock::now()).as_millis()).unwrap_or(0)
+    services.memory::<DelayMemory>().taken.lock().retain(|name, _| state.groups.contains_key(name));
+    u64::try_from(services.memory::<DelayMemory>().step(&group.name, group.moments.last_id, clock::now()).as_millis()).unwrap_or(0)
 }
 
 #[cfg(test)]

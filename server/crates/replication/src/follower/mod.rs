@@ -16,6 +16,7 @@ mod shard_task;
 mod sources;
 
 use crate::CcrServices;
+use crate::bridge::follower::Memory;
 use futures::FutureExt as _;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -51,7 +52,7 @@ pub fn start(services: &CcrServices, tasks: &Tasks) {
             changes.borrow_and_update();
             reconcile(&services, &state, &mut running);
             services.prune_progress();
-            services.rest_followers.prune(&state);
+            services.memory::<Memory>().prune(&state);
             metadata::reopen(&services, &state);
             if let hundreds @ 1.. = u32::try_from(state.replications.len() / 100).unwrap_or(u32::MAX) {
                 clock::sleep(PAUSE_PER_HUNDRED * hundreds).await;

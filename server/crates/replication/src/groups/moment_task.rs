@@ -6,6 +6,7 @@
 use super::leader_calls::{self, LeaderMoment, Purpose};
 use super::status::GroupProgress;
 use super::{common, submit};
+use crate::groups::GroupMemory;
 use crate::{CcrServices, delay};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -69,12 +70,12 @@ pub(super) fn start(services: &CcrServices) {
 fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut Reconciler<(String, u64)>) {
     let is_manager = services.cluster.is_manager();
     let followed = |name: &String| state.groups.get(name).filter(|group| is_manager && group.is_followed());
-    services.groups.watched.lock().retain(|name, _| followed(name).is_some());
+    services.memory::<GroupMemory>().watched.lock().retain(|name, _| followed(name).is_some());
     let (of_rest, wanted): (Vec<_>, Vec<_>) = (state.groups.keys().filter_map(followed).filter(|group| !group.is_paused()))
         .partition(|group| crate::bridge::is_rest(&services.settings, &group.rule.leader_alias));
     // A REST leader has no moments. The entry lets the status show what the group's rule could not start.
     for group in of_rest {
-        services.groups.watched.lock().entry(group.name.clone()).or_default();
+        services.memory::<GroupMemory>().watched.lock().entry(group.name.clone()).or_default();
     }
     running.reconcile(wanted.into_iter().map(|group| ((group.name.clone(), group.epoch), group.name.clone())), |_, name| {
         let services = services.clone();
@@ -151,7 +152,7 @@ async fn round(services: &CcrServices, context: &Context, state: &ClusterState, 
     }
     let new = note.moment.as_mut().map(|new| {
         new.elapsed_millis = delay::contact_millis_since(services, group);
-        let heard = services.groups.watched.lock().get(&group.name).and_then(|watched| watched.heard);
+        let heard = services.memory::<GroupMemory>().watched.lock().get(&group.name).and_then(|watched| watched.heard);
         new.gap_from_millis = delay::gap_before(group, new, heard.map(|(until_millis, ..)| until_millis));
         new.after(group.moments.newest(), note.after + 1)
     });
@@ -227,7 +228,7 @@ fn departed(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> Vec<I
 }
 
 fn watch(services: &CcrServices, group: &str, change: impl FnOnce(&mut Watched)) {
-    change(services.groups.watched.lock().entry(group.to_owned()).or_default());
+    change(services.memory::<GroupMemory>().watched.lock().entry(group.to_owned()).or_default());
 }
 
 /// Records the outcome of the last attempt to take a group's metadata.
@@ -239,7 +240,7 @@ pub(super) fn note_metadata_failure(services: &CcrServices, group: &str, failure
 pub(super) fn progress_here(services: &CcrServices) -> BTreeMap<String, GroupProgress> {
     let state = services.cluster.state();
     let mut all = BTreeMap::new();
-    for (name, watched) in services.groups.watched.lock().iter() {
+    for (name, watched) in services.memory::<GroupMemory>().watched.lock().iter() {
         let Some(group) = state.groups.get(name) else { continue };
         let current = group.moments.common.and_then(|id| watched.current.get(&id));
         let attempts = services.rules.of(&group.rule.key()).attempts.into_iter().filter(|_| !group.takes_metadata());

@@ -3,6 +3,7 @@
 use super::status::GroupProgress;
 use super::{common, moment_task, take};
 use crate::CcrServices;
+use crate::groups::GroupMemory;
 use std::collections::BTreeMap;
 use tandem_common::{PrimaryTerm, SeqNo};
 use tandem_indices::ShardKey;
@@ -16,7 +17,7 @@ tandem_action::requests! {
     }
     /// Releases a hold before it expires.
     ReleaseHold(id: u64) -> (), "Group/Release" => "Group/Released" {
-        services.groups.holds.release(id);
+        services.memory::<GroupMemory>().holds.release(id);
         Ok(())
     }
     /// The confirmed checkpoints of those of the shards that are active as followers on the node.

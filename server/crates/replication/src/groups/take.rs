@@ -6,6 +6,7 @@
 
 use super::requests::{GetCheckpoints, ReleaseHold};
 use crate::CcrServices;
+use crate::groups::GroupMemory;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -145,15 +146,15 @@ impl Taken {
 /// Returns the global checkpoints of primaries on this node. Given the id of a moment, holds them until they are released or [`HOLD_MAX`]
 /// expires.
 pub(super) fn checkpoints_here(services: &CcrServices, shards: &[ShardKey], id: Option<u64>) -> Result<Vec<(SeqNo, PrimaryTerm)>> {
-    if services.groups.holds.0.lock().len() >= HOLDS_MAX {
+    if services.memory::<GroupMemory>().holds.0.lock().len() >= HOLDS_MAX {
         return Err(Error::Rejected { reason: format!("more than [{HOLDS_MAX}] moments are being taken at once") });
     }
     let hold = |shard: &ShardKey| services.indices.active_primary(shard)?.0.hold_checkpoint();
     let holds: Vec<CheckpointHold> = shards.iter().map(hold).collect::<Result<_>>()?;
     let seq_nos = holds.iter().map(|hold| (hold.checkpoint, hold.primary_term)).collect();
     let Some(id) = id else { return Ok(seq_nos) };
-    services.groups.holds.0.lock().insert(id, holds);
-    let memory = Arc::clone(&services.groups);
+    services.memory::<GroupMemory>().holds.0.lock().insert(id, holds);
+    let memory = Arc::clone(services.memory::<GroupMemory>());
     services.tasks.spawn("moment-hold", async move {
         clock::sleep(HOLD_MAX).await;
         memory.holds.release(id);

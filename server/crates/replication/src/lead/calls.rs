@@ -2,6 +2,7 @@
 //! connection is looked up by UUID.
 
 use crate::CcrServices;
+use crate::lead::LeadMemory;
 use bytes::Bytes;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use parking_lot::Mutex;
@@ -77,7 +78,12 @@ pub(crate) async fn identify(services: &CcrServices, remote: &Arc<RemoteCluster>
     };
     let described = clock::timeout(limit, attempts).await;
     let described = described.unwrap_or_else(|| Err(Error::unreachable(format!("[{}] cannot be reached in time", remote.alias()))))?;
-    services.lead.connections.0.lock().insert(remote.alias().to_owned(), (Arc::downgrade(remote), described.cluster_uuid.clone()));
+    services
+        .memory::<LeadMemory>()
+        .connections
+        .0
+        .lock()
+        .insert(remote.alias().to_owned(), (Arc::downgrade(remote), described.cluster_uuid.clone()));
     Ok(Peer { uuid: described.cluster_uuid, name: described.cluster_name })
 }
 
@@ -93,7 +99,7 @@ async fn describe(remote: &RemoteCluster, limit: Duration) -> Result<DescribeClu
 /// `connect_transport_exception` if no connection reaches it.
 pub(crate) async fn connection_to(services: &CcrServices, peer: &Peer, limit: Duration) -> Result<Arc<RemoteCluster>> {
     let state = services.cluster.state();
-    let (remotes, connections) = (services.remotes.list(&state), &services.lead.connections);
+    let (remotes, connections) = (services.remotes.list(&state), &services.memory::<LeadMemory>().connections);
     if let Some(known) = remotes.iter().find(|remote| connections.uuid_of(remote).as_ref() == Some(&peer.uuid)) {
         return Ok(Arc::clone(known));
     }
@@ -130,7 +136,7 @@ pub(super) async fn ask_voter(services: &CcrServices, request: &Request) -> Resu
     };
     if matches!(reply, Err(Error::IllegalArgument { .. })) {
         // Another cluster may be at this address now.
-        services.lead.connections.0.lock().remove(remote.alias());
+        services.memory::<LeadMemory>().connections.0.lock().remove(remote.alias());
     }
     let reply: Reply = read(&reply?)?;
     reply.check(request)?;

@@ -58,7 +58,7 @@ pub fn start(services: &CcrServices) {
     services.tasks.clone().spawn("leads", async move {
         let look = |state: &ClusterState| {
             if let Some(term) = services.cluster.manager_term().filter(|_| !state.leads.votes.is_empty()) {
-                services.lead.voters.observe(&services, term);
+                services.memory::<LeadMemory>().voters.observe(&services, term);
                 start_contenders(&services, state);
             }
             if state.leads.votes.is_empty() { Duration::from_secs(3600) } else { clock::until_tick() }
@@ -69,12 +69,12 @@ pub fn start(services: &CcrServices) {
 
 fn start_contenders(services: &CcrServices, state: &ClusterState) {
     for (group, lead) in &state.leads.groups {
-        if services.lead.running.lock().insert(lead.id.clone()) {
+        if services.memory::<LeadMemory>().running.lock().insert(lead.id.clone()) {
             let (services, group, id) = (services.clone(), group.clone(), lead.id.clone());
             services.tasks.clone().spawn("lead", async move {
                 contend::run(&services, &group, &id).await;
-                services.lead.reports.lock().remove(&id);
-                services.lead.running.lock().remove(&id);
+                services.memory::<LeadMemory>().reports.lock().remove(&id);
+                services.memory::<LeadMemory>().running.lock().remove(&id);
             });
         }
     }

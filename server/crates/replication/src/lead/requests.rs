@@ -3,6 +3,7 @@
 use super::status::Report;
 use super::voting;
 use crate::CcrServices;
+use crate::lead::LeadMemory;
 use tandem_action::ask::{self, ask};
 use tandem_cluster::lead::{Reply, Request};
 use tandem_common::{Context, Error, Result};
@@ -13,7 +14,7 @@ tandem_action::requests! {
     /// A request to the voter from the cluster with this UUID.
     RequestVote(caller: String, request: Request) -> Reply, "Lead/Vote" => "Lead/Vote" { voting::decide(services, &caller, &request).await }
     /// The report of the task for the lead record with this id, if the task runs.
-    GetReport(id: String) -> Option<Report>, "Lead/Report" => "Lead/Report" { Ok(services.lead.reports.lock().get(&id).cloned()) }
+    GetReport(id: String) -> Option<Report>, "Lead/Report" => "Lead/Report" { Ok(services.memory::<LeadMemory>().reports.lock().get(&id).cloned()) }
 }
 
 /// Asks the cluster manager, until the context's deadline.

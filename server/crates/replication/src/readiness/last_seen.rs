@@ -44,14 +44,14 @@ struct Seen {
 pub fn start(services: &CcrServices) {
     let services = services.clone();
     services.tasks.clone().spawn("last-seen", async move {
-        let mut scrapes = services.last_seen.scraped_at.subscribe();
+        let mut scrapes = services.memory::<LastSeen>().scraped_at.subscribe();
         loop {
             let scraped_at: Option<Instant> = *scrapes.borrow_and_update();
             if scraped_at.is_some_and(|at| clock::now() < at + WANTED_FOR) {
                 look(&services).await;
                 clock::sleep(INTERVAL).await;
             } else {
-                services.last_seen.seen.send_replace(Seen::default());
+                services.memory::<LastSeen>().seen.send_replace(Seen::default());
                 if scrapes.changed().await.is_err() {
                     return;
                 }
@@ -64,20 +64,20 @@ pub fn start(services: &CcrServices) {
 async fn look(services: &CcrServices) {
     let (state, context) = (services.cluster.state(), Context::background(ACTION));
     let leaders = leaders_of(&state);
-    services.last_seen.seen.send_modify(|seen| seen.surveys.retain(|alias, _| leaders.contains_key(alias)));
+    services.memory::<LastSeen>().seen.send_modify(|seen| seen.surveys.retain(|alias, _| leaders.contains_key(alias)));
     let mut asked = Vec::new();
     for (alias, use_roles) in leaders {
         asked.push(look_at_leader(services, &context, alias, use_roles));
     }
     tokio::join!(look_at_remotes(services, &context), tandem_common::join_all(asked));
-    services.last_seen.seen.send_modify(|seen| seen.has_looked = true);
+    services.memory::<LastSeen>().seen.send_modify(|seen| seen.has_looked = true);
 }
 
 #[tandem_common::boxed]
 async fn look_at_leader(services: &CcrServices, context: &Context, alias: &str, use_roles: Option<&UseRoles>) {
     let found = clock::timeout(LOOK_LIMIT, survey(services, context, alias, use_roles)).await;
     let found = found.unwrap_or_else(|| Err(Error::unreachable(format!("[{alias}] does not answer in time"))));
-    services.last_seen.seen.send_modify(|seen| {
+    services.memory::<LastSeen>().seen.send_modify(|seen| {
         seen.surveys.insert(alias.to_owned(), found);
     });
 }
@@ -85,22 +85,22 @@ async fn look_at_leader(services: &CcrServices, context: &Context, alias: &str, 
 #[tandem_common::boxed]
 async fn look_at_remotes(services: &CcrServices, context: &Context) {
     let remotes = clock::timeout(LOOK_LIMIT, remote_info::execute(services, context)).await.and_then(Result::ok);
-    services.last_seen.seen.send_modify(|seen| seen.remotes = remotes.unwrap_or_default());
+    services.memory::<LastSeen>().seen.send_modify(|seen| seen.remotes = remotes.unwrap_or_default());
 }
 
 /// Notes a scrape, and returns the other clusters as they were last seen.
 #[tandem_common::boxed]
 pub async fn remotes_as_last_seen(services: &CcrServices) -> Vec<RemoteInfo> {
-    services.last_seen.scraped_at.send_replace(Some(clock::now()));
-    let mut looks = services.last_seen.seen.subscribe();
+    services.memory::<LastSeen>().scraped_at.send_replace(Some(clock::now()));
+    let mut looks = services.memory::<LastSeen>().seen.subscribe();
     let has_looked = async { looks.wait_for(|seen| seen.has_looked).await.is_ok() };
     clock::timeout(FIRST_LOOK_WAIT, has_looked).await;
-    services.last_seen.seen.borrow().remotes.clone()
+    services.memory::<LastSeen>().seen.borrow().remotes.clone()
 }
 
 /// Returns what a leader last answered, as far as the caller may see it.
 pub(super) fn last_survey(services: &CcrServices, context: &Context, alias: &str) -> Result<Survey> {
-    let known = services.last_seen.seen.borrow().surveys.get(alias).cloned();
+    let known = services.memory::<LastSeen>().seen.borrow().surveys.get(alias).cloned();
     let mut found = known.unwrap_or_else(|| Err(Error::unreachable(format!("[{alias}] has not answered yet"))))?;
     if !access::is_unlimited(&services.access, context) {
         found.differences.iter_mut().for_each(digests::withhold_security);

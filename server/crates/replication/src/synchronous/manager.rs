@@ -4,6 +4,7 @@
 use super::decide::{Case, Decision};
 use super::requests::{Goal, reports};
 use super::{ACTION, command};
+use crate::synchronous::SynchronousMemory;
 use crate::{CcrServices, activity};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -101,7 +102,7 @@ async fn round(services: &CcrServices, state: &ClusterState, activity: Option<u6
     let goals: Vec<(IndexUuid, Goal)> = goals.into_iter().collect();
     let reports = reports(services, &context, state, &goals).await;
     let mut changes = Vec::new();
-    let mut before = std::mem::take(&mut *services.synchronous.awaited.lock());
+    let mut before = std::mem::take(&mut *services.memory::<SynchronousMemory>().awaited.lock());
     // One index may be alone while the follower is there. It is away if it has not confirmed the metadata either.
     let away = state.groups.values().filter(|group| group.awaited_metadata().is_some_and(|part| !part.is_awaited));
     let waited: BTreeMap<&String, Waited> = away.map(|group| (&group.name, state.waited_for_follower(group))).collect();
@@ -116,7 +117,7 @@ async fn round(services: &CcrServices, state: &ClusterState, activity: Option<u6
         let mut awaited_for = Duration::ZERO;
         if let Some(part) = case.part.filter(|part| part.state == PartState::Awaited) {
             let since = before.remove(&part.epoch).unwrap_or_else(clock::now);
-            services.synchronous.awaited.lock().insert(part.epoch, since);
+            services.memory::<SynchronousMemory>().awaited.lock().insert(part.epoch, since);
             awaited_for = clock::now().saturating_duration_since(since);
         }
         let next = match case.decide(reports.get(&index.uuid).map(Vec::as_slice).unwrap_or_default(), awaited_for) {

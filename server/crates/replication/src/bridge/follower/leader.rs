@@ -4,6 +4,7 @@ use super::fresh::Fresh;
 use super::poller::{self, Stats};
 use super::sides::{Answer, Buckets, Hit, Leader, Poll, Primary, Range, Tally, cannot_follow, covers};
 use crate::CcrServices;
+use crate::bridge::follower::Memory;
 use crate::bridge::translate::Product;
 use crate::bridge::{Body, Connection, Method, encode};
 use bytes::Bytes;
@@ -141,7 +142,7 @@ impl LeaderShard {
     pub(super) fn new(services: &CcrServices, entry: &ReplicationEntry, follower: &IndexMetadata, number: u32) -> Result<Self> {
         let routing = (0..ROUTINGS_MAX).map(|value| value.to_string()).find(|routing| shard_of(follower, routing, None) == number);
         Ok(Self {
-            shared: services.rest_followers.leader_index(&entry.follower_uuid),
+            shared: services.memory::<Memory>().leader_index(&entry.follower_uuid),
             connection: Connection::get(services, &entry.leader_alias)?,
             index: entry.leader_index.clone(),
             uuid: entry.leader_uuid.clone(),

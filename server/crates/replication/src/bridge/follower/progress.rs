@@ -4,6 +4,7 @@ use super::poller;
 use super::round::Rounds;
 use crate::CcrServices;
 use crate::bridge::Connection;
+use crate::bridge::follower::Memory;
 use crate::drain::{Drain, LOOK_INTERVAL};
 use crate::promote::{Promoted, PromotedShard};
 use crate::requests::GetRestProgress;
@@ -181,7 +182,7 @@ pub(crate) async fn of_local_shard(services: &CcrServices, index: &str, number: 
     let state = services.cluster.state();
     let entry = crate::api::entry_of(&state, index)?;
     let key = (entry.follower_uuid.clone(), number);
-    let position = services.rest_followers.position(&key);
+    let position = services.memory::<Memory>().position(&key);
     if !limit.is_zero() && entry.state == ReplicationState::Running {
         position.drain(limit).await;
     }

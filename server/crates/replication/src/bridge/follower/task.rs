@@ -8,6 +8,7 @@ use super::round::{Occasion, Rounds, Sweeping};
 use super::sides::{Poll, is_fatal};
 use super::store::LocalShard;
 use crate::CcrServices;
+use crate::bridge::follower::Memory;
 use crate::follower::auto_pause::{self, Cause};
 use std::sync::Arc;
 use std::time::Duration;
@@ -81,7 +82,7 @@ async fn follow_copies(services: &CcrServices, index: &str, number: u32) -> Erro
 
 /// Returns `Ok` once the copy is no longer the primary that it was.
 async fn follow_copy(local: &LocalShard) -> Result<()> {
-    let (memory, number) = (&local.services.rest_followers, local.shard.shard_id().shard);
+    let (memory, number) = (local.services.memory::<Memory>(), local.shard.shard_id().shard);
     let position = memory.position(&(local.entry.follower_uuid.clone(), number));
     // The task of an earlier epoch may not have been dropped yet.
     let _writer = position.writer.lock().await;

@@ -9,6 +9,7 @@ use super::round::count;
 use super::sides::{Hit, Leader};
 use super::store::LocalShard;
 use crate::CcrServices;
+use crate::bridge::follower::Memory;
 use crate::verify::{Depth, Difference, VerifiedShard};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -58,7 +59,7 @@ async fn drain(local: &LocalShard) -> Result<i64> {
             local.name, local.entry.reason
         )));
     }
-    let position = local.services.rest_followers.position(&(local.entry.follower_uuid.clone(), local.shard.shard_id().shard));
+    let position = local.services.memory::<Memory>().position(&(local.entry.follower_uuid.clone(), local.shard.shard_id().shard));
     if !position.drain(DRAIN_LIMIT).await {
         return Err(Error::Timeout { reason: format!("index [{}] has not caught up with its leader", local.name) });
     }

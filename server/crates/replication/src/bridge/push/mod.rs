@@ -73,7 +73,7 @@ tandem_action::requests! {
         let position = task::position(&primary, &push, number);
         // An acknowledged write may be above the global checkpoint for a moment.
         let pending = shard::pending(position, primary.max_seq_no());
-        Ok(ShardPush { position, pending, failure: services.pushes.0.lock().get(&(uuid, number)).cloned() })
+        Ok(ShardPush { position, pending, failure: services.memory::<PushMemory>().0.lock().get(&(uuid, number)).cloned() })
     }
     /// A version that no document of a primary exceeds.
     GetHighestVersion(uuid: IndexUuid, number: u32) -> i64, "Push/HighestVersion" => "Push/HighestVersion" {

@@ -6,6 +6,7 @@ use super::{LEASE, change, mapping};
 use crate::CcrServices;
 use crate::bridge::Connection;
 use crate::bridge::changes::shard::{self, Limits};
+use crate::bridge::push::PushMemory;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::backoff::Backoff;
@@ -41,7 +42,7 @@ pub fn start(services: &CcrServices) {
                     }
                 }
             }
-            services.pushes.0.lock().retain(|key, _| wanted.iter().any(|((wanted, _), _)| wanted == key));
+            services.memory::<PushMemory>().0.lock().retain(|key, _| wanted.iter().any(|((wanted, _), _)| wanted == key));
             running.reconcile(wanted, |(key, _), push| {
                 Task { services: services.clone(), key: key.clone(), push, mapping_version: None, unsettled: None }.run()
             });
@@ -77,11 +78,11 @@ impl Task {
         let mut backoff = Backoff::new(PAUSES.0, PAUSES.1, PAUSES.0);
         loop {
             let Err(error) = Box::pin(self.round()).await else {
-                self.services.pushes.0.lock().remove(&self.key);
+                self.services.memory::<PushMemory>().0.lock().remove(&self.key);
                 backoff.reset();
                 continue;
             };
-            self.services.pushes.0.lock().insert(self.key.clone(), error.to_string());
+            self.services.memory::<PushMemory>().0.lock().insert(self.key.clone(), error.to_string());
             if is_lasting(&error) {
                 let paused = Push { paused: Some(error.to_string()), ..Push::clone(&self.push) };
                 if change(&self.services, &Context::background(ACTION), &self.key.0, Some(self.push.epoch), Some(paused)).await.is_ok() {
